@@ -19,13 +19,22 @@ import { type Identity, newIdentity } from '../../src/peer/identity.ts'
 import { rosterDigest } from '../../src/peer/roster.ts'
 import { abortable } from '../../src/util/signal.ts'
 import { HostilePeer } from '../../test/hostile-peer.ts'
-import { datagramFloods, type Flood, memberFloods, strangerFloods } from './floods.ts'
+import { DatagramPeer } from '../../test/peer/datagram-peer.ts'
+import {
+  type Flood,
+  memberDatagramFloods,
+  memberFloods,
+  strangerDatagramFloods,
+  strangerFloods,
+} from './floods.ts'
 
 const seconds = Number(process.argv[2] ?? 60)
 if (!(seconds >= 1))
   throw new RangeError(`Give the seconds of each flood, at least 1, not "${process.argv[2]}".`)
 const isUdp = process.argv[3] === 'UDP'
-const tables = isUdp ? { stranger: datagramFloods } : { stranger: strangerFloods, member: memberFloods }
+const tables = isUdp
+  ? { stranger: strangerDatagramFloods, member: memberDatagramFloods }
+  : { stranger: strangerFloods, member: memberFloods }
 const floods = Object.entries(tables).flatMap(([who, table]) =>
   Object.entries(table).map(([name, flood]) => ({
     name: `${who}: ${name}`,
@@ -75,7 +84,7 @@ async function reach(step: number) {
   throw new Error('a daemon has ended')
 }
 
-/** Starts three daemons, and returns the victim's address. */
+/** Starts the honest daemons, and returns the victim's address. */
 async function startDaemons(...own: readonly string[]): Promise<string> {
   const settings = [...own, 'training.steps=1000000', 'limits.readyTimeoutMs=1000']
   execFileSync(
@@ -85,29 +94,30 @@ async function startDaemons(...own: readonly string[]): Promise<string> {
   )
   start('victim', '--swarm', 'swarm.yaml', '--outside-proof')
   const [address = ''] = (await reach(0)).addresses
-  for (const data of ['second', 'third']) start(data, '--join', address, '--outside-proof')
+  for (const data of ['second', 'third', ...(isUdp ? ['fourth'] : [])])
+    start(data, '--join', address, '--outside-proof')
   return address
 }
 
-/** The victim is the server of two workers, whose gradients travel as datagrams. */
-async function startLossySwarm() {
-  const address = await startDaemons(
-    'n=2',
-    'f=0',
-    'agreement.protocol=aggregathor:lossy=yes',
-    'agreement.rule=average',
-    'synchrony.deadlineMs=500',
-  )
-  return { address, digest: new Uint8Array(32) }
-}
+/** The victim is the server of four workers, whose gradients travel as datagrams. The attacker is one of them. */
+const lossySwarm = [
+  'n=4',
+  'agreement.protocol=aggregathor:lossy=yes',
+  'agreement.rule=median',
+  'synchrony.deadlineMs=500',
+]
+
+/** Under the policy `quorum` nobody waits for the attacker, so only the cost of the flood is measured. */
+const learnSwarm = ['agreement.protocol=learn', 'synchrony.policy=quorum']
 
 async function startSwarm({ key }: Identity) {
-  // Under the policy `quorum` nobody waits for the attacker, so only the cost of the flood is measured.
-  const address = await startDaemons('agreement.protocol=learn', 'synchrony.policy=quorum')
+  const address = await startDaemons(...(isUdp ? lossySwarm : learnSwarm))
   const host = await createHost({ key, listen: [] })
   const signal = AbortSignal.timeout(300_000)
   const document = await fetchDocument(host.node, { address, signal })
-  const roles = { servers: [], trainer: 'peer', trainers: 4, named: new Map() }
+  const roles = isUdp
+    ? { servers: ['server'], trainer: 'worker', trainers: 4, named: new Map() }
+    : { servers: [], trainer: 'peer', trainers: 4, named: new Map() }
   const { signed } = await joinSwarm(host.node, { address, document, roles, signal })
   await host.close()
   return { address, digest: rosterDigest(signed.roster) }
@@ -138,7 +148,7 @@ async function measure(ms: number, work: (signal: AbortSignal) => Promise<unknow
 
 try {
   const member = await newIdentity()
-  const { address, digest } = await (isUdp ? startLossySwarm() : startSwarm(member))
+  const { address, digest } = await startSwarm(member)
   await reach(50)
   const run = async (flood: Flood, identity: Identity | undefined, signal: AbortSignal) => {
     let peer: HostilePeer | undefined
@@ -147,7 +157,14 @@ try {
       peer = await HostilePeer.connect({ key, rosterDigest: digest, victim: [address] })
       return peer
     }
-    await flood({ address, connect, status, signal }).finally(() => peer?.vanish())
+    let udpPeer: DatagramPeer | undefined
+    const connectUdp = async () => {
+      udpPeer = await DatagramPeer.connect(member, { addresses: () => [address] })
+      return udpPeer
+    }
+    await flood({ address, connect, connectUdp, status, signal }).finally(() =>
+      Promise.all([peer?.vanish(), udpPeer?.close()]),
+    )
   }
   const rest = () => measure(Math.max(3_000, 200 * seconds), () => setTimeout(100))
   const first = await rest()

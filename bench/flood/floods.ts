@@ -11,12 +11,15 @@ import { encodeRequest } from '../../src/gossip/pull-frames.ts'
 import type { Tag } from '../../src/mesh/mesh.ts'
 import { unsentBytes } from '../../src/peer/stream-io.ts'
 import { type HostilePeer, openSocket, yamuxHeader } from '../../test/hostile-peer.ts'
+import type { DatagramPeer } from '../../test/peer/datagram-peer.ts'
 
 export interface FloodContext {
   /** The victim's multiaddr. */
   readonly address: string
   /** Returns a peer that is connected to the victim, as a member or as a stranger. */
   readonly connect: () => Promise<HostilePeer>
+  /** The same, for a member that has a key for datagrams. */
+  readonly connectUdp: () => Promise<DatagramPeer>
   readonly status: () => Promise<DaemonStatus>
   readonly signal: AbortSignal
 }
@@ -82,9 +85,17 @@ function datagrams(bytes: Uint8Array): Flood {
   }
 }
 
-export const datagramFloods: Readonly<Record<string, Flood>> = {
+export const strangerDatagramFloods: Readonly<Record<string, Flood>> = {
   'UDP, 64 bytes': datagrams(randomBytes(64)),
   'UDP, 65,000 bytes': datagrams(randomBytes(65_000)),
+}
+
+export const memberDatagramFloods: Readonly<Record<string, Flood>> = {
+  async 'UDP, valid chunks of a far step'({ connectUdp, signal }) {
+    const peer = await connectUdp()
+    const content = { tag: { ...tagAt(900_000), kind: 'chunk', part: 0 }, payload: new Uint8Array(1_200) }
+    for (; !signal.aborted; await setImmediate()) for (let i = 0; i < 256; i++) await peer.send(content)
+  },
 }
 
 /** A gradient of the demo's model. */

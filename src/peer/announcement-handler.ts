@@ -78,14 +78,14 @@ export class AnnouncementHandler {
     return 'accept'
   }
 
-  /** Handles the decrypted content of a datagram. Returns false if the sender committed a fault. */
-  handleDatagram(opened: Uint8Array, from: PeerId): boolean {
+  /** Handles the decrypted content of a datagram. Returns `reject` if the sender committed a fault. */
+  handleDatagram(opened: Uint8Array, from: PeerId): Effects['gossip'] {
     const { context, inbox } = this.#options
     const result = validateDatagram(context.describe, inbox, opened, from)
-    if (result.verdict !== 'accept') return this.#drop(result, from) === 'ignore'
+    if (result.verdict !== 'accept') return this.#drop(result, from)
     const { tag, payload } = result.content
     inbox.deliver({ from, tag, payload: copyBytes(payload) })
-    return true
+    return 'accept'
   }
 
   /**

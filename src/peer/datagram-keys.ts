@@ -89,11 +89,6 @@ export class DatagramKeys {
     return newest
   }
 
-  /** The members to which this peer can send datagrams. */
-  reachablePeers(): readonly PeerId[] {
-    return [...this.#sending.keys()]
-  }
-
   /** Accepts no more datagrams under this key. */
   revoke({ id }: ReceivingKey): void {
     this.#receiving.delete(id)

@@ -1,15 +1,29 @@
 /**
- * UDP sockets for datagrams. There is one socket for each address family that the host uses for TCP, at the same
- * address and port number. So an operator has to open only one port number in the firewall.
+ * UDP sockets for datagrams. They use the address and port number of the TCP listener, so an operator has to open only
+ * one port number in the firewall.
+ *
+ * Several sockets share the port, and the operating system sorts the datagrams by their source address:
+ * - Each member has its own socket. So a flood from somebody else cannot crowd out the member's datagrams.
+ * - A shared socket receives all other datagrams: from strangers, and from members whose router changes the port.
  */
 import { createSocket, type Socket } from 'node:dgram'
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
+import { isDeepStrictEqual } from 'node:util'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import type { UdpPorts } from '../gossip/datagram.ts'
+import type { PeerId } from '../mesh/mesh.ts'
 import { peerError } from './errors.ts'
-import { datagramBufferBytes, maxDatagramBacklogBytes } from './limits.ts'
+import {
+  datagramBufferBytes,
+  datagramPauseMs,
+  maxDatagramBacklogBytes,
+  minDatagramCostBytes,
+  uselessDatagramAllowance,
+} from './limits.ts'
+import { systemClock } from './system.ts'
 import type { SocketMeter } from './traffic.ts'
+import { Usage } from './usage.ts'
 
 export type Family = keyof UdpPorts
 
@@ -26,92 +40,174 @@ export interface DatagramSocketsOptions {
   /** The multiaddrs that the host listens on. */
   readonly listen: readonly string[]
   readonly meter: SocketMeter
-  /** Called with every datagram that arrives, from anybody. */
-  readonly onDatagram: (bytes: Uint8Array) => void
+  /** Called with every datagram that arrives, from anybody. Returns true if it contained a new, valid message. */
+  readonly onDatagram: (bytes: Uint8Array) => boolean
   /** Called when the operating system could not send a datagram. */
   readonly onUnsent: () => void
 }
 
-/** Opens the sockets. Rejects with PEER_CANNOT_LISTEN. */
+/** Opens the shared sockets. Rejects with PEER_CANNOT_LISTEN. */
 export async function openDatagramSockets(options: DatagramSocketsOptions): Promise<DatagramSockets> {
-  const sockets = new Map<Family, Socket>()
-  for (const { family, address, port } of endpointsToBind(options.listen))
-    try {
-      sockets.set(family, await openSocket(family, address, port))
-    } catch (cause) {
-      for (const socket of sockets.values()) socket.close()
-      const reason = cause instanceof Error ? cause.message : String(cause)
-      throw peerError(
-        { code: 'PEER_CANNOT_LISTEN', addresses: `/${family}/${address}/udp/${port}`, reason },
-        { cause },
-      )
-    }
-  return new DatagramSockets(sockets, options)
+  const endpoints = await Promise.all(endpointsToBind(options.listen).map(withFreePort))
+  return new DatagramSockets(endpoints, options)
 }
 
 export class DatagramSockets {
   readonly ports: UdpPorts
-  readonly #sockets: ReadonlyMap<Family, Socket>
-  readonly #meter: SocketMeter
-  readonly #onUnsent: () => void
+  readonly #local: ReadonlyMap<Family, Endpoint>
+  readonly #options: DatagramSocketsOptions
+  readonly #shared: readonly ThrottledSocket[]
+  readonly #members = new Map<PeerId, ThrottledSocket>()
+  #isClosed = false
 
-  constructor(
-    sockets: ReadonlyMap<Family, Socket>,
-    { meter, onDatagram, onUnsent }: Omit<DatagramSocketsOptions, 'listen'>,
-  ) {
-    this.#sockets = sockets
-    this.#meter = meter
-    this.#onUnsent = onUnsent
-    const portOf = (family: Family) => sockets.get(family)?.address().port ?? 0
-    this.ports = { ip4: portOf('ip4'), ip6: portOf('ip6') }
-    for (const socket of sockets.values())
-      socket.on('message', (bytes) => {
-        meter.datagramIn(bytes.byteLength)
-        onDatagram(bytes)
-      })
-  }
-
-  /** Whether senders should pause, because too many bytes wait in the socket. */
-  isBusy(family: Family): boolean {
-    return (this.#sockets.get(family)?.getSendQueueSize() ?? 0) > maxDatagramBacklogBytes
-  }
-
-  send(bytes: Uint8Array, { family, address, port }: Endpoint): void {
-    this.#sockets.get(family)?.send(bytes, port, address, (error) => {
-      if (error === null) this.#meter.datagramOut(bytes.byteLength)
-      else this.#onUnsent()
+  constructor(endpoints: readonly Endpoint[], options: DatagramSocketsOptions) {
+    this.#local = new Map(endpoints.map((local) => [local.family, local]))
+    this.#options = options
+    this.ports = { ip4: this.#local.get('ip4')?.port ?? 0, ip6: this.#local.get('ip6')?.port ?? 0 }
+    this.#shared = endpoints.map((local) => {
+      const socket = new ThrottledSocket(options)
+      socket.setRoute({ local })
+      return socket
     })
   }
 
-  async close(): Promise<void> {
-    const closed = [...this.#sockets.values()].map((socket) => once(socket, 'close'))
-    for (const socket of this.#sockets.values()) socket.close()
-    await Promise.all(closed)
+  /** Connects the socket for `peer` to `remote`. If `remote` is undefined, closes the socket. */
+  setEndpoint(peer: PeerId, remote: Endpoint | undefined): void {
+    if (this.#isClosed) return
+    const local = remote && this.#local.get(remote.family)
+    const socket = this.#members.get(peer) ?? new ThrottledSocket(this.#options)
+    this.#members.set(peer, socket)
+    socket.setRoute(local && { local, remote })
+  }
+
+  /** Whether the socket for `peer` is open. */
+  reaches(peer: PeerId): boolean {
+    return this.#members.get(peer)?.connected !== undefined
+  }
+
+  /** Whether sending to `peer` should pause, because too many bytes wait in the socket. */
+  isBusy(peer: PeerId): boolean {
+    return (this.#members.get(peer)?.connected?.getSendQueueSize() ?? 0) > maxDatagramBacklogBytes
+  }
+
+  send(peer: PeerId, bytes: Uint8Array): void {
+    const { meter, onUnsent } = this.#options
+    const socket = this.#members.get(peer)?.connected
+    if (socket === undefined) onUnsent()
+    else socket.send(bytes, (error) => (error === null ? meter.datagramOut(bytes.byteLength) : onUnsent()))
+  }
+
+  close(): void {
+    this.#isClosed = true
+    for (const socket of [...this.#shared, ...this.#members.values()]) socket.setRoute(undefined)
   }
 }
 
-async function openSocket(family: Family, address: string, port: number): Promise<Socket> {
-  const socket = createSocket({
+interface Route {
+  readonly local: Endpoint
+  /** The only sender that the socket receives from. Undefined for a shared socket. */
+  readonly remote?: Endpoint
+}
+
+/**
+ * A UDP socket that closes for a second when it receives too many useless datagrams. While the socket is closed, the
+ * operating system discards the flood.
+ */
+class ThrottledSocket {
+  /** The socket, while it is open and connected to a member. */
+  connected: Socket | undefined
+  readonly #options: DatagramSocketsOptions
+  readonly #useless = new Usage()
+  #route: Route | undefined
+  #socket: Socket | undefined
+  #reopening: NodeJS.Timeout | undefined
+
+  constructor(options: DatagramSocketsOptions) {
+    this.#options = options
+  }
+
+  /** Opens the socket for `route`. If `route` is undefined, closes the socket. */
+  setRoute(route: Route | undefined): void {
+    if (isDeepStrictEqual(route, this.#route)) return
+    this.#route = route
+    this.#close()
+    this.#open()
+  }
+
+  #open(): void {
+    if (this.#route === undefined) return
+    const { local, remote } = this.#route
+    const socket = newSocket(local.family, { reuseAddr: true })
+    this.#socket = socket
+    socket.on('message', (bytes) => this.#receive(bytes))
+    socket.on('error', ({ syscall }: NodeJS.ErrnoException) => {
+      // Other errors concern one datagram, and the socket continues to work.
+      if (socket === this.#socket && (syscall === 'bind' || syscall === 'connect')) this.#pause()
+    })
+    socket.once('connect', () => {
+      if (socket === this.#socket) this.connected = socket
+    })
+    socket.bind({ address: local.address, port: local.port, exclusive: true }, () => {
+      if (remote !== undefined) socket.connect(remote.port, remote.address)
+      try {
+        socket.setRecvBufferSize(datagramBufferBytes)
+      } catch {
+        // Linux reduces a size that is too large. Other systems refuse it and keep their default size.
+      }
+    })
+  }
+
+  #receive(bytes: Uint8Array): void {
+    this.#options.meter.datagramIn(bytes.byteLength)
+    if (this.#options.onDatagram(bytes)) return
+    const cost = Math.max(minDatagramCostBytes, bytes.byteLength)
+    if (!this.#useless.take(cost, uselessDatagramAllowance, systemClock.now())) this.#pause()
+  }
+
+  #pause(): void {
+    this.#close()
+    this.#reopening = setTimeout(() => this.#open(), datagramPauseMs).unref()
+  }
+
+  #close(): void {
+    clearTimeout(this.#reopening)
+    this.#socket?.close()
+    this.#socket = undefined
+    this.connected = undefined
+  }
+}
+
+/**
+ * Checks that no other program uses the port of `endpoint`. Returns the endpoint, with a free port in place of port 0.
+ * Rejects with PEER_CANNOT_LISTEN.
+ */
+async function withFreePort(endpoint: Endpoint): Promise<Endpoint> {
+  const { family, address, port } = endpoint
+  // A socket with `reuseAddr` could share the port with another daemon, and report no error.
+  const probe = newSocket(family, { reuseAddr: false })
+  try {
+    const listening = once(probe, 'listening')
+    probe.bind({ address, port, exclusive: true })
+    await listening
+    return { ...endpoint, port: probe.address().port }
+  } catch (cause) {
+    const reason = cause instanceof Error ? cause.message : String(cause)
+    const addresses = `/${family}/${address}/udp/${port}`
+    throw peerError({ code: 'PEER_CANNOT_LISTEN', addresses, reason }, { cause })
+  } finally {
+    probe.close()
+  }
+}
+
+function newSocket(family: Family, { reuseAddr }: { readonly reuseAddr: boolean }): Socket {
+  return createSocket({
     type: family === 'ip4' ? 'udp4' : 'udp6',
-    // The IPv6 socket must not receive datagrams over IPv4, because these have their own socket. The TCP listeners are
-    // separate in the same way.
+    reuseAddr,
+    // IPv4 has its own sockets, as it has its own TCP listeners.
     ipv6Only: family === 'ip6',
-    // All addresses are IP addresses. Without this function, Node.js would look up the address again for every
-    // datagram.
+    // All addresses are IP addresses. Without a look-up, a socket binds and connects at once.
     lookup: (hostname, _, callback) => callback(null, hostname, family === 'ip4' ? 4 : 6),
   })
-  const listening = once(socket, 'listening')
-  socket.bind({ address, port, exclusive: true })
-  await listening
-  // Errors of single datagrams are passed to the callback of `send`. The socket continues to work.
-  socket.on('error', () => {})
-  try {
-    socket.setRecvBufferSize(datagramBufferBytes)
-  } catch {
-    // The size is too large for this system. Linux would reduce it. Other systems refuse it and keep their default
-    // size.
-  }
-  return socket
 }
 
 /**

@@ -2,8 +2,8 @@
  * Sends and receives lossy messages as UDP datagrams, encrypted with keys that members agree on over their connections.
  *
  * Anybody can send to a UDP socket. A datagram that cannot be decrypted is dropped and counted, and nobody is blamed.
- * If a datagram can be decrypted, the member that has the key is to blame for faults in it. The source address of a
- * datagram is ignored: forging it gains nothing, and members behind a NAT can send too.
+ * If a datagram can be decrypted, the member that has the key is to blame for faults in it. The key identifies the
+ * sender, whatever the source address is. So members behind a NAT can send too.
  */
 import { randomBytes } from 'node:crypto'
 import type { Connection } from '@libp2p/interface'
@@ -17,6 +17,7 @@ import {
   type UdpPorts,
 } from '../gossip/datagram.ts'
 import { protocolId } from '../gossip/wire.ts'
+import type { Verdict } from '../mesh/fault.ts'
 import type { InboxLimits } from '../mesh/inbox.ts'
 import type { Fault, Member, PeerId, Step, Tag } from '../mesh/mesh.ts'
 import { DatagramKeys, invitationHandler, invite, type ReceivingKey } from './datagram-keys.ts'
@@ -72,8 +73,8 @@ export interface DatagramsParts {
   readonly wire: WireLimits
   readonly presence: Presence
   readonly options: DatagramOptions
-  /** Handles the decrypted content of a datagram. Returns false if the sender committed a fault. */
-  readonly handle: (opened: Uint8Array, from: PeerId) => boolean
+  /** Handles the decrypted content of a datagram. Returns `reject` if the sender committed a fault. */
+  readonly handle: (opened: Uint8Array, from: PeerId) => Verdict | 'accept'
   readonly blame: (fault: Fault) => void
   readonly signal: AbortSignal
 }
@@ -116,7 +117,10 @@ export class Datagrams {
       rosterDigest,
       ports: sockets.ports,
       timeoutMs: wire.frameTimeoutMs,
-      onKey: (...key) => this.#keys.addSendingKey(...key),
+      onKey: (connection, ...key) => {
+        this.#keys.addSendingKey(connection, ...key)
+        this.#updateEndpoint(connection)
+      },
       blame,
     })
     await node.handle(protocolId('datagram'), gater.membersOnly(handleInvitation), {
@@ -131,7 +135,7 @@ export class Datagrams {
   get status(): DatagramStatus {
     return {
       ports: this.#ports,
-      reached: this.#keys.reachablePeers(),
+      reached: [...this.#others].filter((peer) => this.#sockets?.reaches(peer)),
       sent: this.#sent,
       taken: this.#received,
       dropped: { ...this.#dropped },
@@ -140,7 +144,7 @@ export class Datagrams {
 
   /** Whether a payload of `byteLength` bytes can be sent to `peer` as a datagram now. */
   reaches(peer: PeerId, tag: Tag, byteLength: number): boolean {
-    return this.#keys.sendingKey(peer) !== undefined && fitsDatagram(tag, byteLength)
+    return this.#sockets?.reaches(peer) === true && fitsDatagram(tag, byteLength)
   }
 
   /** Queues a datagram for `peer`. Drops the datagram if `peer` is away or the queue for `peer` is full. */
@@ -161,12 +165,21 @@ export class Datagrams {
     for (const queue of this.#queues.values()) queue.close()
     this.#keys.clear()
     await node.unhandle(protocolId('datagram'))
-    await this.#sockets?.close()
+    this.#sockets?.close()
   }
 
   readonly #onOpen = ({ detail }: CustomEvent<Connection>): void => void this.#keepInviting(detail)
 
-  readonly #onClose = ({ detail }: CustomEvent<Connection>): void => this.#keys.forget(detail)
+  readonly #onClose = ({ detail }: CustomEvent<Connection>): void => {
+    this.#keys.forget(detail)
+    this.#updateEndpoint(detail)
+  }
+
+  /** Points a member's socket at the endpoint that came with the member's newest key. */
+  #updateEndpoint({ remotePeer }: Connection): void {
+    const peer: PeerId = remotePeer.toString()
+    if (this.#others.has(peer)) this.#sockets?.setEndpoint(peer, this.#keys.sendingKey(peer)?.to)
+  }
 
   /**
    * Invites the member at the other end of `connection` to send datagrams. Tries again until the member answers or the
@@ -220,10 +233,7 @@ export class Datagrams {
       limits: this.#parts.limits,
       bytesPerMs: datagramBytesPerSecond / 1_000 / this.#others.size,
       send: (datagram) => this.#sendNow(peer, datagram),
-      isBusy: () => {
-        const key = this.#keys.sendingKey(peer)
-        return key !== undefined && this.#sockets?.isBusy(key.to.family) === true
-      },
+      isBusy: () => this.#sockets?.isBusy(peer) === true,
     })
     this.#queues.set(peer, queue)
     return queue
@@ -236,19 +246,22 @@ export class Datagrams {
       return 0
     }
     const datagram = sealDatagram(key.key, { keyId: key.keyId, counter: key.counter++ }, content)
-    this.#sockets.send(datagram, key.to)
+    this.#sockets.send(peer, datagram)
     this.#sent += 1
     return datagram.byteLength
   }
 
-  #receive(datagram: Uint8Array): void {
+  /** Returns true if the datagram contained a new, valid message. */
+  #receive(datagram: Uint8Array): boolean {
     const result = this.#open(datagram)
-    if (typeof result === 'string') this.#drop(result)
-    else {
-      this.#received += 1
-      const { key, opened } = result
-      if (!this.#parts.handle(opened, key.peer)) this.#countFault(key)
+    if (typeof result === 'string') {
+      this.#drop(result)
+      return false
     }
+    this.#received += 1
+    const verdict = this.#parts.handle(result.opened, result.key.peer)
+    if (verdict === 'reject') this.#countFault(result.key)
+    return verdict === 'accept'
   }
 
   /**

@@ -437,6 +437,15 @@ export const maxDatagramBacklogBytes = 1 << 20
 /** The number of faults after which this peer ignores a datagram key. Honest members commit no faults. */
 export const maxDatagramFaults = 64
 
+/** The rate limit, in bytes, for useless datagrams on one UDP socket: those that are invalid, repeated or out of date. */
+export const uselessDatagramAllowance: Allowance = { atOnce: 32 << 20, perSecond: 4 << 20 }
+
+/** Each useless datagram counts as at least this many bytes, because even an empty one takes time to read. */
+export const minDatagramCostBytes = 8 << 10
+
+/** How long a UDP socket stays closed after it has received too many useless datagrams. */
+export const datagramPauseMs: Milliseconds = 1_000
+
 /** Maximum number of roster changes in one run. Every member stores all changes, and a new member verifies them all. */
 export const maxRosterChanges = 1024
 

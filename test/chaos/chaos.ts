@@ -1,5 +1,5 @@
 /** `npm run chaos`: eight daemons under real faults. docs/CHAOS.md explains it. Exits with 1 if an invariant is violated. */
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { glob, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Command, InvalidArgumentError, Option } from 'commander'
@@ -110,5 +110,10 @@ console.log(`faults: ${kinds.join(', ') || 'none'}`)
 console.log(
   `${seconds} s; ${invariants.messages} signed messages compared; accuracy without faults ${reference}`,
 )
+if (violations.length > 0)
+  for await (const log of glob(join(directory, '*.log'))) {
+    const lines = (await readFile(log, 'utf8')).trimEnd().split('\n')
+    console.log(`\nThe end of ${log}:\n${lines.slice(-15).join('\n')}`)
+  }
 console.log(violations.map((text) => `VIOLATED: ${text}`).join('\n') || 'all invariants hold')
 process.exitCode = violations.length > 0 ? 1 : 0

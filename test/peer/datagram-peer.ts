@@ -34,8 +34,8 @@ export class DatagramPeer {
 
   /** Starts the peer and connects it to its victim. It answers the victim's invitation with the key `answer`. */
   static async connect(
-    { key }: Key,
-    victim: Host,
+    { key }: Pick<Key, 'key'>,
+    victim: Pick<Host, 'addresses'>,
     answer: Uint8Array = new Uint8Array(32),
   ): Promise<DatagramPeer> {
     const host = await createHost({ key, listen: [] })

@@ -1,8 +1,9 @@
 /** Attacks on the UDP socket, and on the streams for agreeing on keys. */
 import assert from 'node:assert/strict'
-import { createSocket } from 'node:dgram'
+import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
 import { after, before, type TestContext, test } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import { type DatagramContent, decodeDatagramHeader } from '../../src/gossip/datagram.ts'
 import type { FaultKind } from '../../src/mesh/fault.ts'
 import type { InboxLimits } from '../../src/mesh/inbox.ts'
@@ -11,7 +12,7 @@ import type { DropReason } from '../../src/peer/datagrams.ts'
 import { maxDatagramFaults } from '../../src/peer/limits.ts'
 import { seededRandom } from '../../src/util/prng.ts'
 import { DatagramPeer, sendBytesTo } from './datagram-peer.ts'
-import { chunk, describe, dropped, payloadOf, received, swarm, until } from './datagram-swarm.ts'
+import { blob, chunk, describe, dropped, pair, payloadOf, received, swarm, until } from './datagram-swarm.ts'
 import {
   disconnect,
   type Key,
@@ -200,6 +201,56 @@ test('a datagram key is no longer valid after its connection closed', async (t) 
   await disconnect(hostile.host, victim.host)
   await hostile.sendBytes(kept)
   await until(victim.mesh, () => dropped(victim, 'strange') === 1)
+  assert.deepEqual(victim.faults, [])
+})
+
+/** Opens a socket that sends to `node`. It reports ECONNREFUSED while no socket there receives from it. */
+async function socketTo(t: TestContext, node: Node): Promise<Socket> {
+  const socket = createSocket({ type: 'udp4', lookup: (address, _, found) => found(null, address, 4) })
+  t.after(() => void socket.close())
+  socket.on('error', () => {})
+  socket.connect(node.mesh.datagrams()?.ports.ip4 ?? 0, '127.0.0.1')
+  await once(socket, 'connect')
+  return socket
+}
+
+/** Sends datagrams until the receiver's operating system refuses one. */
+async function floodUntilRefused(socket: Socket, next: () => Promise<Uint8Array>): Promise<void> {
+  let isRefused = false
+  socket.once('error', () => {
+    isRefused = true
+  })
+  for (let sent = 0; !isRefused; sent++, await setImmediate()) {
+    assert.ok(sent < 50_000, 'the victim still reads the flood')
+    socket.send(await next())
+  }
+}
+
+test("a stranger's flood crowds out no datagram of a member, and is not read to its end", async (t) => {
+  const { alice, bob } = await pair(t)
+  const stranger = await socketTo(t, bob)
+  const send = (part: number) =>
+    alice.mesh.publish(chunk(part), payloadOf(0), { to: [bob.mesh.self], lossy: true })
+  // Bob cannot read in between, so these fill the receive buffer to its last byte.
+  for (const length of [65_000, 1]) for (let i = 0; i < 300; i++) stranger.send(new Uint8Array(length))
+  await send(0)
+  await floodUntilRefused(stranger, async () => new Uint8Array(65_000))
+  await send(1)
+  await received(bob.mesh, 'chunk', 2)
+  assert.equal(bob.mesh.datagrams()?.taken, 2)
+})
+
+test("a member's flood of outdated datagrams closes its socket, which opens again later", async (t) => {
+  const { victim, hostile } = await attacked(t)
+  const socket = await socketTo(t, victim)
+  const stream = await hostile.invite({ ports: { ip4: socket.address().port, ip6: 0 } })
+  await stream.close()
+  await reaches(victim, 1)
+  victim.mesh.advance(10)
+  await floodUntilRefused(socket, () => hostile.sealed({ tag: blob(0, 1), payload: new Uint8Array(60_000) }))
+  await reaches(victim, 1)
+  socket.send(await hostile.sealed({ tag: chunk(0, 10), payload: payloadOf(0) }))
+  await received(victim.mesh, 'chunk', 1)
   assert.deepEqual(victim.faults, [])
 })
 
