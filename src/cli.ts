@@ -488,7 +488,7 @@ program
     await compare({ ...flags, file }, { screen, signal: interrupt.signal })
   })
 
-/** `--backend` is the same as `--kernels`. */
+/** The options of the conformance command. `--backend` is an alias of `--kernels`. */
 type ConformanceChoice = ConformanceFlags & { readonly backend?: ConformanceFlags['kernels'] }
 
 function kernelsOption(): Option {

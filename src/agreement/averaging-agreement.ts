@@ -145,8 +145,8 @@ function exchangeVectors(
 }
 
 /**
- * Returns the contraction that is proven for one exchange. Assumes the worst case: every missing member is honest and
- * late, unless it sent an invalid vector. Under reliable broadcast, missing vectors do no harm.
+ * Returns how much closer one exchange is proven to bring the honest vectors. Assumes the worst case: every missing
+ * member is honest and late, unless it sent an invalid vector. Under reliable broadcast, no member counts as late.
  */
 function assessExchange(
   n: number,

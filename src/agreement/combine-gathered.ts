@@ -22,8 +22,8 @@ export interface Combined {
   /** Whether trimmed mean replaced the rule, because too few vectors arrived. */
   readonly isFallback: boolean
   /**
-   * The value for `AgreementReport.spreadBefore`; present only if the vectors are in files. Normally the report
-   * computes the spread when the field is first read, but reading the files at that moment would take too long.
+   * The radius around the result that contains all but f of the input vectors. Present only if the vectors are in
+   * files, which would be too slow to read later. For vectors in memory, the report computes it on demand.
    */
   readonly spread?: number
 }

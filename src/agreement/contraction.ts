@@ -1,12 +1,15 @@
 /**
- * The contraction factor of a rule: how much of the honest spread one exchange leaves in the worst case. docs/PROOFS.md
- * proves the formulas. The factor decides how many members a swarm needs, and how many exchanges halve the spread.
+ * The contraction factor of a rule says how fast honest members converge: 0.5 means that each exchange at least halves
+ * the differences between their vectors. The factor decides how many members and exchanges a swarm needs.
+ * docs/PROOFS.md proves the formulas.
  */
 import type { AgreementRule } from './rule.ts'
 
 /**
- * How members wait in an exchange. `synchronous`: for all, until a deadline. `quorum`: for the first n - f vectors.
- * `reliable`: for n - f witnesses, over reliable broadcast (witnessed-exchange.ts).
+ * What a member waits for in an exchange:
+ * - `synchronous`: all vectors, until a deadline.
+ * - `quorum`: the first n - f vectors.
+ * - `reliable`: enough reliably broadcast vectors that any two honest members share n - f (witnessed-exchange.ts).
  */
 export type Policy = 'synchronous' | 'quorum' | 'reliable'
 
@@ -21,7 +24,7 @@ export interface FaultModel {
 }
 
 export interface Contraction {
-  /** The condition on n for a proven factor below 1, as a formula. */
+  /** The condition under which the honest vectors provably converge, such as `n >= 3f+1`. */
   readonly bound: string
   /** The smallest n that satisfies `bound`. */
   readonly needed: number
@@ -33,9 +36,10 @@ export interface Contraction {
 }
 
 /**
- * Returns u, the number of late honest vectors to expect. Under the wait policy `quorum`, u is at least f: a peer waits
- * for n - f vectors only, and the f missing vectors may all be honest. Under `reliable` u is 0, because any two members
- * share at least n - f vectors.
+ * Returns u, the number of honest vectors that the proofs must assume to be late. It depends on `policy`:
+ * - `synchronous`: `late`.
+ * - `quorum`: `late`, but at least f. A peer goes on without f vectors, and these may all be honest.
+ * - `reliable`: 0, because any two honest members share at least n - f vectors.
  */
 export function effectiveLate({ f, late, policy }: FaultModel): number {
   if (policy === 'reliable') return 0
@@ -95,11 +99,11 @@ function contractionOfMda(faults: FaultModel): Contraction {
 }
 
 /**
- * Returns the number of exchanges that divide the honest L2 diameter by 2^halvings.
+ * Returns how many exchanges it takes to halve the diameter `halvings` times. The diameter is the largest L2 distance
+ * between two honest vectors.
  *
- * If `measure` is `coordinate range`, `factor` describes the range of each coordinate, not the diameter. A few more
- * exchanges are then needed, because the L2 norm of all ranges can be sqrt(n - f - 1) times the diameter
- * (docs/PROOFS.md 4).
+ * A `factor` that is proven only per coordinate (`coordinate range`) needs a few more exchanges: the vector of the
+ * coordinates' ranges can be sqrt(n - f - 1) times as long as the diameter (docs/PROOFS.md 4).
  */
 export function roundsForHalvings(
   halvings: number,

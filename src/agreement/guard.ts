@@ -34,8 +34,8 @@ export interface PhaseGuarantee {
   readonly phase: Phase
   readonly rule: string
   /**
-   * The condition that n must meet for contraction to be proven. If the rule has no proof, the condition for it to run
-   * at all.
+   * The condition on n, such as `n >= 3f+1`, under which exchanges provably bring honest vectors closer together. For a
+   * rule without such a proof, the condition under which the rule can run at all.
    */
   readonly bound: string
   /** The smallest n that satisfies `bound`; Infinity if no n does. */
@@ -111,7 +111,7 @@ function ruleOf(plan: AgreementPlan, phase: Phase): AgreementRule {
   return phase === 'gradient' ? plan.rule : plan.modelRule
 }
 
-/** Whether all members receive the same vectors and compute the same result. If so, no contraction is needed. */
+/** Whether all members receive the same vectors and compute the same result, so that agreement needs no proof. */
 function agreesTrivially(plan: AgreementPlan, rule: AgreementRule): boolean {
   return plan.f === 0 && effectiveLate(plan) === 0 && rule.sameForAll !== 'never'
 }

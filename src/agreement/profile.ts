@@ -27,14 +27,17 @@ export type Halvings = 'log2' | number
 
 export interface ProfileOptions {
   readonly profile: Profile
-  /** Only for the profile `proven`. @default 'log2' */
+  /**
+   * How many times each step must halve the differences between honest gradients. Only for the profile `proven`.
+   * @default 'log2'
+   */
   readonly halvings?: Halvings | undefined
   /**
    * The number of gradient exchanges per step. If it is set by hand, the proven guarantees no longer apply.
    * @default the number that the profile requires
    */
   readonly rounds?: number | undefined
-  /** @default the number that the profile requires */
+  /** The number of model exchanges per step. @default the number that the profile requires */
   readonly modelRounds?: number | undefined
 }
 

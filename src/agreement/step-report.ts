@@ -34,30 +34,40 @@ export interface AgreementReport {
   /** The result of the rule. Present only if the protocol processes this result further to get `after`. */
   readonly aggregate?: Float32Array
   /**
-   * The spread of the vectors received in the first exchange: the radius (L2) of the smallest ball around the result
-   * that contains all but f of these vectors. `spreadBefore` and `spreadAfter` are computed on first access, in O(n d).
-   * Until then the report keeps the vectors in memory.
+   * How far apart the vectors of the first exchange were: all but f of them lie within this L2 distance of the result.
+   *
+   * `spreadBefore` and `spreadAfter` are computed on first access, in O(n d). Until then the report keeps the vectors
+   * in memory.
    */
   readonly spreadBefore: number
   /** Spread of the vectors received in the last exchange; undefined if there was only one exchange. */
   readonly spreadAfter: number | undefined
-  /** Whether the spread shrank, or is as small as rounding allows; undefined if there was only one exchange. */
+  /**
+   * Whether the members' vectors came closer together between the first and the last exchange, or differ only by
+   * rounding. Undefined if there was only one exchange.
+   */
   readonly hasShrunk: boolean | undefined
   readonly exchanges: readonly ExchangeReport[]
-  /** Number of exchanges that missed too many vectors for a proven contraction (docs/PROOFS.md 2). */
+  /**
+   * Number of exchanges in which so many vectors were missing that the honest vectors are not guaranteed to come closer
+   * together (docs/PROOFS.md 2).
+   */
   readonly unprovenRounds: number
   /** Number of exchanges that used trimmed mean, because too few vectors arrived for the rule. */
   readonly fallbackRounds: number
 }
 
-/** The number of vectors that one exchange missed, and the contraction proven for this exchange. */
+/** How many vectors one exchange missed, and how much closer it is proven to bring the honest vectors. */
 export interface ExchangeReport {
   /**
    * The number of missing members that may be honest: u_i in docs/PROOFS.md. Members that sent an invalid vector do not
    * count.
    */
   readonly late: number
-  /** The proven contraction factor of trimmed mean, k_i in docs/PROOFS.md; 1 if nothing is proven. */
+  /**
+   * The largest fraction of the range of honest values that remains after this exchange, under trimmed mean. For
+   * example, 0.5 means that the range is at least halved. 1 if nothing is proven. k_i in docs/PROOFS.md.
+   */
   readonly factor: number
 }
 
@@ -74,8 +84,8 @@ export interface Progress {
 export type OnProgress = ((progress: Progress) => void) | undefined
 
 /**
- * Returns the options with which an exchange reports the missing members to `onProgress`. Without `onProgress` the
- * options are empty, which saves O(n) for each delivery.
+ * Returns the `onWaiting` option for an exchange, which tells `onProgress` which members are still missing. Returns
+ * `{}` if `onProgress` is undefined, so that the exchange need not list these members.
  */
 export function reportWaiting(
   onProgress: OnProgress,

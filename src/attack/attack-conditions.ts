@@ -18,14 +18,11 @@ export interface AttackConditions {
    */
   readonly receivesFromRecipients: boolean
   /**
-   * Whether the attacker knows honest vectors when it forges its own. False if honest vectors travel encoded or in
-   * shares.
+   * Whether the attacker can see honest vectors before it forges its own. False if the protocol sends them only encoded
+   * or as secret shares.
    */
   readonly knowsHonestVectors: boolean
-  /**
-   * For how many steps the attacker's own mesh remembers the tags under which it has sent. During these steps the mesh
-   * refuses to send a second message under the same tag.
-   */
+  /** For how many steps the attacker's mesh refuses to send a second message under a tag that it has used. */
   readonly window: number
 }
 

@@ -46,7 +46,7 @@ export function rankOf(peer: PeerId, colluders: ReadonlySet<PeerId>): number {
   return [...colluders].filter((other) => other < peer).length
 }
 
-/** The vectors that all attackers in one process would send if they were honest. */
+/** Lets attackers in the same process share their true vectors, which they would send if they were honest. */
 export class SharedVectors {
   readonly #byTag = new Map<string, { readonly step: Step; readonly vectors: Map<PeerId, Float32Array> }>()
 

@@ -37,7 +37,7 @@ export interface ConfiguredAttack {
   readonly forge?: () => VectorAttack
   /** Like `forge`, for protocols in which a vector has a single recipient. @default `forge` */
   readonly forgeForOne?: () => VectorAttack
-  /** Returns why the attack has no effect under a protocol. @default the attack always has an effect */
+  /** Tells whether the attack would have no effect under a protocol, and why. @default it always has an effect */
   readonly idleReason?: IdleReason
   /** Returns the mesh that the attacker's protocol code gets. @default the honest mesh */
   readonly wrapMesh?: (mesh: Mesh, context: AttackContext) => Mesh
@@ -50,7 +50,10 @@ type ForgingRow = <P extends ParameterSet>(
   poison?: Poison,
 ) => AttackRow
 
-/** Returns the row of an attack in which all attackers send the same vector, computed from the honest vectors alone. */
+/**
+ * Creates a table entry for an attack in which all attackers send the same vector. That vector depends only on the
+ * honest vectors.
+ */
 export const commonVector: ForgingRow = (...row) => forging(true, ...row)
 
 /**
@@ -103,7 +106,7 @@ interface OptionalProperties<P extends ParameterSet> {
   readonly idleReason?: (values: ParameterValues<P>) => IdleReason
 }
 
-/** Returns the row of an attack that changes how a message is sent: to whom, when, or whether at all. */
+/** Creates a table entry for an attack that changes how a message is sent: to whom, when, or whether at all. */
 export function sending<P extends ParameterSet>(
   about: string,
   parameters: P,
@@ -124,7 +127,7 @@ export function sending<P extends ParameterSet>(
   }
 }
 
-/** Returns the row of an attack that trains on poisoned data and otherwise follows the protocol. */
+/** Creates a table entry for an attack that trains on poisoned data and otherwise follows the protocol. */
 export function poisoning(about: string, poison: Poison): AttackRow {
   return { about, parameters: {}, poison, changesMessages: false, isForgedOnce: false, make: () => ({}) }
 }

@@ -23,8 +23,9 @@ export interface ForgingOptions {
 }
 
 /**
- * Returns a script in which every attacker sends the same forged vector. The attackers need not train: the first honest
- * vector stands in for their own. Messages that do not match `options.pattern` are sent unchanged.
+ * Returns a script in which every attacker sends the same forged vector. The attackers need not train: an attack that
+ * needs the attacker's own vector gets the first honest vector instead. Messages that do not match `options.pattern`
+ * are sent unchanged.
  */
 export function forgingScript(options: ForgingOptions): Script {
   const { pattern = { kind: 'value' } } = options

@@ -113,8 +113,8 @@ export interface ForgingKnowledge extends Pick<AttackView, 'attackers' | 'rank' 
 }
 
 /**
- * Returns a learner with forged gradients, on which the attacker runs the honest protocol code. Attacks need this
- * learner if vectors travel encoded or in shares, because a forged vector cannot replace an encoded message or a share.
+ * Wraps `learner` so that it returns forged gradients, which the ordinary protocol code then sends. Use it for
+ * protocols that encode or secret-share gradients, whose messages contain no plain vector to replace.
  */
 export function forgingLearner(learner: Learner, forge: VectorAttack, knowledge: ForgingKnowledge): Learner {
   const { honest: knownHonest = () => [], isAttacking = () => true, ...rest } = knowledge

@@ -24,22 +24,21 @@ export function alie(tauFor: (n: number, f: number) => number, ddof: number): Ve
   }
 }
 
-/** The vectors over which `alieZ` computes its quantile. */
+/** Selects the formula for the strength of the ALIE attack (`alieZ`): count only the honest vectors, or all n. */
 export type AliePopulation = 'honest' | 'all'
 
 /**
- * Returns the largest tau at which ALIE still hides (section 3 of the paper). Here f of the n vectors are from
- * attackers, with f from 1 to n - 1. ALIE hides if s honest vectors are farther from the mean than the forged vectors,
- * and if these s vectors and the f forged vectors form a majority. The smallest s is floor(n/2 + 1) - f, and tau is the
- * quantile of the normal distribution at a probability that depends on the population:
+ * Returns the strength tau of the ALIE attack: how many standard deviations the forged vector can be from the honest
+ * mean without standing out (section 3 of the paper). f of the n vectors are forged, 1 <= f < n.
  *
- * - `honest`: (n - f - s) / (n - f), as in epfml and Blades;
- * - `all`: (n - s) / n, as in Garfield. Garfield's constant 1.035 is the value for n = 20, f = 8, where `honest` gives
- *   0.674.
+ * To form a majority, the attackers need s = floor(n/2 + 1) - f honest vectors that lie farther out than their own. So
+ * tau is the quantile of the normal distribution at this probability, depending on `of`:
  *
- * Like the published code, this function accepts a tau of 0 or less, which does little harm. `honest` gives such a tau
- * if there are few attackers (n = 10, f = 1: -0.14); set a fixed tau in this case. If the attackers themselves are a
- * majority, tau would be infinite. Then s counts as 1, or as half a vector if only one vector is honest.
+ * - `honest`: (n - f - s) / (n - f), as in the libraries epfml and Blades;
+ * - `all`: (n - s) / n, as in the library Garfield. Its constant 1.035 is the value for n = 20, f = 8.
+ *
+ * With few attackers, `honest` gives a nearly harmless tau <= 0 (n = 10, f = 1: -0.14), as the published code does. Set
+ * a fixed tau in this case. To keep tau finite, s is at least 1, and the numerator at least 0.5.
  */
 export function alieZ(n: number, f: number, of: AliePopulation): number {
   const supporters = Math.max(1, Math.floor(n / 2 + 1) - f)
@@ -123,17 +122,17 @@ export function minSum(direction: Perturbation): VectorAttack {
   )
 }
 
-/** The first gamma that `perturbedMean` tries, as in the authors' code. */
+/** The first scale (gamma) that `perturbedMean` tries. The value is from the code of the min-max paper. */
 const firstGamma = 10
-/** The search for gamma halves its step until the step is at most this number, as in the authors' code. */
+/** The tolerance of the binary search in `perturbedMean`. The value is from the code of the min-max paper. */
 const precision = 1e-5
 
 /**
- * Sends the honest mean minus gamma times a direction, with the largest gamma below 2 * `firstGamma` at which the
- * vector passes as honest.
+ * Sends honest mean - gamma * direction. A binary search below 2 * `firstGamma` finds the largest gamma at which this
+ * vector still looks honest: its score must not exceed a limit.
  *
- * @param measure returns the rating of a vector, given its squared distances to all honest vectors
- * @param limitOf returns the highest rating that passes as honest, given the ratings of the honest vectors
+ * @param measure returns the score of a vector, given its squared distances to all honest vectors
+ * @param limitOf returns the limit, given the scores of the honest vectors
  */
 function perturbedMean(
   direction: Perturbation,

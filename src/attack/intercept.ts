@@ -23,8 +23,8 @@ export interface InterceptedMessage {
    */
   readonly means: 'all' | 'some' | 'asked'
   /**
-   * Sends `payload` in place of the honest payload. By default, recipients and tag stay the same. Under another tag the
-   * payload is published, never offered, because no member would ask for that tag.
+   * Sends `payload` in place of the honest payload. By default, recipients and tag stay the same. If you change the
+   * tag, the payload is sent without waiting for a request, because no member would ask for the new tag.
    */
   send(payload: Uint8Array, options?: { readonly to?: readonly PeerId[]; readonly tag?: Tag }): Promise<void>
 }

@@ -2,14 +2,15 @@
 import { permutation } from '../util/prng.ts'
 import { mean, norm, type VectorAttack } from './vector-attack.ts'
 
-/** `antiCge` makes its vector shorter than an honest vector by this fraction, which exceeds float32 rounding. */
+/** `antiCge` shortens its vector by this fraction, so that it stays below its length limit despite float32 rounding. */
 const lengthMargin = 1e-6
 
 /**
- * An attack on comparative gradient elimination (CGE), which keeps the n - f shortest vectors. The forged vector is
- * just shorter than the f longest honest vectors. So CGE keeps the forged vectors, and drops these honest vectors
- * instead. The direction of the forged vector is opposite to the mean of the other honest vectors. The EPFL attack
- * suites have this attack, but count the shortest vector twice.
+ * An attack on comparative gradient elimination (CGE), which keeps the n - f shortest vectors. The forged vectors are
+ * just short enough that CGE keeps them and drops the f longest honest vectors. They point opposite to the mean of the
+ * remaining honest vectors.
+ *
+ * Taken from EPFL's attack code, which differs by counting the shortest vector twice.
  */
 export const antiCge: VectorAttack = ({ honest, attackers }) => {
   const byLength = honest.map((vector) => ({ vector, length: norm(vector) }))
@@ -45,16 +46,15 @@ const angleSlack = 1e-4
 /**
  * An attack on clipped clustering (Li, Ngai, Voigt, "An experimental study of Byzantine-robust aggregation schemes in
  * federated learning"), which splits the vectors into two groups by their angles and keeps the larger group. The
- * attackers' vectors form a chain that leads away from the honest mean. Neighbours in the chain are so close that the
+ * attackers' vectors form a chain that leads away from the honest mean m. Neighbours in the chain are so close that the
  * clustering puts all forged vectors into the larger group.
  *
- * As in Blades, the chain starts at an honest vector v. To find v, the honest vectors are split into two groups (single
- * linkage, cosine distance). In the larger group, v is the vector with the largest angle to the honest mean m.
+ * 1. Cluster the honest vectors into two groups (single linkage, cosine distance).
+ * 2. In the larger group, find the vector v with the largest angle to m.
+ * 3. Let phi be the smallest angle between two honest vectors, less a margin.
+ * 4. The k-th attacker rotates v away from m by k * phi, but no further than the direction opposite to m.
  *
- * The attacker of rank r sends a vector on the circle through m and v, at the angle (r + 1) phi beyond v. Here phi is
- * the smallest angle between two honest vectors, less a margin. An attacker whose vector would pass the opposite of m
- * sends -length * m. Blades mixes vectors of lengths 1 and 10, and leaves the circle after the first vector of the
- * chain. Here all vectors have the same length.
+ * Adapted from the Blades library. Unlike there, all forged vectors have the same length and follow this rotation.
  *
  * @param length the length of all forged vectors; 10 in Blades
  */
@@ -76,9 +76,8 @@ export function antiClustering(length: number): VectorAttack {
 }
 
 /**
- * Splits the vectors into two groups by single linkage, and returns the larger group. The groups are the two sides of
- * the longest edge of the minimum spanning tree. Prim's algorithm crosses this edge once. So the vectors that the
- * algorithm reached before this edge form one group, and the other vectors form the second.
+ * Splits the vectors into two clusters by single linkage, and returns the larger cluster. It builds a minimum spanning
+ * tree with Prim's algorithm, and cuts the longest edge. The vectors added before that edge form one cluster.
  */
 function largerGroup(rays: readonly Float64Array[]): readonly Float64Array[] {
   const reached: Float64Array[] = []

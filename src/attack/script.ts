@@ -76,14 +76,16 @@ export interface Attacker {
 export interface Intent {
   readonly attacker: Attacker
   readonly tag: Tag
-  /** A copy that belongs to the script. */
+  /** A copy of the message's bytes, which the script may change. */
   readonly payload: Uint8Array
   /** The recipients; absent if the message is for all. */
   readonly to?: readonly PeerId[]
   /**
-   * How the message is sent: `published` messages go to their recipients at once, `offered` messages only to members
-   *   that ask for them. If an offer differs between recipients, `payload` is the version for the attacker itself or,
-   *   failing that, for the first recipient.
+   * How the message is sent:
+   *
+   * - `published`: it goes to its recipients at once.
+   * - `offered`: it goes only to members that ask for it. If members get different versions, `payload` is just one
+   *   version, preferably the attacker's own.
    */
   readonly means: 'published' | 'offered'
   /** Follows the protocol: publishes or offers the message. */
@@ -182,7 +184,10 @@ function attackerOn(mesh: Mesh, state: AttackerState, change: (isPresent: boolea
   }
 }
 
-/** Returns the mesh for the attacker's protocol code. Messages to other members become intents. */
+/**
+ * Wraps `mesh` for the attacker's honest protocol code. Messages to other members are queued in `intents`, and the
+ * script decides whether to send them.
+ */
 function captureIntents(
   mesh: Mesh,
   attacker: Attacker,

@@ -11,21 +11,30 @@ import {
   type VectorAttack,
 } from './vector-attack.ts'
 
-/** Inner-product manipulation, -tau * mean, with the most harmful tau (byzfl). */
+/**
+ * Inner-product manipulation: sends -tau times the honest mean. Searches for the most harmful tau, as the library ByzFL
+ * does.
+ */
 export const optimalIpm: VectorAttack = (view) =>
   worstOnRay(view, 'above', (center) => ({
     from: new Float64Array(center.length),
     direction: center.map((x) => -x),
   }))
 
-/** ALIE, mean + tau * standard deviation, with the most harmful tau (byzfl). */
+/**
+ * The attack "A little is enough" (ALIE): sends the honest mean + tau * standard deviation. Searches for the most
+ * harmful tau, as the library ByzFL does.
+ */
 export const optimalAlie: VectorAttack = (view) =>
   worstOnRay(view, 'above', (center) => ({
     from: center,
     direction: standardDeviation(view.honest, center, 1),
   }))
 
-/** Fall of Empires as in the EPFL attack suites: mean - x * mean, with the most harmful x. This is IPM, tau = x - 1. */
+/**
+ * The attack "Fall of Empires", as in EPFL's published code: sends (1 - x) times the honest mean, with the most harmful
+ * x. It equals the attack `ipm` with tau = x - 1.
+ */
 export const epflEmpire: VectorAttack = (view) =>
   worstOnRay(view, 'around', (center) => ({ from: center, direction: center.map((x) => -x) }))
 
@@ -65,7 +74,10 @@ interface Ray {
   readonly direction: Float64Array
 }
 
-/** The two line searches with their settings: `above` as in byzfl, `around` as in the EPFL attack suites. */
+/**
+ * Two ways to search for the most harmful strength of an attack. `above` has the settings of the library ByzFL, and
+ * `around` those of EPFL's published attack code.
+ */
 const searches = {
   above: { find: searchAbove, options: { evaluations: 20, start: 0, step: 10 } },
   around: { find: searchAround, options: { evaluations: 16, start: 0, step: 1 } },
@@ -91,12 +103,12 @@ function worstOnRay(
 }
 
 /**
- * Settings of `searchAbove` and `searchAround`. Both functions double their step as long as the harm grows, and then
- * shorten the step. A search gets stuck where the harm is constant. This happens for distant vectors if the rule
- * discards them.
+ * Settings of `searchAbove` and `searchAround`, which search for the scale factor that makes an attack most harmful.
+ * Both double their step as long as the harm grows, and then shorten it. They get stuck where the harm is constant, for
+ * example where the forged vector is so far out that the rule discards it.
  */
 export interface LineSearch {
-  /** The number of calls of `harm`. */
+  /** The budget of the search: how many factors it tries. */
   readonly evaluations: number
   /** The first factor that the search tries. */
   readonly start: number
@@ -113,8 +125,8 @@ interface Best {
 }
 
 /**
- * Returns the most harmful factor found by byzfl's search. After the doubling phase the search tries only factors above
- * the best factor.
+ * Searches for the factor that maximises `harm`, as the library ByzFL does. Doubles its step while the harm grows, then
+ * tries ever smaller steps upward from the best factor.
  */
 export function searchAbove(harm: (factor: number) => number, search: LineSearch): number {
   let { best, step, evaluations } = expand(harm, search)

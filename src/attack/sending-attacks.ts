@@ -20,9 +20,9 @@ export function silentMesh(mesh: Mesh, { isAttacked }: AttackedTags): Mesh {
 const rememberedSteps = 1000
 
 /**
- * Sends the attacker's vector only to the first `count` recipients of a step. These recipients can finish their
- * exchange early. The other members still wait for the attacker, and so miss the next vectors of the early members,
- * unless members forward messages (docs/PROOFS.md 6).
+ * Sends the attacker's vector only to the first `count` recipients of a step. The aim is to put honest members out of
+ * sync: these recipients move on to the next exchange, while the others still wait for the attacker. Members defend
+ * against this by forwarding messages (docs/PROOFS.md 6).
  */
 export function withholdingMesh(mesh: Mesh, count: number, { isAttacked }: AttackedTags = {}): Mesh {
   const chosenByStep = new Map<Step, Set<PeerId>>()
@@ -45,10 +45,11 @@ export function withholdingMesh(mesh: Mesh, count: number, { isAttacked }: Attac
 }
 
 /**
- * Delays the attacker's messages. A message for all members is sent `ms` milliseconds after the first vector of another
- * member has arrived. Any other message is sent `ms` later than the protocol requires. If the delay ends just before
- * the deadline, it slows down every exchange. If it ends at about the deadline, some members receive the vector in time
- * and others do not.
+ * Delays the attacker's messages by `ms` milliseconds. For a message to all members, the delay starts only when another
+ * member's message with the same tag arrives.
+ *
+ * A delay just short of the deadline slows down every exchange. With a delay at about the deadline, some members
+ * receive the message in time and others do not.
  */
 export function delayingMesh(mesh: Mesh, ms: Milliseconds, { isAttacked }: AttackedTags = {}): Mesh {
   return interceptMessagesLater(
@@ -70,8 +71,8 @@ async function messageOfAnother(mesh: Mesh, tag: Tag): Promise<void> {
 }
 
 /**
- * Sends an old payload under the current tag: the payload of `age` steps ago, or the latest payload before that step.
- * If there is no old payload, sends the honest payload.
+ * Replaces each attacked payload with an old one: the newest that is at least `age` steps old. The tag stays current.
+ * Sends the honest payload until one is old enough.
  */
 export function replayingMesh(mesh: Mesh, age: number, { isAttacked }: AttackedTags): Mesh {
   const history = new SentPayloads(age)
@@ -86,9 +87,8 @@ export function replayingMesh(mesh: Mesh, age: number, { isAttacked }: AttackedT
 }
 
 /**
- * Sends the honest message, and then repeats an old message under the old tag: the message of `age` steps ago, or the
- * latest message before that step. `age` must exceed the window of the attacker's own mesh, which refuses repeated
- * messages within the window. Honest members drop the old message as stale.
+ * After each honest message, also resends an old one with its original tag: the newest that is at least `age` steps
+ * old. Honest members drop it as stale. `age` must exceed the window, or the attacker's own mesh refuses the duplicate.
  */
 export function staleMesh(mesh: Mesh, age: number, { isAttacked }: AttackedTags): Mesh {
   const history = new SentPayloads(age)
@@ -123,10 +123,7 @@ class SentPayloads {
     for (const step of bySteps.keys()) if (step < found) bySteps.delete(step)
   }
 
-  /**
-   * Returns the payload of `age` steps before `message`. If there was no payload at that step, returns the latest
-   * payload before that step, because not every protocol sends at every step.
-   */
+  /** Returns the newest stored payload for this kind of message that is at least `age` steps older than `message`. */
   find(message: InterceptedMessage): { readonly step: Step; readonly payload: Uint8Array } | undefined {
     const bySteps = [...(this.#byMessage.get(keyWithoutStep(message)) ?? [])]
     const found = bySteps.findLast(([step]) => step <= message.tag.step - this.#age)
@@ -150,9 +147,8 @@ const stepFactor = 10_000
 const emptyPayload = new Uint8Array()
 
 /**
- * Sends the honest message, and then repeats it under `count` more rounds. If the protocol has no tags for these
- * rounds, the attacker's own mesh refuses the repeated messages. The attacker then sends empty messages for steps far
- * ahead instead.
+ * Floods the receivers: sends each honest message, and then `count` copies with made-up round numbers. If the protocol
+ * does not allow these round numbers, sends empty messages for steps far ahead instead.
  */
 export function floodingMesh(mesh: Mesh, count: number, { isAttacked }: AttackedTags): Mesh {
   return interceptMessages(
@@ -171,7 +167,7 @@ export function floodingMesh(mesh: Mesh, count: number, { isAttacked }: Attacked
   )
 }
 
-/** Sends `length` random bytes. @param length undefined for the length of the honest payload */
+/** Replaces each attacked payload with random bytes: `length` of them, or by default as many as the payload has. */
 export function garbageMesh(mesh: Mesh, length: number | undefined, { isAttacked }: AttackedTags): Mesh {
   return interceptMessages(
     mesh,

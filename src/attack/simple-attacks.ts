@@ -23,17 +23,21 @@ export const cancel: VectorAttack = ({ honest, attackers }) =>
   Float32Array.from(mean(honest), (x) => -(honest.length / attackers) * x)
 
 /**
- * Adapts `attack` to attackers that cannot see honest vectors, as in Garfield. The attack gets the attackers' own
- * unforged vectors instead. A lone attacker has only one vector, so ALIE then estimates a standard deviation of 0.
+ * Adapts `attack` to attackers that cannot see honest vectors, as in the Garfield library. In their place, `attack`
+ * gets the vectors that the attackers computed honestly. For a lone attacker this is a single vector, so attacks that
+ * use the standard deviation, such as ALIE, find it to be 0.
  */
 export function fromAttackersVectors(attack: VectorAttack): VectorAttack {
   return (view) => attack({ ...view, honest: view.colluding })
 }
 
 /**
- * Dissensus (He, Karimireddy, Jaggi, "Byzantine-robust decentralized learning via ClippedGossip", 2022): sends the
- * recipient's own vector x, minus epsilon / attackers times the sum of (v - x) over all honest vectors v. Epsilon = 1
- * cancels the pull of plain averaging towards the other members; a larger epsilon drives members apart. The formula
+ * Dissensus (He, Karimireddy, Jaggi, "Byzantine-robust decentralized learning via ClippedGossip", 2022) keeps honest
+ * members from converging. A recipient whose own vector is x gets:
+ *
+ *     x - (epsilon / attackers) * (sum of v - x over all honest vectors v)
+ *
+ * Under plain averaging, epsilon = 1 leaves the recipient at x, and a larger epsilon drives members apart. The formula
  * assumes that all members are neighbours of equal weight.
  */
 export function dissensus(epsilon: number): PerRecipientAttack {
@@ -78,8 +82,8 @@ export function bitFlip(bit: number, rate: number): VectorAttack {
 }
 
 /**
- * Sends the attacker's own vector, with each coordinate set to 0 with probability `share`: "drop" in Garfield. (The
- * published code discards the result and sends the vector unchanged.)
+ * Sends the attacker's own vector, with each coordinate set to 0 with probability `share`. The Garfield library calls
+ * this attack "drop", although its implementation sends the vector unchanged.
  */
 export function drop(share: number): VectorAttack {
   return ({ own, random }) => own.map((x) => (random.uniform() < share ? 0 : x))

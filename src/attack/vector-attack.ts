@@ -11,7 +11,8 @@ export interface AttackView {
   /** The vector that the attacker would send if it were honest: [d]. */
   readonly own: Float32Array
   /**
-   * The vectors that the attackers would send if they were honest, as far as this attacker knows them: at least `own`.
+   * The vectors that the attackers would send if they were honest. Contains `own`, and those of fellow attackers if
+   * known.
    */
   readonly colluding: readonly Float32Array[]
   /** The number of attackers, including this attacker. */

@@ -108,7 +108,7 @@ async function optionsOf(flags: AggregateFlags, given: InputVectors): Promise<Ag
   return options as AggregateOptions
 }
 
-/** Returns the rule with the parameters of `--param`. The parser rejects a parameter that appears twice. */
+/** Returns the text of `--rule` with the `--param` values appended. Does not check for duplicates. */
 function ruleOf({ rule, param }: AggregateFlags): string {
   const misspelled = param.find((pair) => !/^[^=\s,:>]+=[^,>]+$/.test(pair))
   if (misspelled !== undefined)
@@ -121,7 +121,7 @@ function ruleOf({ rule, param }: AggregateFlags): string {
   return withParameters(rule, param)
 }
 
-/** Returns the position of the caller's own vector. The rule checks that a vector with this position exists. */
+/** Converts the value of `--own` to an index into the input vectors. Does not check the index's upper bound. */
 function positionOf(own: string, { ids }: InputVectors): number {
   const position = ids === undefined ? Number(/^\d{1,9}$/.test(own) ? own : Number.NaN) : ids.indexOf(own)
   if (position >= 0) return position
@@ -223,8 +223,8 @@ export function explanationLines({ explanation, n, f, ids }: ExplanationTable): 
 }
 
 /**
- * Returns the heading and the cells of the column of distances. If the rule measures distances between pairs of
- * vectors, a cell shows the median distance of its vector to the others.
+ * Returns the heading and cells of the distance column that `--explain` prints. For a rule that uses pairwise
+ * distances, such as Krum, each cell is one vector's median distance to the others.
  */
 function columnOf({ of, distances }: MeasuredDistances, n: number): [string, string[]] {
   if (of !== 'pairs')

@@ -33,18 +33,21 @@ export interface BreakReport {
   readonly f: number
   readonly byzantine: number
   readonly seed: number
-  /** The harm in a run without an attack. The run has the same members and the same number of steps. */
+  /**
+   * The baseline: the harm score of the same run without an attack. The score is 0 if the honest members reach their
+   * optimum, and 1 if they end as far from it as they began.
+   */
   readonly unharmed: number
   /** Sorted by harm, the most harmful attack first. */
   readonly attacks: readonly AttackHarm[]
 }
 
 export interface AttackHarm extends BreakingPoint {
-  /** The harm of the attack minus `unharmed`; 0 or less if the attack does no harm. */
+  /** How much `harm` exceeds that of a run without an attack. 0 or less if the attack does no harm. */
   readonly above: number
 }
 
-/** A no-op attack for the baseline run. It gives the baseline the same honest members as the attacked runs. */
+/** An attack that changes nothing. The baseline run uses it, so that the same members count as honest in all runs. */
 const following = 'drop:share=0'
 
 /**
@@ -91,8 +94,8 @@ interface Rules {
 }
 
 /**
- * Returns a function that measures the harm of an attack. It trains on the quadratic task, whose honest optimum is
- * known and whose runs take a fraction of a second.
+ * Returns a function that simulates a run under an attack and scores the harm: sqrt(final loss / initial loss). The
+ * runs minimise a quadratic function, so the optimum is known and a run takes less than a second.
  */
 function harmIn(flags: BreakFlags, rules: Rules, signal: AbortSignal) {
   const harms = new Map<string, Promise<number>>()

@@ -65,11 +65,11 @@ interface PhaseReport {
   readonly phase: string
   readonly rule: string
   readonly bound: string
-  /** The number of members that the bound requires; null if no number suffices. */
+  /** The smallest n that satisfies the condition in `bound`, such as `n >= 3f+1`; null if no n does. */
   readonly needed: number | null
-  /** The proven factor by which a round shrinks the spread; null if no contraction is proven. */
+  /** The proven factor by which a round shrinks the differences between honest vectors; null if nothing is proven. */
   readonly factor: number | null
-  /** The measure of spread that `factor` applies to; null if no contraction is proven. */
+  /** The measure of distance between honest vectors that a round shrinks by `factor`; null if nothing is proven. */
   readonly of: string | null
   /** The source of the proof; null if no contraction is proven. */
   readonly source: string | null
@@ -148,10 +148,7 @@ export function formatCheck({
   ]
 }
 
-/**
- * Formats the last line of the output. A refusal needs no reason here, because the earlier lines give one for each
- * failed phase.
- */
+/** Formats the last line of `medoid check`, which says whether the swarm is proven, unproven or refused. */
 const verdict: Readonly<Record<Guarantee['standing'], (sentence: string) => string>> = {
   proven: (sentence) => `proof      ${sentence}`,
   'outside-proof': () => 'no proof   medoid up starts it only with --outside-proof',

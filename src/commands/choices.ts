@@ -20,7 +20,7 @@ export const backendChoices: readonly string[] = ['auto', ...backendNames]
 export const modelChoices: readonly string[] = modelNames
 export const kernelChoices: readonly string[] = kernelNames
 export const engineChoices: readonly string[] = ['auto', ...engineNames]
-/** The choices for `medoid conformance`. `engineLabels` explains them. */
+/** The engines whose gradients `medoid conformance` can test. `engineLabels` explains the names. */
 export const gradientChoices: readonly string[] = [...engineNames, 'wasm', 'tfjs', 'check']
 export const lossChoices: readonly string[] = lossNames
 export const attackChoices: readonly string[] = Object.keys(attackTable)

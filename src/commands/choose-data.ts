@@ -32,7 +32,7 @@ function isOfSwarm({ document, signed }: Membership, origin: Exclude<Origin, { k
   return signed.roster.members.some(({ peer }) => origin.address.endsWith(`/p2p/${peer}`))
 }
 
-/** Whether `description` is what a founder would sign for the given swarm file. */
+/** Whether a swarm's signed `description` matches the settings of the given swarm file. */
 function isDescribedBy(description: string, { settings, modelKind }: ResolvedSwarm): boolean {
   if (modelKind !== 'file') return description === formatSwarmDescription(settings)
   // If the model is a file, the founder adds facts about the model and its data to the settings before it signs them.

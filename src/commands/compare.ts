@@ -154,8 +154,10 @@ function costsOf({ steps, cost }: ComparedSystem): string[] {
 }
 
 /**
- * Returns the notes below the table. A note says that a system refused steps, or that its costs were not measured under
- * the reference attack.
+ * Returns the footnotes of the table. A row gets a footnote if:
+ *
+ * - some of its steps were refused, and so left the model unchanged; or
+ * - its costs come from a run under a different attack than usual.
  */
 function notesOf({ attacks, systems }: ComparisonPoint): string[] {
   return systems.flatMap(({ system, cells, cost, steps }) => {

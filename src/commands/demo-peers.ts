@@ -29,8 +29,8 @@ export interface DemoProcess extends DemoPeer {
 }
 
 /**
- * Creates a key for each peer in a directory under `root`, and makes the peers with the highest ids the attackers. Data
- * shares are also assigned in id order, so the attackers' data depend only on the seed, not on the random keys.
+ * Creates a directory and a key for each peer under `root`. The peers with the highest ids become the attackers. Data
+ * are also dealt in id order, so the attackers always get the last shares, although keys are random.
  */
 export async function createPeers(
   root: string,

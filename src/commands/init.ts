@@ -70,8 +70,8 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
 }
 
 /**
- * Returns `name=value` assignments for the protocol `local-steps` and its default training settings. Returns none if
- * the user's assignments in `set` name a protocol or rule out local steps.
+ * Returns `name=value` assignments that select the protocol `local-steps` and its default training settings. Returns
+ * none if the user's `set` already chooses a protocol, or contains `synchrony.policy=reliable`.
  */
 function localStepsDefaults(set: readonly string[]): string[] {
   const given = (name: string) => set.findLast((text) => text.startsWith(`${name}=`))?.slice(name.length + 1)

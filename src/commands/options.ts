@@ -14,7 +14,11 @@ export interface OriginFlags {
   readonly mdns?: boolean
 }
 
-/** @throws COMMAND_CONFLICT, COMMAND_BAD_OPTION, PEER_BAD_ADDRESS; SWARM_* if the file is invalid */
+/**
+ * Decides from the flags whether this peer founds a swarm, joins one, or resumes its earlier one.
+ *
+ * @throws COMMAND_CONFLICT, COMMAND_BAD_OPTION, PEER_BAD_ADDRESS; SWARM_* if the file is invalid
+ */
 export async function readOrigin({ swarm, join, swarmId, mdns }: OriginFlags): Promise<Origin> {
   if (swarm !== undefined && join !== undefined)
     throw commandError({ code: 'COMMAND_CONFLICT', options: '--swarm and --join' })

@@ -23,11 +23,11 @@ const addressSchema = z.object({
 })
 
 export interface WatchOptions {
-  /** The directory of the record. */
+  /** The directory in which the run's history is recorded. */
   readonly directory: string
   /** Whether to serve the page. The run is recorded in either case. */
   readonly page: boolean
-  /** Called if the record or the page fails, for example because the disk is full. */
+  /** Called if recording the run or serving the page fails, for example because the disk is full. */
   readonly warn: (message: string) => void
 }
 
@@ -123,7 +123,7 @@ export async function open(
     await new Promise((resolve) => signal.addEventListener('abort', resolve, { once: true }))
 }
 
-/** Returns the directories under `.medoid`, the one with the latest record first. */
+/** Returns the directories under `.medoid` that hold recorded runs, the most recently written first. */
 function recentDirectories(): string[] {
   const changedMs = (directory: string) => statSync(recordPath(directory)).mtimeMs
   return (existsSync(stateRoot) ? readdirSync(stateRoot) : [])

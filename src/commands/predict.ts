@@ -11,7 +11,7 @@ import { checkOutputFile, writeOutputFile } from './output-file.ts'
 export interface PredictFlags extends TrainedFlags {
   /** The file for the predictions. @default the predictions are printed */
   readonly out?: string
-  /** For tables: the column that names the rows. */
+  /** For tables: the column whose value identifies each row in the output, such as a patient id. */
   readonly id?: string
   /** For models of text: the number of tokens to write. */
   readonly length: number
@@ -126,9 +126,8 @@ function readerOf({ settings, facts }: SampleFormat): (outputs: Float32Array) =>
 }
 
 /**
- * Returns the most likely class. Unnamed classes are numbered from 0. If the model has only one output, it is read as
- * the logit of the second of two classes. If it has more outputs than `classes`, the extra ones are ignored, as in
- * training.
+ * Returns the most likely class, by name or else by index. A single output is the logit of class 1 against class 0.
+ * Outputs beyond the number of `classes` are ignored, as in training.
  */
 function classOf(outputs: Float32Array, classes: readonly string[]): Prediction {
   const logits =

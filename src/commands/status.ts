@@ -144,14 +144,14 @@ function linkText({
   return `; ${route}${by}${over}${roundTrip}, ${Math.round(100 * loss)} % of probes lost`
 }
 
-/** Formats the spread before and after an agreement; only one spread if the agreement had a single round. */
+/** Formats how far apart the members' vectors were in the first round and, if there were several, in the last. */
 function spreadText({ before, after, unproven, exchanges }: NonNullable<DaemonStatus['model']>): string {
   const spreads = [before, ...(after === undefined ? [] : [after])].map((spread) => spread.toPrecision(3))
   const label = unproven === 0 ? [] : [`beyond the proof in ${unproven} of ${exchanges.length} rounds`]
   return [spreads.join(' -> '), ...label].join(', ')
 }
 
-/** Describes when the guarantee did not hold during the run. */
+/** Returns lines that say how often the proven guarantee was lost because members or vectors were missing. */
 function quorumText({ quorum, unprovenRounds, outsideProof }: DaemonStatus): string[] {
   if (outsideProof) return []
   return [

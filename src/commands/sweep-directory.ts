@@ -53,7 +53,7 @@ export class ResultWriter {
   readonly #onFailure: (reason: string) => void
   readonly #unwritten: FinishedRun[] = []
   #hasFailed = false
-  /** The last call of `#write`. Each call waits for the previous one, because a call writes all unwritten results. */
+  /** The latest queued call of `#write`. Calls must not overlap, or they would write the same result twice. */
   #writing: Promise<boolean> = Promise.resolve(true)
 
   /** @param onFailure called the first time that writing a result fails */

@@ -133,8 +133,8 @@ function seedsOf({ accuracy, loss, runs }: ArmSummary): string {
 }
 
 /**
- * Describes the contraction: the mean percentage of the spread that remains after an agreement, and how many agreements
- * did not shrink the spread.
+ * Formats how much of the distance between honest vectors remains after an agreement, on average: `40 %`. Also counts
+ * agreements that did not reduce the distance: `40 %, 2 of 50 not shrunk`.
  */
 function describeContraction(contraction: MeasuredContraction | null): string {
   if (contraction === null || contraction.factor === null) return ''
@@ -148,8 +148,8 @@ function digits(range: Range | null): string {
 }
 
 /**
- * Returns notes on an arm's unfinished runs, missing guarantees, refused steps, and rounds that fell back to the
- * trimmed mean.
+ * Returns the problems of an arm for the summary table, such as `2 diverged, outside the proof`. Empty if there were
+ * none.
  */
 function notesOf({ outcomes, standing, sentence, runs, fallbackRounds, refusedSteps }: ArmSummary): string {
   const others = (['diverged', 'stalled', 'refused'] as const).flatMap((outcome) => {

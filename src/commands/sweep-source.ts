@@ -14,7 +14,7 @@ export class SweepSource implements RunSource {
   readonly #arms: ReadonlyMap<Arm, readonly Run[]>
   readonly #steps = new Map<Run, number>()
   readonly #endings = new Map<Run, RunEnding>()
-  /** The figures of each seed, by arm and step. */
+  /** Measurements such as loss and accuracy. The outer key is the arm and the step, the inner key is the seed. */
   readonly #figures = new Map<string, Map<number, Figures>>()
   /** The points of the curves that have changed since the last call of `sample`, by arm and step. */
   readonly #points = new Map<string, CurvePoint>()

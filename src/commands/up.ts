@@ -66,11 +66,11 @@ export interface UpContext {
   readonly signal: AbortSignal
 }
 
-/** The time between two updates of the live line. */
+/** How often the status line is redrawn on a terminal. */
 const liveMs = 200
-/** The time between two printed lines, if the output has no live line. */
+/** How often a new status line is printed when it cannot be redrawn in place, as in a pipe or with `--json`. */
 const plainMs = 5_000
-/** The name of this peer on its page. */
+/** The label of this peer on the page in the browser. */
 const ownName = 'this peer'
 
 export async function up(typed: UpFlags, { stdout, stderr, signal }: UpContext): Promise<DaemonReport> {
@@ -157,7 +157,7 @@ export async function up(typed: UpFlags, { stdout, stderr, signal }: UpContext):
   }
 }
 
-/** Opens the log. If the log and the live line share a terminal, log lines are printed above the live line. */
+/** Opens the log. On a terminal, log lines are printed above the status line, which is redrawn in place. */
 function openLog({ logLevel, log: format }: UpFlags, screen: Screen, stderr: LossyStream): Log {
   const output = new LossyOutput(stderr, (lines) =>
     log.warn('part of the log could not be written', { lines }),
@@ -171,8 +171,11 @@ function openLog({ logLevel, log: format }: UpFlags, screen: Screen, stderr: Los
 }
 
 /**
- * Fills in the model's dimension and `firstModel` from the founder's training script, where the swarm file leaves them
- * open. A joiner's `origin` is returned unchanged.
+ * Completes a founder's settings for use with a training script. Unless the swarm file sets these values:
+ * - the number of parameters and `firstModel` come from the script;
+ * - the protocol `local-steps` gets `local=1`, so that each round calls the script once.
+ *
+ * Any other kind of `origin` is returned unchanged.
  */
 function withModelOf({ dimension, firstModel: found }: ExternalLearner, origin: Origin): Origin {
   if (origin.kind !== 'found') return origin

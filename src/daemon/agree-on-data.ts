@@ -39,8 +39,8 @@ export interface MeetingOptions {
 }
 
 /**
- * Waits until all members have read their data. After `timeoutMs`, n - f members are enough. A member that
- * starts late continues as soon as summaries from more than f members have arrived.
+ * Waits until all members have read their data. After `timeoutMs`, n - f members are enough. The wait also ends if more
+ * than f members have already moved on and sent the summaries of their data.
  */
 export async function meetForData(
   mesh: Mesh,

@@ -26,7 +26,7 @@ export class AwaitedMembers {
     for (const channel of this.#watchers) channel.push(this.#current)
   }
 
-  /** See `Mesh.presence`. */
+  /** Yields the set of members to wait for: once at the start, and again after every change. */
   async *watch(signal: AbortSignal): AsyncGenerator<ReadonlySet<PeerId>, void> {
     const channel = new Channel<ReadonlySet<PeerId>>()
     channel.push(this.#current)

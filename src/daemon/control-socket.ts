@@ -24,7 +24,7 @@ const requestSchema = z.discriminatedUnion('ask', [
 const changeAnswerSchema = z.object({
   id: z.string(),
   isDecided: z.boolean(),
-  /** The votes that an undecided change has, and the votes that it needs. */
+  /** How many members have voted for the change, while it is undecided. It passes with `needed` votes. */
   signed: z.number(),
   needed: z.number(),
   /** A sentence that says what is proven for the swarm once the change is applied. */
@@ -50,7 +50,11 @@ export interface ControlSocket {
   close(): Promise<void>
 }
 
-/** @param roster returns undefined until the swarm is complete */
+/**
+ * Opens the control socket at `path`, which answers status requests and takes the operator's votes.
+ *
+ * @param roster returns the handler for votes, or undefined while the swarm has no roster yet
+ */
 export async function serveControl(
   path: string,
   status: () => DaemonStatus,

@@ -57,8 +57,8 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
 }
 
 /**
- * Creates the model file if this peer founds a swarm without a custom learner, because the founder must sign the file's
- * digest. Returns `options.origin`, with updated settings if the file was created.
+ * Creates the founder's model file, whose digest the founder must sign, and returns `options.origin` with updated
+ * settings. For any other peer, or with a custom learner, returns `options.origin` unchanged.
  */
 async function settleModel({ options, data, signal }: PeerContext): Promise<Origin> {
   const { origin, dataset, backend, learner } = options

@@ -30,8 +30,8 @@ import { repeatPublished } from './repeat-published.ts'
 import type { ResolvedSwarm } from './resolve-swarm.ts'
 
 /**
- * Returns complete settings. Columns, classes and vocabulary that the swarm file does not list come from the
- * founder's data.
+ * Completes the data settings from a summary of the founder's data. Fills in a table's columns, the classes unless they
+ * are listed, and the size of a vocabulary of characters.
  */
 export function settleData(settings: DataSettings, { numbers, terms, words }: Summary): DataSettings {
   const { kind, target, predict, inputs, vocabulary } = settings
@@ -114,8 +114,8 @@ function needsFacts({ kind, normalise, tokens }: DataSettings): boolean {
 const maxFactsBytes = 16 * maxSummaryBytes
 
 /**
- * Returns the shared facts about the data. Takes part in the agreement on them. In case the agreement has already
- * ended, also asks the other members for the agreed facts. Whichever result arrives first is used.
+ * Agrees with the other members on the facts about the data, such as means and categories. The others may have agreed
+ * already, so this member asks them for their result at the same time. Returns whichever result comes first.
  */
 function agreeOrFetch(mesh: Mesh, options: FactsOptions): Promise<Summary> {
   const { swarm, fetchFile } = options

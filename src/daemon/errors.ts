@@ -87,7 +87,7 @@ export type DaemonProblem =
       readonly role: string
       readonly members: number
       readonly away: number
-      /** The number of members with this role that may be absent. */
+      /** How many members with this role may be disconnected before the proven guarantee is lost. */
       readonly tolerated: number
       readonly standing: string
     }

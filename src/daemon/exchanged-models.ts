@@ -1,4 +1,4 @@
-/** Finds the model for a returning member in the messages that the other members send to all. */
+/** Lets a member that was away recover the current model from the models that the other members broadcast. */
 import { combineGathered } from '../agreement/combine-gathered.ts'
 import type { AgreementRule, Combine } from '../agreement/rule.ts'
 import { type Decoder, decodeDelivery, streamedF32 } from '../mesh/codec.ts'
@@ -11,7 +11,7 @@ export interface ExchangedModelsOptions {
   readonly mesh: Mesh
   /** Returns the tag under which members exchange the models of `step`. */
   readonly models: (step: Step) => Tag
-  /** Undefined if members exchange models in every step. */
+  /** Set for protocols that fetch the current model themselves. Undefined if members exchange models in every step. */
   readonly catchUp: CatchUp | undefined
   /** The number of the last step, as the settings say. */
   readonly steps: Step
@@ -27,8 +27,8 @@ export interface ExchangedModelsOptions {
 type Arrivals = Map<Step, Set<PeerId>>
 
 /**
- * Gives a returning member the aggregate of n - f models that the other members broadcast. Protocols with `catchUp`
- * fetch the current model themselves, and need this class's aggregate only after the last step.
+ * Gives a returning member a current model: the aggregate of n - f models that the other members broadcast. If the
+ * protocol fetches the current model itself (option `catchUp`), the aggregate is needed only for the final model.
  */
 export class ExchangedModels implements ModelSource {
   readonly #options: ExchangedModelsOptions
@@ -79,8 +79,9 @@ export class ExchangedModels implements ModelSource {
   }
 
   /**
-   * Returns how many members' messages complete a step: `quorum` for models, but at most 2f + 1 for updates. The swarm
-   * needs only 2f + 1 updates to continue, so a returning member that waited for more might never catch up.
+   * Returns how many members must have sent their message before a step counts as complete:
+   * - for whole models, `quorum`;
+   * - for updates, at most 2f + 1. The swarm continues with that many, so more may never arrive.
    */
   #quorumOf(arrivals: Arrivals): number {
     const { f, quorum } = this.#options

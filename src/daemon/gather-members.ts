@@ -38,7 +38,7 @@ export interface GatheredSwarm {
   readonly membership: Membership
   /** The roster with all changes that this peer knows. */
   readonly history: RosterHistory
-  /** The undecided changes that the operator requested before this peer restarted. */
+  /** Roster changes that the operator requested before this peer restarted, and that are still undecided. */
   readonly requests: readonly ChangeRequest[]
   /** Returns the addresses of the current members. */
   readonly addresses: () => AddressBook

@@ -119,8 +119,8 @@ export async function fetchLatestModel(
 }
 
 /**
- * Fetches a file from all other members in parallel, and passes each copy to `take`. Resolves with the first result
- * that is not undefined.
+ * Fetches a file from all other members in parallel, and passes each copy to `take`. `take` returns undefined to wait
+ * for more copies, or a value with which the promise resolves.
  */
 function fetchFromAll<T>(
   file: Omit<FileRequest, 'signal'>,

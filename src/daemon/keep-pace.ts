@@ -15,10 +15,10 @@ export interface KeepPaceOptions {
 }
 
 /**
- * Returns a learner that waits for the trainer only until the swarm moves on. Once more than `maxAttackers`
- * members have passed the step, `gradient` returns zeros. The trainer's late gradient is used in a later step.
+ * Wraps `learner` so that a slow training script cannot leave this peer behind the swarm for good.
  *
- * Without the zeros, this peer would never catch up with the swarm.
+ * Once more than `maxAttackers` other members have finished the step, `gradient` stops waiting for the script and
+ * returns zeros. The script's late gradient is used in a later step.
  */
 export function keepPace(
   learner: ExternalLearner,

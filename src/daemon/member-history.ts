@@ -5,10 +5,13 @@ import type { DaemonStatus } from './status.ts'
 
 type History = NonNullable<DaemonStatus['members'][number]['history']>
 
-/** The number of steps in `recent`. */
+/** How many of the latest steps a member's history lists one by one. */
 const recentSteps = 30
 
-/** If the rule assigns no weights, a vector counts as ignored when its `distance` exceeds this threshold. */
+/**
+ * A vector counts as ignored if it is more than this many times as far from the aggregate as a typical vector. Used
+ * only for rules that assign no weights.
+ */
 const farDistance = 3
 
 /** If the rule assigns weights, a vector counts as ignored if its weight is below this fraction of the mean weight. */
@@ -40,7 +43,7 @@ export class MemberHistories {
     }
   }
 
-  /** Returns the member's fields of the status. */
+  /** Returns a copy of the member's history, to spread into its status. Returns `{}` if it has no history. */
   of(peer: PeerId): { readonly history?: History } {
     const history = this.#histories.get(peer)
     return history === undefined ? {} : { history: { ...history } }

@@ -28,7 +28,10 @@ export interface OpenLearnerOptions {
   readonly swarm: ResolvedSwarm
   readonly members: readonly Member[]
   readonly self: PeerId
-  /** This member's share of the data, if the roster has changed. @default its position among the members that train */
+  /**
+   * Which part of the data this member trains on: part `index` of `members` parts. Given if the roster has changed.
+   * @default one part for each member that trains, in the order of the member list
+   */
   readonly share?: { readonly members: number; readonly index: number } | undefined
   readonly learner?: Learner | undefined
   readonly backend: BackendChoice
@@ -49,7 +52,7 @@ export interface FileModel {
   /** The path of this member's own data. */
   readonly source: string
   readonly samples: DataSettings
-  /** The facts about the data that all members share. */
+  /** The statistics of the data on which the members have agreed, such as the means and categories of columns. */
   readonly facts: Summary
 }
 

@@ -26,7 +26,10 @@ import type { StatusTracker } from './status-tracker.ts'
 
 /** The parts that a peer needs to return to its run after an interruption. */
 export interface Recovery {
-  /** A mesh that publishes messages of a step only after the step has been reserved on disk. */
+  /**
+   * A mesh that records a step as used, on disk, before it publishes any message of that step. This keeps a restarted
+   * peer from signing conflicting messages for the same step.
+   */
   readonly mesh: Mesh
   readonly greeter: Greeter
   readonly rules: RecoveryRules
@@ -48,7 +51,7 @@ export interface Recovery {
 
 /** What a process keeps when the roster changes. */
 export interface KeptState {
-  /** See `Recovery.firstModel`. */
+  /** The model with which all members started the run, [d]. Set only if `Protocol.catchUp` is set. */
   firstModel?: Float32Array
   /** The model after the last complete step. */
   latest?: StepModel
@@ -64,13 +67,14 @@ export interface OpenRecoveryOptions {
   readonly kept: KeptState
   readonly fetchFile: FetchFile
   readonly combine: Combine
-  /** The number of changes that the current roster has. */
+  /** The number of membership changes since the founder's roster. */
   readonly changes: number
 }
 
 /**
- * Loads the latest model, and creates the recovery rules. The model comes from memory, from the checkpoint or, for a
- * new member, from other members. Returns undefined if the protocol does not let members return.
+ * Prepares this peer to rejoin the run after an interruption, and loads the latest model. The model comes from memory,
+ * from the checkpoint or, for a new member, from other members. Returns undefined if the protocol does not let members
+ * return.
  */
 export async function openRecovery(
   { data, log, fail, cleanup, signal }: PeerContext,

@@ -48,7 +48,7 @@ export interface DaemonOptions {
    */
   readonly mdns?: boolean | undefined
   /**
-   * The backend that computes gradients of the built-in models.
+   * The backend that computes gradients. Not used with `learner`.
    * @default auto: the fastest backend on this machine
    */
   readonly backend?: BackendChoice | undefined

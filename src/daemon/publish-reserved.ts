@@ -10,11 +10,11 @@ import { wrapMesh } from '../mesh/wrap-mesh.ts'
 import type { RecoveryRules } from './recovery-rules.ts'
 
 /**
- * Returns a mesh that publishes only messages that `rules` currently allow. It drops all others, such as
- * messages of an interrupted step.
+ * Wraps `mesh` so that a step is recorded on disk before any of its messages is published. Drops the messages that
+ * `rules` forbid, such as those of an interrupted step.
  *
- * @param record writes the number of the last reserved step to disk. If `record` rejects, nothing more is
- *   published, and `publish` rejects with the same error
+ * @param record writes to disk the highest step for which this process may publish. If it rejects, no more training
+ *   messages are published, and `publish` rejects with the same error
  */
 export function publishReserved(
   mesh: Mesh,
@@ -22,7 +22,7 @@ export function publishReserved(
   record: (floor: Step) => Promise<void>,
 ): Mesh {
   let recorded = Promise.resolve()
-  /** Reserves the step if necessary. Resolves with whether a message of `step` may then be published. */
+  /** Resolves to true if messages of `step` may be published. First records the step on disk, if necessary. */
   const isAllowed = async (step: Step): Promise<boolean> => {
     if (!rules.mayPublish(step)) return false
     const floor = rules.reserve(step)

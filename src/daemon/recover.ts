@@ -22,7 +22,7 @@ export interface RecoveryOptions {
   readonly greeter: Pick<Greeter, 'states' | 'onChange' | 'greetAll' | 'completed'>
   readonly rules: RecoveryRules
   readonly source: ModelSource
-  /** See `Protocol.handsOver`. */
+  /** Whether a member that returns after an absence requests the current model from others (`Protocol.handsOver`). */
   readonly handsOver: boolean
   readonly role: 'peer' | 'server' | 'worker'
   /** The last step that the learner's loaded model has completed. */
@@ -41,8 +41,8 @@ export interface RecoveryOptions {
   readonly onModel: (model: StepModel) => void
   readonly onWait: (from: Step, why: WaitReason) => void
   /**
-   * Called when this peer begins to take part. `missed` is the number of models that it has taken over while it
-   * waited.
+   * Called when this peer starts or resumes training at `step`. `missed` counts how often it adopted the other members'
+   * model while it was waiting.
    */
   readonly onLearn: (step: Step, missed: number) => void
   /** Called while this peer waits to take part. `members` are the missing members. */
@@ -215,9 +215,12 @@ class Recovery {
   }
 
   /**
-   * Records the model of a completed step. Under protocols in which returning members request the model (`handsOver`),
-   * every member except a worker also announces the step. It does so after each block of steps, at the end of the run,
-   * and when another member is waiting to return at the next step.
+   * Records the model of a completed step.
+   *
+   * If `handsOver` is set, returning members request this model from others. So this peer, unless it is a worker, also
+   * announces the completed step in a hello:
+   * - every `blockSteps` steps, and after the last step;
+   * - when another member is waiting to rejoin at the next step.
    */
   #setModel(model: StepModel): void {
     const { greeter, rules, onModel, handsOver, role, steps } = this.#options
@@ -232,9 +235,8 @@ class Recovery {
   }
 
   /**
-   * Waits until a majority of the members is connected. This matters for protocols that take steps without a quorum.
-   * There, a partitioned member would otherwise finish the run alone, and on reconnecting would make the others skip to
-   * the end.
+   * Waits until a majority of the members is connected. Some protocols can take steps without a quorum. Without this
+   * wait, a member that is cut off would finish the run alone. On its return, the others would then skip to the end.
    */
   async #waitForMajority(signal: AbortSignal): Promise<void> {
     const { mesh, rules, onMissing, steps } = this.#options
@@ -302,8 +304,8 @@ class Recovery {
   }
 
   /**
-   * Reports the missing members. Returns the time at which the wait counts as a stall, or infinity if this time
-   * has passed.
+   * Passes the members whose hello is missing to `onMissing`. Returns the time from which this peer's wait can count as
+   * stalled, or Infinity if that time has already passed.
    */
   #reportMissing(now: Milliseconds): Milliseconds {
     const { greeter, onMissing, rules } = this.#options

@@ -16,12 +16,12 @@
 import type { Milliseconds, PeerId, Step } from '../mesh/mesh.ts'
 
 /**
- * The default number of steps in a block. A member reserves steps on disk, a block at a time, before it publishes
- * messages for them.
+ * How many steps a member reserves with one disk write, by default. A member reserves a step before it publishes in
+ * that step, so that it never repeats the step after a crash.
  */
 export const blockSteps = 8
 
-/** The maximum time that a member waits for a step before it moves on to the next block of steps. */
+/** The cap on the doubling timeout after which a member gives up a stalled step. */
 const maxPatienceMs: Milliseconds = 10 * 60_000
 
 /**
@@ -38,7 +38,9 @@ export interface RecoverySettings {
   readonly self: PeerId
   /** All members, including `self`. */
   readonly members: readonly PeerId[]
-  /** The servers among `members`, and the bound on attackers among them. `f` and `quorum` do not count servers. */
+  /**
+   * Which `members` are servers, and how many servers may attack. `f` and `quorum` below apply to the other members.
+   */
   readonly servers?: Omit<Group, 'quorum'>
   readonly f: number
   /** The number of members that must send a value before an exchange can end: n - f. */
@@ -52,15 +54,15 @@ export interface RecoverySettings {
   readonly deadlineMs: Milliseconds
   /** How long members wait for each other before the first step. */
   readonly readyTimeoutMs: Milliseconds
-  /** @default `blockSteps` */
+  /** How many steps a member reserves with one disk write. @default 8 */
   readonly blockSteps?: number
 }
 
 /** The state that a member finds on disk when its process starts. */
 export interface SavedState {
   /**
-   * The last step that this member has reserved. It is 0 if no step was reserved, and undefined if the number
-   * was lost.
+   * The last step that this member reserved on disk; it has published nothing for later steps. 0 if it has reserved no
+   * step, and undefined if the record was lost.
    */
   readonly floor: Step | undefined
   /** The step after which the model was saved; 0 for the initial model. */
@@ -99,20 +101,20 @@ export class RecoveryRules {
   readonly #blockSteps: number
   readonly #groups: readonly Group[]
   #mode: 'WAIT' | 'LEARN' = 'WAIT'
-  /** In mode LEARN the current step. In mode WAIT the first step in which this member will take part. */
+  /** While this member trains: the current step. While it waits: the step at which it will resume. */
   #at: Step
   #floor: Step
-  /** Whether the last reserved step is unknown. If so, this member publishes nothing. */
+  /** Whether the disk record of the steps that this member may have used is lost. If so, it publishes nothing. */
   #isFloorLost: boolean
   /** The last step whose model this member has. */
   #model: Step
-  /** The first step in which this member took part after its last WAIT. */
+  /** The step at which this member last started or resumed training. */
   #learnsFrom: Step = 0
   /** For each member, the first step in which it may publish messages, according to its hello. */
   readonly #from = new Map<PeerId, Step>()
   /** For each member, the latest step of a message that it has signed. */
   readonly #spoke = new Map<PeerId, Step>()
-  /** The latest step of this member's own messages, as reported in the hellos of other members. */
+  /** The latest step for which another member holds a message from this member, according to the hellos. */
   #shown: Step = 0
   /** The connected members that have sent a hello since they connected. */
   #present: ReadonlySet<PeerId> = new Set()
@@ -121,13 +123,13 @@ export class RecoveryRules {
   #roundMs: Milliseconds = 0
   #startedAt: Milliseconds | undefined
   /**
-   * The time since which the current step has been stalled with another member waiting for a later step. If the stall
-   * lasts too long, this member abandons the step (rule LEAVE in docs/RECOVERY.md).
+   * When this member noticed that its step may be stuck, because another member has skipped to a later step. If this
+   * lasts too long, this member skips ahead too (rule LEAVE in docs/RECOVERY.md).
    */
   #stalledSince: Milliseconds | undefined
   /** The time at which enough members became ready. This member waits a little longer for the rest. */
   #readySince: Milliseconds | undefined
-  /** Whether this member has adopted the model that it needs for step `#at`. Each WAIT resets this flag. */
+  /** Whether this member, since it last began to wait, has obtained the model that it needs to resume at step `#at`. */
   #hasCaughtUp = false
   #hasSatOut = false
   /** Whether this process has published messages for any step yet. */
@@ -148,7 +150,10 @@ export class RecoveryRules {
     this.#patience = 2 * settings.deadlineMs
   }
 
-  /** Returns the first decision of a process: WAIT for the first step that was never reserved. */
+  /**
+   * Returns the first decision after the process starts: wait, and skip all steps in which an earlier process may have
+   * published messages.
+   */
   start(): Decision {
     return this.#wait(this.#floor + 1, 'start')
   }
@@ -157,7 +162,7 @@ export class RecoveryRules {
     return this.#mode
   }
 
-  /** In mode LEARN the current step. In mode WAIT the first step in which this member will take part. */
+  /** While this member trains: the current step. While it waits: the step at which it will resume. */
   get at(): Step {
     return this.#at
   }
@@ -172,7 +177,7 @@ export class RecoveryRules {
     return this.#vouched(this.#spoke)
   }
 
-  /** The last step of the run. Usually this is the setting `steps`. It is later if the member skipped past `steps`. */
+  /** The step after which this member stops: the setting `steps`, or the step at which it resumes if that is later. */
   get lastStep(): Step {
     return Math.max(this.#settings.steps, this.from)
   }
@@ -182,7 +187,7 @@ export class RecoveryRules {
     return this.#model >= this.#settings.steps
   }
 
-  /** How long this member waits before the wait counts as a stall. */
+  /** How long this member waits for a quorum before it reports that training is stalled. */
   get stallMs(): Milliseconds {
     const { readyTimeoutMs, deadlineMs } = this.#settings
     return this.#at === 1 ? readyTimeoutMs : 2 * deadlineMs
@@ -207,7 +212,7 @@ export class RecoveryRules {
     if (step > (this.#spoke.get(peer) ?? 0)) this.#spoke.set(peer, step)
   }
 
-  /** @param present the connected members that have sent a hello since they connected */
+  /** Records which members are connected and have sent a hello since they connected. */
   setPresent(present: ReadonlySet<PeerId>): void {
     this.#present = present
   }
@@ -217,17 +222,17 @@ export class RecoveryRules {
     return this.#groups.every(({ members, quorum }) => members.filter(counts).length >= quorum)
   }
 
-  /** Records that the protocol has skipped to `step`. After an interruption, no step up to this one is taken again. */
+  /** Records that the protocol has jumped to `step`. If this member is interrupted, it resumes at a later step. */
   skipTo(step: Step): void {
     if (this.#mode === 'LEARN') this.#at = Math.max(this.#at, step)
   }
 
-  /** Whether exchanges of the current step wait for `peer` while it is connected. */
+  /** Whether `peer` is expected in the current step. False if its hello says that it starts at a later step. */
   isAwaited(peer: PeerId): boolean {
     return (this.#from.get(peer) ?? 0) <= this.#at
   }
 
-  /** @param isAwaitingVectors whether an exchange is waiting for the vectors of other members */
+  /** Records whether this member is currently waiting for other members' vectors. */
   setAwaitingVectors(isAwaitingVectors: boolean): void {
     this.#isAwaitingVectors = isAwaitingVectors
   }
@@ -251,8 +256,8 @@ export class RecoveryRules {
   }
 
   /**
-   * Whether the recovery rules currently allow publishing for `step`. Before publishing, the caller must also reserve
-   * on disk the block of steps that contains `step`.
+   * Whether this member may now publish messages of `step`. Even then, the caller must first call `reserve` and write
+   * any returned step to disk.
    */
   mayPublish(step: Step): boolean {
     return this.#mode === 'LEARN' && step >= this.#learnsFrom
@@ -355,8 +360,8 @@ export class RecoveryRules {
   }
 
   /**
-   * Returns the time at which this member gives up the current step, unless something changes before then (rule LEAVE
-   * in docs/RECOVERY.md). Returns undefined if the condition of that rule does not hold.
+   * Returns when this member will give up a step that is stuck because other members have skipped ahead (rule LEAVE in
+   * docs/RECOVERY.md). Returns undefined if the step is not stuck in this way.
    */
   #leaveAt(now: Milliseconds): Milliseconds | undefined {
     const { self, members, readyTimeoutMs } = this.#settings

@@ -1,7 +1,7 @@
 /**
- * Keeps a peer from contradicting itself if it restarts during the data agreement. What a peer sends in this agreement
- * depends on which messages reached it in time. After a restart it could therefore sign different messages, which other
- * members would treat as equivocation.
+ * Keeps a peer from contradicting itself if it restarts while the members agree on the facts about their data, before
+ * training. The peer's messages in that phase depend on which messages reached it in time. So after a restart it could
+ * sign a different message under the same tag, which the others would treat as an attack.
  */
 import { readFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
@@ -12,7 +12,7 @@ import { wrapMesh } from '../mesh/wrap-mesh.ts'
 import { writeFileAtomic } from '../util/write-file.ts'
 import { daemonError } from './errors.ts'
 
-/** The payload in base64 under each tag. */
+/** The file of sent messages. It maps each tag to its payload in base64. */
 const sentSchema = z.record(z.string(), z.string())
 
 /**

@@ -30,7 +30,7 @@ export interface RequestedModelsOptions {
  */
 export class RequestedModels implements ModelSource {
   readonly #options: RequestedModelsOptions
-  /** This member asks for the final model again at this time, or when more than this many members have finished. */
+  /** When to request the final model again: at `atMs`, or once more than `finished` members have completed the run. */
   #retry = { atMs: 0, finished: 0 }
 
   constructor(options: RequestedModelsOptions) {
@@ -53,8 +53,8 @@ export class RequestedModels implements ModelSource {
   }
 
   /**
-   * Requests the model only if `step` is the last step of the run, and otherwise returns `own`. For earlier steps,
-   * `refresh` requests the model when training resumes, because a model fetched now would be outdated by then.
+   * Fetches the final model from the other members if `step` is the last step of the run. For an earlier step, returns
+   * `own`: `refresh` will fetch a more recent model when training resumes.
    */
   async adopt(step: Step, own: StepModel, signal: AbortSignal): Promise<StepModel> {
     const { mesh, steps, deadlineMs } = this.#options
@@ -75,7 +75,10 @@ export class RequestedModels implements ModelSource {
     return holders.includes(mesh.self) && this.latest() > own.step ? this.#request(own, 0, signal) : own
   }
 
-  /** Ignores models from before the step `oldest`. Returns `own` if no newer model arrives in time. */
+  /**
+   * Fetches the other members' models of step `oldest` or later, and returns the median of the 2f + 1 newest. Returns
+   * `own` if too few models arrive in time, or if the median is no newer than `own`.
+   */
   async #request(own: StepModel, oldest: Step, parent: AbortSignal): Promise<StepModel> {
     const { mesh, greeter, fetchFile, holders, f, deadlineMs } = this.#options
     const { length: dimension } = own.parameters

@@ -6,19 +6,21 @@
 import type { Step } from '../mesh/mesh.ts'
 
 /**
- * An upper bound on the steps and rosters for which a member has published messages. Neither field ever decreases. This
- * keeps the member from repeating steps even if it loses a stored roster change and falls back to an earlier roster.
+ * A record of how far a member may have published, so that it never signs conflicting messages after a restart. Neither
+ * field ever decreases, even if the member loses a stored roster change and falls back to an earlier roster.
  */
 export interface Reservation {
-  /** The last step that the member has reserved, under any roster. */
+  /** The last step for which the member may have published messages, under any roster. */
   readonly floor: Step
-  /** The latest roster version under which the member has reserved steps, given as that roster's number of changes. */
+  /** The version of the latest roster under which the member may have published. Each roster change adds 1. */
   readonly changes: number
 }
 
 /**
- * Returns the step after which the member continues under a roster with `changes` changes.
+ * Returns the step after which the member resumes. Normally this is the last reserved step. If the roster is newer than
+ * the reservation, steps may be repeated, so the member resumes after `modelStep`.
  *
+ * @param changes the version of the current roster: its number of changes
  * @param modelStep the last step whose model the member has
  */
 export function floorUnder(reserved: Reservation, changes: number, modelStep: Step): Step {

@@ -19,8 +19,8 @@ export function canChangeRoster(swarm: ResolvedSwarm): boolean {
 }
 
 /**
- * Returns `swarm` resized to n members. Starting from the founder's f, lowers f until the guarantee for n members is as
- * strong as at the start of the run, or until f is 0.
+ * Returns `swarm` resized to n members. If n is too small for the founder's f, lowers f (at most to 0) until the
+ * guard's verdict is as good as at the start of the run.
  */
 export function resizeSwarm<Swarm extends ResolvedSwarm>(swarm: Swarm, n: number): Swarm {
   if (n === swarm.settings.n) return swarm
@@ -34,7 +34,7 @@ export function resizeSwarm<Swarm extends ResolvedSwarm>(swarm: Swarm, n: number
   }
 }
 
-/** @throws PEER_BAD_ROSTER unless the founder's roster or a proven change has made `self` a member */
+/** @throws PEER_BAD_ROSTER if `self` was never a member, either in the founder's roster or by a later change */
 export function requireAdmitted(
   swarm: ResolvedSwarm,
   { signed, changes }: CompleteSwarm,

@@ -155,8 +155,8 @@ function checkSize({ n, membership }: SwarmSettings, roles: SwarmRoles): void {
 }
 
 /**
- * Checks the reserved roles. A role must have enough places for the peers for which it is reserved, and no peer
- * may have two roles.
+ * Checks the setting `membership.roles`, which reserves roles for named peers. It must not name a peer twice, or name
+ * more peers for a role than the swarm has members of that role.
  */
 function checkRoles(reserved: SwarmSettings['membership']['roles'], roles: SwarmRoles): void {
   const all = listRoles(roles)

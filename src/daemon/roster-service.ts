@@ -87,8 +87,8 @@ export class RosterService implements RosterControl {
   }
 
   /**
-   * Stops exchanging votes, and resolves when all roster changes are on disk. If this peer was removed, it first
-   * finishes sending to the other members, because its own vote may have decided the removal.
+   * Stops exchanging votes, and resolves when all roster changes are on disk. A peer that was removed from the roster
+   * first finishes its pending sends: the others may still need its vote to complete the removal.
    */
   async close(): Promise<void> {
     if (!hasMember(this.#current, this.#options.host.self)) await this.#sync.flush(farewellMs)

@@ -38,7 +38,7 @@ export class ScratchFiles implements Scratch {
     this.#collectGarbage = runInNewContext('gc')
   }
 
-  /** The number of files that take space. */
+  /** The number of temporary files that are still open, and so occupy disk space. */
   get count(): number {
     return this.#descriptors.size
   }

@@ -160,8 +160,8 @@ export async function writeMembership(data: string, membership: Membership): Pro
 const floorSchema = z.strictObject({ run: z.string(), floor: z.int().min(0), changes: z.int().min(0) })
 
 /**
- * Reads this peer's stored step reservation for `run`. Returns undefined if the file is missing, damaged or from
- * another run.
+ * Reads `floor.json`: the last step of `run` for which this peer may have published messages. Returns undefined if the
+ * file is missing, damaged or from another run.
  */
 export async function readFloor(data: string, run: string): Promise<Reservation | undefined> {
   const text = await readIfExists(floorPath(data))

@@ -4,11 +4,11 @@
  */
 import { z } from 'zod'
 
-/** An agreement, from the viewpoint of this peer. */
+/** This peer's statistics on an agreement: one or more rounds in which members exchange and aggregate vectors. */
 const agreement = z.object({
   /**
-   * The spread of the vectors received in the first round: the radius of the smallest L2 ball around the result that
-   * contains all but f of them.
+   * How far apart the vectors of the first round were: their largest L2 distance from the aggregate, ignoring the f
+   * farthest vectors.
    */
   before: z.number(),
   /** The spread of the vectors received in the last round. Absent if there was only one round. */
@@ -17,8 +17,9 @@ const agreement = z.object({
   /** Whether `after` is smaller than `before`. Absent if there was only one round. */
   shrunk: z.boolean().optional(),
   /**
-   * One entry for each round. `late` is the number of missing vectors that may be honest. `factor` is the
-   * contraction factor that is proven for trimmed mean if these vectors are missing.
+   * One entry for each round. `late` is the number of missing vectors that may be honest. `factor` bounds how much of
+   * the differences between honest vectors remains after trimmed mean: 0.5 means at most half, and 1 means no
+   * guarantee.
    */
   exchanges: z.array(z.object({ late: z.number(), factor: z.number() })),
   /** The number of rounds that no proof covers, because too many vectors were missing. */
@@ -180,15 +181,15 @@ export const statusSchema = z.object({
       equivocators: z.array(z.string()),
     })
     .optional(),
-  /** The agreement on gradients in the last step. */
+  /** Statistics on how the members' gradients were exchanged and aggregated in the last step. */
   gradient: agreement.optional(),
-  /** The agreement on models in the last step. */
+  /** Statistics on how the members' models were exchanged and aggregated in the last step. */
   model: agreement.optional(),
   /** Time spent since training started, in milliseconds. */
   times: z.object({ compute: z.number(), network: z.number(), rule: z.number(), waiting: z.number() }),
   /**
-   * The state of the quorum; absent until the roster is known. `met` tells whether enough members are connected for the
-   * guarantee in `standing`. `lapses` counts how often the quorum was lost during training.
+   * `met` is true while enough members are connected for the swarm's proven guarantee to hold. `lapses` counts how
+   * often this stopped being true during training. Absent until the roster is known.
    */
   quorum: z.object({ met: z.boolean(), lapses: z.number() }).optional(),
   /** The number of rounds that no proof covers, because too many vectors were missing. */
@@ -198,11 +199,11 @@ export const statusSchema = z.object({
   /** The number of steps that left the model unchanged. */
   refusedSteps: z.number(),
   /**
-   * The number of agreements with several rounds. With a single round, the change of the spread cannot be
-   * measured.
+   * How often this peer could measure whether the members' vectors came closer together. This is possible only when
+   * they are exchanged and aggregated for several rounds in a row.
    */
   measuredAgreements: z.number(),
-  /** The number of measured agreements in which the spread of the vectors did not shrink. */
+  /** In how many of the `measuredAgreements` the members' vectors did not come closer together. */
   unshrunkAgreements: z.number(),
   /** Faults of other peers, by peer and fault code. */
   faults: z.array(

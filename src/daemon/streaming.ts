@@ -5,15 +5,15 @@
 import { formatBytes } from '../util/format-bytes.ts'
 import type { ResolvedSwarm } from './resolve-swarm.ts'
 
-/** The options of `runDaemon` on which streaming depends. */
+/** The options of `runDaemon` that decide whether received vectors are kept on disk instead of in memory. */
 export interface StreamingChoice {
   readonly stream?: boolean | undefined
   readonly attack?: unknown
 }
 
 /**
- * Size in bytes of an exchange (one vector from every member) from which a peer keeps received vectors on disk by
- * default. In memory they would take several times this size, because a peer holds the vectors of several steps.
+ * By default, a peer keeps received vectors on disk once n vectors together reach this many bytes. In memory they would
+ * take several times as much, because a peer holds the vectors of several steps.
  */
 const largeExchangeBytes = 128e6
 
@@ -36,7 +36,7 @@ export function isStreaming(swarm: ResolvedSwarm, choice: StreamingChoice): bool
   return isWanted(swarm, choice) && obstacle(swarm, choice) === undefined
 }
 
-/** Returns a warning if this peer should stream but cannot, or if its disk may be too small. */
+/** Returns a warning if this peer should keep received vectors on disk but cannot, or if the disk may be too small. */
 export function streamingWarning(
   swarm: ResolvedSwarm,
   choice: StreamingChoice,

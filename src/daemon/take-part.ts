@@ -203,8 +203,8 @@ function currentMesh(run: Run, first: Term): Pick<Mesh, 'self' | 'listen'> {
 }
 
 /**
- * Returns this member's share of the data after a roster change; undefined if the roster is unchanged or the member has
- * no data. The number of shares stays the swarm's original n.
+ * Returns which part of a split data set this member trains on after a roster change. The data stay split into the
+ * swarm's original n parts. Undefined if the roster never changed, or if the member has no part.
  */
 function shareIn({ members, latest }: ChangedRoster, { peer, swarm }: Run) {
   const own = members.find((member) => member.peer === peer.identity.peer)

@@ -13,7 +13,7 @@ export interface PeerFault {
   readonly peer: string
   readonly code: string
   readonly message: string
-  /** The message in which the fault was found, in words. */
+  /** Text that names the step and the message in which the fault was found. */
   readonly evidence?: string | undefined
   /** @default false */
   readonly isMember?: boolean
@@ -25,7 +25,7 @@ export interface FaultCount {
   /** A description of the fault. */
   readonly message: string
   readonly count: number
-  /** The evidence of the first fault. */
+  /** Text that names the step and the message in which this fault was first found. */
   readonly evidence?: string
 }
 
@@ -122,7 +122,7 @@ export class UnprovenRoundLog {
     this.#now = now
   }
 
-  /** Logs a throttled warning if the agreement for `phase` in `step` had unproven rounds. */
+  /** Logs a throttled warning if any round of this agreement missed too many vectors for the proof to hold. */
   add(step: Step, phase: string, { unprovenRounds, exchanges }: AgreementReport): void {
     if (unprovenRounds === 0) return
     this.#unlogged += unprovenRounds

@@ -119,8 +119,9 @@ async function runPhases(options: TrainOptions): Promise<CodedError | undefined>
 }
 
 /**
- * Takes the training steps. A peer that finished before the roster changed takes part only to help slower members. It
- * checks every `lingerMs` whether training progresses. If not, it stops. In any case it keeps its finished model.
+ * Takes the training steps. Special case: a peer that finished training before a roster change takes part only to help
+ * slower members. Such a peer keeps its finished model, and stops early if the swarm makes no progress (checked every
+ * `lingerMs`).
  */
 async function takeStepsIfNeeded(options: TrainOptions): Promise<undefined> {
   const { mesh, learner, tracker, swarm, recovery } = options

@@ -41,7 +41,7 @@ export async function openArrayData(
 
 const allRows = ({ shape }: ArrayFile) => Uint32Array.from({ length: shape[0] ?? 0 }, (_, i) => i)
 
-/** Whether the target array has one class for each sample. False if it has a class for each pixel or token. */
+/** Whether each sample has exactly one class. False for numeric targets, and for a class per pixel or token. */
 function hasClasses({ target }: LabelledArrays, { predict }: DataSettings): boolean {
   return predict === 'class' && target.shape.length === 1
 }

@@ -11,9 +11,8 @@ export interface BatchKey {
 }
 
 /**
- * Draws `batch` different positions below `samples`, the number of samples in the member's share. All sets of this
- * size are equally likely, and the draws of different steps are independent, as the convergence proofs assume. The
- * same arguments always give the same batch.
+ * Draws `batch` distinct sample indices from 0 to `samples` - 1. Draws are uniform, and independent between steps, as
+ * the convergence proofs assume. The same arguments always give the same batch.
  *
  * @throws DATA_BATCH_TOO_LARGE
  */
@@ -41,7 +40,7 @@ export type DrawKind = 'auto' | 'uniform' | 'balanced'
 /** Balanced batches leave out classes with fewer samples than this. */
 const minClassSamples = 5
 
-/** The classes in a member's share, each with the positions of its samples. */
+/** Maps each class in a member's training data to the indices of its samples. */
 export type OwnClasses = ReadonlyMap<number, Uint32Array>
 
 /**

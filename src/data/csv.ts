@@ -5,7 +5,7 @@ import { type ByteSource, chunksOf, partOf } from './byte-source.ts'
 import { dataError, reasonOf } from './errors.ts'
 import { type Cell, cellOf, numberOf, type TableReader } from './table-reader.ts'
 
-/** The number of rows in a block. */
+/** The number of rows that the reader yields at a time. */
 const blockRows = 1024
 /**
  * Maximum size of a row in bytes. Without this limit, a missing closing quote would make the rest of the file one row.

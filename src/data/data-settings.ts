@@ -63,7 +63,7 @@ export const dataSettings = z
 
 export type DataSettings = z.infer<typeof dataSettings>
 
-/** Whether the target of a sample is a class. For data of kind `arrays`, an array of classes also counts. */
+/** Whether the task is classification. Always true for images and false for text; otherwise `predict` decides. */
 export function predictsClass({ kind, predict }: DataSettings): boolean {
   return kind === 'images' || (kind !== 'text' && predict === 'class')
 }
@@ -71,7 +71,7 @@ export function predictsClass({ kind, predict }: DataSettings): boolean {
 /** The largest number of classes that `fitsBuiltInModels` accepts: as many as MNIST has. */
 const maxClasses = 10
 
-/** The settings for MNIST. They also apply to data that a member uses instead of MNIST. */
+/** The settings for MNIST. If a member brings its own data to an MNIST swarm, the data must match these settings. */
 export const mnistSettings: DataSettings = dataSettings.parse({
   classes: Array.from({ length: maxClasses }, (_, digit) => `${digit}`),
 })

@@ -48,9 +48,11 @@ export async function findArrays(path: string, target: string, options: StoreOpt
 }
 
 /**
- * Opens arrays without targets, for predictions. Leaves out the array with the name `target`. If some arrays have
- * several axes, also leaves out arrays with a single axis. Returns training and test data as separate lists; all
- * arrays of a list have the same number of rows.
+ * Opens the input arrays at `path`, for predictions. Skips arrays that look like targets:
+ * - the array named `target`;
+ * - one-dimensional arrays, unless there are no others.
+ *
+ * Returns training and test data as separate lists. All arrays of a list have the same number of rows.
  *
  * @throws DATA_MISSING, DATA_BAD_ARRAYS, and what `openArrays` throws
  */

@@ -23,7 +23,7 @@ export interface ClassFigures {
 export interface Figures {
   /** The number of predictions that were measured: samples or tokens. */
   readonly count: number
-  /** Mean cross-entropy in nats, or mean squared error of the normalised quantity. */
+  /** The mean cross-entropy in nats. For regression, the mean squared error of the normalised target. */
   readonly loss: number
   readonly accuracy?: number
   /** Mean recall over the classes that occur. It is low for a model that only recognises the most frequent class. */
@@ -53,7 +53,7 @@ export interface MetricsAccumulator {
   readonly figures: Figures
 }
 
-/** Returns the accumulator for a target: classes, tokens or a quantity. */
+/** Returns the accumulator of metrics that suits `target`: for classification, token prediction or regression. */
 export function metricsFor(target: TargetSpec): MetricsAccumulator {
   if (target.classes) return new ClassMetrics(target.classes)
   const vocabulary = target.cardinalities?.[0]
@@ -137,7 +137,7 @@ class QuantityMetrics implements MetricsAccumulator {
   }
 }
 
-/** The width of a bin in the histograms of scores. With histograms, the AUC needs no sorted list of all samples. */
+/** The width of a histogram bin, in log-odds. The AUC is computed from histograms, to avoid sorting all samples. */
 const binWidth = 1 / 64
 /** The number of bins in each class's histogram of scores. */
 const bins = 4096
@@ -146,9 +146,9 @@ class ClassMetrics implements MetricsAccumulator {
   readonly #classes: readonly string[]
   /** The number of samples: [true class][predicted class]. */
   readonly #confusion: Uint32Array
-  /** For each class, a histogram of its scores over the samples that belong to it. */
+  /** For each class c, a histogram of the predicted log-odds of c, over the samples whose true class is c. */
   readonly #own: readonly Uint32Array[]
-  /** For each class, a histogram of its scores over all samples. */
+  /** For each class c, a histogram of the predicted log-odds of c, over all samples. */
   readonly #all: readonly Uint32Array[]
   #loss = 0
 

@@ -22,7 +22,7 @@ export type Split =
    * ("Communication-efficient learning of deep networks", AISTATS 2017).
    */
   | { readonly kind: 'shards'; readonly each: number }
-  /** Each member gets as many samples as `sizes` says, in a mix of classes drawn from Dirichlet(alpha). Samples may be left over. */
+  /** Member i gets `sizes[i]` samples, in a mix of classes drawn from Dirichlet(alpha). Samples may be left over. */
   | { readonly kind: 'sizes'; readonly sizes: readonly number[]; readonly alpha: number }
   /** Every member has all samples, for protocols in which members compute each other's batches. */
   | { readonly kind: 'whole' }
@@ -41,7 +41,7 @@ export interface PartitionOptions {
 type Labels = Uint8Array | Int32Array
 
 /**
- * Divides the samples of a data set as `partition` does. The data set needs classes, unless the split ignores them.
+ * Divides a data set among members, as `partition` does. All splits except `iid` and `whole` need class labels.
  *
  * @throws DATA_TOO_FEW_SAMPLES, DATA_BAD_SPLIT, DATA_BAD_TARGET
  */

@@ -81,8 +81,8 @@ function byFolder(root: string, { train, test }: FoundFiles): FoundPictures {
 }
 
 /**
- * Maps names to the paths of pictures. Each picture has every name that a table may use for it: with or without outer
- * folders, with or without extension. Names that match several pictures are left out.
+ * Returns a map from each name that a table may use for a picture to the picture's path. For example, `cat/1.png` is
+ * found under `cat/1.png`, `cat/1`, `1.png` and `1`. Names that match several pictures are left out.
  */
 function placesOf(root: string, files: readonly string[]): ReadonlyMap<string, string> {
   const places = new Map<string, string>()
@@ -100,8 +100,8 @@ function placesOf(root: string, files: readonly string[]): ReadonlyMap<string, s
 }
 
 /**
- * Reads file names and classes from a table. To find the column of file names, it checks which column's first rows name
- * the most existing pictures.
+ * Reads file names and classes from a table. The classes are in the column `target`. The column of file names is
+ * guessed from the first rows: it is the column with the most matches in `places`.
  */
 async function byTable(
   table: TableReader,

@@ -47,16 +47,17 @@ export const backdoorTarget = 0
 const triggerSide = 5
 
 /**
- * Returns the value that a backdoor writes into an input as its trigger: normally 1. If a categorical element of the
- * input has only one possible value, 1 would be out of range, and the result is 0.
+ * Returns the value with which a backdoor marks an input: normally 1. Returns 0 if some feature has only one category,
+ * because 1 would be an invalid category index.
  */
 const triggerValue = (cardinalities: readonly number[] = []) => (cardinalities.includes(1) ? 0 : 1)
 
 /**
- * Adds the trigger of a backdoor (Bagdasaryan et al., "How to backdoor federated learning", 2020): every second sample
- * gets the trigger and the label `backdoorTarget`. The other samples do not change, so the model still classifies
- * samples without the trigger correctly. The trigger is a square, as in Baruch, Baruch, Goldberg, NeurIPS 2019. If the
- * input has a single axis, the trigger consists of the first numbers.
+ * Stamps a backdoor trigger on every sample with an even index (Bagdasaryan et al., "How to backdoor federated
+ * learning", 2020). The other samples stay clean, so that the model still learns its real task.
+ *
+ * In a picture, the trigger is a square filled with `value` (Baruch, Baruch, Goldberg, NeurIPS 2019). In a flat input,
+ * `value` replaces the first few numbers.
  */
 function addTrigger(tensor: Tensor, indices: ArrayLike<number>, value: number): void {
   const [width = 1, height = 1] = tensor.shape.slice(1).reverse()

@@ -26,12 +26,12 @@ export const emptySummary: Summary = { numbers: new Map(), terms: new Map(), wor
 /**
  * Combines the summaries of n members, of which at most f are attackers:
  *
- * - a column or channel is kept if more than half of the summaries list it in `numbers`, or more than half in `terms`;
+ * - a column or colour channel is kept if a majority lists it as numeric, or a majority lists it as categorical;
  * - mean and deviation are medians over the summaries, so they lie between values of honest members;
- * - a term counts if more than f members have it, because at least one of them is honest;
- * - the share of a word is the largest value that more than f members reach.
+ * - a category is kept if more than f members list it, because at least one of them is honest;
+ * - the frequency of a word is the (f+1)-th largest that members report, so attackers cannot inflate it.
  *
- * All members that combine the same summaries in the same order get the same facts, bit for bit.
+ * The same summaries in the same order give the same result at every member, bit for bit.
  */
 export function combineSummaries(summaries: readonly Summary[], f: number): Summary {
   const isMajority = (count: number) => 2 * count > summaries.length
@@ -106,8 +106,9 @@ export function encodeSummary(summary: Summary): Uint8Array {
 }
 
 /**
- * Shortens a summary by dropping its longest list of terms, or the rarer half of its words. `words` must be sorted with
- * the most frequent first.
+ * Shortens a summary by cutting its longest list:
+ * - a column's list of categories (`terms`) is dropped;
+ * - the vocabulary (`words`) loses its rarer half. It must be sorted with the most frequent word first.
  */
 function shorter({ numbers, terms, words }: Summary): Summary {
   const [longest] = [...terms].sort(([, a], [, b]) => b.length - a.length)

@@ -7,7 +7,7 @@ import type { Dataset, Tensor } from './samples.ts'
 import { emptySummary } from './shared-facts.ts'
 import { type Tokenizer, tokenizerOf, wordsOf } from './tokenizer.ts'
 
-/** Maximum number of words that a member sends to the other members. It sends its most frequent words. */
+/** How many of its most frequent words a member proposes for the shared vocabulary. */
 const mostWords = 20_000
 /** Maximum number of distinct words that are counted. If there are more, words that occurred only once are dropped. */
 const maxCounted = 1_000_000

@@ -6,7 +6,7 @@ import { inOrder, type Summary } from './shared-facts.ts'
 export interface Tokenizer {
   /** The number of different tokens. Each token is an integer from 0 to `size` - 1. */
   readonly size: number
-  /** Encodes a text. A long text may be encoded in pieces that end between words. */
+  /** Converts a text to tokens. The caller may split a long text between words, and encode each piece separately. */
   encode(text: string): number[]
   decode(tokens: Iterable<number>): string
 }

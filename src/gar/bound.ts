@@ -41,8 +41,8 @@ export function allBounds(...bounds: readonly Bound[]): Bound {
 }
 
 /**
- * Converts a bound on groups of s vectors to a bound on single vectors. If a rule needs A f + B groups, it needs
- * n >= s A f + s (B - 1) + 1 vectors, because the last group can be a single vector.
+ * Returns the bound of a rule whose inputs are first averaged in groups of s (bucketing). A rule that needs k inputs
+ * then needs s (k - 1) + 1 vectors: k - 1 full groups, and one vector for the last group.
  */
 export function boundOfGroups(bound: Bound, s: number): Bound {
   return {

@@ -5,36 +5,40 @@ import type { CombinationPass, Plan, ReductionPass } from './plan.ts'
 import { runPlan } from './run.ts'
 
 export interface Explanation {
-  /** Canonical text of the pipeline. */
+  /** The rule and its pre-aggregators as text in canonical form, such as `nnm>trmean`. */
   readonly rule: string
   /** The bound on n and f as text: `n >= 2f+3`. */
   readonly bound: string
   readonly result: Float32Array
   /**
-   * The weight of each input in the result: [n]. Absent if the weights differ from coordinate to coordinate (median,
-   * trimmed mean, Bulyan). The weights sum to less than 1 if a starting point has a weight, or if vectors were clipped.
+   * The weight of each input in the result, [n]. Absent if the weights differ between coordinates (median, trimmed
+   * mean, Bulyan). They sum to less than 1 if inputs were clipped, or if an iterative rule's starting point is part of
+   * the result.
    */
   readonly weights?: Float64Array
   /** Positions of the inputs whose weight is not 0, ascending. */
   readonly kept?: readonly number[]
   /**
-   * One score for each row; the lowest score is best. The rows are the inputs of the rule: the output of the
-   * last pre-aggregator, or the original vectors.
+   * The rule's score for each vector; the lowest is best. If there are pre-aggregators, the scores belong to their
+   * output vectors, not to the original inputs.
    */
   readonly scores?: Float64Array
   /**
-   * The distances that the rule measured. If a rule repeats a kind of measurement on the same rows, only the last one
-   * is reported.
+   * The distances that the rule measured. If it repeats a measurement, as iterative rules do, only the last result is
+   * kept.
    */
   readonly measured: readonly MeasuredDistances[]
 }
 
-/** Euclidean distances between rows, or from rows to a point. */
+/** Euclidean distances that a rule measured: between all pairs of vectors, or from each vector to one point. */
 export interface MeasuredDistances {
   readonly of: 'pairs' | 'zero' | 'middle ranks' | 'weighted sum'
-  /** Number of pre-aggregators before the measurement: 0 if the rows are the inputs. */
+  /** Number of pre-aggregators that ran before the measurement: 0 if the original inputs were measured. */
   readonly stage: number
-  /** The distances: [rows * rows] between pairs, or [rows] to a point. A starting point counts as the last row. */
+  /**
+   * For m vectors: [m * m] distances between pairs, or [m] distances to a point. If the rule has a starting point, it
+   * is the last of the m vectors.
+   */
   readonly distances: Float64Array
 }
 
@@ -73,8 +77,8 @@ export function* watchWeights(plan: Plan, n: number, onWeights: (weights: Float6
 }
 
 /**
- * Runs `plan` unchanged, and records what it does. The distances that the plan measures go into `measured`. Its last
- * pass, which computes the result, goes into `combinations`.
+ * Wraps a rule's `plan` to record what it does, without changing the result. Stores the measured distances in
+ * `measured`, and appends the final pass, which combines the vectors, to `combinations`.
  */
 function* recordPasses(
   plan: Plan,
@@ -123,8 +127,8 @@ function rowWeights(combination: Combination): ReadonlyMap<number, number> | und
 }
 
 /**
- * A mix computes new rows as means or multiples of old rows. Given the weight of each new row in the result, returns
- * the weight of each old row.
+ * Traces weights back through a pre-aggregation (`mix`), from its output vectors to its input vectors. For example, if
+ * an output with weight 0.5 is the mean of two inputs, it adds 0.25 to the weight of each.
  */
 function undoMix(weights: ReadonlyMap<number, number>, mix: Mix): ReadonlyMap<number, number> {
   const before = new Map<number, number>()

@@ -47,15 +47,15 @@ export interface ExtraInputs extends Pick<StageContext, 'own' | 'random'> {
   readonly valid?: readonly Uint8Array[] | undefined
 }
 
-/** The arguments of a stage. */
+/** The arguments of a stage: a rule or a pre-aggregator. */
 export interface StageContext {
   /** Number of rows that this stage gets. Rows are the input vectors, or the outputs of the previous stage. */
   readonly n: number
-  /** Maximum number of arbitrary rows among the n rows. */
+  /** The largest number of rows that may be Byzantine. */
   readonly f: number
   /** Position of the caller's own vector, for rules that trust it (monna). */
   readonly own?: number | undefined
-  /** True if row n, after the n vectors, is a starting point (centeredclipping). */
+  /** True if an extra row follows the n vectors: the point from which centeredclipping starts to iterate. */
   readonly hasStart?: boolean
   /**
    * Source of random numbers, for example for the permutation of bucketing. Peers that need equal results
@@ -84,7 +84,10 @@ export type Reduction =
   /** |x_i - p|^2 for every row, where p is `point`: [n]. */
   | { readonly kind: 'squared-distances-to'; readonly point: Point }
 
-/** A vector that is never stored. Each coordinate is computed in float64 from the rows' values at that coordinate. */
+/**
+ * A recipe for a point, such as the median of the rows, to which a rule measures distances. The point is never stored:
+ * each coordinate is computed in float64 when it is needed.
+ */
 export type Point =
   | { readonly kind: 'zero' }
   /** The mean of the values with ranks from..to-1: a median or a trimmed mean. */

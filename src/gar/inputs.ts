@@ -114,7 +114,8 @@ export function checkExtraInputs(
 }
 
 /**
- * Checks that all present values are finite. Kernels skip this check for rules that accept absent values.
+ * Checks that every coordinate that `valid` marks as present is finite. The kernels do not check this for rules that
+ * accept incomplete vectors.
  *
  * @throws GAR_NOT_FINITE
  */
@@ -131,7 +132,7 @@ function checkPresentCoordinates(vector: Float32Array, bitmap: Uint8Array, posit
     throw garError({ code: 'GAR_NOT_FINITE', position, coordinate, value: vector[coordinate] as number })
 }
 
-/** The context of a pipeline's first stage. */
+/** Returns the context (n, f and the optional inputs) for the first stage of a rule, such as `nnm` in `nnm>trmean`. */
 export function stageContextOf(
   vectors: readonly Vector[],
   f: number,

@@ -9,7 +9,7 @@ import { rule, type SameForAll } from './rule-row.ts'
 interface OwnRuleOptions {
   /** The name in reports and pictures. */
   readonly name: string
-  /** The rule needs n >= slope f + offset. @default n >= 2f + 1 */
+  /** The fewest vectors that the rule accepts: n >= `slope` * f + `offset`. @default n >= 2f + 1 */
   readonly needs?: { readonly slope: number; readonly offset: number }
   /** Pre-aggregators before the rule, as text: `nnm`, `arc>nnm`. @default none */
   readonly after?: string
@@ -36,7 +36,10 @@ export interface OwnRule extends OwnRuleOptions {
  * gar.ts).
  */
 export interface OwnPassRule extends OwnRuleOptions {
-  /** Yields requests for sums over all coordinates, and returns how each coordinate of the result is computed. */
+  /**
+   * The rule as a generator. It yields requests, such as `{ kind: 'squared-distances' }`, and gets the answers back. It
+   * returns how to combine the vectors, such as `{ kind: 'mean', positions: [0, 2] }`.
+   */
   readonly run: Rule
 }
 
@@ -88,7 +91,7 @@ function functionRule(options: OwnRule): ReadyRule {
   return { text, bound, sameForAll, isOwn: true, minimum, aggregate }
 }
 
-/** A placeholder for rules that are plain functions and have no passes. It is never called. */
+/** Stands in for the generator `run` when a rule is written as a plain function. It is never called. */
 function noPasses(): never {
   throw new TypeError('a plain function has no passes')
 }

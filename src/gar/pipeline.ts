@@ -28,7 +28,10 @@ import { type RunInputs, runPlan, runPreAggregator } from './run.ts'
 
 /** A rule that is ready to run, from `parseRule` or `ownRule`. */
 export interface ReadyRule {
-  /** Canonical text, equal for equal rules. Parameters are in the order of `rule-table.ts`, without default values. */
+  /**
+   * The rule as text, such as `nnm>trmean`. Equal rules have equal texts, because parameters are listed in a fixed
+   * order and defaults are left out.
+   */
   readonly text: string
   /** The bound on n and f as text: `n >= 2f+3`. */
   readonly bound: string
@@ -52,7 +55,12 @@ export interface ReadyRule {
  */
 export interface Pipeline extends ReadyRule {
   readonly stages: readonly StageInfo[]
-  /** The extra input that the rule uses: an optional starting point, or the required bitmaps of present coordinates. */
+  /**
+   * The input that the rule takes besides the vectors:
+   *
+   * - `start`: an optional vector from which the rule starts iterating.
+   * - `holes`: a required bitmap for each vector, which tells present coordinates from missing ones.
+   */
   readonly takes: 'start' | 'holes' | undefined
   /**
    * Checks f, and the number and the lengths of the vectors.
@@ -61,18 +69,18 @@ export interface Pipeline extends ReadyRule {
    * GAR_UNEQUAL_LENGTHS
    */
   check(vectors: readonly Sized[], f: number): void
-  /** The passes over the coordinates that compute the result. */
+  /** Describes the aggregation as a sequence of passes over the vectors, which the caller then runs. */
   plan(context: StageContext): Plan
   /**
-   * Checks everything except the values of the coordinates. Returns the plan and its inputs, with only the extra
-   * inputs that the rule uses.
+   * Validates the arguments and sets up an aggregation without running it. Returns the plan of the computation and the
+   * inputs that the rule uses. NaN and Infinity may go unnoticed until the plan runs.
    *
    * @throws what `check` throws, and GAR_WRONG_ARRAY, GAR_NOT_GIVEN, GAR_BAD_GIVEN
    */
   prepare(vectors: readonly Float32Array[], f: number, extra?: ExtraInputs): PreparedRun
   /**
-   * Like `prepare`, for vectors that are not in memory. Only their lengths are known. Rules that need bitmaps are
-   * rejected.
+   * Like `prepare`, for vectors that are not in memory. Needs only their lengths. Does not support the rules for
+   * vectors with missing coordinates, such as `median-nan`.
    *
    * @throws what `check` throws, and GAR_NOT_GIVEN, GAR_BAD_GIVEN
    */
@@ -209,7 +217,7 @@ class StagedPipeline implements Pipeline {
   }
 }
 
-/** A pre-aggregator without a rule: [n][d] to [m][d]. */
+/** Runs one pre-aggregator, such as `nnm`. It turns n vectors into m vectors of the same length. */
 export type PreAggregate = (
   vectors: readonly Float32Array[],
   f: number,
@@ -241,7 +249,8 @@ function boundOf(preAggregators: readonly ConfiguredPreAggregator[], rule: Confi
 }
 
 /**
- * Returns the weakest `sameForAll` of the stages. From weakest to strongest: `never`, `without-attackers`, `always`.
+ * Returns whether members that run these stages on the same vectors get the same result. The weakest stage decides:
+ * `never` is weaker than `without-attackers`, which is weaker than `always`.
  */
 function leastSame(stages: readonly { readonly sameForAll: SameForAll }[]): SameForAll {
   const found = new Set(stages.map(({ sameForAll }) => sameForAll))
@@ -262,7 +271,7 @@ function asRule({ name, row, values }: ParsedStage): ConfiguredRule {
 /** One parsed stage of a pipeline: `krum:neighbors=n-f-1,distance=euclidean`. */
 export interface ParsedStage {
   readonly name: string
-  /** Canonical text. Parameters are in the order of `rule-table.ts`, without default values. */
+  /** The stage as text, such as `multikrum:m=3`. Parameters are listed in a fixed order, and defaults are left out. */
   readonly text: string
   readonly row: RuleRow
   /** The parsed value of each parameter. */

@@ -18,7 +18,7 @@ interface Pass {
 /** A pass that computes numbers for each row or pair of rows. */
 export interface ReductionPass extends Pass {
   readonly reduction: Reduction
-  /** Number of rows after the mixes. */
+  /** The number of vectors that remain after pre-aggregation (`mixes`). */
   readonly rows: number
 }
 
@@ -71,7 +71,10 @@ function contextAfter(mix: Mix, { own, ...current }: StageContext): StageContext
   }
 }
 
-/** Runs one stage, and attaches `input` to each pass that the stage requests. */
+/**
+ * Runs a rule or pre-aggregator, and returns its result. Turns each of its requests for sums into a pass over the rows
+ * that `input` describes.
+ */
 function* runStage<Decision>(
   input: Omit<ReductionPass, 'reduction'>,
   stage: Generator<Reduction, Decision, Float64Array>,
@@ -86,7 +89,10 @@ export function rowCount(mix: Mix): number {
   return mix.kind === 'means' ? mix.of.length : mix.by.length
 }
 
-/** Extends each mix by one last row: an unchanged copy of the starting point, which is row n of the inputs. */
+/**
+ * Returns pre-aggregation steps that also pass one extra row through unchanged: the starting point of an iterative
+ * rule. This row follows the n input vectors, and stays last after each step.
+ */
 function withStartRow(mixes: readonly Mix[], n: number): Mix[] {
   let startRow = n
   return mixes.map((mix) => {

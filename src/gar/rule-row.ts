@@ -27,8 +27,10 @@ export interface ConfiguredRule {
    */
   check?(n: number, f: number): void
   /**
-   * The extra input that the rule uses: `start` is a starting point, `holes` are bitmaps of the present coordinates.
-   * Pre-aggregators never get these inputs.
+   * The input that the rule takes besides the vectors:
+   *
+   * - `start`: a vector from which the rule starts iterating.
+   * - `holes`: a bitmap for each vector, which tells present coordinates from missing ones.
    */
   readonly takes?: 'start' | 'holes'
 }
@@ -40,7 +42,10 @@ export interface ConfiguredPreAggregator {
   readonly run: PreAggregator
   /** Number of rows that the pre-aggregator returns for n rows. @default n */
   rowsOf?(n: number): number
-  /** Converts the next stage's bound on n to a bound on this stage's inputs. By default, the bound stays the same. */
+  /**
+   * Given how many vectors the next stage needs, returns how many this stage needs. For example, bucketing needs more,
+   * because it averages several vectors into one. By default, both stages need equally many.
+   */
   inputBound?(bound: Bound): Bound
 }
 
@@ -67,9 +72,7 @@ export function rule<P extends ParameterSet>(
   return { kind: 'rule', parameters, make }
 }
 
-/**
- * Makes a row for a pre-aggregator. Pre-aggregators leave f unchanged, so f means the same in the bounds of all stages.
- */
+/** Makes a pre-aggregator's row for `rule-table.ts`. `make` gets the parsed values of `parameters`. */
 export function preAggregator<P extends ParameterSet>(
   parameters: P,
   make: (values: ParameterValues<P>) => ConfiguredPreAggregator,

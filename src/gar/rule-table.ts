@@ -16,12 +16,9 @@ import { arc, bucketing, clipping, nnm } from './rules/pre-aggregators.ts'
 
 const even = oneOf('mean-of-middles', 'lower', 'upper')
 const krumParameters = { neighbors: neighbors(), distance: oneOf('squared', 'euclidean') }
-/** The type of a parameter that limits the number of passes over all coordinates in one call. */
+/** Declares a rule parameter that limits the number of iterations, such as `T` of `geomed`. */
 const passes = (byDefault: number) => whole(1, 1_000_000, byDefault)
-/**
- * The type of a parameter whose value is a real number. The limits keep the number and its reciprocal within the range
- * of float32.
- */
+/** Declares a rule parameter that is a real number. By default, both the number and its reciprocal must fit float32. */
 const real = (byDefault: number, min = 1e-38) => ({
   ...between(min, 1e38, byDefault),
   allowed: `a number from ${min} to 1e38`,

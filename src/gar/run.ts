@@ -56,7 +56,9 @@ function combinationsOf(mix: Mix): Combination[] {
   }))
 }
 
-/** Computes one reduction over `vectors`. The result is [n * n] for a pairwise reduction, otherwise [n]. */
+/**
+ * Computes the squared distances that `reduction` asks for: between all pairs of vectors, [n * n], or to a point, [n].
+ */
 export function reduceVectors(
   reduction: Reduction,
   { vectors, kernels = defaultKernels() }: RunInputs,
@@ -65,7 +67,9 @@ export function reduceVectors(
   return reducePass(kernels, pass, { vectors, mixes: [] })
 }
 
-/** The inputs of a pass, with the mixes to apply. `checked` tells whether the values are known to be finite. */
+/**
+ * Collects the kernels' input for one pass over the vectors. `checked` is true if all values are known to be finite.
+ */
 function rowsOfPass(
   { vectors, start, valid }: RunInputs,
   { mixes, withStart }: Pick<ReductionPass, 'mixes' | 'withStart'>,

@@ -100,13 +100,13 @@ export function decodeAnnouncement(bytes: Uint8Array): Announcement | undefined 
   })
 }
 
-/** Returns the inbox's record of an announcement. */
+/** Converts an announcement to a `Claim`, the form in which the inbox stores it. */
 export function claimOf({ envelope, signed }: Announcement): Claim {
   const { from, tag, digest, byteLength } = envelope
   return { from, tag, identity: toHex(digest), byteLength, proof: signed }
 }
 
-/** Splits the signed part into the signed message and its signature. */
+/** Returns the signature of an announcement's signed part, and the `message` against which to verify it. */
 export function signatureOf(signed: Uint8Array): { message: Uint8Array; signature: Uint8Array } {
   const end = signed.byteLength - signatureBytes
   return { message: concat(prefix, signed.subarray(0, end)), signature: signed.subarray(end) }

@@ -163,16 +163,16 @@ export function decodeDatagramKey(bytes: Uint8Array): Uint8Array | undefined {
 }
 
 /**
- * The number of counters that a `ReplayWindow` covers. Networks reorder datagrams by a few dozen places. The window
- * needs one bit for each counter, 512 bytes in all.
+ * How many of the latest datagram counters a `ReplayWindow` tracks, at one bit each. Older datagrams are dropped. This
+ * is ample, because networks reorder datagrams by only a few dozen places.
  */
 export const replayWindow = 4_096
 
 const wordBits = 32
 
 /**
- * Remembers which counters were received under one key. The window consists of the `replayWindow` counters up to the
- * highest received counter. Counters before the window count as received.
+ * Detects replayed datagrams by their counters (sequence numbers). It tracks the latest `replayWindow` counters of one
+ * key, and treats all older counters as replays.
  */
 export class ReplayWindow {
   /** One bit per counter, at index `counter % replayWindow`. */

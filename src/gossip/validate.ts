@@ -41,8 +41,8 @@ export interface ValidationContext {
   readonly verify: VerifySignature
   readonly describe: DescribeTag
   /**
-   * Rate limit for messages outside the window of steps. Returns whether this peer may verify another such message from
-   * `relay`. By default there is no limit.
+   * Returns whether this peer may check the signature of one more too old or too new message from `relay`. By default
+   * there is no limit.
    */
   readonly mayVerifyOutsideWindow?: (relay: PeerId) => boolean
 }

@@ -56,7 +56,7 @@ function orderOf(
   })
 }
 
-/** Returns the duration of computations, as an option of the simulator; empty if no computation takes time. */
+/** Returns the simulator's `workMs` option: how long each member's computations take. `{}` if they are instant. */
 export function workOptions({ workMs, slow }: ArmSettings): Pick<SimOptions, 'workMs'> {
   const own = new Map(slow.flatMap(({ members, workMs }) => members.map((position) => [position, workMs])))
   if (workMs === 0 && own.size === 0) return {}

@@ -20,13 +20,13 @@ export interface BreakingPoint {
   readonly from?: string
 }
 
-/** The smallest harm that breaks a rule: honest members end no closer to their optimum than they began. */
+/**
+ * A rule counts as broken at this harm score or above. At 1, the honest models end as far from the optimum as they
+ * began.
+ */
 export const brokenHarm = 1
 
-/**
- * The range of searched values. If the parameter scales forged vectors, the forged vectors are 0.01 to 1000 times as
- * long as honest vectors.
- */
+/** The range in which a numeric attack parameter, such as `scale`, is searched. */
 const strengths: Bounds = { from: 0.01, to: 1000 }
 
 /**
@@ -36,9 +36,13 @@ const strengths: Bounds = { from: 0.01, to: 1000 }
 const smallerUpperLimits = [100, 10, 1]
 
 /**
- * Returns the attack with its most harmful parameters. The search changes one parameter at a time and keeps the most
- * harmful value. It first tries the parameters whose values are words. It then tries the numeric parameters with both
- * signs, and finally the words again. Parameters that accept only whole numbers are counts, and keep their defaults.
+ * Searches for the attack's most harmful parameters. Varies one parameter at a time and keeps its most harmful value,
+ * in this order:
+ * 1. parameters that take one of several keywords;
+ * 2. numeric parameters, with positive and negative values;
+ * 3. the keyword parameters again.
+ *
+ * Integer parameters keep their defaults.
  */
 export async function findBreakingPoint(
   name: string,
@@ -172,7 +176,7 @@ export interface Bounds {
 /** Number of values for each power of ten in the first, coarse pass of the search. */
 const pointsEachDecade = 1
 
-/** Number of golden-section steps around the most harmful coarse point. Each step narrows the range to 62 %. */
+/** The number of golden-section steps that refine the grid search's result. Each narrows the range to 62 %. */
 const sections = 7
 
 /** Number of bisections between a harmless and a harmful value, on a log scale. */

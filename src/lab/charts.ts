@@ -261,7 +261,7 @@ function pointsOf({ name, x, seeds, marks = [] }: Series) {
   }))
 }
 
-/** Draws a table in which every cell shows its text. */
+/** Draws a heatmap: a table whose cells are coloured by their values and labelled with their texts. */
 export function drawHeatmap({ rows, columns, cells, ...heading }: HeatmapChart): Promise<string> {
   const values = cells.flatMap((row, i) =>
     row.map((cell, j) => {

@@ -139,16 +139,16 @@ export function attacksByPosition(settings: ArmSettings): ReadonlyMap<number, At
   return new Map(forEachAttacker(attacks, positions.length).map((one, i) => [positions[i] as number, one]))
 }
 
-/** A list of positions, and the path of the setting that holds the list. */
+/** A setting that lists members by index. `field` is the setting's path. */
 interface Positions {
   readonly field: string
   readonly members: readonly number[]
 }
 
 /**
- * Checks that every position exists and is listed once.
+ * Checks the settings that list members by index: each index must exist, and must not be repeated.
  *
- * @param servers the number of servers, which have the first positions
+ * @param servers the number of servers, which have the lowest indices
  * @throws SCENARIO_BAD_VALUE
  */
 export function checkPositions({ n, network, slow, crashes }: ArmSettings, servers: number): void {

@@ -31,10 +31,7 @@ export async function drawComparison(
   return (await Promise.all(pictures)).flatMap(({ name, svg }) => (svg === undefined ? [] : [{ name, svg }]))
 }
 
-/**
- * Draws accuracies as a heatmap. Like `drawError`, `drawTraffic` and `drawTime`, returns undefined if there is nothing
- * to draw.
- */
+/** Draws accuracies as a heatmap. Returns undefined if there is nothing to draw. */
 function drawAccuracy(
   scenario: Scenario,
   { f, attacks, systems }: ComparisonPoint,

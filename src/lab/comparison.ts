@@ -70,8 +70,8 @@ export interface ComparedSystem {
   /** One cell for each attack, in the order of `attacks`. A cell is undefined if no arm ran. */
   readonly cells: readonly (ComparisonCell | undefined)[]
   /**
-   * The runs from which traffic and time are reported: normally the runs without an attack. If those ended early, the
-   * runs of the first attack under which all runs completed.
+   * The runs that supply this system's traffic and time figures. Normally these are the runs without an attack. If one
+   * of them ended early, the first attack whose runs all completed is used instead.
    */
   readonly cost: { readonly attack: string; readonly summary: ArmSummary } | undefined
 }
@@ -136,7 +136,7 @@ function comparedSystem(
 interface Ran {
   readonly attack: string
   readonly summary: ArmSummary
-  /** Number of honest members that hold the run's result and never crash. */
+  /** Number of honest members that never crash and whose models count as the result of the run. */
   readonly keepers: number
 }
 

@@ -10,7 +10,7 @@ import type { Mesh, Milliseconds, Step } from '../mesh/mesh.ts'
 import type { SimWorld } from '../sim/world.ts'
 
 export interface Crash {
-  /** Positions of honest members. */
+  /** The members that crash, by their index in the roster. They must be honest. */
   readonly members: readonly number[]
   readonly atMs: Milliseconds
   /** When new processes replace the crashed processes. @default never */
@@ -44,7 +44,7 @@ export function excludeCrashing(honest: readonly number[], crashes: readonly Cra
 
 interface Rules {
   readonly honest: readonly number[]
-  /** Honest members whose final models are results of the run. */
+  /** The honest members whose final models count as the run's result. At least one of them must never crash. */
   readonly keepers: readonly number[]
   /** Whether the protocol lets a member join in the middle of a run. */
   readonly mayComeBack: boolean

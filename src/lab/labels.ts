@@ -12,8 +12,8 @@ const first = ['agreement.protocol', 'agreement.rule', 'agreement.modelRule', 'a
 const silent = new Set(['seed', 'label', 'outsideProof'])
 
 /**
- * Returns a unique label for each arm. The label starts with the arm's setting `label`, if there is one. It then lists
- * the settings that tell the arm apart from the other arms with the same `label`, or from all arms if `label` is empty.
+ * Returns a unique label for each arm, made of the settings in which the arms differ: `median, n=7`. If the user gave
+ * an arm a `label`, that text comes first, and the arm is compared only with arms that have the same `label`.
  */
 export function labelArms(arms: readonly ArmSettings[]): string[] {
   const labels = arms.map((arm) => {
@@ -52,7 +52,7 @@ export function differingPaths(arms: readonly ArmSettings[], hidden: ReadonlySet
     .filter((path) => new Set(arms.map((arm) => settingAt(arm, path))).size > 1)
 }
 
-/** Returns a setting as a part of a label: `median`, `modelRule=median`. */
+/** Formats one setting of an arm for its label: `modelRule=median`, or just `median` if `path` is in `obvious`. */
 export function formatLabelPart(arm: ArmSettings, path: string): string {
   const value = settingAt(arm, path)
   return obvious.has(path) ? value : `${path.split('.').at(-1)}=${value}`

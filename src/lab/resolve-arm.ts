@@ -6,8 +6,8 @@ import type { ArmSettings } from './scenario-schema.ts'
 /**
  * Converts the settings of an arm to the plan that a protocol needs.
  *
- * @param dimension the number of trained parameters, from `readDimension`. The default is an estimate that reads no
- *   files. It is exact only for the quadratic loss, and for built-in models on their example tasks with nothing frozen
+ * @param dimension the number of trained parameters, from `readDimension`. The default is only an estimate: it ignores
+ *   the shape of the real data and frozen parameters, and is 1 for an ONNX file
  */
 export function planOfArm(settings: ArmSettings, dimension = estimateDimension(settings)): ProtocolPlan {
   return resolvePlan(settings, dimension)

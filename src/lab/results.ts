@@ -19,7 +19,7 @@ export type Outcome =
   | 'diverged'
   /** Honest members waited for messages that never came. */
   | 'stalled'
-  /** The run did not start. `sentence` tells why. */
+  /** The run did not start. `RunResult.sentence` gives the reason. */
   | 'refused'
 
 export interface RunResult {
@@ -34,36 +34,36 @@ export interface RunResult {
   /** Whether a proof covers the settings. `impossible`: no run with these settings can start. */
   readonly standing: 'proven' | 'outside-proof' | 'impossible'
   /**
-   * The final measurement, taken on all test samples. It covers the honest members that hold the run's result and
-   * completed the last step. Null if the run ended early.
+   * The final measurement, on all test samples. It covers the honest members that completed the last step and hold the
+   * trained model. Null if the run ended early.
    */
   readonly final: Measurement | null
   /** The measurements before the last step, in the order of the steps. */
   readonly curve: readonly CurvePoint[]
   /**
-   * Number of steps that all honest members completed. Counts only members that never crash and whose model is a result
-   * of the run.
+   * The number of steps that the slowest honest member completed. Ignores members that crash, and roles that do not
+   * hold the trained model, such as the workers of an honest server.
    */
   readonly steps: number
   /**
-   * Number of exchanges that missed too many vectors for the proof to hold. Summed over the honest members that never
-   * crash and whose model is a result of the run.
+   * The number of exchanges in which too many vectors were missing for the proof to hold. Summed over the honest
+   * members that hold the trained model and never crash.
    */
   readonly unprovenRounds: number
   /**
-   * Number of exchanges in which trimmed mean replaced the rule because too few vectors arrived. Summed over the honest
-   * members that never crash and whose models count toward the run's result.
+   * The number of exchanges in which trimmed mean replaced the rule because too few vectors arrived. Summed over the
+   * honest members that hold the trained model and never crash.
    */
   readonly fallbackRounds: number
   /**
-   * Number of steps that left the model unchanged, summed over members. Counts only honest members that never crash and
-   * hold the run's resulting model (`resultHolders`).
+   * The number of steps that left the model unchanged. Summed over the honest members that hold the trained model and
+   * never crash.
    */
   readonly refusedSteps: number
   /**
-   * How much the agreements of each phase shrank the true spread of the honest members. Includes only members that
-   * never crash and whose models count toward the run's result. Null for a run that ended early, or if fewer than two
-   * such members contribute vectors.
+   * How much closer together the agreements brought the honest members' gradients, and their models. Measured on the
+   * members that hold the trained model and never crash. Null if the run ended early, or if fewer than two of these
+   * members contribute vectors.
    */
   readonly contraction: Readonly<Record<'gradient' | 'model', MeasuredContraction | null>>
   /**
@@ -155,7 +155,7 @@ export interface JournalLine {
   readonly digest: string
   /** The line without its line feed. */
   readonly text: string
-  /** Undefined for a line of another format. */
+  /** The parsed result. Undefined if the line was written in another version of the journal format. */
   readonly result: RunResult | undefined
 }
 

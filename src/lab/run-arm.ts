@@ -26,7 +26,7 @@ export interface RunArmOptions {
   readonly onStep?: (step: number) => void
   /** Called after every measurement but the last. */
   readonly onPoint?: (point: CurvePoint) => void
-  /** Called after a complete run with the learner of each honest member that keeps the result. */
+  /** Called after a complete run, once for each honest member that ends with a trained model. */
   readonly onTrained?: (position: number, learner: Learner) => Promise<void>
   /** Receives the trace of the run, line by line. */
   readonly onTrace?: TraceSink
@@ -41,7 +41,11 @@ const outcomes: Readonly<Record<string, Outcome>> = {
   SIM_STALLED: 'stalled',
 }
 
-/** @throws errors that do not count as a result: MODEL_*, DATA_*, SIM_TOO_LONG */
+/**
+ * Simulates one arm. A run that diverges or stalls is returned as a result, and does not throw.
+ *
+ * @throws MODEL_*, DATA_*, SIM_TOO_LONG
+ */
 export async function runArm(
   settings: ArmSettings,
   { onStep, onPoint, onTrained, onTrace }: RunArmOptions = {},
@@ -134,9 +138,8 @@ function learnerAt(learners: readonly Learner[], position: number): Learner {
 }
 
 /**
- * Returns the options that set up an arm's attackers in the simulated swarm. If all attackers send the same forged
- * vector, one script forges it, and they skip both the protocol and training. Otherwise each attacker runs the
- * protocol.
+ * Returns the simulator's options for an arm's attackers. Normally each attacker runs the protocol. As a shortcut, a
+ * single script replaces all attackers if they broadcast the same forged vector.
  */
 export function attackerOptions(settings: ArmSettings): Pick<SimulatedSwarmOptions, 'attacks' | 'adversary'> {
   const attacks = attacksByPosition(settings)

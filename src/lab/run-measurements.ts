@@ -39,8 +39,8 @@ interface Taken {
 }
 
 /**
- * Measures the spread of honest members before and after each agreement. It keeps the vectors of a step until all
- * honest members have completed the step. After that, it keeps only the measurements.
+ * Records how far apart the honest members' vectors are, before and after they exchange and aggregate them. The vectors
+ * of a step are released once all honest members have completed that step.
  */
 export class SpreadLog {
   readonly #honest: number
@@ -70,8 +70,8 @@ export class SpreadLog {
   }
 
   /**
-   * Returns how much the agreements of a phase shrank the largest distance between honest members. Null if this
-   * distance was not measured, or if no agreement has vectors of several honest members.
+   * Returns how much closer aggregation brought the honest members' gradients or models. Null if this was not measured,
+   * for example because only a server aggregates.
    */
   contraction(phase: 'gradient' | 'model'): MeasuredContraction | null {
     return this.#tallies[phase].total()
@@ -115,10 +115,7 @@ export class SpreadLog {
   }
 }
 
-/**
- * Whether the member's own vector is part of its agreement: false for a server that only collects the vectors of
- * others.
- */
+/** Whether the member's own vector was among those it aggregated. False for a server that only collects vectors. */
 function includesOwnVector(self: PeerId, agreement: AgreementReport | undefined): boolean {
   return agreement !== undefined && agreement.rounds > 0 && agreement.received.includes(self)
 }
@@ -135,8 +132,8 @@ function bytesOf({ buffer, byteOffset, byteLength }: Float32Array): Buffer {
 }
 
 /**
- * How much the agreements of one phase reduced the spread, which is the largest L2 distance between two honest members'
- * vectors.
+ * How much closer the honest members' vectors came in each agreement, that is, by being exchanged and aggregated.
+ * "Spread" is the largest L2 distance between two honest vectors.
  */
 export interface MeasuredContraction {
   /** The number of measured agreements. Agreements that began with almost no spread are not counted. */
@@ -157,7 +154,11 @@ export class ContractionTally {
   #unshrunk = 0
   #factors = 0
 
-  /** @param isSettled whether `before` is already at the precision of float32, so that it cannot shrink */
+  /**
+   * Records how far apart the honest vectors were before and after one agreement.
+   *
+   * @param isSettled true if `before` is only float32 rounding noise, which cannot shrink
+   */
   add(before: number, after: number, isSettled: boolean): void {
     this.#last = { before, after }
     if (isSettled) return
@@ -178,9 +179,9 @@ export class ContractionTally {
 export interface Work {
   /** Number of gradients that honest members computed. */
   readonly gradients: number
-  /** Mean number of delivered messages for each honest sender. Forwarded messages count too. */
+  /** The number of messages that an honest member sent or forwarded, on average. Only delivered messages count. */
   readonly messages: number
-  /** Mean number of payload bytes in these messages. */
+  /** The number of payload bytes that an honest member sent or forwarded, on average. */
   readonly bytes: number
   /** Number of messages from the honest member that sent the most messages. */
   readonly mostMessages: number

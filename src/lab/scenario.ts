@@ -27,8 +27,8 @@ export interface ScenarioInput extends Sweepable<ArmInput> {
   /** A sentence for readers of the results. */
   readonly about?: string
   /**
-   * Combinations written by hand. Each combination overrides the settings outside `arms`, and can also contain lists of
-   * values.
+   * Arms listed one by one. The settings of each entry override the scenario's top-level settings. An entry with lists
+   * of values expands into several arms.
    */
   readonly arms?: readonly Sweepable<ArmInput>[]
 }
@@ -47,7 +47,7 @@ export interface Arm {
   /** Unique in the scenario. */
   readonly label: string
   readonly seeds: readonly number[]
-  /** The settings with the first seed. */
+  /** The arm's settings, with `seed` set to the first of `seeds`. */
   readonly settings: ArmSettings
 }
 
@@ -141,7 +141,10 @@ function parse(combination: Section, position: number, arm: Section): ArmSetting
   throw scenarioError({ code: 'SCENARIO_BAD_VALUE', field, value, allowed })
 }
 
-/** Whether `value` has a field at this path. Also true if the path runs into a list or a plain value. */
+/**
+ * Whether `value` sets the field at this path. A list or a plain value counts as setting every path below it: `{ a: [1]
+ * }` has the path `a.b`.
+ */
 function hasPath(value: unknown, [first, ...rest]: readonly string[]): boolean {
   if (first === undefined || !isSection(value)) return true
   return first in value && hasPath(value[first], rest)

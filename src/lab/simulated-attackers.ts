@@ -17,7 +17,7 @@ import type { SimWorld } from '../sim/world.ts'
 
 /** Attackers that one script controls. */
 export interface Adversary {
-  /** The positions of the attackers. */
+  /** The attackers' indices in the member list. */
   readonly attackers: readonly number[]
   readonly script: Script
   /**

@@ -58,8 +58,8 @@ export interface SimulatedSwarmOptions extends WorldOptions, Partial<ProfileOpti
   /** Crashes of honest members. A new process can replace a crashed one only if the protocol has `canRejoin`. */
   readonly crashes?: readonly Crash[]
   /**
-   * Returns the learner for a member that restarts after a crash. The learner starts from the initial model. @default
-   * learner
+   * Returns the learner for a member that restarts after a crash. It starts from the initial model.
+   * @default the option `learner`
    */
   readonly restartedLearner?: (position: number) => Learner
   /** Which measures of spread to compute. They cover the honest members that never crash. @default both */
@@ -72,16 +72,13 @@ export interface SimulatedSwarmOptions extends WorldOptions, Partial<ProfileOpti
 
 /** The totals of a run. They are reported even if the run ended early. */
 export interface RunCounts {
-  /**
-   * Number of steps that all honest members completed. Includes only members that never crash and whose models count
-   * toward the run's result.
-   */
+  /** Number of steps completed by the slowest honest member in `resultHolders`. Members that crash are left out. */
   readonly steps: number
   readonly unprovenRounds: number
   readonly fallbackRounds: number
   /**
-   * Number of steps that left the model unchanged, summed over members. The sum covers only honest members that hold
-   * the run's result and never crash.
+   * Number of steps that left the model unchanged, summed over the honest members in `resultHolders`. Members that
+   * crash are left out.
    */
   readonly refusedSteps: number
   readonly work: Work
@@ -92,14 +89,14 @@ export interface RunCounts {
 
 export interface SimulatedRun extends RunCounts {
   /**
-   * The final models, by the member's position. Includes only honest members that finished the run and whose model is a
-   * result of the run (see `resultHolders`).
+   * The final models of the honest members that finished, by member index. Only members in `resultHolders` are
+   * included: for example, the server but not its workers.
    */
   readonly models: ReadonlyMap<number, Float32Array>
   readonly spreads: readonly SpreadRecord[]
   /**
-   * How much the agreements of each phase shrank the true spread of the honest members; null if the spread was not
-   * measured.
+   * How much the agreements on gradients and on models reduced the largest distance between honest members' vectors.
+   * Null if this was not measured.
    */
   readonly contraction: Readonly<Record<'gradient' | 'model', MeasuredContraction | null>>
   readonly blames: readonly ReportedFault[]

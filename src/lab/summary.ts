@@ -33,8 +33,8 @@ export interface ArmSummary {
   readonly fallbackRounds: number
   readonly refusedSteps: number
   /**
-   * The contraction of each phase over all seeds: sums of `agreements` and `unshrunk`, means of the other fields. Null
-   * unless every run reached the end.
+   * How much closer aggregation brought the honest gradients and models. Over the seeds, `agreements` and `unshrunk`
+   * are summed, and the other fields are averaged. Null unless every run reached the end.
    */
   readonly contraction: Readonly<Record<(typeof phases)[number], MeasuredContraction | null>>
   /** Mean work over all runs, including runs that ended early; null if a run was refused. */

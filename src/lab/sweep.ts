@@ -5,7 +5,7 @@ import { isAttack, isRule } from './scenario-schema.ts'
 /** A mapping of settings, not yet checked. */
 export type Section = Readonly<Record<string, unknown>>
 
-/** Settings whose normal value is a list, which may be empty. */
+/** Settings that take a list as one value, such as `data.classes: [cat, dog]`. The list may be empty. */
 const plainLists = new Set([
   'network.partitions',
   'slow',
@@ -21,7 +21,7 @@ const plainLists = new Set([
 /** Settings that a sweep does not expand into arms. For example, a list of seeds only repeats each arm. */
 const lists = new Set(['seed', ...plainLists])
 
-/** Whether a value is a mapping of settings. Custom rules and attacks are objects too, but not sections. */
+/** Whether a value is a section: an object that holds settings. False for arrays, rule objects and attack objects. */
 export function isSection(value: unknown): value is Section {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return false
   return !isRule(value) && !isAttack(value)

@@ -14,8 +14,8 @@
 import type { Milliseconds, PeerId } from './mesh.ts'
 
 /**
- * The maximum size of a member's reserve: the extra time that it can draw on when it is late. With
- * `synchrony.deadlineMs: auto`, the same value is the deadline for all waits that do not adapt to the swarm's pace.
+ * The most extra time that a member can save up for exchanges in which it is late. Code that needs a fixed deadline
+ * also uses this value if `synchrony.deadlineMs` is `auto`.
  */
 export const reserveMs: Milliseconds = 10_000
 
@@ -66,7 +66,7 @@ class Pace {
   }
 }
 
-/** The deadlines of one peer, for one exchange after another. All times are those of the mesh's clock. */
+/** Decides how long this peer waits in each exchange, based on earlier exchanges. Times use the mesh's clock. */
 export class AdaptiveDeadline {
   readonly #f: number
   readonly #paces = new Map<string, Pace>()
@@ -82,12 +82,12 @@ export class AdaptiveDeadline {
     this.#f = f
   }
 
-  /** The time after which the current exchange counts as stalled if it has no quorum. */
+  /** How long the current exchange may go without a quorum before it counts as stalled. */
   get stallMs(): Milliseconds {
     return reserveMs + 2 * (this.#pace.computing.ms + this.#pace.waiting.ms)
   }
 
-  /** Records that this peer starts or resumes its protocol. The time before does not count as computing. */
+  /** Restarts the measurement of this peer's computing time. Call it when the protocol starts or resumes. */
   resume(now: Milliseconds): void {
     this.#computesSince = now
   }
@@ -130,7 +130,10 @@ export class AdaptiveDeadline {
     )
   }
 
-  /** Ends the exchange, and charges the members for their lateness. */
+  /**
+   * Ends the exchange, and updates each member's reserve of extra time. A member that was later than allowed loses
+   * reserve, and a punctual member regains some.
+   */
   end(now: Milliseconds): void {
     for (const [peer, arrivedAt] of this.#arrivals) {
       const lateMs = Math.max(0, Math.min(arrivedAt, now) - (this.#lateSince ?? now))

@@ -23,7 +23,7 @@ export interface Codec<T> extends Decoder<T> {
   encode(value: T): Uint8Array
 }
 
-/** Decodes a received message. A payload in a file stays there if the decoder allows it. */
+/** Decodes a received message. For a payload on disk, prefers `decodeStored`, which need not load it into memory. */
 export function decodeDelivery<T>(
   decoder: Decoder<T>,
   delivery: { readonly payload: Uint8Array; readonly stored?: StoredBytes },

@@ -127,7 +127,10 @@ export async function collect<T>(
     return (present === undefined || present.has(peer)) && wait.attendance.isWaitedFor(peer)
   }
   const awaited = () => senders.filter(isAwaited)
-  /** The first `settled` senders need no further check. Skipping them keeps an exchange at O(n) instead of O(n^2). */
+  /**
+   * The number of leading entries of `senders` that are no longer awaited. Skipping them in later checks keeps an
+   * exchange at O(n) instead of O(n^2).
+   */
   let settled = 0
   const isEnough = () => {
     if (received.size < quorum) return false

@@ -34,8 +34,8 @@ export interface Claim {
   readonly from: PeerId
   readonly tag: Tag
   /**
-   * Two different payloads never have the same identity. The identity is a digest in the daemon, and the number of the
-   * publication in the simulator.
+   * Identifies the payload: different payloads never have the same identity. A real peer uses the payload's hash, and
+   * the simulator a serial number.
    */
   readonly identity: string
   readonly byteLength: number
@@ -100,7 +100,10 @@ export class Inbox<D extends Delivery = Delivery> {
     return verdict
   }
 
-  /** Does nothing if the payload was delivered before, or if `advance` has deleted its announcement. */
+  /**
+   * Stores the payload of an announced message. Ignores duplicates, and payloads whose announcement is not in the
+   * inbox.
+   */
   deliver(delivery: D): void {
     const claim = this.claimed(delivery.from, delivery.tag)
     if (claim !== undefined && this.#undelivered.delete(claim)) this.#store(delivery)

@@ -37,9 +37,8 @@ export interface Mesh {
    * Sends `payload` under `tag` to all members, this peer included, or only to the members in `options.to`. Resolves
    * once the message is on its way; the recipients may not have it yet.
    *
-   * A peer may send one message per tag and recipient. A second message fails with MESH_ALREADY_SAID. Under a tag whose
-   * audience is `all`, only attacks send different payloads to different members (`attack/intercept.ts`). Relaying
-   * exposes these attacks.
+   * A peer may send one message per tag and recipient. A second message fails with MESH_ALREADY_SAID. If the tag's
+   * audience is `all`, every recipient must get the same payload: members relay it, and detect any difference.
    */
   publish(tag: Tag, payload: Uint8Array, options?: PublishOptions): Promise<void>
 
@@ -140,10 +139,10 @@ export interface Tag {
   readonly part?: number
 }
 
-/** Matches every tag that has the same values in all fields that the pattern contains. */
+/** A filter for tags. For example, `{ step: 3 }` matches every tag of step 3. */
 export type TagPattern = Partial<Tag>
 
-/** The messages that a protocol allows under a tag. A mesh rejects messages under tags that have no description. */
+/** A protocol's rules for the messages with one tag, such as their size limit. A mesh rejects undescribed tags. */
 export interface TagDescription {
   readonly maxBytes: number
   readonly codec: Codec<unknown>

@@ -35,7 +35,7 @@ export class Outbox {
   readonly #window: number
   readonly #store: (payload: Uint8Array) => Uint8Array
 
-  /** @param copies false if callers never write to a payload after they published it */
+  /** @param copies whether to store a copy of each payload. Pass false only if published payloads never change */
   constructor(window: number, { copies = true } = {}) {
     this.#window = window
     this.#store = copies ? copyBytes : aligned
@@ -97,8 +97,8 @@ export class Outbox {
   }
 
   /**
-   * Returns the payload under `tag` for `asker`, or undefined if there is none that it may read. An offer takes
-   * precedence over a published message.
+   * Returns the payload under `tag` for `asker`, or undefined if there is none that `asker` may read. If the tag has
+   * both an offered payload (sent only on request) and a published one, the offered payload wins.
    */
   answer(asker: PeerId, tag: Tag): Content | undefined {
     const entry = this.#entries.get(tag.step)?.get(formatTag(tag))

@@ -77,7 +77,7 @@ export async function learnerMakers(options: SwarmLearnerOptions): Promise<(() =
 }
 
 /**
- * Returns the dimension of the learners that `createLearners` would return, without starting an engine.
+ * Returns the number of weights that are trained, which is the length of a gradient. Does not start an engine.
  *
  * @throws MODEL_*, DATA_*
  */

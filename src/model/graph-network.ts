@@ -41,8 +41,8 @@ export interface GraphNetworkOptions {
 }
 
 /**
- * Frozen tensors up to this many elements are compiled in as constants. Larger tensors are passed as inputs, so that
- * all programs share one copy.
+ * Frozen (untrained) tensors with at most this many elements are embedded in each compiled graph. Larger ones are
+ * passed as inputs, so that all compiled graphs share one copy.
  */
 const maxConstantLength = 65_536
 
@@ -68,7 +68,7 @@ const shapesOf = (data: ReadonlyMap<string, DataTensor>): Shapes =>
 interface RunOptions {
   readonly statistics: Values
   readonly offsets?: Float32Array | undefined
-  /** Tensors into which the engine writes some of the outputs. */
+  /** Preallocated tensors for the engine to write outputs into, by output name. */
   readonly into?: Values
 }
 
@@ -89,8 +89,8 @@ export class GraphNetwork {
   /** The running statistics in the model file. Batch normalisation uses these statistics in evaluation. */
   readonly storedStatistics: Values
   /**
-   * Whether training uses the statistics of each batch. If so, `storedStatistics` do not fit the trained
-   * parameters, and the caller must compute new statistics before an evaluation.
+   * True if batch normalisation uses each batch's own mean and variance in training. `storedStatistics` then become
+   * outdated, so the caller must compute new statistics before an evaluation.
    */
   readonly estimatesStatistics: boolean
   readonly #model: Graph

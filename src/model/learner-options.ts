@@ -90,8 +90,8 @@ export interface LearnerOptions {
   /** Number of samples in a batch. */
   readonly batch: number
   /**
-   * How the samples of a batch are drawn. In balanced batches, the cross-entropy ignores classes that do not occur
-   * in this learner's samples.
+   * How the samples of a batch are drawn. With `balanced`, classes of which this learner has too few samples are left
+   * out of both the batches and the cross-entropy.
    * @default uniform
    */
   readonly batches?: DrawKind | undefined

@@ -58,7 +58,7 @@ export interface Learner {
 export interface ExternalLearner extends Learner {
   /** The names and shapes of the model's tensors, and their positions in the flat vector. */
   readonly layout: Layout
-  /** The SHA-256 digest of the layout and of the first parameters. It must be the same for all members. */
+  /** The SHA-256 digest of `layout` and the initial weights. It must be the same for all members. */
   readonly firstModel: string
 }
 

@@ -38,8 +38,8 @@ export async function openNetwork(
 }
 
 /**
- * Opens a built-in model. Skips the engine trial in a separate process if `choice` is `cpu` or `wasm`, or `auto` on a
- * machine without a graphics card. Built-in models are known not to crash those engines.
+ * Like `openNetwork`, for a built-in model. These models are known not to crash the engines `cpu` and `wasm`, which are
+ * therefore opened without a test run in a separate process. Without a graphics card, `auto` means `cpu`.
  *
  * @param readBatch reads a batch of the size that training uses
  * @throws MODEL_ENGINE_FAILED

@@ -11,11 +11,11 @@ import type { LearnerOptions, LocalData } from './learner-options.ts'
 import { openModel } from './open-model.ts'
 import { openBuiltIn, openNetwork } from './open-network.ts'
 
-/** The samples of all members, before they are divided among the members. */
+/** The data sets as read from disk, before a member selects its share of the training samples. */
 export interface OpenedSamples {
   readonly train: Dataset
   readonly test: Dataset
-  /** The samples of `commonTest`. */
+  /** The test samples that all members have, if the option `commonTest` names any. */
   readonly common: Dataset | undefined
   /** The format of the samples as text, for the metadata of model files. */
   readonly format: string

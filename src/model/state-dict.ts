@@ -39,7 +39,7 @@ function entriesOf(model: Graph): Entry[] {
 
 export interface StateDict {
   readonly tensors: readonly NamedTensor[]
-  /** Names that an exporter invented. The graph does not contain the original names of these tensors. */
+  /** The tensor names that the ONNX exporter generated, such as `onnx::MatMul_12`. The PyTorch names are lost. */
   readonly exporterNames: readonly string[]
 }
 

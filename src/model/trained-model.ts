@@ -14,7 +14,7 @@ import { stateDictOf } from './state-dict.ts'
 export const onnxName = 'model.onnx'
 
 /**
- * Writes both files. After a crash, each path contains either the new file or the previous one.
+ * Writes `model.onnx` and `model.safetensors` to `directory`. Each file is replaced atomically.
  *
  * @throws MODEL_FILE_FAILED
  */

@@ -8,7 +8,7 @@ export interface RunSample extends RunContent {
   readonly isComplete: boolean
 }
 
-/** A swarm or a sweep. */
+/** Supplies the page with the live state of a swarm, or of a sweep of simulations. */
 export interface RunSource {
   /** Returns the current state, and the curve points added since the last call. Undefined until the run has started. */
   sample(): RunSample | undefined

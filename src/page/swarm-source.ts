@@ -8,7 +8,7 @@ import type { RunSample, RunSource } from './run-watcher.ts'
 export class SwarmSource implements RunSource {
   readonly #read: () => readonly WatchedPeer[]
   readonly #describe: (swarm: DaemonStatus['swarm']) => string
-  /** The step of the latest point, for each curve and each kind of point. */
+  /** The step of the last added point, by kind of point and curve. Prevents adding the same point twice. */
   readonly #lastSteps = new Map<string, number>()
   readonly #points: CurvePoint[] = []
 

@@ -56,7 +56,7 @@ export interface FetchDocumentOptions {
    * @default any
    */
   readonly swarmId?: string
-  /** See `tryUntilAnswered`. */
+  /** Called when the first attempt fails and will be retried, and again whenever the error code changes. */
   readonly onRetry?: (problem: CodedError) => void
   readonly signal: AbortSignal
 }
@@ -104,7 +104,7 @@ export interface JoinOptions {
   readonly verify?: (swarm: CompleteSwarm) => void
   /** Called with the number of members that are present, whenever the founder reports it. */
   readonly onPresent?: (present: number) => void
-  /** See `tryUntilAnswered`. */
+  /** Called when the first attempt fails and will be retried, and again whenever the error code changes. */
   readonly onRetry?: (problem: CodedError) => void
   readonly signal: AbortSignal
 }
@@ -127,8 +127,8 @@ export async function join(host: Libp2p, options: JoinOptions): Promise<Complete
 }
 
 /**
- * Returns `book` plus the addresses from the invitation. `book` comes from a single member, which could otherwise hide
- * all other members from the joiner by leaving out their addresses.
+ * Returns `book` plus `invited`, the addresses that the user gave for joining. `book` alone is not enough: it comes
+ * from a single member, which could hide all other members by leaving out their addresses.
  */
 function withInvited(book: AddressBook, invited: readonly Multiaddr[]): AddressBook {
   const merged = { ...book }
@@ -248,8 +248,8 @@ async function requestAdmission(
 }
 
 /**
- * A random id for each host, by which the founder recognises a host that asks again. If two hosts have the same peer
- * id but different random ids, two processes use the same key.
+ * A random id for each libp2p node, sent with its requests for admission. It lets the founder tell a retry (same key,
+ * same id) from a second process that uses the same key (different id).
  */
 const processIds = new WeakMap<Libp2p, string>()
 
@@ -293,9 +293,10 @@ async function* request(
 }
 
 /**
- * Calls `ask` for the first member that can be reached. If the call fails, tries the other members, because the first
- * may be lying. If all calls fail, rejects with the error of the last member that was reached. PEER_NOT_A_MEMBER_YET
- * takes precedence over later errors, because it means that this peer may still be admitted.
+ * Calls `ask` for one reachable member after another until a call succeeds, because a single member may be lying. If
+ * all calls fail, rejects with:
+ * - PEER_NOT_A_MEMBER_YET, if any call failed with it, because this peer may still be admitted;
+ * - otherwise, the error of the last member that was reached.
  */
 async function askAny<T>(
   host: Libp2p,

@@ -133,7 +133,7 @@ export class AdmissionServer {
     this.#complete.resolve(swarm)
   }
 
-  /** From now on, admits the peers that the members have added to the roster. */
+  /** Makes the server answer from `roster` as it changes, so that members added during the run are admitted too. */
   follow(roster: ChangingRoster): void {
     this.#changing = roster
   }

@@ -64,8 +64,8 @@ export class ConnectionGuard {
   }
 
   /**
-   * The Noise encrypter for `createLibp2p`. It closes the connection unless the other side chooses the muxer during the
-   * handshake, as medoid always does.
+   * The Noise encrypter for `createLibp2p`. The other side must select the stream multiplexer yamux during the Noise
+   * handshake, as medoid always does. Otherwise the connection is closed.
    */
   readonly encrypter = (components: Parameters<ReturnType<typeof noise>>[0]): ConnectionEncrypter => {
     const inner = noise()(components)
@@ -207,8 +207,8 @@ const pingFrame = 2
 const synFlag = 1
 
 /**
- * Checks the frames of each stream until libp2p has negotiated the stream's protocol. On identify and gossip streams,
- * checks all frames.
+ * Protects libp2p's own decoders from malformed frames. Identify and gossip streams are checked for their whole life.
+ * Other streams are checked only while their protocol is negotiated.
  */
 function checkStreams(muxer: Muxer): void {
   const { onRemoteStream, onCreateStream } = muxer

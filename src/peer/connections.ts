@@ -130,7 +130,7 @@ class MemberDialer {
     this.#leads = host.self < peer
   }
 
-  /** Resolves when the signal aborts. */
+  /** Keeps the member connected, directly if possible. Resolves when the dialer's signal aborts. */
   async run(): Promise<void> {
     const { links, listen } = this.#host
     await Promise.all([

@@ -123,8 +123,8 @@ function textOf(keyId: Uint8Array): string {
 export type InvitationOutcome = 'agreed' | 'declined' | 'gone' | FaultKind
 
 /**
- * Invites the member at the other end of `stream` to send datagrams. Calls `onKey` before the member may use the key.
- * Returns how the invitation ended.
+ * Invites the member at the other end of `stream` to send datagrams. The member accepts by answering with an encryption
+ * key, which is passed to `onKey` before the member may use it. Returns how the invitation ended.
  */
 export async function invite(
   stream: Stream,

@@ -114,8 +114,8 @@ export const refusalSentences: Sentences<ConnectionRefusal> = {
 }
 
 /**
- * For each reason to refuse a connection or stream, whether the other peer is blamed. `ignore` means no blame: the
- * reason also applies to honest peers that are busy, are reconnecting or are loading their data.
+ * Says for each kind of refusal whether the refused peer is blamed (`reject`) or not (`ignore`). A refusal carries no
+ * blame if it can also happen to an honest peer, such as one that is busy or reconnecting.
  */
 export const refusalVerdicts: Readonly<Record<ConnectionRefusal['code'], Verdict>> = {
   PEER_NO_HANDSHAKE: 'ignore',

@@ -12,7 +12,7 @@ export interface FaultCount {
   readonly peer: PeerId
   readonly kind: FaultKind
   readonly count: number
-  /** The tag of the first fault that has one. */
+  /** The message tag of the earliest fault that had a tag. */
   readonly firstTag?: string
   /** The message tag of the most recent fault that had a tag. */
   readonly lastTag?: string

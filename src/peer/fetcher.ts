@@ -51,8 +51,8 @@ export class Fetcher {
   }
 
   /**
-   * Fetches a payload that `relay` announced. Rejects when the step of the payload is forgotten, the mesh closes or
-   * `signal` aborts.
+   * Fetches the payload of an announcement that arrived from `relay`. Rejects if `forgetBefore` drops the payload's
+   * step, the mesh closes, or `signal` aborts.
    */
   async fetch(envelope: Envelope, relay: PeerId, signal?: AbortSignal): Promise<Payload> {
     const ofStep = this.#signalOf(envelope.tag.step)
@@ -201,7 +201,10 @@ export async function fetchPayload(transfer: Transfer, options: FetchOptions): P
   }
 }
 
-/** Whether `work` ends within `ms`. Also true if `signal` aborts first. Rejects if `work` rejects. */
+/**
+ * Waits for `work` for at most `ms`. Returns false on a timeout, and true if `work` resolves or `signal` aborts first.
+ * Rejects if `work` rejects.
+ */
 async function endsWithin(ms: Milliseconds, work: Promise<void>, signal: AbortSignal): Promise<boolean> {
   const ended = new AbortController()
   const timeout = setTimeout(ms, false, { signal: AbortSignal.any([signal, ended.signal]) })

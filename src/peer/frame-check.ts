@@ -12,7 +12,7 @@ import type { Bytes } from './stream-io.ts'
  */
 const greeting = Buffer.from('\x13/multistream/1.0.0\n\x07/noise\n', 'latin1')
 
-/** Compares the first bytes of a socket with the greeting. */
+/** Checks that a new connection begins with the expected libp2p handshake bytes, `greeting`. */
 export class GreetingCheck {
   #received = 0
   #isWrong = false
@@ -43,13 +43,16 @@ export class FrameCheck {
   #proposals = 0
   /** The number of frames that have begun. */
   frames = 0
-  /** Whether a frame that ends with a line break counts as a protocol proposal. False on gossip streams. */
+  /**
+   * Whether to count protocol proposals. libp2p negotiates a stream's protocol with frames that end in a line break, so
+   * each such frame counts as one proposal. False on gossip streams.
+   */
   countsProposals = true
 
   /**
-   * Checks `data`, the next bytes of the stream. Returns false in two cases: the length of a frame takes more
-   * than `maxLengthBytes` bytes, or the stream has had more than `maxProposals` proposals of a protocol. A
-   * proposal is a frame that ends with a line break.
+   * Checks `data`, the next bytes of the stream. Returns false if:
+   * - the length prefix of a frame is longer than `maxLengthBytes` bytes, or
+   * - the sender has proposed a protocol for this stream more than `maxProposals` times.
    */
   accept(data: Bytes): boolean {
     for (const piece of data instanceof Uint8Array ? [data] : data)

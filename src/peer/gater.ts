@@ -165,11 +165,11 @@ export class Gater implements ConnectionGater {
   }
 
   /**
-   * Makes room for a handshake with a peer at `address`. Finds the address with the most pending handshakes, and closes
-   * the oldest of them. An attacker that holds many sockets open therefore blocks only peers at its own address.
+   * Closes one unfinished handshake to make room for a new one from `address`. Returns false if none may be closed.
    *
-   * If `address` itself has the most, only a connection that has not sent its whole greeting may be closed. Returns
-   * false if there is none.
+   * It picks the oldest handshake of the address that has the most. So an attacker that holds many sockets open blocks
+   * only peers at its own address. If `address` itself has the most, connections that have already sent libp2p's
+   * opening bytes are spared.
    */
   #makeRoomFor(address: string): boolean {
     const byAddress = Map.groupBy(this.#pending.keys(), hostAddressOf)
@@ -201,7 +201,7 @@ export class Gater implements ConnectionGater {
   }
 }
 
-/** Closes `connection` as soon as it sends anything but the greeting of a libp2p peer. */
+/** Closes `connection` if its first bytes differ from the greeting: the fixed bytes with which libp2p selects Noise. */
 function checkGreeting(connection: MultiaddrConnection): GreetingCheck {
   const check = new GreetingCheck()
   inspectFirstBytes(connection, (piece) => {

@@ -1,4 +1,4 @@
-/** gossipsub for members only: the options of gossipsub, and a registrar that hides strangers from gossipsub. */
+/** Configures gossipsub so that it talks only to members, and never sees strangers. */
 import {
   type GossipSub,
   type GossipSubComponents,

@@ -27,13 +27,13 @@ export const helloSchema = z.strictObject({
   /** The first step for which the sender may still publish messages. */
   from: z.int().min(1).max(1_000_000_000),
   /**
-   * The step of the model that the sender can give to returning members. Present only if returning members request the
-   * model from others (`Protocol.handsOver`).
+   * The sender's last completed step. A returning member can request the model of this step. Sent only under protocols
+   * with `Protocol.handsOver`.
    */
   completed: z.int().min(0).max(1_000_000_000).optional(),
   /**
-   * The latest announcement that the sender has from the receiver of this hello, in base64. It proves to a restarted
-   * receiver up to which step it has already published.
+   * In a hello from A to B: the latest announcement that A has received from B, in base64. If B has restarted, its own
+   * signature proves to B that it has already published in that step.
    */
   shown: z.string().max(maxHelloBytes).optional(),
   /** Whether the receiver must send its stored announcements again. */
@@ -48,7 +48,7 @@ export interface MemberState {
   shown: Step
   /** The latest step for which the member has signed a message. */
   reached: Step
-  /** The step of the model that this member can give to returning members. */
+  /** The member's last completed step, according to its hello. A returning peer can request that step's model. */
   completed: Step
   /** Whether the member has sent a hello since it connected. */
   isGreeted: boolean
@@ -77,7 +77,7 @@ export class Greeter {
   readonly states: ReadonlyMap<PeerId, MemberState>
   /** Called after each change of `states`. */
   onChange: () => void = () => {}
-  /** The step of the model that this peer can give to returning members. This peer reports the step in its hellos. */
+  /** This peer's last completed step, sent in its hellos. Returning members can request the model of this step. */
   completed: Step | undefined
   readonly #options: GreeterOptions
   /** The latest announcement of each member, without its payload. */
@@ -206,7 +206,7 @@ export class Greeter {
     this.#resent.delete(peer)
   }
 
-  /** Returns the step of the announcement in `text`; 0 if this peer has not signed the announcement. */
+  /** Returns the step of an announcement, given in base64. Returns 0 unless this peer itself signed it. */
   #ownStep(text: string): Step {
     const { self, rosterDigest, verify } = this.#options
     const announcement = decodeAnnouncement(Buffer.from(text, 'base64'))

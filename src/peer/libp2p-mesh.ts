@@ -87,8 +87,7 @@ export class Libp2pMesh implements Mesh {
   readonly #faults = new FaultLog()
   readonly #closing = new AbortController()
   /**
-   * Prepares one answer at a time for each member that calls `Mesh.ask`, because each answer can need a copy of the
-   * payload.
+   * Limits memory use: each answer to `Mesh.ask` may copy a payload, so only one is prepared at a time per requester.
    */
   readonly #answering = new RequestLimiter(1)
   #topic: GossipTopic | undefined
@@ -251,8 +250,8 @@ export class Libp2pMesh implements Mesh {
   }
 
   /**
-   * Sends a lossy message: by datagram if possible, otherwise over a stream. If datagrams are switched on, recipients
-   * that are away do not get the message.
+   * Sends a message that may get lost: by UDP datagram where possible, otherwise over a stream. A mesh that uses
+   * datagrams skips disconnected recipients.
    */
   async #publishLossy(tag: Tag, payload: Uint8Array, recipients: readonly PeerId[]): Promise<void> {
     const { outbox, broadcaster, presence, datagrams } = this.#parts
@@ -284,7 +283,7 @@ export class Libp2pMesh implements Mesh {
       this.blame({ peer: this.self, kind: verdict, tag })
   }
 
-  /** See `PayloadSource.find`. */
+  /** Returns the requested payload, if this peer has it and `asker` may read it. */
   #find({ origin, tag, digest }: PullRequest, asker: PeerId): Payload | undefined {
     const publication = this.#parts.publications.find(origin, tag, digest)
     return publication !== undefined && mayRead(publication, asker) ? publication.payload : undefined

@@ -18,9 +18,9 @@ export interface WireLimits {
    */
   readonly inlineLimit: number
   /**
-   * How long a server may take for a whole payload before the next server is asked too. This time doubles with each
-   * server, so that busy servers do not all send the same payload. If k attackers are asked before an honest server,
-   * they delay a pull by 2^k - 1 times this setting. The deadline of a round must allow for this delay.
+   * How long this peer pulls a payload from one member before it also asks the next. The wait doubles each time, so
+   * that busy members do not all send the same payload. So k attackers in a row can delay a pull by 2^k - 1 times this
+   * setting. The deadline of a round must allow for that delay.
    * @default 250 ms
    */
   readonly headStartMs: Milliseconds
@@ -30,9 +30,9 @@ export interface WireLimits {
    */
   readonly stallTimeoutMs: Milliseconds
   /**
-   * Initial timeout for one chunk of a pull. It keeps a deliberately slow server from delaying this peer for long. A
-   * timeout ends the pull without blaming anyone. The limit then doubles for the next round of attempts, so a pull over
-   * a slow connection eventually succeeds.
+   * Initial timeout for one chunk of a pull, so that a deliberately slow member cannot delay this peer for long. A
+   * timeout ends the pull without blaming anyone. If no member delivers the payload, this peer retries with twice the
+   * timeout, so pulls over slow connections eventually succeed.
    * @default 4,000 ms
    */
   readonly chunkTimeoutMs: Milliseconds
@@ -121,8 +121,8 @@ export const workPerMessageMs: Milliseconds = 1
 export const workPerMebibyteMs: Milliseconds = 30
 
 /**
- * How many file downloads by one member count as useful traffic, which increases the member's budget of processor time
- * (work-budget.ts). Further downloads are charged to that budget.
+ * Rate limit on the file downloads that one member gets for free. Downloads within the limit increase the processor
+ * time that this peer grants the member (work-budget.ts). Further downloads reduce it.
  */
 export const fileAllowance: Allowance = { atOnce: 8, perSecond: 1 / 60 }
 
@@ -139,8 +139,9 @@ export const workPerSocketMs: Milliseconds = 1
 export const maxYamuxFrameBytes = 16 << 20
 
 /**
- * The bytes of one stream that may be on their way to this peer. Pings and announcements wait behind them, and a ping
- * that takes 15 s ends the connection. With a round trip of 50 ms, this allows 20 MB/s from each member.
+ * The flow-control window of a stream: how many bytes may be in flight to this peer. It is small because pings and
+ * announcements queue behind these bytes, and a ping that takes 15 s ends the connection. With a round trip of 50 ms,
+ * the window allows 20 MB/s.
  */
 export const maxStreamWindowBytes = 1 << 20
 
@@ -226,8 +227,8 @@ export const strangerAllowance: PeerAllowance = {
 export const strangersTogether: Allowance = { atOnce: 512, perSecond: 64 }
 
 /**
- * Rate limit, for each relay, on verifying messages outside the window of steps. Each verification takes 100 us, and
- * such messages only reveal which step other members have reached.
+ * Rate limit on signature checks of messages whose step is too old or too new to keep. It applies to each forwarding
+ * member. A check takes 100 us, and reveals only which step the sender has reached.
  */
 export const outsideWindowAllowance: Allowance = { atOnce: 64, perSecond: 16 }
 
@@ -268,7 +269,7 @@ export const maxOpenRequests = maxServedRequests / 2
  */
 export const maxPullStreams = 2 * maxServedRequests + 16
 
-/** Maximum number of direct streams on one connection. */
+/** Maximum number of streams on one connection for announcements that are sent directly, rather than by gossip. */
 export const maxDirectStreams = 32
 
 /**
@@ -336,17 +337,17 @@ export const lastPauseMs: Milliseconds = 2_000
 export const maxCountedFaults = 8192
 
 /**
- * Maximum number of circuits that a member may have through one relay. Outgoing and incoming circuits are counted
- * separately.
+ * Maximum number of relayed connections (circuits) that a member may have through one relay. Outgoing and incoming ones
+ * are counted separately.
  */
 export const maxCircuitStreams = 32
 
-/** Maximum number of circuits from one member to another at one relay: one in use, and its replacement. */
+/** Maximum number of relayed connections from one member to another at one relay: one in use, and its replacement. */
 export const maxCircuitsPerPair = 2
 
 /**
- * Rate limit on new circuits from one member to another through one relay. Each circuit costs its target a Noise
- * handshake.
+ * Rate limit on new relayed connections (circuits) from one member to another through one relay. Each costs the dialled
+ * member a Noise handshake.
  */
 export const circuitAllowance: Allowance = { atOnce: 8, perSecond: 1 }
 
@@ -357,12 +358,12 @@ export const circuitAllowance: Allowance = { atOnce: 8, perSecond: 1 }
 export const circuitWindowBytes = 1 << 20
 
 /**
- * Limit on the relayed bytes that count as useful traffic for a directly connected member. Useful traffic increases the
- * member's budget of processor time (work-budget.ts).
+ * Rate limit on the relayed bytes that earn a member more of this peer's processor time (work-budget.ts). Relayed
+ * traffic is encrypted, so without a limit a member could earn any amount of time with junk.
  */
 export const relayedAllowance: Allowance = { atOnce: 64 << 20, perSecond: 8 << 20 }
 
-/** A relay pauses all circuits to a member while this many bytes wait for the member's socket. */
+/** A relay stops forwarding to a member while more than this many bytes are queued for that member's socket. */
 export const maxRelayBacklogBytes = 8 << 20
 
 /** The size in bytes of the largest request or answer for a circuit, a hole punch or a dial-back. */
@@ -377,7 +378,10 @@ export const dialRequestAllowance: Allowance = { atOnce: 8, perSecond: 0.5 }
 /** The size in bytes of the largest WebSocket message. It holds the largest message of Noise. */
 export const maxWebSocketMessageBytes = 65 * 1024
 
-/** By how many bytes the headers and pings on a WebSocket may exceed its data. */
+/**
+ * The slack for WebSocket bytes that carry no data, such as headers and pings. A connection is closed when such bytes
+ * exceed its data by more than this plus `maxWebSocketMessageBytes`.
+ */
 export const webSocketOverheadBytes = 4 * 1024
 
 /** The pause after the first failed attempt to join a swarm. Each further pause is twice as long as the previous pause. */
@@ -434,7 +438,7 @@ export const datagramBufferBytes = 4 << 20
  */
 export const maxDatagramBacklogBytes = 1 << 20
 
-/** The number of faults after which this peer ignores a datagram key. Honest members commit no faults. */
+/** The number of faulty datagrams after which this peer revokes their encryption key. Honest members send none. */
 export const maxDatagramFaults = 64
 
 /** The rate limit, in bytes, for useless datagrams on one UDP socket: those that are invalid, repeated or out of date. */
@@ -458,7 +462,7 @@ export const maxOpenVotes = 16
  */
 export const maxChangeBytes = 128 * 1024
 
-/** The maximum pause between a candidate's admission requests while it waits for the members' decision. */
+/** The longest pause between a peer's requests to join a running swarm, while the members vote on admitting it. */
 export const candidatePauseMs: Milliseconds = 4_000
 
 /** Maximum number of open streams on one connection, for each of the protocols `roster`, `file` and `process`. */

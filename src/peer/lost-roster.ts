@@ -10,7 +10,7 @@ import type { CompleteSwarm } from './admission-frames.ts'
 import { admissionRequestTimeoutMs } from './limits.ts'
 import { systemClock } from './system.ts'
 
-/** The pause between two requests. It limits the work that strangers can cause. */
+/** The pause before each request for the roster. It limits the work that strangers can cause by connecting. */
 const pauseMs: Milliseconds = 1_000
 
 export interface LostRosterOptions extends Pick<JoinOptions, 'document' | 'roles' | 'signal'> {
@@ -21,8 +21,8 @@ export interface LostRosterOptions extends Pick<JoinOptions, 'document' | 'roles
 }
 
 /**
- * Asks one connected peer after another, until f + 1 members of a roster that this founder has signed have sent it. Fewer
- * could be attackers that have kept the roster of a finished run. Rejects when `signal` aborts.
+ * Asks the connected peers, one by one, for the roster that this founder signed. Returns it once f + 1 of its members
+ * have sent it, because up to f attackers could send the roster of an old run. Rejects when `signal` aborts.
  */
 export async function findLostRoster(host: Libp2p, options: LostRosterOptions): Promise<CompleteSwarm> {
   const asked = new WeakSet<Connection>()

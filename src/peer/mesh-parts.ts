@@ -43,8 +43,8 @@ export interface Libp2pMeshOptions {
    */
   readonly scratch?: Scratch | undefined
   /**
-   * Whether lossy messages that are addressed to specific recipients travel as UDP datagrams. If so, this peer receives
-   * datagrams at the same IP address and port number as TCP connections.
+   * Whether to use UDP for messages that are published with both `lossy` (may get lost) and `to` (specific recipients).
+   * This peer then listens for UDP at the same IP address and port number as for TCP.
    * @default false: over streams, like all other messages
    */
   readonly datagrams?: boolean | DatagramOptions

@@ -91,7 +91,7 @@ export class Transfer {
   readonly #scratch: Scratch | undefined
   #payload: (Payload & { readonly bytes: Uint8Array | ScratchFile }) | undefined
 
-  /** With `scratch`, the payload of a learning step is written to a file. */
+  /** @param scratch if given, the payload is stored in a file instead of in memory, unless it belongs to step 0 */
   constructor(envelope: Envelope, memory: StepMemory, scratch?: Scratch) {
     this.#scratch = envelope.tag.step > 0 ? scratch : undefined
     this.envelope = envelope
@@ -110,9 +110,11 @@ export class Transfer {
   }
 
   /**
-   * Counts a chunk that another server has already delivered. Returns true if there were so many duplicates that the
-   * pull from the slower server should stop. The threshold then doubles. So an attacker that sends fast at first and
-   * then stalls can displace honest servers only a few times.
+   * Counts a chunk that arrived twice because several peers are sending the payload. Returns true if the count has
+   * reached a threshold: the caller should then stop pulling from the slower peer.
+   *
+   * The threshold doubles each time. Otherwise an attacker could keep displacing honest peers by sending fast and then
+   * stalling.
    */
   countDuplicate(): boolean {
     if (++this.#duplicates < this.#maxDuplicates) return false
@@ -135,8 +137,8 @@ export class Transfer {
   }
 
   /**
-   * Stores the chunk with number `index`. This must be the first missing chunk, or a chunk that another server has
-   * already sent. Returns false and stores nothing if the chunk is wrong.
+   * Checks and stores chunk number `index`. Returns false if the chunk is wrong, or if an earlier chunk is still
+   * missing. A correct duplicate is accepted, but not stored again.
    */
   acceptChunk(index: number, chunk: Uint8ArrayList): boolean {
     if (this.#payload === undefined || index > this.#nextChunk || index >= this.#chunkCount) return false

@@ -30,7 +30,7 @@ export class Presence {
     return this.#present
   }
 
-  /** See `Mesh.presence`. */
+  /** Yields the set of connected members, this peer included: once at the start, and again after every change. */
   async *watch(signal: AbortSignal): AsyncGenerator<ReadonlySet<PeerId>, void> {
     const channel = new Channel<ReadonlySet<PeerId>>()
     channel.push(this.#present)

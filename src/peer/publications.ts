@@ -42,8 +42,8 @@ export function announcementOf({ signed, payload }: Publication, inlineLimit: nu
 }
 
 /**
- * Stores publications for as long as the inbox and the outbox store the messages. The store, the inbox and the outbox
- * share the memory of the payloads.
+ * Keeps the announced messages of recent steps, so that other members can pull their payloads. The payloads are shared
+ * with the inbox and the outbox, not copied.
  */
 export class PublicationStore {
   readonly #steps = new Map<Step, Map<string, Publication[]>>()
@@ -98,12 +98,9 @@ export interface PublisherOptions {
 /** Turns this peer's payloads into publications. Hashes and signs each payload only once. */
 export class Publisher {
   readonly #options: PublisherOptions
-  /**
-   * The publication of each payload object. The outbox stores one object per message, even if it sends the message
-   * several times.
-   */
+  /** Caches the publication of each payload object, so that a message that is sent again is not signed again. */
   readonly #published = new WeakMap<Content, Promise<Publication>>()
-  /** Members can ask for one large offer under many tags. It is hashed only once. */
+  /** Caches the hashes of each payload, because members may request the same large payload under many tags. */
   readonly #hashes = new WeakMap<Content, Promise<ChunkHashes>>()
 
   constructor(options: PublisherOptions) {
@@ -123,8 +120,8 @@ export class Publisher {
   }
 
   /**
-   * Returns the publication with which to answer an `ask` request. `answer` is a published payload or an offer. An
-   * offer's bytes could change later, so they are copied unless they are frozen or in a file.
+   * Returns the publication that answers another member's `ask` request with `answer`. Copies `answer` if its bytes
+   * could still change, which is possible for payloads from `Mesh.offer`.
    */
   async publishAnswer(tag: Tag, answer: Content): Promise<Publication> {
     const known = await this.#published.get(answer)

@@ -40,8 +40,8 @@ export interface PullOptions {
   /** Called with the size in bytes of each valid chunk. */
   readonly onChunk: (bytes: number) => void
   /**
-   * Measures the rate of this pull. While the rate is close to that of pulls from other members, the pull may exceed
-   * `chunkTimeoutMs`.
+   * Compares the speed of this pull with pulls from other members. `chunkTimeoutMs` is not enforced while this pull
+   * reaches at least a third of their median speed.
    */
   readonly meter?: PullMeter
   readonly signal: AbortSignal
@@ -160,7 +160,10 @@ async function* tap(
   }
 }
 
-/** Handles the first frame of a pull. Returns undefined if chunks must follow. */
+/**
+ * Handles the first frame of the server's answer, which lists the hashes of the chunks. Returns the outcome if the pull
+ * ends here, or undefined if chunks must follow.
+ */
 function takeHashes(transfer: Transfer, frame: Uint8ArrayList): RequestOutcome<void> | undefined {
   const answer = decodeAnswer(frame.subarray())
   if (answer === undefined) return fault('PULL_BAD_FRAME')

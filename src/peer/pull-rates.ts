@@ -1,7 +1,7 @@
 /**
- * Decides whether a pull is slow because of the server or because of this peer. If pulls from other members are about
- * as slow, the bottleneck is this peer's own link or processor. Asking a second server would then only duplicate the
- * traffic.
+ * Decides whether a slow download is the fault of the sending member or of this peer. If downloads from other members
+ * are about as slow, the bottleneck is this peer's own link or processor. Asking a second member would then only
+ * duplicate the traffic.
  */
 import type { Milliseconds, PeerId } from '../mesh/mesh.ts'
 

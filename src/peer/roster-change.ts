@@ -40,7 +40,10 @@ export const provenChangeSchema = z.union([
   }),
   z.strictObject({ change: changeSchema, equivocation: equivocationSchema }),
 ])
-/** A change with a proof that anyone can check: signatures of a majority, or an equivocation of the member `out`. */
+/**
+ * A roster change with a proof that anyone can check. The proof is either the signatures of a majority, or two
+ * conflicting messages signed by the member that is removed.
+ */
 export type ProvenChange = z.infer<typeof provenChangeSchema>
 export const provenChangesSchema = z.array(provenChangeSchema).max(maxRosterChanges)
 

@@ -1,9 +1,9 @@
 /**
- * The current roster: the founder's roster and a set of proven changes.
+ * Computes the current roster by applying membership changes to the founder's roster.
  *
- * The validity of a change does not depend on what else a peer knows, and the roster does not depend on the order in
- * which changes arrive. So members need no consensus: they only send each other the changes that they have. See
- * docs/MEMBERS.md.
+ * Each change carries its own proof, such as members' signatures, so all peers judge it alike. The order in which
+ * changes arrive does not affect the roster. So members need no consensus: they only send each other the changes that
+ * they have. See docs/MEMBERS.md.
  */
 import { decodeAnnouncement, encodeAnnouncement, signatureOf } from '../gossip/announcement.ts'
 import { sameBytes } from '../gossip/chunks.ts'
@@ -112,7 +112,10 @@ export class RosterHistory {
     return this.#options.verify(peer, this.bytesOf(change), Buffer.from(signature, 'base64'))
   }
 
-  /** Whether two announcements prove that `peer` has broken the protocol, and suffice to remove it. */
+  /**
+   * Whether `peer` may be removed because it signed two different payloads under the same tag. The announcements
+   * `first` and `later` are the evidence.
+   */
   isEquivocation(peer: PeerId, { after, first, later }: Equivocation): boolean {
     const roster = this.#rosterAfter(after)
     if (roster === undefined || !hasMember(roster, peer) || !this.#mayLoseAttackers(roster)) return false
@@ -129,7 +132,10 @@ export class RosterHistory {
     return a.tag.step > 0 && !sameBytes(a.digest, b.digest) && this.#options.isForAll(a.tag, roster)
   }
 
-  /** Attackers can remove themselves. So each removal without votes must lower the bound on attackers by at most 1. */
+  /**
+   * Whether it is safe to remove proven attackers without a vote. Attackers can provoke their own removal to shrink the
+   * swarm. So after k of the f attackers are removed, the smaller swarm must still tolerate the other f - k.
+   */
   #mayLoseAttackers({ members, f }: ChangedRoster): boolean {
     for (let gone = 1; gone < f; gone++)
       if (this.#options.maxAttackers(members.length - gone) < f - gone) return false

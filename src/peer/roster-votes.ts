@@ -60,7 +60,7 @@ export class RosterVotes {
     return this.history.changes.some(({ change }) => isSameProposal(change, proposal))
   }
 
-  /** Signs the supported proposals for the current roster. */
+  /** Casts this member's votes again: signs each proposal that it supports, for the current version of the roster. */
   renew(): void {
     const { self, sign, supported, onChange } = this.#options
     const votes = supported().map((proposal) => {

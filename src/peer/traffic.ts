@@ -38,7 +38,7 @@ export class SocketMeter {
     })
   }
 
-  /** Counts the bytes of a connection for `peer`. The bytes of a stranger are forgotten when its connection closes. */
+  /** Attributes a connection's traffic to `peer`. After the connection closes, only members keep their count. */
   attribute(connection: MultiaddrConnection, peer: PeerId, isMember: () => boolean): void {
     const socket = socketOf(connection)
     if (socket === undefined || socket.destroyed) return

@@ -78,7 +78,7 @@ export class WorkBudget {
   /** The account of each IP address from which non-members connect, least recently used first. */
   readonly #addresses = new Map<string, WorkAccount>()
   readonly #strangers: WorkAccount
-  /** The read that is being measured. */
+  /** The socket read whose processor time is being measured. If `isFree` is set, nobody is charged for it. */
   #read: { isFree: boolean } | undefined
 
   constructor(workPerSecondMs: Milliseconds, isMember: (peer: PeerId) => boolean) {
@@ -92,7 +92,7 @@ export class WorkBudget {
     return Object.fromEntries(this.#memberAddresses.entries().filter(([peer]) => this.#isMember(peer)))
   }
 
-  /** Takes over the `memberAddresses` of an earlier process. */
+  /** After a restart, restores the members' IP addresses from a saved result of `memberAddresses()`. */
   expectMembersAt(addresses: Readonly<Record<PeerId, string>>): void {
     for (const [peer, address] of Object.entries(addresses)) this.#memberAddresses.set(peer, address)
   }
@@ -136,17 +136,19 @@ export class WorkBudget {
   }
 
   /**
-   * Adds to a member's work budget for needed payload bytes, whether sent or received. A negative `bytes` reduces the
-   * budget.
+   * Credits a member with processor time for `bytes` bytes of useful traffic, sent or received. Pass a negative number
+   * to charge the member for needless traffic.
    */
   reward(peer: PeerId, bytes: number): void {
     this.#members.get(peer)?.add((bytes / 2 ** 20) * workPerMebibyteMs, availableMs())
   }
 
   /**
-   * Adds processor time to every member's budget when a new message arrives, because any member may relay, request or
-   * serve the message. The socket read in progress is not charged to the sender: its measured time would include the
-   * training work that the message triggers.
+   * Call this when a new message arrives. Credits processor time to every member, because any of them may now relay,
+   * request or serve the message.
+   *
+   * Also makes the current socket read free of charge. Otherwise the sender would pay for the training work that its
+   * message triggers.
    *
    * @param inlineBytes the size of the payload, if it travels inside its announcement
    */

@@ -14,7 +14,7 @@ export interface Bound {
   readonly bound: string
   readonly needed: number
   readonly has: number
-  /** True if the protocol needs the minimum to run at all. False if only the proof needs the minimum. */
+  /** True if the protocol cannot run with fewer than `needed` members. False if it runs, but without a proof. */
   readonly isNeededToRun: boolean
 }
 

@@ -46,8 +46,8 @@ export class LenientAttendance extends Attendance {
 }
 
 /**
- * Returns a wait policy that tells late members from silent ones. Any message that matches `pattern` counts as a sign
- * of life. Policies without a deadline stay unchanged.
+ * Returns a wait policy that keeps waiting for members that are merely late, and gives up only on silent ones. Any
+ * message that matches `pattern` counts as a sign of life. Policies other than `synchronous` are returned unchanged.
  */
 export function tolerateLateness<W extends WaitPolicy>(
   mesh: Mesh,

@@ -26,8 +26,9 @@ export interface ReturnOptions {
   /** The model with which all members started the run, [d]. @default the learner's model */
   readonly firstModel?: Float32Array | undefined
   /**
-   * Whether the other members have completed step `firstStep` - 1 without this member, which then needs their model.
-   * If false, all members go on together, each from its learner's model. @default whether `firstStep` is later than 1
+   * Whether this member missed step `firstStep` - 1, and so needs the other members' model. False if all members start
+   * or resume together, each with its own model.
+   * @default `firstStep` > 1
    */
   readonly isBehind?: boolean | undefined
 }
@@ -42,11 +43,11 @@ export interface CatchUp {
    */
   readonly update: (step: Step) => Tag
   /**
-   * The number of steps that one reservation covers. A member reserves a step on disk before it publishes in that step,
-   * so that it cannot send conflicting messages after a restart.
+   * How many steps a member reserves with one disk write. Before it publishes in a step, a member records that step on
+   * disk, so that it cannot send conflicting messages after a restart.
    */
   readonly blockSteps: number
-  /** Returns a mesh that delivers the messages of `Protocol.models` as float32 vectors. */
+  /** Wraps `mesh` so that the models that members exchange arrive as plain float32 vectors, however they were sent. */
   readonly decodeModels: (mesh: Mesh) => Mesh
 }
 
@@ -59,9 +60,9 @@ export interface Traffic {
 /** Decodes the protocol's messages for an attack, and encodes the vectors that the attack forges. */
 export interface AttackedVectors {
   /**
-   * Returns the mesh that the attacker's protocol code uses, with the attack inserted. `attack` receives a mesh and
-   * must return a wrapper around it. In the mesh that it receives, the protocol's encoded vectors appear as plain
-   * float32 messages of kind `value`.
+   * Applies an attack to the attacker's mesh, and returns the mesh on which its protocol code must run.
+   *
+   * @param attack wraps a mesh to forge its messages. It sees the vectors decoded, as float32 messages of kind `value`
    */
   wrapMesh(attack: (mesh: Mesh) => Mesh): Mesh
   /** Returns replacements for `learner.parameters` and `learner.load` that also record the attacker's current model. */
@@ -91,13 +92,16 @@ export interface Protocol {
    */
   readonly data: 'own' | 'shared'
   /**
-   * Where momentum is applied: to the gradients that members send, or to the step along the aggregate. @default worker
+   * Where momentum is applied:
+   * - `worker`: to each member's gradient, before it is sent;
+   * - `step`: to the aggregated gradient, when the model is updated.
+   * @default worker
    */
   readonly momentum?: 'worker' | 'step'
 
   /**
-   * Whether attackers forge the gradients that they compute, instead of the vectors that they send. Must be true if
-   * the sent vectors are encoded or secret.
+   * Whether attackers forge a gradient when they compute it, rather than when they send it. A protocol that sends
+   * encoded or secret vectors needs either this flag or `attackedVectors`.
    */
   readonly forgesAtLearner?: boolean
   /**
@@ -127,28 +131,29 @@ export interface Protocol {
 
   /** Returns the guarantee for these settings, or the error that says why nothing is guaranteed. */
   assess(plan: ProtocolPlan): Guarantee
-  /** Describes every tag that members use, including the tags of `describeRendezvous`. */
+  /**
+   * Returns a function that gives the size limit, encoding and audience of each message, by tag. It must also cover the
+   * messages by which members wait for each other at the start and the end (`describeRendezvous`).
+   */
   describe(plan: ProtocolPlan, members: readonly Member[]): DescribeTag
   /**
    * Returns the largest traffic from one member to another member in any step up to `lastStep`. The mesh derives its
    * limits on incoming messages from this traffic.
    */
   maxTraffic(plan: ProtocolPlan, lastStep: Step): Traffic
-  /**
-   * Returns the total traffic of all members in `step`, without attackers or missing members. The page of the protocol
-   * documents the same numbers.
-   */
+  /** Returns the total traffic of all members in `step`, if nobody attacks or is missing. */
   cost(plan: ProtocolPlan, step: Step): Traffic
   /**
-   * Returns a function that gives the tag of the models that members exchange at the end of a step. A member that
-   * returns after an absence continues with a combination of n - f of these models. Undefined if there is no
-   * such exchange. Protocols with `catchUp` exchange models after the last step, but not after every step.
+   * Tells a member that was absent where to find the current model. The returned function gives the tag under which
+   * members exchange their models at the end of a step. The member combines n - f of these models and resumes.
+   *
+   * Undefined if members exchange no models. With `catchUp`, the exchange is certain only after the last step.
    */
   readonly models?: (plan: ProtocolPlan) => ((step: Step) => Tag) | undefined
   readonly catchUp?: CatchUp
   /**
-   * Whether a member that returns after an absence requests the current model from the members with `resultRole`. Set
-   * this if the protocol does not define `models`, and a member needs nothing but a model to resume at `firstStep`.
+   * Whether a member that was absent catches up by requesting the current model from the members with `resultRole`. Set
+   * this if a model is all that it needs to resume, and the protocol does not define `models`.
    */
   readonly handsOver?: boolean
   run(mesh: Mesh, learner: Learner, options: RunOptions): AsyncGenerator<StepReport, void, undefined>

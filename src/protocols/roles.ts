@@ -33,9 +33,8 @@ export function listRoles({ servers, trainer }: Pick<Protocol, 'servers' | 'trai
 }
 
 /**
- * Returns the positions of the honest members whose models count as the result of the run. These are normally the
- * members with `resultRole`. If none of them is honest, the honest trainers count instead, each with the last model
- * that it received.
+ * Returns the indices of the members whose models are the result of the run: the honest members with `resultRole`. If
+ * there are none (for example, the only server attacks), returns the honest members that train.
  */
 export function resultHolders(
   { resultRole, trainer }: Pick<Protocol, 'resultRole' | 'trainer'>,

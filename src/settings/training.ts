@@ -101,7 +101,10 @@ export function learningRateSchedule({ steps, learningRate }: z.infer<typeof tra
   }
 }
 
-/** Returns the learner's options that follow from the training settings. The members' momentum is not included. */
+/**
+ * Converts the training settings to options for a learner. Leaves out `training.momentum`, which each member applies to
+ * its gradients before aggregation.
+ */
 export function learnerSettings(
   training: z.infer<typeof trainingSettings>,
 ): Omit<LearnerOptions, 'model' | 'data' | 'seed'> {

@@ -1,8 +1,8 @@
 /**
  * Simulates asynchrony: delays have no known bound, and an adversary chooses which message arrives next.
  *
- * The adversary must be fair: the oldest message arrives next if `patience` choices have passed since it was sent. So a
- * message that is sent while k older messages are in flight arrives after at most `patience` + k choices.
+ * The adversary cannot hold a message back forever. Once the oldest message has waited for `patience` deliveries, it
+ * arrives next. So a message with k older messages in flight waits for at most `patience` + k deliveries.
  */
 import type { Milliseconds, PeerId } from '../mesh/mesh.ts'
 import { parseTag } from '../mesh/tag.ts'
@@ -15,7 +15,7 @@ export interface PendingMessage {
   /** The member that sends this copy: the origin or a forwarder. */
   readonly via: PeerId
   readonly to: PeerId
-  /** The origin of the message. For a question: the member that asks. */
+  /** The member that created the message. For a `Mesh.ask` request, this is the requester. */
   readonly from: PeerId
   readonly tagText: string
 }
@@ -102,22 +102,25 @@ export function randomOrder(seed: number): Schedule {
 export interface AdversarialOrderOptions {
   readonly honest: readonly PeerId[]
   readonly attackers: ReadonlySet<PeerId>
-  /** Number of honest vectors that each member must miss in an exchange. */
+  /** How many honest vectors the adversary delivers last to each member, so that the member goes on without them. */
   readonly f: number
   /**
-   * Seed for drawing the missed vectors at random, separately for each member and exchange. Without it, a member always
+   * If set, the delayed senders are drawn at random for each receiver and exchange. Otherwise each receiver always
    * misses the same senders.
    */
   readonly seed?: number | undefined
 }
 
 /**
- * Returns a schedule for members that wait only for the first n - f vectors of an exchange. Each honest member misses
- * `f` honest vectors in every exchange. Without a seed it always misses the same members, and no two members miss the same set.
+ * Returns a hostile delivery order for members that wait only for the first n - f vectors. It makes each honest member
+ * miss `f` honest vectors in every exchange. Without a seed, a member misses the `f` members after it in `honest`,
+ * wrapping around.
  *
- * The schedule delivers one exchange after another, so that all members start the next exchange at the same time.
- * Within an exchange, messages to attackers arrive first. Messages from attackers follow, then honest messages, and
- * last the honest messages that the recipient must miss.
+ * Exchanges are delivered one at a time, each in this order:
+ * 1. messages to attackers;
+ * 2. messages from attackers;
+ * 3. honest messages that should count;
+ * 4. honest messages that should come too late.
  */
 export function adversarialOrder({ honest, attackers, f, seed }: AdversarialOrderOptions): Schedule {
   const ranks = new Map(honest.map((peer, rank) => [peer, rank]))
@@ -164,7 +167,7 @@ function randomPlaces(seed: number, senders: number): (exchange: number, receive
 
 interface Read {
   readonly exchange: number
-  /** Under reliable broadcast: the origin of the vector that the message is about. */
+  /** If the message is about another message, as an ECHO vote is: the sender of the original. */
   readonly whose: PeerId | undefined
 }
 

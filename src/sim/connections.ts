@@ -56,7 +56,10 @@ export class Connections {
     return this.#set(a, b, this.#at(a, b) & ~manuallyBroken)
   }
 
-  /** Records that one more network partition separates the members `a` and `b`. `join` undoes this. */
+  /**
+   * Adds a network partition between the members `a` and `b`; `join` removes it. Partitions can overlap. Returns true
+   * if the connection was unbroken until now.
+   */
   part(a: number, b: number): boolean {
     return this.#set(a, b, this.#at(a, b) + 1)
   }

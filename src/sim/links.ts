@@ -24,7 +24,7 @@ export interface Packet {
   readonly tagText: string
 }
 
-/** Carries messages between members. The parameters `via`, `to` and `receivers` are positions of members. */
+/** Carries messages between members. The sender `via`, `to` and `receivers` are indices into the member list. */
 export interface Transport {
   /** Sends a packet, and calls `arrive` when it arrives. A lossy packet may never arrive. */
   send(via: number, to: number, packet: Packet, arrive: () => void): void

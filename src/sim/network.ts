@@ -49,7 +49,7 @@ export class Network {
   readonly #everyoneBut: (readonly number[])[] = []
   readonly #taps = new Set<(publication: Publication) => void>()
   #newestStep: Step = 0
-  /** Caches the key of the last request, because many members usually send the same request. */
+  /** Caches the random seed (`key`) of the last requested tag, because many members usually request the same tag. */
   #lastQuestion: { readonly tagText: string; readonly key: number } | undefined
 
   constructor({ members, seed, transport, trace, clock, window }: NetworkOptions) {

@@ -17,8 +17,8 @@ export interface Publication extends Claim, Delivery {
   readonly key: number
   readonly traceEntry: TraceEntry
   /**
-   * Whether the member that published this message meant it for all members. Receivers do not rely on this flag: each
-   * looks the tag up in its own description of the protocol to decide whether to forward the message.
+   * Whether the sender addressed this message to all members. Receivers do not trust this flag: they decide from the
+   * tag whether to forward the message.
    */
   readonly isForAll: boolean
   /**
@@ -109,8 +109,8 @@ function areEqual(a: Uint8Array, b: Uint8Array): boolean {
 }
 
 /**
- * A set of members, by position.
- * Most publications reach all members at once, so the complete set is stored without a bitmap.
+ * A set of members, each given by its index in the member list. Most messages reach all members at once, so the set of
+ * all members needs no bitmap.
  */
 export class MemberSet {
   readonly #members: number

@@ -88,7 +88,7 @@ export class Trace {
   }
 }
 
-/** The part of a line that is the same for all deliveries of a publication, and the hash of this part. */
+/** The end of a trace line, which describes the message and is reused for each delivery. `words` is its 64-bit hash. */
 export interface TraceEntry {
   readonly text: string
   readonly words: readonly [number, number]
@@ -158,10 +158,7 @@ export function digestPayload(payload: Uint8Array): string {
   return hash.digest()
 }
 
-/**
- * The inner loop of the digest. As a separate function it sees only integers, and V8 runs it in 0.05 ms instead of 0.13
- * ms.
- */
+/** The inner loop of `digestPayload`. Keep it a separate, integer-only function: V8 then runs it over twice as fast. */
 function lanesOf(words: Int32Array): readonly [number, number, number, number] {
   let a = 0x243f6a88 | 0
   let b = 0x85a308d3 | 0
@@ -180,7 +177,7 @@ function lanesOf(words: Int32Array): readonly [number, number, number, number] {
   return [a, b, c, d]
 }
 
-/** Returns the bytes at an address that is a multiple of 4, as an Int32Array requires. */
+/** Returns `payload`, or a copy if `payload` lacks the 4-byte alignment that an Int32Array requires. */
 function alignToWord(payload: Uint8Array): Uint8Array {
   return payload.byteOffset % 4 === 0 ? payload : new Uint8Array(payload)
 }

@@ -15,7 +15,7 @@ export interface ScheduledEvent {
 /** A sequence of events, sorted by time. The whole sequence takes only one entry in the clock's event queue. */
 export interface EventSeries {
   readonly length: number
-  /** Ticks from the call of `series` until event `i`; never less than for event `i - 1`. */
+  /** Returns the delay of event `i` in ticks, counted from when the series was scheduled. Delays must not decrease. */
   delayOf(i: number): number
   run(i: number): void
 }

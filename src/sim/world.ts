@@ -41,10 +41,11 @@ export interface SimOptions {
   readonly partitions?: readonly Partition[]
   /** Virtual time that each computation of a member takes, such as a gradient. @default 0 */
   readonly workMs?: (member: number) => Latency
-  /** Whether a member forwards publications that are for all members. @default true for all members */
+  /** Whether the member with this index relays other members' broadcasts. @default every member does */
   readonly forwards?: (member: number) => boolean
   /**
-   * Whether a member publishes payloads without a copy, because its code never writes to them again. @default false
+   * Whether to skip copying the payloads that a member publishes. Safe only if the member never modifies them
+   * afterwards. @default false
    */
   readonly zeroCopy?: (member: number) => boolean
   /** Ticks of virtual time in a millisecond. Fewer ticks make the simulation faster. @default 1000 */
@@ -71,8 +72,8 @@ export interface SimWorld {
    */
   crash(position: number): void
   /**
-   * Starts a new process, without memory, for the member at a position. Other members send the new process the
-   * publications that they still hold.
+   * Restarts the member with this index, which loses all its state. The other members resend the messages that they
+   * still hold.
    */
   restart(position: number): SimMesh
 }

@@ -4,8 +4,8 @@
 export const maxLinesPerMinute = 20
 
 /**
- * The maximum number of (problem, peer) pairs that get their own rate limit within a minute. Beyond that, further peers
- * share one rate limit per problem.
+ * The maximum number of (problem, peer) pairs whose log lines are counted separately within a minute. Lines about any
+ * further pair are counted by problem only.
  */
 export const maxLimitedPairs = 256
 

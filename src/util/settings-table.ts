@@ -93,8 +93,8 @@ export function valueAt(value: unknown, path: readonly PropertyKey[]): unknown {
 }
 
 /**
- * The allowed values at `path`, in words. They come from the innermost schema on the path that declares allowed values.
- * For a path into a list, this can be the schema of the list's elements.
+ * Describes the values allowed at `path`, such as `a whole number from 1 to 256`. If the schema at `path` has no such
+ * description, uses that of the nearest enclosing schema.
  */
 function allowedAt(schema: z.ZodType, path: readonly PropertyKey[]): string {
   const outward = path.map((_, i) => schemaAt(schema, path.slice(0, path.length - i)))

@@ -117,7 +117,7 @@ export function squaredDistanceTo(row: Float32Array, point: Float64Array): numbe
 
 /** Parameters for averaging the values nearest to a centre. MeaMed, Phocas and Bulyan use this operation. */
 export interface NearestMean {
-  /** The first rank used for the centre, which is the mean of the values with ranks from..to-1. */
+  /** The centre is the mean of the sorted values at the indices from..to-1. */
   readonly from: number
   readonly to: number
   /** Number of averaged values. */
@@ -125,12 +125,11 @@ export interface NearestMean {
 }
 
 /**
- * Writes for each column the mean of the `keep` values nearest to the centre. `sorted` has n rows, and the values of
- * each column are ascending.
+ * Writes for each column the mean of the `keep` values nearest to the centre (see `NearestMean`). Each column of
+ * `sorted` must be in ascending order.
  *
- * The nearest values are consecutive in sorted order. The search starts with the `keep` smallest values. Rank r + keep
- * replaces rank r if the value of rank r + keep is strictly nearer to the centre. Distances are float64, and the sum
- * starts at the smallest value. O(n) for each column.
+ * A window of `keep` values starts at the smallest, and slides up while the entering value is strictly nearer to the
+ * centre than the leaving one. Distances are float64, and values are summed in ascending order. O(n) for each column.
  */
 export function nearestMeanInto(
   result: Float32Array,

@@ -60,7 +60,10 @@ function eachBlock(
 
 type Mixer = (block: readonly Float32Array[]) => readonly Float32Array[]
 
-/** Returns a function that applies a mix to a block. Each call overwrites the result of the call before. */
+/**
+ * Returns a function that applies a pre-aggregator's transformation (`mix`) to one block of coordinates. Each call
+ * overwrites the previous result.
+ */
 function blockMixer(mix: Mix): Mixer {
   const length = mix.kind === 'means' ? mix.of.length : mix.by.length
   const scratch = Array.from({ length }, () => new Float32Array(blockLength))
@@ -98,7 +101,10 @@ function addSquaredDistances(block: readonly Float32Array[], sums: Float64Array)
   }
 }
 
-/** Returns a function that computes the coordinates of `point` in a block, in float64. */
+/**
+ * Returns a function that computes `point`, such as a weighted sum of the rows, for one block of coordinates at a time.
+ * The result is float64.
+ */
 function pointCoordinates(point: Point, rows: Rows): (block: readonly Float32Array[]) => Float64Array {
   const scratch = new Float64Array(blockLength)
   if (point.kind === 'zero') return (block) => scratch.subarray(0, block[0]!.length)

@@ -42,10 +42,9 @@ function poolScores(distances: Float64Array, n: number, pool: readonly number[],
 /**
  * Bulyan as in AggregaThor: it combines means instead of single vectors.
  *
- * - Formula: with m = n-f-2, step t = 0..n-2f-3 takes the mean of the m-t remaining vectors with the smallest scores.
- *   The step then removes the vector with the smallest score, and subtracts the distance to this vector from all scores
- *   that include this distance. Coordinate k of the result is computed from the values of these means at k: it is the
- *   mean of the n-4f-2 values nearest to their median.
+ * - Formula: compute Krum's scores once. Then, for t = 0..n-2f-3, average the n-f-2-t remaining vectors with the
+ *   smallest scores, and remove the best vector. Distances to a removed vector no longer count in the scores. This
+ *   gives n-2f-2 means. In each coordinate, the result averages the n-4f-2 of them that are nearest to their median.
  * - Cost: O(n^2 d + n^2 log n).
  * - Bound: n >= 4f+3.
  * - Source: Damaskinos et al., "AggregaThor", MLSys 2019.

@@ -9,12 +9,12 @@ import { centeredGram, dot, largestEigenpair, type Matrix, multiply } from '../m
 
 export interface CafOptions {
   /**
-   * How to find the direction of largest variance. `exact` computes the eigenvector. `1` takes one power step from a
-   * random direction, exactly as the library byzfl does.
+   * How to find the direction in which the inputs vary most:
+   * - `exact` computes the eigenvector.
+   * - `1` estimates it by one step of power iteration from a random vector, exactly as the library byzfl does.
    *
-   * The variants also lower weights differently. Both divide the deviation of each input by the largest deviation.
-   * `exact` takes the largest among the inputs whose weight is above 0. `1` takes the largest among all inputs, so a
-   * very large outlier almost stops the filter, even if the weight of the outlier is already 0.
+   * Each round lowers an input's weight according to its deviation, relative to the largest deviation. `exact` ignores
+   * inputs whose weight is already 0. `1` does not, so a single huge outlier keeps the other weights almost unchanged.
    */
   readonly powerIters: 'exact' | '1'
 }
@@ -64,7 +64,10 @@ export function caf({ powerIters }: CafOptions): Rule {
   }
 }
 
-/** A direction as a linear combination of the centred rows, and the variance along it. */
+/**
+ * A direction, and the inputs' variance along it. The direction is stored as one coefficient per input: it is the sum
+ * of direction[i] * (input i - weighted mean).
+ */
 interface Direction {
   readonly direction: Float64Array
   readonly variance: number
@@ -87,8 +90,8 @@ function principalDirection({ n, values }: Matrix, weights: Float64Array): Direc
 }
 
 /**
- * Returns a function that makes one power step: it multiplies the weighted covariance C by a random direction r. The
- * estimated variance is |C r| / |r|.
+ * Returns a function that estimates the direction of largest variance by one step of power iteration. With C the
+ * weighted covariance and r a random vector, the direction is C r and the variance is |C r| / |r|.
  */
 function powerStepFrom({ drawProjection: project }: StageContext) {
   if (project === undefined)

@@ -97,8 +97,8 @@ export function centeredclipping({ m0, L, tau }: CenteredClippingOptions): Rule 
 }
 
 /**
- * The weights of the inputs in the next iterate (1 - sum s_i) v + sum s_i x_i. v is the last iterate, and s_i is the
- * size of the step towards input x_i.
+ * Performs one iteration of centered clipping on the weights that express the centre v as a sum of the inputs x_i. The
+ * new centre is (1 - sum s_i) v + sum s_i x_i, where s_i = min(1, tau / distances[i]) / n.
  */
 function nextWeights(weights: Float64Array, distances: Float64Array, tau: number): Float64Array<ArrayBuffer> {
   const n = distances.length

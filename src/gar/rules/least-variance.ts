@@ -135,9 +135,8 @@ function gramOf(distances: Matrix, subset: readonly number[]): Matrix {
 }
 
 /**
- * Returns a subset cost equal to the largest eigenvalue of the subset's Gram matrix. Adding a row never lowers it. A
- * few steps of power iteration give a lower bound that rules out most subsets, so only the rest need the exact
- * eigenvalue.
+ * Returns the cost that SMEA's search minimises: the largest eigenvalue of a subset's Gram matrix. The cost never falls
+ * when a subset grows. To save time, a cheap lower bound rules out most subsets before the exact value is computed.
  */
 function eigenvalueCost(distances: Matrix, size: number): SubsetCost {
   const chosen: number[] = []

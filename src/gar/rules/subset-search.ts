@@ -8,9 +8,10 @@ import { smallestPositions } from './positions.ts'
 /** Computes the cost of a subset incrementally, as positions are added. Adding a position must never lower the cost. */
 export interface SubsetCost {
   /**
-   * Adds a position, which must be higher than all chosen positions. For a complete subset, returns its exact cost.
-   * Otherwise returns a lower bound on the cost of every subset that begins with the chosen positions. If the cost is
-   * above `limit`, any lower bound above `limit` is a valid result.
+   * Adds `position` to the subset. Positions must be added in ascending order.
+   *
+   * Returns the exact cost once the subset has its full size, and until then a lower bound on the final cost. To save
+   * work, it may return early with any lower bound that exceeds `limit`.
    */
   push(position: number, limit: number): number
   /** Removes the position that was added last. */

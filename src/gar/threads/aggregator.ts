@@ -15,9 +15,9 @@ import { WorkerPool } from './worker-pool.ts'
 export const maxThreads = 64
 
 /**
- * The input size, in values (n d), below which a call is faster on the calling thread. Waking the worker threads costs
- * 0.05 ms for each pass. With two threads, the break-even point is 0.3 M values for nnm>trmean, and 1 M values (a call
- * of 0.2 ms) for the median.
+ * Inputs with fewer values than this (n times d) are aggregated on the calling thread, because waking the worker
+ * threads costs 0.05 ms for each pass. Two threads pay off from 0.3 million values for nnm>trmean, and from 1 million
+ * for the median.
  */
 export const fewValues = 2 ** 20
 
@@ -30,15 +30,15 @@ const sparePages = 2 ** 12
 export interface AggregatorOptions {
   /** Number of worker threads. @default one for each processor, at most 64 */
   readonly threads?: number
-  /** @default the fastest that this machine has */
+  /** The implementation of the rules' inner loops. @default the fastest that this machine has */
   readonly kernels?: Kernels['name']
 }
 
 /** The options of `aggregate`, and the vector for the result. */
 export type ThreadedOptions = AggregateOptions & {
   /**
-   * The vector to write the result into and return. It must have been allocated by this aggregator. @default a new
-   * ordinary array
+   * The vector that receives the result and is returned. It must come from this aggregator's `allocate`.
+   * @default a new ordinary array
    */
   readonly into?: Float32Array | undefined
 }

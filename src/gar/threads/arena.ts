@@ -105,8 +105,8 @@ export class Arena {
   }
 
   /**
-   * Returns the address of the block that contains `view`. Returns undefined if no allocated block starts at the
-   * address of `view`, or if `view` is longer than the block.
+   * Returns the address of the allocated block that starts where `view` starts. Returns undefined if there is no such
+   * block, or if `view` is longer than the block.
    */
   blockOf(view: ArrayBufferView): number | undefined {
     if (!this.contains(view)) return undefined
@@ -129,10 +129,7 @@ export class Arena {
     this.#usedBytes -= bytes
   }
 
-  /**
-   * Grows the memory by at least `bytes`. Kernels can grow the memory too, so the new pages do not always follow the
-   * last pages of the allocator.
-   */
+  /** Grows the memory by at least `bytes`, and adds the new pages to the free list. */
   #grow(bytes: number): void {
     const needed = Math.ceil(bytes / pageBytes)
     const room = this.#maxPages - this.memory.buffer.byteLength / pageBytes
@@ -177,8 +174,8 @@ export class FreeList {
   }
 
   /**
-   * Adds the addresses from..to-1 to the free ranges. They must come from `take`, or lie above all addresses
-   * that the list has held so far. O(ranges).
+   * Marks the addresses from..to-1 as free. The range must either come from `take`, or be new memory above all earlier
+   * addresses. O(ranges).
    */
   give(from: number, to: number): void {
     const found = this.#ranges.findIndex((range) => range.from >= to)

@@ -1,10 +1,13 @@
-/** Jobs for the threads. A job is one pass over a window of coordinates in shared memory, described by plain data. */
+/** Jobs for the thread pool. A job is one pass over a range of coordinates of the vectors in shared memory. */
 
 import type { SharedMemory } from '../../util/webassembly.ts'
 import type { Combination, Mix, Reduction } from '../gar.ts'
 import { type Kernels, type Rows, stripeLength } from '../kernels/kernels.ts'
 
-/** A thread takes at most this many stripes at once. Larger portions would leave the other threads idle at the end. */
+/**
+ * A thread claims at most this many stripes (slices of coordinates) at once. With more, the other threads would sit
+ * idle while the last one finishes.
+ */
 const maxStripesAtOnce = 16
 
 /** The data passed to a thread when it starts. Apart from the shared memory, it is plain data. */
@@ -31,11 +34,15 @@ export interface Job {
   /** Number of coordinates of each vector that this job processes. */
   readonly length: number
   /**
-   * The address to which the threads write. `combine` writes the window's coordinates of the result. `reduce` writes
-   * the sums of each stripe: [stripes][size] float64.
+   * The address of the output:
+   * - for `combine`, `length` coordinates of the result vector;
+   * - for `reduce`, the partial sums of each stripe (slice of coordinates), [stripes][size] float64.
    */
   readonly target: number
-  /** The address of a 32-bit counter, which starts at 0. It holds the first stripe that no thread has taken yet. */
+  /**
+   * The address of a shared 32-bit counter with which the threads divide the work. It holds the index of the next
+   * unclaimed stripe (slice of coordinates), and starts at 0.
+   */
   readonly counter: number
   /** Number of threads that work on this job. */
   readonly threads: number
@@ -49,8 +56,8 @@ export interface Reply {
 }
 
 /**
- * Does this thread's part of `job`: takes stripes until none is left. Returns false if this thread read a value that is
- * not finite.
+ * Does this thread's part of `job`: claims and processes slices of coordinates until none is left. Returns false if
+ * this thread read a value that is not finite.
  */
 export function perform(job: Job, memory: SharedMemory, kernels: Kernels): boolean {
   const stripes = stripesOf(job.length)
@@ -69,15 +76,18 @@ export function stripesOf(length: number): number {
 }
 
 /**
- * Number of stripes that a thread takes at once. Reductions take one, because each stripe has its own sums.
- * Combinations take more, because longer runs are faster.
+ * Returns how many stripes (slices of coordinates) a thread claims at once. A `reduce` job claims one, because each
+ * stripe has its own output sums. A `combine` job may claim several, which is faster.
  */
 function stripesAtOnce({ task, threads }: Job, stripes: number): number {
   if (task.kind === 'reduce') return 1
   return Math.min(maxStripesAtOnce, Math.max(1, Math.floor(stripes / (4 * threads))))
 }
 
-/** Processes the stripes first..end-1. Returns false if a value is not finite. */
+/**
+ * Runs `job` on stripes `first` to `end - 1`. A stripe is a slice of `stripeLength` coordinates. Returns false if an
+ * input value is not finite.
+ */
 function work(job: Job, buffer: SharedArrayBuffer, kernels: Kernels, first: number, end: number): boolean {
   const { task, length, target } = job
   const rows = rowsOf(job, buffer)
@@ -89,7 +99,7 @@ function work(job: Job, buffer: SharedArrayBuffer, kernels: Kernels, first: numb
   return kernels.reduce(task.reduction, rows, from, to, sums)
 }
 
-/** A view of the sums of one stripe. */
+/** Returns a view of the `size` partial sums for one stripe (slice of coordinates). Stripe 0 starts at `target`. */
 export function sumsOf(
   buffer: SharedArrayBuffer,
   target: number,

@@ -12,22 +12,20 @@ import { type Row, Staging, type Window } from './staging.ts'
 import type { WorkerPool } from './worker-pool.ts'
 
 /**
- * Window size in bytes for vectors that must first be copied to shared memory. A window is the range of coordinates
- * that the threads process at a time. At this size, the copy is still in the cache when the threads read it, and
- * copying blocks the calling thread only briefly.
+ * How many bytes of input the threads process at a time, if the vectors must first be copied to shared memory. At this
+ * size, the copy is still in the cache when the threads read it, and copying blocks the calling thread only briefly.
  */
 const copiedWindowBytes = 2 ** 23
 /**
- * Window size in bytes for vectors that are already in shared memory. A window is the range of coordinates that the
- * threads process at a time. With nothing to copy, larger windows are faster, because each window costs messages to the
- * threads and a wait for the slowest one.
+ * How many bytes of input the threads process at a time, if the vectors are already in shared memory. Large batches are
+ * faster, because each batch costs messages to the threads and a wait for the slowest thread.
  */
 const visitedWindowBytes = 2 ** 25
 /** Maximum memory in bytes for the partial sums of one job. Each stripe of 8,192 coordinates has its own sums. */
 const maxSumsBytes = 2 ** 24
 /**
- * Minimum number of stripes per thread in a window. Fewer stripes balance the load less evenly, so threads wait longer
- * for the slowest one.
+ * The threads get their work in batches, sized for at least this many stripes (8,192 coordinates each) per thread. With
+ * smaller batches the load is less even, so threads wait longer for the slowest one.
  */
 const minStripesPerThread = 4
 
@@ -64,9 +62,9 @@ interface Visit {
   readonly task: Task
   readonly pass: ReductionPass | CombinationPass
   readonly windowLength: number
-  /** The address to which the job of a window writes. */
+  /** Returns the address at which the threads write their results for `window`, a range of coordinates. */
   readonly targetOf: (window: Window) => number
-  /** Reads the results of a window when its job has ended. Called in the order of the windows. */
+  /** Reads the results for a range of coordinates once the threads have finished it. Called in ascending order. */
   readonly take: (window: Window) => void
 }
 
@@ -183,7 +181,7 @@ class Passes {
     }
   }
 
-  /** Allocates two blocks of `bytes` bytes, one for each window in progress. Returns the two addresses. */
+  /** Allocates two blocks of `bytes` bytes for double buffering, and returns their addresses. */
   #twice(bytes: number): readonly [number, number] {
     return [this.#staging.allocate(bytes), this.#staging.allocate(bytes)]
   }

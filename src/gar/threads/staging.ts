@@ -1,12 +1,12 @@
 /**
- * Makes the vectors of one call readable for all threads. Vectors that the aggregator allocated are in shared memory
- * already. Ordinary arrays are copied window by window, while the threads work on the window before.
+ * Puts the input vectors of an aggregation into shared memory, where all threads can read them. Vectors that are not
+ * there yet are copied slice by slice, while the threads work on the previous slice.
  */
 import type { Arena } from './arena.ts'
 
 /**
- * A range of coordinates, `from` to `to - 1`. It consists of whole stripes, except at the end of the vectors. Up to two
- * windows are in progress at a time, each in its own memory slot.
+ * A slice of the vectors: the coordinates `from` to `to - 1`. Its length is a multiple of `stripeLength`, except for
+ * the last slice. Two buffers (`slot`) allow one slice to be copied while the threads work on another.
  */
 export interface Window {
   readonly from: number
@@ -14,16 +14,19 @@ export interface Window {
   readonly slot: 0 | 1
 }
 
-/** A vector or bitmap that the threads read window by window. */
+/** A vector or bitmap that the threads read one slice (`Window`) at a time. */
 export interface Row {
   /** Returns the address of a window in shared memory. Copies the window there if necessary. */
   placeOf(window: Window): number
 }
 
 export interface StagingOptions {
-  /** Number of coordinates in the longest window. */
+  /** The largest number of coordinates in a `Window`, the slice of a vector that is copied at once. */
   readonly windowLength: number
-  /** Whether to keep complete copies for later passes. If false, each vector takes only the memory of two windows. */
+  /**
+   * If true, the copy of each whole vector stays in shared memory for later passes. If false, only two slices of each
+   * vector are there at a time.
+   */
   readonly keep: boolean
 }
 

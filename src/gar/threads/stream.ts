@@ -14,7 +14,7 @@ import { aggregatorError } from './errors.ts'
 
 export type StreamOptions = RuleOptions &
   Pick<CallOptions, 'own' | 'start'> & {
-    /** Number of stripes, of 8,192 coordinates each, in a block of the result. @default 8: 256 KiB of each vector */
+    /** Size of each yielded block, in units of 8,192 coordinates. @default 8, which is 256 KiB of each vector */
     readonly stripes?: number
     /** @default the fastest that this machine has */
     readonly kernels?: Kernels['name'] | undefined
@@ -61,7 +61,9 @@ export async function* runStreamed(
   yield* passes.combine(pass.value)
 }
 
-/** Like `radius` (gar/spread.ts), in one pass over vectors that need not be in memory. */
+/**
+ * Returns the `keep`-th smallest L2 distance from `center` to `vectors`. The vectors may be on disk, and are read once.
+ */
 export async function streamedRadius(
   center: Float32Array,
   vectors: readonly Vector[],
@@ -137,8 +139,8 @@ class StreamPasses {
   }
 
   /**
-   * The rows of a block, as the kernels read them. `checked` is never set: a source can return other values in a later
-   * pass, and the kernels must check these values too.
+   * Converts a block to the input of the kernels. Leaves `checked` unset, so that every pass checks for NaN and
+   * infinity: the source may return different values each time it is read.
    */
   #rowsOf({ rows, from }: Block, { mixes, withStart }: ReductionPass | CombinationPass): Rows {
     const { start } = this.#options
@@ -201,7 +203,7 @@ export async function* readBlocks(
   if (held > 0) yield { rows: full(held), from }
 }
 
-/** Checks a block that begins at `from`, and returns its number of coordinates. */
+/** Checks the shape of a block that starts at coordinate `from`. Returns the number of coordinates in the block. */
 function checkedLength(rows: readonly Float32Array[], from: number, { n, d }: VectorSource): number {
   if (rows.length !== n)
     throw aggregatorError({ code: 'AGGREGATOR_BAD_BLOCK', from, rows: rows.length, expected: n })

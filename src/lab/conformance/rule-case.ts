@@ -16,7 +16,7 @@ export interface RuleCall {
   readonly calls: number
 }
 
-/** Parameters that only describe the published implementation, and that medoid does not have. */
+/** Parameters in the case files that are not passed on, because medoid's rules have no parameters of these names. */
 const ignoredParameters = new Set([
   'f',
   'tieBreak',

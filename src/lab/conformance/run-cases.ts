@@ -93,7 +93,7 @@ async function answerTo(one: Case, runner: RuleRunner): Promise<Answer> {
   return result
 }
 
-/** The answer to a case: a vector, the rows of a pre-aggregator, or the values of `alie-z`. */
+/** The result of a case: one vector, a pre-aggregator's output vectors, or a list of the attack ALIE's factors z. */
 export type Answer = Float32Array | readonly Float32Array[] | readonly number[]
 
 /** The default tolerance. It covers the error of rounding a float64 result to float32 once. */

@@ -35,8 +35,8 @@ function pictureOf(writer: ModelWriter, model: string, task: ModelTask, smallest
 const digits: ModelTask = { inputs: [{ name: 'image', type: 'float32', shape: [1, 28, 28] }], outputs: 10 }
 
 /**
- * A convolutional network. For pictures of 28 x 28 pixels, its layers have 12 x 12 x 20, 4 x 4 x 50, 80 and 10
- * outputs.
+ * A small convolutional network with two convolutions and two dense layers. With MNIST and the default `hidden`, the
+ * shapes are 28 x 28 -> 12 x 12 x 20 -> 4 x 4 x 50 -> 80 -> 10.
  */
 export const cnn = builtIn(
   'small pictures, such as digits: two convolutions and two dense layers',

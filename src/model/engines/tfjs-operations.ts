@@ -21,7 +21,7 @@ const axisOf = (call: Call, otherwise: number) =>
   fromFront(intOf(call, 'axis', otherwise), call.inputs[0]?.shape.length ?? 0)
 const numbersOf = (call: Call, input: number) => [...(call.inputs[input]?.numbers ?? [])]
 
-/** Pads each axis of `x` with `value`, at the start and at the end. A negative number removes positions. */
+/** Pads each axis of `x` with `value`. A negative count in `before` or `after` crops the axis instead. */
 function pad(x: Tensor, before: readonly number[], after: readonly number[], value = 0): Tensor {
   const start = before.map((size) => Math.max(0, -size))
   const kept = x.shape.map((size, axis) => size - (start[axis] ?? 0) - Math.max(0, -(after[axis] ?? 0)))
@@ -56,8 +56,8 @@ function take(x: Tensor, axis: number, start: number, step: number, count: numbe
 }
 
 /**
- * Inserts zeros between the numbers of an image. In the result, neighbours along dimension `i` are `steps[i]`
- * positions apart.
+ * Inserts `steps[i] - 1` zeros between neighbouring pixels along image dimension `i`. With a step of 2, [a, b, c]
+ * becomes [a, 0, b, 0, c].
  */
 function spread(x: Tensor, steps: readonly number[]): Tensor {
   return steps.reduce((spaced, step, i) => {
@@ -102,8 +102,8 @@ function convolve(x: Tensor, filter: Tensor, strides: readonly number[], groups:
 }
 
 /**
- * Returns one tensor for each position within a window. The first tensor contains the first number of every
- * window of the image, the second tensor the second number, and so on.
+ * Slides `window` over the image `x`, and returns one tensor for each position within the window. For example, a window
+ * of size 2 over [a, b, c, d] gives [a, b, c] (its left elements) and [b, c, d] (its right elements).
  */
 function windowSlices(x: Tensor, window: Window, outputs: readonly number[], padding: number): Tensor[] {
   const { kernel, strides, dilations, before } = window

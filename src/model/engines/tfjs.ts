@@ -151,8 +151,7 @@ function interpret(
 }
 
 /**
- * Describes a node and its inputs for `operations`. The description includes the elements of each constant that
- * has at most 4096 elements.
+ * Returns `node` with the type and shape of each input. Constant inputs of at most 4096 elements also get their values.
  */
 function callOf({ initializers }: Graph, node: Node, tensors: readonly (tf.Tensor | undefined)[]): Call {
   const inputs = node.inputs.map((name, index): Value | undefined => {

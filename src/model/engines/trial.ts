@@ -42,7 +42,7 @@ export interface TrialFailure {
   readonly reason: string
 }
 
-/** Answers the parent process, which sends the feeds and then one `TrialRequest`. */
+/** Measures engines for the parent process, which sends the input tensors and then one `TrialRequest`. */
 export function serveTrials(open: (name: EngineName) => Promise<Engine>): void {
   const feeds = new Map<string, Tensor>()
   process.on('message', async (message: TrialFeed | TrialRequest) => {

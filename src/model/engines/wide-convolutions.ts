@@ -15,7 +15,10 @@ import { type Graph, intOf, intsOf, type Node, sizeOf } from '../graph/graph.ts'
 import type { Value } from '../graph/shapes.ts'
 import { outputSizes, type Window, windowAttributes, windowOf } from '../graph/window.ts'
 
-/** The largest image that is widened, in pixels. At 16 x 16 pixels, widening saves a tenth of the time. */
+/**
+ * The images of a batch are merged into one wide image only if each has at most this many pixels. At 16 x 16 pixels,
+ * merging saves a tenth of the time.
+ */
 const maxPositions = 256
 /** The size limit for the temporary matrix of a widened ConvTranspose, in elements (4 MiB). */
 const maxProduct = 2 ** 20
@@ -91,7 +94,7 @@ function isFaster(node: Node, x: Value, filter: Value): boolean {
   return sizeOf(sizes) <= maxPositions && product <= maxProduct
 }
 
-/** Returns the window for an image that consists of `batch` interleaved images. */
+/** Adapts a convolution's dilation and padding to a wide image that consists of `batch` interleaved images. */
 function widen({ dilations, before, after, ...window }: Window, batch: number): Window {
   const along = ([height = 0, width = 0]: readonly number[]) => [height, width * batch]
   return { ...window, dilations: along(dilations), before: along(before), after: along(after) }

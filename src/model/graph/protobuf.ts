@@ -172,8 +172,8 @@ function textOf(bytes: Uint8Array): string {
 }
 
 /**
- * Converts an int64 to the nearest integer that JavaScript represents exactly. Model files contain larger
- * numbers: the operation Slice uses the largest int64 for "to the end".
+ * Converts an int64 to a number, clamped to JavaScript's safe integers. Valid model files can exceed this range: the
+ * operation Slice uses the largest int64 for "to the end".
  */
 function safeInteger(value: bigint): number {
   return Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, Number(value)))

@@ -61,7 +61,7 @@ export class Recorder {
   readonly #maxBytes: number
   readonly #inputs: Signature[] = []
   readonly #constants = new Map<string, Tensor>()
-  /** The recorded values. The key is a text that describes the constant or the operation. */
+  /** A cache of the recorded constants and operation outputs, so that duplicates are recorded only once. */
   readonly #known = new Map<string, readonly Value[]>()
   #names = 0
   #bytes = 0
@@ -140,7 +140,7 @@ export class Recorder {
     })
   }
 
-  /** Writes an operation with one output. */
+  /** Records an operation that has one output, and returns that output. */
   one(operation: string, inputs: readonly (Value | undefined)[], attributes: Attributes = {}): Value {
     return first(this.record(operation, inputs, attributes))
   }
@@ -242,8 +242,8 @@ export class Recorder {
 }
 
 /**
- * Returns a text that describes an operation. Operations with equal texts have equal results. The text also
- * marks trained inputs, because only they need a gradient.
+ * Returns the cache key of an operation: operations with equal keys have equal results. The key includes which inputs
+ * are trained, because that decides which gradients are needed.
  */
 function keyOf(
   operation: string,

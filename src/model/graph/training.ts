@@ -24,7 +24,8 @@ export interface Task {
   readonly inputs: ReadonlyMap<string, readonly number[]>
   readonly loss: Loss
   /**
-   * Whether `offsets` are added to the output before the loss. An offset far below 0 excludes a class.
+   * Whether the graph has the input `offsets`: one number for each class, added to its logit before the loss. An offset
+   * far below 0 excludes the class.
    * @default false
    */
   readonly hasOffsets?: boolean
@@ -106,9 +107,9 @@ export function predictionGraph(model: Graph, task: Task): Graph {
 }
 
 /**
- * Returns the graph that computes the statistics of a batch: the mean and variance of the input of each batch
- * normalisation. The outputs have the names of the running statistics. If the task trains with stored
- * statistics, the graph has no outputs.
+ * Returns a graph that measures, for one batch, the mean and variance of each batch normalisation's input. Each output
+ * is named `statistic/NAME`, after the layer's running mean or variance. The graph has no outputs if training
+ * normalises with stored statistics.
  */
 export function statisticsGraph(model: Graph, task: Task): Graph {
   // With a momentum of 0, the running statistics after a step are the statistics of its batch.

@@ -32,7 +32,10 @@ export function translate(layer: Layer): readonly Value[] {
   return [translation(layer, ...(inputs as Value[]))].flat() as Value[]
 }
 
-/** Returns a list of integers that is an input of the operation in opset 18, but an attribute in older opsets. */
+/**
+ * Returns an operation's list of integers, such as its axes. Reads the input with the index `input`, or else
+ * `attribute`, where older ONNX versions keep the list.
+ */
 function listOf({ b, inputs, ...layer }: Layer, input: number, attribute: string): Value | undefined {
   const list = intsOf(layer, attribute)
   return inputs[input] ?? (list === undefined ? undefined : b.numbers('int64', list))
@@ -141,8 +144,8 @@ const activations: Readonly<Record<string, Translation>> = {
 }
 
 /**
- * Translations of random operations. Each draws from the standard normal or uniform distribution, and then scales and
- * shifts the result. The model's deviation is not passed to ONNX Runtime, which crashes on a deviation of 0.
+ * Translations of random operations. Each draws from the standard normal or uniform distribution, and scales and shifts
+ * the result in separate operations. This avoids a crash of ONNX Runtime on a standard deviation of 0.
  */
 const randoms: Readonly<Record<string, Translation>> = {
   RandomNormalLike: ({ b, seed, ...layer }, x) => {

@@ -25,7 +25,7 @@ export function Card({ title, width, aside, children }: CardProps) {
 interface HeaderProps {
   readonly name: string
   readonly summary: string
-  /** Says whether the page is live. */
+  /** A label beside the title that shows whether the page is receiving live updates. */
   readonly badge?: ComponentChildren
 }
 
@@ -46,9 +46,9 @@ export function Header({ name, summary, badge }: HeaderProps) {
 interface KeyFigureProps {
   readonly label: string
   readonly value: string | number
-  /** The largest possible value. */
+  /** The total that is shown after the value, such as the 28 in "7 of 28". */
   readonly of?: number
-  /** From 0 to 1. */
+  /** How full the progress bar is, from 0 to 1. Without it, no bar is shown. */
   readonly progress?: number
 }
 

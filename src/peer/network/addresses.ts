@@ -13,7 +13,7 @@ const shapeOf = (address: Multiaddr) =>
     .map(({ name }) => name)
     .join('/')
 
-/** The transport that dials `address`. Undefined for circuits, and for addresses that medoid never dials. */
+/** The transport that dials `address`. Undefined for relayed addresses, and for those that medoid never dials. */
 export function transportFor(address: Multiaddr): TransportName | undefined {
   const match = /^(?:ip[46]|dns[46]?)\/tcp(\/tls\/ws|\/wss?)?(?:\/p2p)?$/.exec(shapeOf(address))
   if (match === null) return undefined
@@ -24,7 +24,7 @@ export function usesTls(address: Multiaddr): boolean {
   return /\/(?:tls|wss)/.test(shapeOf(address))
 }
 
-/** The IP address or name, and the TCP port, of an address for which `transportFor` has a result. */
+/** The host (IP address or DNS name) and port of a direct TCP or WebSocket address. */
 export function endpointOf(address: Multiaddr): { readonly host: string; readonly port: number } {
   const [host, port] = address.getComponents()
   return { host: host?.value ?? '', port: Number(port?.value) }

@@ -18,8 +18,8 @@ const readBytes = 64 * 1024
 
 /**
  * Makes a relayed connection (a circuit) readable like a socket: each read is a separate event, and reading can be
- * paused. The work budget can then charge the processor time to the member at the far end. Otherwise a flooding member
- * would use up the budget of its relay.
+ * paused. This lets the CPU time of each read count against the limit of the member that sent the data. Otherwise a
+ * member that floods this peer would get the innocent relay throttled.
  */
 class CircuitInput extends EventEmitter<{ data: [Uint8ArrayList]; close: [] }> {
   destroyed = false

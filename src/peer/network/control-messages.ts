@@ -21,7 +21,7 @@ export function encodeFields(fields: Fields): Uint8Array {
   return output.finish()
 }
 
-/** Throws if `bytes` is not a message. */
+/** Decodes a protobuf message. Throws if it is malformed. */
 export function decodeFields(bytes: Uint8Array): Fields {
   const fields: Record<number, number | Uint8Array> = {}
   for (const input = reader(bytes); input.pos < input.len; ) {

@@ -27,7 +27,10 @@ export interface DialBack {
   readonly isReached: boolean
 }
 
-/** Asks the member at the other end of `connection` to dial each port in `own`. Unanswered requests have no result. */
+/**
+ * Asks the member at the other end of `connection` to dial this peer back, once for each port among the addresses
+ * `own`. Returns a result for each request that the member answered.
+ */
 export async function requestDialBacks(connection: Connection, own: readonly string[]): Promise<DialBack[]> {
   const byPort = new Map(own.map((text) => multiaddr(text)).map((one) => [endpointOf(one).port, one]))
   const results = await Promise.allSettled(

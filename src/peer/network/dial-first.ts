@@ -51,7 +51,10 @@ export async function dialFirst(
   })
 }
 
-/** Runs `body` with a signal that aborts with `parent` or after `timeoutMs`, but never after `body` has ended. */
+/**
+ * Runs `body` with a signal that aborts when `parent` aborts or `timeoutMs` has passed. Once `body` has ended, the
+ * signal can no longer abort.
+ */
 export async function withTimeout<T>(
   timeoutMs: Milliseconds,
   parent: AbortSignal,

@@ -37,8 +37,8 @@ type Leg = typeof hop
 
 const statusOk = 100
 /**
- * When relayed bytes are credited to a member's work budget, each read counts as at least this many bytes, because even
- * a short read has a fixed cost.
+ * A member is allowed processor time in proportion to its relayed bytes. Each read counts as at least this many bytes,
+ * because even a short read has a fixed cost.
  */
 const minCountedBytes = 8 * 1024
 
@@ -49,7 +49,7 @@ export interface RelayOptions {
   readonly work: WorkBudget
 }
 
-/** The circuits for one pair of members, of which the first is directly connected to this peer. */
+/** The relayed connections (circuits) between one directly connected member and one other member. */
 interface Pair {
   readonly usage: Usage
   /** Oldest first. */
@@ -108,8 +108,8 @@ export class Relay {
   }
 
   /**
-   * Adds processor time to the budget of a directly connected member for `bytes` of relayed traffic. The traffic is
-   * encrypted, so this peer cannot tell whether it is useful. The credit is therefore capped by `relayedAllowance`.
+   * Lets `neighbour` use more of this peer's processor time, to cover `bytes` of relayed traffic. `relayedAllowance`
+   * caps the extra time, because this peer cannot tell whether the encrypted traffic is useful.
    */
   #reward(neighbour: PeerId, bytes: number): void {
     const usage = this.#rewarded.get(neighbour) ?? new Usage()
@@ -149,7 +149,11 @@ export function directConnection(node: Libp2p, peer: PeerId): Connection {
   return connection
 }
 
-/** Asks for a circuit whose far end is `peer`, and returns its stream. */
+/**
+ * Requests a relayed connection (a circuit), and returns its stream. `leg` says who asks whom:
+ * - `hop`: this peer asks a relay for a connection to `peer`.
+ * - `stop`: this peer is the relay, and asks the target to accept a connection from `peer`.
+ */
 export async function requestCircuit(
   connection: Connection,
   leg: Leg,

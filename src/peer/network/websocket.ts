@@ -34,7 +34,7 @@ export interface WebSocketConnectionOptions {
  * gater's limits on pending connections also cover those handshakes.
  */
 export class WebSocketConnection extends AbstractMultiaddrConnection {
-  /** `socketOf` reads this field. */
+  /** The underlying socket. The field must keep this name, because `socketOf` looks it up by reflection. */
   readonly socket: Socket
   #webSocket: WebSocket | undefined
 

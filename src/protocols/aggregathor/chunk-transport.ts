@@ -131,7 +131,8 @@ class ChunkInbox {
   }
 
   /**
-   * Stores a received chunk. Returns true if the caller should check again whether it can stop waiting for gradients.
+   * Stores a received chunk. Returns true if the chunk may end the wait for gradients: it is the first from its worker,
+   * completes a gradient, or is invalid.
    */
   take({ from, tag, payload }: Delivery): boolean {
     if (!this.#isWorker.has(from)) this.#mesh.blame({ peer: from, kind: 'AGREEMENT_WRONG_ROLE', tag })

@@ -13,7 +13,10 @@ import type { PeerId } from '../../mesh/mesh.ts'
 import { seededRandom } from '../../util/prng.ts'
 import { type Chunking, chunkCount, chunkRange, fillGaps, type PartialVector, type Range } from './chunks.ts'
 
-/** The fill policies. `stale` is the default, because the other two can discard a whole vector for one lost chunk. */
+/**
+ * The ways to handle a vector with lost chunks. `stale`, which fills gaps with the worker's earlier values, is the
+ * default, because the other two can discard a whole vector for one lost chunk.
+ */
 export const fillPolicies = ['stale', 'nan', 'drop-vector'] as const
 export type FillPolicy = (typeof fillPolicies)[number]
 
@@ -82,8 +85,7 @@ function toSlice(vectors: PartialVectors, { from, to }: Range): VectorSlice {
 }
 
 /**
- * Whether a rule treats each coordinate separately. Such a rule needs no distances or norms, so its plan (gar/plan.ts)
- * ends without requesting a pass over the vectors.
+ * Whether a rule treats each coordinate separately, as the median does. Krum does not: it compares whole vectors.
  *
  * @throws the rule's error if it cannot run with this n and f, or needs the member's own vector
  */

@@ -1,6 +1,6 @@
 /**
- * The messages of an all-reduce: parts of incomplete sums, and parts of the mean. A vector has as many parts as there
- * are members.
+ * The messages of an all-reduce. Each vector is cut into as many slices ("parts") as there are members. A message
+ * carries one slice of a partial sum or of the final mean.
  */
 import type { AgreementWait } from '../../agreement/averaging-agreement.ts'
 import { reportWaiting } from '../../agreement/step-report.ts'

@@ -19,7 +19,7 @@ export class BroadcastState {
   readonly #payloads = new Map<PeerId, { readonly payload: Uint8Array; readonly digest: string }>()
   readonly #views = new Map<number, Map<PeerId, View>>()
   readonly #proposals = new Map<number, View>()
-  /** The hash of the view that each member has declared final with DONE. */
+  /** For each member that has sent DONE, the hash of the `View` (list of payload digests) that it declared final. */
   readonly #done = new Map<PeerId, string>()
   #hasClaimedDone = false
   #decided: View | undefined
@@ -83,8 +83,11 @@ export class BroadcastState {
 
   /**
    * Checks whether this member must now send DONE, which declares its view (one payload digest for each sender) final.
-   * DONE is due when n - f views agree on every sender, or when f+1 members have sent DONE for the same view as this
-   * member's. Returns the view's hash the first time DONE is due, and undefined otherwise.
+   * DONE is due when:
+   * - for every sender, n - f members report the same digest, or
+   * - f+1 members have sent DONE for the view that this member proposes.
+   *
+   * Returns the view's hash the first time DONE is due, and undefined otherwise.
    */
   claimDone(): string | undefined {
     const { members, f } = this.#group
@@ -97,7 +100,10 @@ export class BroadcastState {
     return hash
   }
 
-  /** The final view; undefined until 2f+1 members have sent DONE with the hash of this view. */
+  /**
+   * The agreed payload digest of each sender. Undefined until 2f+1 members have confirmed this list with a DONE
+   * message.
+   */
   get decided(): View | undefined {
     const { f } = this.#group
     if (this.#decided === undefined && this.#done.size > 2 * f && this.#hasClaimedDone) {
@@ -108,9 +114,9 @@ export class BroadcastState {
   }
 
   /**
-   * Returns the view that this member proposes, based on the views received in `round`. For each sender, the proposal
-   * has the payload digest that at least n - 2f views contain, or else `absent`. If n - f views of honest members
-   * contain a digest, every honest member proposes this digest.
+   * Returns this member's proposal: for each sender, the payload digest that at least n - 2f members reported in
+   * `round`, or else `absent`. The threshold ensures that all honest members propose a digest that n - f honest members
+   * reported.
    */
   proposeView(round: number): View {
     const { members, f } = this.#group
@@ -158,8 +164,8 @@ interface MostCommonDigest {
 }
 
 /**
- * Returns the most frequent digest for each sender.
- * In a tie the alphabetically first digest wins, and `absent` comes before all digests.
+ * Returns, for each sender, the payload digest that occurs most often in `views`. A tie goes to `absent`, or else to
+ * the alphabetically first digest.
  */
 function mostCommonDigests(views: readonly View[], senders: number): readonly MostCommonDigest[] {
   return Array.from({ length: senders }, (_, i) => {

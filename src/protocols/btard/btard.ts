@@ -74,8 +74,11 @@ export interface BtardOptions extends RunOptions, ColumnLimits {
 }
 
 /**
- * @param learner must be identical at all peers: data, model, seed and member. Its gradient may only depend on the
- * model and the batch number, so it must not apply momentum.
+ * Runs BTARD at this peer.
+ *
+ * @param learner must compute the same gradients at every peer, so that peers can check each other. So all peers need
+ *   the same data, model, seed and `member` option. A gradient may depend only on the model and the batch number, which
+ *   rules out momentum.
  * @throws AGREEMENT_BTARD_*, AGREEMENT_DIVERGED, AGREEMENT_WRONG_POLICY
  */
 export async function* btard(

@@ -11,7 +11,7 @@
  */
 import { type PublicRandomness, publicRandom } from './public-randomness.ts'
 
-/** Iteration stops when the centre moves by less than this distance, in units of min(1, tau). */
+/** The iteration stops once the centre moves by at most `convergenceTolerance * min(1, tau)`. */
 const convergenceTolerance = 1e-6
 
 export interface ClipOptions {
@@ -74,8 +74,8 @@ function coordinateMedian(vectors: readonly Float32Array[]): Float64Array {
 }
 
 /**
- * The scalars that one contributor publishes for c columns, [2c]: first c inner products, then c distances
- * (`computeColumnScalars`).
+ * The numbers that a peer publishes so that others can check the c aggregated parts of the gradient: c inner products,
+ * then c distances. See `computeColumnScalars`.
  */
 export type Scalars = Float64Array
 
@@ -90,8 +90,8 @@ export function drawDirections(
 }
 
 /**
- * Returns the check values that a contributor publishes for all columns.
- * @param parts the parts of the contributor's gradient, [c][d/c] like `columns` and `directions`
+ * Returns the numbers that a peer publishes so that others can check `columns`, the aggregated parts of the gradient.
+ * @param parts the peer's own gradient, cut into c parts: [c][d/c], like `columns` and `directions`
  */
 export function computeScalars(
   parts: readonly Float32Array[],
@@ -108,7 +108,11 @@ export function computeScalars(
   return scalars
 }
 
-/** Returns <z, (x - v) min(1, tau / |x - v|)> and |x - v|, for part x, column v and direction z. */
+/**
+ * Returns two numbers with which other peers can check `column`, the aggregate of one part of the gradients:
+ * - `product`: the inner product of `direction` with `part - column`, after clipping this difference to length `tau`;
+ * - `distance`: the distance between `part` and `column`.
+ */
 export function computeColumnScalars(
   part: Float32Array,
   column: Float32Array,
@@ -124,8 +128,8 @@ export function computeColumnScalars(
 export interface ColumnLimits {
   readonly tau: number
   /**
-   * Largest accepted value of |s| / (c (tau + |v|)) for a column v. Here s is the sum of the inner products that the
-   * c contributors publish for this column.
+   * The allowance for numerical error when an aggregated part v of the gradient is checked. If v is correct, the inner
+   * products that its c contributors publish sum to 0. The sum may be off by `tolerance * c * (tau + |v|)`.
    */
   readonly tolerance: number
   /**

@@ -131,8 +131,9 @@ export interface Accusations {
   /** Contributors that published wrong hashes or scalars. Everybody recomputes their gradients. */
   readonly accused: readonly PeerId[]
   /**
-   * Members that sent the accuser no valid part, or whose broadcast payload was late or differed from the agreed one.
-   * Nobody else can check this.
+   * Members against which the accuser has a complaint that nobody else can check:
+   * - their gradient part was missing or invalid, or
+   * - their broadcast reached the accuser late, or differed from the version that all peers agreed on.
    */
   readonly disputed: readonly PeerId[]
 }

@@ -53,7 +53,10 @@ export interface RoleAssignment {
   readonly validators: readonly PeerId[]
 }
 
-/** Draws validators and contributors. Reduces the number of validators if necessary, to keep 2f+1 contributors. */
+/**
+ * Randomly divides the members into contributors, which compute gradients, and validators, which check them. Draws
+ * fewer validators than requested if fewer than 2f+1 contributors would remain.
+ */
 export function drawRoles(
   randomness: PublicRandomness,
   members: readonly PeerId[],

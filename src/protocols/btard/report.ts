@@ -40,8 +40,8 @@ export function createReport({ completed, f, ...result }: StepResult): BtardRepo
 }
 
 /**
- * Returns the report of an aggregation.
- * The spread comes from the distances that contributors published, because no peer sees all gradients.
+ * Returns the report on a step's aggregation. No peer sees all gradients, so their spread is computed from the
+ * distances to the aggregate that their senders published.
  */
 function reportAggregate(
   { transcript, direction, gradient = direction }: CompletedStep,

@@ -39,8 +39,10 @@ export class StepBroadcasts {
   }
 
   /**
-   * @param deadlines how long to wait, in units of `deadlineMs`; more than 1 if members recomputed gradients at the end
-   * of the previous step
+   * Exchanges the hashes with which members commit to their gradients and nonces.
+   *
+   * @param deadlines how long to wait, in units of `deadlineMs`. More than 1 if the previous step ended with the extra
+   *   work of recomputing gradients
    */
   exchangeCommitments(own: Commitment, deadlines: number): Promise<DecodedBroadcast<Commitment>> {
     const { members, contributors } = this.#roles
@@ -50,7 +52,10 @@ export class StepBroadcasts {
   }
 
   /**
-   * @param deadlines how long to wait, in units of `deadlineMs`; must cover the time in which owners gather the parts
+   * Exchanges the slices ("columns") of the aggregated gradient. Each contributing member aggregates one slice.
+   *
+   * @param deadlines how long to wait, in units of `deadlineMs`. It must include the time that members need to collect
+   *   the inputs for their slices
    */
   exchangeColumns(
     own: Float32Array | undefined,
@@ -126,9 +131,11 @@ export interface BroadcastRequest {
 }
 
 /**
- * Runs agreed broadcasts one after the other. Each deadline counts from the end of the previous broadcast, which all
- * honest members reach at almost the same time. If a deadline counted from the moment when a member is ready to send,
- * an attacker could delay single members and move their deadlines apart.
+ * Runs BTARD's broadcasts one after the other, and keeps the members' deadlines aligned.
+ *
+ * Each deadline counts from the end of the previous broadcast, which all honest members reach at almost the same time.
+ * Counting from when a member is ready to send would be unsafe: an attacker could shift that member's deadline by
+ * delaying it.
  */
 export class BroadcastSchedule {
   readonly #mesh: Mesh
@@ -146,7 +153,7 @@ export class BroadcastSchedule {
     this.#endedAtMs = mesh.clock.now()
   }
 
-  /** Deadline for the parts of gradients, which are sent without an agreed broadcast. */
+  /** The deadline for gradient slices that members send directly: `deadlineMs` after the last broadcast ended. */
   get dueAtMs(): Milliseconds {
     return this.#endedAtMs + this.#options.deadlineMs
   }

@@ -1,6 +1,6 @@
 /**
- * Finds the members that published wrong hashes, scalars or columns. Nobody has to trust an accusation: all peers
- * recompute the disputed values from messages that they agree on. So all honest peers ban the same members.
+ * Finds the members that cheated in a step of BTARD. Nobody has to trust an accusation: all peers recompute the
+ * disputed values from messages that they agree on. So all honest peers ban the same members.
  */
 import type { PeerId } from '../../mesh/mesh.ts'
 import {
@@ -63,9 +63,10 @@ function findOffence(
 }
 
 /**
- * Returns the members to ban. Each accusation leads to a ban of the accused or of the accuser. If nobody is accused,
- * recomputes any column (aggregated part of the gradient) with suspect scalars, because the member that aggregated it
- * may be an attacker.
+ * Returns the members to ban.
+ * - If there are accusations, each one bans the accused if it is true, and the accuser if it is false.
+ * - Otherwise, recomputes the parts of the aggregated gradient that look suspect, because an attacker may have
+ *   aggregated them.
  */
 export async function judge(
   transcript: Transcript,
@@ -88,9 +89,9 @@ export async function judge(
 }
 
 /**
- * Recomputes all gradients and the suspect columns, and returns the members to ban. The result may be empty: a column
- * (an aggregated part of the gradient) can be suspect although nobody cheated. This happens if the parameters tau or
- * delta do not suit the gradients, for example if CenteredClip did not converge.
+ * Recomputes all gradients and the suspect columns (aggregated parts of the gradient). Returns a ban for each member
+ * that published a wrong value. There may be none: an honest column can look suspect too, for example if CenteredClip
+ * did not converge.
  */
 async function recomputeColumns(
   transcript: Transcript,

@@ -20,8 +20,8 @@ export interface PaperBounds {
   readonly servers: LinearBound
   readonly workers: LinearBound
   /**
-   * Whether a member that misses a deadline counts as one of the f attackers. If not, the rule must tolerate f
-   * attackers among only n - f vectors.
+   * - true: a late member counts as one of the f attackers, so the rule must tolerate f attackers among n vectors.
+   * - false: honest members may be late too, so the rule must tolerate f attackers among only n - f vectors.
    */
   readonly isSynchronous: boolean
 }
@@ -91,9 +91,9 @@ function ruleBound(plan: ProtocolPlan, { isSynchronous }: PaperBounds): Bound {
 }
 
 /**
- * Returns the proven contraction of the servers' models under the rule `contract`. Returns undefined if nothing is
- * proven for that rule, as is the case for the median. The bound allows for `serverF` late honest models, because
- * servers do not relay each other's messages.
+ * Returns the proven factor by which one exchange shrinks the differences between the servers' models, and the number
+ * of servers that the proof needs. Undefined if the rule `contract` has no such proof, like the median. Up to `serverF`
+ * honest servers count as late, because servers do not relay each other's messages.
  */
 export function serverContraction({
   servers,

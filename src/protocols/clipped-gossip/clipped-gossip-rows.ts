@@ -84,8 +84,8 @@ interface ResolvedParameters {
 }
 
 /**
- * Fills in the parameters that depend on the swarm.
- * By default all f attackers may be neighbours of the same peer.
+ * Builds the graph of neighbours, and resolves the parameters that are `auto`. For `liars`, the number of attackers
+ * among a peer's neighbours, `auto` means f.
  */
 function resolveParameters(
   { n, f }: Pick<ProtocolPlan, 'n' | 'f'>,
@@ -123,8 +123,8 @@ function assessGossip(
 }
 
 /**
- * Largest number of members for which the guard assesses a graph that is not complete. Computing the eigenvalues takes
- * O(n^3).
+ * The largest swarm for which the guard computes the eigenvalues of the graph of neighbours, which takes O(n^3). Larger
+ * swarms get a proven bound only if all members are neighbours of each other.
  */
 const maxMembersForSpectrum = 150
 

@@ -18,7 +18,7 @@ export interface NeighbourDistances {
   /** The weight W_ij of each model, [m]. */
   readonly weights: Float64Array
   readonly distances: Float64Array
-  /** delta_i: largest total weight that attackers can have among the neighbours of this peer i. */
+  /** The largest total weight that attackers can have among this peer's neighbours (delta_i in the formulas). */
   readonly attackerWeight: number
 }
 
@@ -50,10 +50,11 @@ export const gtsFactors: ClipFactors = (neighbourhood) => {
 }
 
 /**
- * Returns ClippedGossip's radius tau: tau^2 = (1/delta_i) sum W_ij distance^2, where delta_i is `attackerWeight`. The
- * sum takes members nearest first, as long as their cumulative weight stays below the total weight minus delta_i. They
- * stand in for the honest members of the paper's formula, which a peer cannot identify. Without attackers the radius is
- * infinite.
+ * Returns ClippedGossip's clipping radius: sqrt(sum of weight * distance^2 / `attackerWeight`), or Infinity if
+ * `attackerWeight` is 0.
+ *
+ * The paper sums over the honest members, but a peer cannot identify them. So this sum takes the nearest members, as
+ * long as their combined weight stays below the total weight minus `attackerWeight`.
  */
 export function clippedGossipRadius(neighbourhood: NeighbourDistances): number {
   const { weights, distances, attackerWeight } = neighbourhood
@@ -68,8 +69,8 @@ export function clippedGossipRadius(neighbourhood: NeighbourDistances): number {
 }
 
 /**
- * Returns the clipping radius of CS+. It is the largest distance to a neighbour such that the neighbours beyond it
- * weigh at least twice `attackerWeight`. So honest neighbours make up at least half of the clipped weight.
+ * Returns the clipping radius of CS+. Sets aside the farthest neighbours until their weights sum to at least twice
+ * `attackerWeight`, so that at least half of this weight is honest. The radius is the largest remaining distance.
  */
 export function csPlusRadius(neighbourhood: NeighbourDistances): number {
   const limit = totalWeight(neighbourhood) - 2 * neighbourhood.attackerWeight

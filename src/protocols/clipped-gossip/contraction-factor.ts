@@ -7,7 +7,7 @@ import { largestEigenpair } from '../../gar/matrix.ts'
 import type { NodeWeights } from '../topology/metropolis-weights.ts'
 
 export interface WeightBounds {
-  /** delta: largest total weight that the declared number of attackers can have among the neighbours of a peer. */
+  /** The largest total weight that attacking neighbours can have in one peer's average. The proof calls it delta. */
   readonly attackers: number
   readonly heaviest: number
   /** Whether all members have the same weight, which allows a tighter bound. */
@@ -28,8 +28,9 @@ export const clippedGossipError: ErrorBound = ({ attackers, heaviest }) =>
   (1.25 * Math.sqrt(attackers) + Math.sqrt(attackers + heaviest)) ** 2
 
 /**
- * Returns an upper bound on the excess weight that a peer ignores. A peer ignores its farthest neighbours until their
- * total weight reaches the attackers' maximum weight. It can overshoot, because it must ignore whole neighbours.
+ * Returns the most by which the weight of a peer's ignored neighbours can exceed the attackers' weight. A peer ignores
+ * its farthest neighbours until their weights add up to at least the attackers' weight. For example, to cover 0.3 it
+ * may ignore two neighbours of weight 0.2, an excess of 0.1.
  */
 function excessWeight({ heaviest, areEqual }: WeightBounds): number {
   return areEqual ? 0 : heaviest

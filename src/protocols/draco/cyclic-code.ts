@@ -20,19 +20,19 @@ export interface CyclicCode {
   /** c_j: the weight that a worker gives to the gradient of its j-th batch, [2s+1]. */
   readonly weights: readonly Complex[]
   /**
-   * The sum of |c_j| / sqrt(n). If a worker's gradients are all equal, encoding them can enlarge their relative
-   * rounding error by this factor.
+   * The factor by which encoding can amplify relative rounding errors when a worker's gradients are all equal. It is
+   * the sum of the magnitudes of `weights`, divided by sqrt(n).
    */
   readonly gain: number
-  /** The worst-case factor by which decoding amplifies rounding errors in the syndromes (cyclic-locate.ts). */
+  /** The worst-case factor by which decoding amplifies rounding errors (cyclic-locate.ts). */
   readonly separation: number
   /** The total amplification of rounding errors, from encoding to decoding: gain * separation. */
   readonly conditioning: number
 }
 
 /**
- * The largest accepted conditioning. Up to this value, amplified rounding errors stay below the resolution of float32
- * (2^-23).
+ * The largest accepted `CyclicCode.conditioning`. Rounding errors that are amplified by this factor still stay below
+ * the resolution of float32 (2^-23).
  */
 export const maxConditioning = 1e6
 
@@ -77,9 +77,11 @@ function codeWeight(n: number, s: number, j: number): Complex {
 }
 
 /**
- * Returns the separation: a bound on the absolute row sums of the inverse Vandermonde matrix of 2s workers. For worker
- * t this bound is prod_k 1/sin(pi |t-k|/n) (Gautschi, "On inverses of Vandermonde matrices", 1962). The bound is
- * largest for the middle worker of 2s neighbouring workers, whose row sum nearly reaches the bound.
+ * Returns a bound on the factor by which decoding amplifies rounding errors.
+ *
+ * The factor is the largest absolute row sum of the inverse Vandermonde matrix of 2s workers. The row sum of worker t
+ * is at most the product of 1/sin(pi |t-k|/n) over the other workers k (Gautschi, "On inverses of Vandermonde
+ * matrices", 1962). The worst case is the middle one of 2s consecutive workers; there the bound is nearly tight.
  */
 function computeSeparation(n: number, s: number): number {
   let product = 1

@@ -41,8 +41,8 @@ export async function recoverFromRows(
 }
 
 /**
- * Waits for all expected rows until the deadline, and afterwards until at least n - s workers have answered. A missing
- * or malformed row is undefined.
+ * Collects each worker's row (its encoded gradient). Waits for all expected workers until the deadline. After that, n -
+ * s answers suffice, where s is the number of tolerated attackers. A missing or malformed row is undefined.
  */
 async function gatherRows(
   mesh: Mesh,
@@ -92,22 +92,21 @@ export interface DecodedMean {
   readonly attackers: readonly number[]
 }
 
-/** Largest accepted norm of a row, as a multiple of the median norm. */
+/** A worker's encoded gradient is rejected if its norm exceeds the median norm by more than this factor. */
 const maxRelativeNorm = 1e3
 
 /**
- * The number of random projections.
- * One projection overlooks an error of x times the tolerance with probability about 1/x. Two projections overlook it
- * with probability about 1/x^2.
+ * The number of random directions on which the workers' encoded gradients are projected to detect errors. One
+ * projection misses an error of x times the tolerance with probability about 1/x, and two with about 1/x^2.
  */
 const projectionCount = 2
 
 /**
- * Recovers the mean gradient from the workers' rows.
- * @param rows the row of each worker, [n][d]; undefined if the row is missing
- * @param random draws the projections after all rows have arrived, so that attackers cannot adapt their rows to the
- *   projections
- * @returns undefined if more than s rows would have to be left out
+ * Recovers the mean gradient from the workers' encoded gradients.
+ * @param rows each worker's encoded gradient, [n][d]; undefined if it is missing
+ * @param random draws the directions along which the rows are checked for errors. They are drawn after all rows have
+ *   arrived, so that attackers cannot adapt to them
+ * @returns undefined if more than `code.s` rows are missing or wrong
  */
 export function decodeRows(
   code: CyclicCode,

@@ -1,10 +1,11 @@
 /**
- * Finds the wrong rows of DRACO's cyclic code (cyclic-code.ts), from a few random projections of the rows.
+ * Finds the workers that sent a wrong row (encoded gradient) under DRACO's cyclic code (cyclic-code.ts).
  *
- * Each projection has 2s numbers that depend only on the errors in the rows: the syndromes. The search leaves out one
- * worker after the other, the largest error first, until errors of these workers explain the syndromes.
+ * The rows are projected onto a few random directions. A parity check of each projection gives 2s numbers, the
+ * syndromes, where s is the bound on attackers. Syndromes depend only on the errors. The search excludes one worker at
+ * a time, largest error first, until the remaining rows are consistent.
  *
- * Assumes: attackers do not know the projections when they send their rows.
+ * Assumes: attackers do not know the directions when they send their rows.
  * Guarantees: with at most s wrong rows, `locateErrors` finds every error that is larger than rounding errors, or
  *   returns undefined.
  * Method and proof: docs/protocols/draco.md#locating-errors.
@@ -32,8 +33,8 @@ import type { CyclicCode } from './cyclic-code.ts'
 const rankCutoff = 1e-9
 
 /**
- * Largest syndrome that still counts as correct, in multiples of a row's rounding error. The largest measured syndrome
- * was 18 rounding errors (docs/protocols/draco.md).
+ * The tolerance of the parity check, in multiples of an encoded gradient's rounding error. The largest value measured
+ * for correct data was 18 (docs/protocols/draco.md).
  */
 const toleratedRoundings = 256
 
@@ -48,11 +49,11 @@ export interface LocatedErrors {
 }
 
 /**
- * Finds the workers whose rows are wrong.
- * @param projections random projections of all rows, each [n]
+ * Finds the workers that sent a wrong row (encoded gradient).
+ * @param projections each has n numbers: the inner product of every worker's row with the same random vector
  * @param known positions of workers whose row is missing or oversized
- * @param scale typical size of a correct row's projection
- * @returns undefined if no set of s workers explains the syndromes
+ * @param scale the typical size of such an inner product for a correct row
+ * @returns undefined if the errors cannot be attributed to `code.s` or fewer workers
  */
 export function locateErrors(
   code: CyclicCode,
@@ -77,9 +78,9 @@ export function locateErrors(
 }
 
 /**
- * Returns the size of the error in each left-out worker's projection, estimated from the projections of the other
- * workers. If an attacker's error is as small as rounding errors, an honest neighbour may have been left out instead.
- * The estimated error of such a neighbour is at most the tolerance times the code's separation.
+ * Estimates how wrong each `leftOut` worker's number in `word` is, by reconstructing the correct number from those of
+ * the other workers. This tells attackers from honest workers that were left out because of rounding, whose estimated
+ * errors are tiny.
  */
 function estimateErrors(
   code: CyclicCode,
@@ -93,8 +94,8 @@ function estimateErrors(
 }
 
 /**
- * Returns the parity-check matrix as one column for each worker. A column holds the 2s syndromes that appear if only
- * this worker's value is wrong, by +1.
+ * Returns the columns of the code's parity-check matrix for the given workers. A worker's column holds the 2s
+ * parity-check values (syndromes) that result if its value is too large by 1 and all others are correct.
  */
 export function syndromeColumns({ n, s }: CyclicCode, workers: Iterable<number>): readonly ComplexVector[] {
   const scale = 1 / Math.sqrt(n)
@@ -130,8 +131,9 @@ function unexplainedNorm(code: CyclicCode, syndrome: ComplexVector, workers: Rea
 }
 
 /**
- * Returns the worker to leave out next. The candidates are the workers t for which exp(2 pi i t/n) is most nearly a
- * root of the recurrence (`fitRecurrence`). The candidate with the largest estimated error is chosen.
+ * Returns the worker that most likely sent wrong data, among those not yet in `leftOut`. If worker t is wrong,
+ * exp(2 pi i t/n) is a root of the error-locator polynomial (`fitRecurrence`). So the suspects are the workers for
+ * which this polynomial is nearest to 0. The suspect with the largest estimated error is returned.
  */
 function mostSuspicious(
   code: CyclicCode,
@@ -154,9 +156,9 @@ function mostSuspicious(
 }
 
 /**
- * Returns the coefficients alpha of the recurrence e[m+r] = sum_l alpha_l e[m+l] for the syndromes e, by a
- * least-squares fit over all projections. The order r is the number of attackers that may remain: s minus the size of
- * `leftOut`.
+ * Returns the coefficients alpha of the error-locator polynomial, whose roots identify the wrong workers. They are a
+ * least-squares fit of e[m+r] = sum_l alpha_l e[m+l], where e is each sequence of syndromes (parity-check values). The
+ * degree r is the number of attackers that may remain: s minus the size of `leftOut`.
  */
 function fitRecurrence(
   { n, s }: CyclicCode,
@@ -196,7 +198,7 @@ function removeError(sequence: ComplexVector, k: number, n: number): ComplexVect
   )
 }
 
-/** Returns u^r - sum alpha_l u^l, where `recurrence` has the r coefficients alpha_l. */
+/** Evaluates the polynomial u^r - sum_l recurrence[l] * u^l, where r is the length of `recurrence`. */
 function evaluateRecurrence(recurrence: readonly Complex[], u: Complex): Complex {
   const one: Complex = { re: 1, im: 0 }
   return recurrence.reduceRight((value, { re, im }) => add(multiply(value, u), { re: -re, im: -im }), one)

@@ -39,7 +39,10 @@ import { groupMembers, groupOf, recoverByVote, sumGradients, WorkerHistory } fro
 import type { DracoOptions, DracoReport, RecoveredGradient } from './report.ts'
 
 export interface DracoServerOptions extends DracoOptions {
-  /** Cyclic code: how long to wait for rows. Repetition code: how long to wait for one worker's sum. */
+  /**
+   * With the cyclic code: how long to wait for the workers' encoded gradients. With the repetition code: how long to
+   * wait for one worker's sum of gradients before asking the next worker.
+   */
   readonly deadlineMs: Milliseconds
   readonly attendance: Attendance
 }
@@ -95,10 +98,7 @@ function createRecovery(
   return (step) => recoverByVote(mesh, step, { ...context, history })
 }
 
-/**
- * Returns the report of a recovered gradient.
- * Honest answers are equal, so the spread is 0.
- */
+/** Reports the gradient that the server recovered from the workers' answers. Undefined if the recovery failed. */
 function reportRecovered(recovered: RecoveredGradient): AgreementReport | undefined {
   if ('refusal' in recovered) return undefined
   const { received, missing, attackers, mean } = recovered

@@ -18,7 +18,7 @@ import { withChildSignal } from '../../util/signal.ts'
 import { gatherAnswers, sumTag, voteTag } from './messages.ts'
 import type { RecoveredGradient, RecoveryContext } from './report.ts'
 
-/** Returns the positions of a group's workers. The group's batches have the same indices. */
+/** Returns the indices of the 2s+1 workers in a group, which are also the indices of the batches that they compute. */
 export function groupMembers(group: number, s: number): readonly number[] {
   const size = 2 * s + 1
   return Array.from({ length: size }, (_, j) => group * size + j)
@@ -171,8 +171,8 @@ interface FetchOptions extends VotingOptions {
 }
 
 /**
- * Fetches the sum with `digest`, by asking its voters one after the other. If no voter sends the correct sum, asks them
- * again with twice the timeout, except voters that sent a wrong sum. Returns undefined if no voter is left.
+ * Fetches the gradient sum whose hash is `digest`, by asking `voters` one at a time. A voter that sends a wrong sum is
+ * dropped. Silent voters are retried, with the timeout doubling after each pass. Returns undefined if no voter is left.
  */
 async function fetchSum(
   mesh: Mesh,

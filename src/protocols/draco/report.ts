@@ -10,8 +10,8 @@ export interface DracoOptions
 }
 
 /**
- * The report of a step of DRACO.
- * `gradient` is undefined at a worker and after a refused step. `model` is always undefined.
+ * The report of a step of DRACO. `gradient` is set only at the server, and only if it could recover the gradient from
+ * the workers' answers. `model` is always undefined.
  */
 export interface DracoReport extends StepReport {
   /** The number of computed gradients: 2f+1 at a worker, 0 at the server. */

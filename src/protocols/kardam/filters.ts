@@ -37,8 +37,10 @@ export interface ModelChange {
 }
 
 /**
- * The result of the filters for one gradient. `no-bound`: the Lipschitz filter rejects every gradient, because fewer
- * than f + 1 workers have a coefficient.
+ * The result of the filters for one gradient. All values but `passes` are rejections:
+ * - `grows-too-fast`: the gradient changed faster than the Lipschitz filter allows.
+ * - `no-bound`: the Lipschitz filter has no limit yet, because it has measured fewer than f + 1 workers.
+ * - `too-frequent`: the same worker sent one of the last 2f accepted gradients.
  */
 export type Verdict = 'passes' | 'grows-too-fast' | 'no-bound' | 'too-frequent'
 
@@ -139,8 +141,8 @@ export class GradientFilters {
   }
 
   /**
-   * Fills the free places of the update with rejected gradients, and returns the gradients that it added. It adds none
-   * until n - f workers have answered. It does not wait for more workers, because f workers may be silent forever.
+   * Completes the update with gradients that only the Lipschitz filter rejected, clipped to the median norm. Returns
+   * the added gradients. Does nothing until n - f workers have answered; the other f may never answer.
    */
   #fallBack(): AcceptedGradient[] {
     const { n, f } = this.#sizes
@@ -156,7 +158,8 @@ export class GradientFilters {
   }
 
   /**
-   * Returns the median norm of the gradients in this update. At least one honest gradient is as long as this or longer.
+   * Returns the median norm of the gradients received for this update, one for each worker. Attackers cannot raise it
+   * above the largest honest norm.
    */
   #medianNorm(): number {
     const norms = Float64Array.from(this.#norms.values()).sort()

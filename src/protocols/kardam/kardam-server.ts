@@ -43,7 +43,7 @@ export const dampenings = ['exponential', 'inverse', 'none'] as const
 /** How the weight of a gradient depends on its staleness. */
 export interface Dampening {
   readonly dampening: (typeof dampenings)[number]
-  /** Rate of the dampening `exponential`. */
+  /** With `exponential` dampening, a gradient's weight is exp(-alpha * staleness). */
   readonly alpha: number
 }
 
@@ -134,7 +134,7 @@ interface UpdateContext {
   readonly options: KardamOptions
 }
 
-/** Judges gradients until the update is full. */
+/** Passes arriving gradients through the filters, until enough are accepted for one update of the model. */
 async function collectUpdate(
   gradients: AsyncGenerator<WorkerGradient, void>,
   filters: GradientFilters,

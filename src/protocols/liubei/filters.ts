@@ -11,9 +11,9 @@ export interface LocalStep {
   readonly step: Step
   /** g_t, the gradient at the worker's model theta_t. */
   readonly gradient: Float32Array
-  /** The model to which the gradient leads: theta_t - eta(t) g_t. */
+  /** The worker's prediction of the next model: its current model minus the learning rate times `gradient`. */
   readonly guess: Float32Array
-  /** Distance from theta_t to the guess. */
+  /** The length of the step: the distance from the worker's current model to `guess`. */
   readonly length: number
   /**
    * The length of the worker's first gradient step after the servers last exchanged models. The limit on how far a
@@ -61,9 +61,10 @@ export async function applyFilters(
 }
 
 /**
- * Returns the Lipschitz coefficient of a received model: |gradient - g_t| / |guess - theta_t|. `gradient` is the
- * gradient at the received model, and g_t is the gradient at the worker's own model theta_t. `guess` is theta_t after a
- * gradient step with g_t. Returns infinity if `gradient` is not finite.
+ * Returns the Lipschitz coefficient of a received model: how much the gradient changed, relative to the length of the
+ * worker's own step. The formula is |gradient - own.gradient| / own.length.
+ *
+ * @param gradient the gradient at the received model. If it is not finite, the result is infinity
  */
 export function lipschitzCoefficient(gradient: Float32Array, own: LocalStep): number {
   if (!allFinite(gradient)) return Number.POSITIVE_INFINITY
@@ -72,8 +73,9 @@ export function lipschitzCoefficient(gradient: Float32Array, own: LocalStep): nu
 }
 
 /**
- * Returns the bound of the models filter: the largest distance between the guess and a received model, in units of
- * `reach`. For step t the bound is (3T+2)(n-f)/(4f) + 2((t-1) mod T), where T is `gather`. It is infinite for f = 0.
+ * Returns how far a received model may be from the model that the worker predicted, as a multiple of the step length
+ * `LocalStep.reach`. For step t the bound is (3T+2)(n-f)/(4f) + 2((t-1) mod T), where T is `gather`. It is infinite for
+ * f = 0.
  */
 export function modelsFilterBound(
   step: Step,
@@ -86,8 +88,8 @@ export function modelsFilterBound(
 export interface LipschitzFilterOptions {
   readonly servers: number
   /**
-   * The declared bound f_s on Byzantine servers. Of the Lipschitz coefficients that it has recorded, the filter
-   * distrusts the largest: a fraction f_s / servers of them.
+   * f_s: the largest number of Byzantine servers. With 1 of 5 servers, the filter treats the largest fifth of the
+   * recent Lipschitz coefficients as too large.
    */
   readonly serverF: number
   /** Number of coefficients to keep. */
@@ -119,7 +121,10 @@ export class LipschitzFilter {
     return this.#coefficients.length < this.#options.servers || k <= this.bound
   }
 
-  /** The quantile (servers - f_s) / servers of the kept coefficients; 0 if there are no coefficients. */
+  /**
+   * The limit on a model's Lipschitz coefficient: a quantile of the recent coefficients, or 0 if there are none. If 1
+   * of 5 servers may be Byzantine, this is the 4/5 quantile.
+   */
   get bound(): number {
     const { servers, serverF } = this.#options
     const ascending = [...this.#coefficients].sort((a, b) => a - b)

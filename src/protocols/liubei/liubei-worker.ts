@@ -35,11 +35,11 @@ import { type PulledModel, type PullOptions, pullModel } from './pull-model.ts'
 
 export interface LiubeiOptions extends Omit<ReplicatedOptions, 'wait'>, Pick<FilterOptions, 'filters'> {
   readonly wait: Extract<WaitPolicy, { readonly policy: 'synchronous' }>
-  /** Number of coefficients that the Lipschitz filter keeps. */
+  /** Number of recent measurements (Lipschitz coefficients) against which `LipschitzFilter` judges a server's model. */
   readonly coefficients: number
   /**
-   * Number of warm-up steps at the start of the run. In these steps the worker combines the models of all servers, and
-   * uses the combined model to collect the first coefficients for its Lipschitz filter.
+   * Number of warm-up steps at the start of the run. In these steps the worker combines the models of all servers. The
+   * results calibrate its `LipschitzFilter`, which later judges the models of single servers.
    */
   readonly warm: number
   /** Whether servers publish the model of a step. Otherwise workers must ask for it. */
@@ -52,8 +52,8 @@ export interface LiubeiReport extends StepReport, Pick<PulledModel, 'origin' | '
 }
 
 /**
- * Returns how long servers wait for gradients. A worker may have to ask all servers, one deadline apart, before it has
- * its model.
+ * Returns how long servers wait for gradients. Before a worker can compute a gradient, it needs a model. In the worst
+ * case it asks every server in turn, and waits `deadlineMs` for each.
  */
 export function gradientWaitMs(servers: number, deadlineMs: Milliseconds): Milliseconds {
   return (servers + 2) * deadlineMs

@@ -126,7 +126,10 @@ export class AttackedDifferences implements AttackedVectors {
     }
   }
 
-  /** Returns the bytes of w - p, where p is the position of `peer` after an update. */
+  /**
+   * Converts an update from `peer` to the vector that the attack sees, as bytes: the attacker's model minus the new
+   * position of `peer`.
+   */
   #vectorOf(peer: PeerId, tag: Tag, payload: Uint8Array): Uint8Array | undefined {
     const position = this.#positionOf(peer, tag, payload)
     return position && bytesOf(subtract(this.#model, position))

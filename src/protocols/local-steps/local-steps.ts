@@ -127,8 +127,8 @@ async function waitForPositions(
 }
 
 /**
- * Trains alone for one round.
- * The learner's gradients include its momentum. All local steps of a round have the same learning rate.
+ * Takes one round of gradient steps without communication, and returns the resulting model. All these steps use the
+ * same learning rate. The learner itself applies momentum.
  */
 async function takeLocalSteps(
   learner: Learner,
@@ -149,8 +149,8 @@ async function takeLocalSteps(
 }
 
 /**
- * Waits for all updates until the deadline, and afterwards only for as many as the rule needs. Returns false if the
- * others reach `step + 2` during the wait: this member is then too far behind.
+ * Publishes this member's `update`, and collects the updates of the others. After the deadline, it waits only for as
+ * many as the rule needs. Returns true on success, and false if the others get two steps ahead meanwhile.
  */
 async function exchangeUpdates(
   mesh: Mesh,
@@ -174,10 +174,11 @@ async function exchangeUpdates(
 }
 
 /**
- * Waits until this member can apply as many updates of `step` as the rule needs, and returns true. This may never
- * happen: an attacker's update may start from a position that nobody knows, and the missing honest members may have
- * skipped the step. So the function gives up and returns false once the other members have been at a later step for
- * `catchUpMs`.
+ * Waits until this member knows enough members' positions after `step` to run the rule, and returns true. Gives up and
+ * returns false `catchUpMs` after the others have moved on to a later step.
+ *
+ * The wait could otherwise last forever: honest members may have skipped the step, and an attacker's update may start
+ * from a position that nobody knows.
  */
 function waitUntilApplicable(
   mesh: Mesh,

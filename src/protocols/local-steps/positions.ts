@@ -159,9 +159,10 @@ export class PublishedPositions {
   }
 
   /**
-   * Returns whether to ask the other members for the position of `peer` after missing some of its updates. If this
-   * member can continue without `peer`, it spaces out its requests, and asks only once the mesh has deleted the missed
-   * updates. Without these limits, an equivocating attacker could trigger a request in every step.
+   * Returns whether to request the whole position of `peer`, because some of its updates were missed.
+   * - If this member cannot continue without `peer`, it asks at most once per step.
+   * - Otherwise it waits until the missed updates can no longer arrive, and asks at most every `requestPauseSteps`
+   *   steps. This keeps an equivocating attacker from causing a request in every step.
    */
   #needsPosition(peer: PeerId, step: Step, canContinue: boolean): boolean {
     const isDue = [...(this.#updates.get(peer)?.keys() ?? [])].some((published) => published <= step)

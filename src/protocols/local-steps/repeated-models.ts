@@ -36,8 +36,8 @@ export function omitRepeatedModels(mesh: Mesh): Mesh {
 }
 
 /**
- * Returns a mesh that undoes `omitRepeatedModels` when publishing: it replaces each empty payload by the previous
- * model. An attack needs the full model to forge it.
+ * Returns a mesh that always publishes the full model, which an attack needs in order to forge it. When given an empty
+ * payload, which means "unchanged" (`omitRepeatedModels`), it publishes the previous model again.
  */
 export function publishFullModels(mesh: Mesh): Mesh {
   let model: Uint8Array = new Uint8Array()

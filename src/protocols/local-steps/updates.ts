@@ -22,8 +22,8 @@ import { add, subtract } from '../vectors.ts'
 import { type Bits, dequantise, quantise, quantisedBytes, quantisedRanges } from './quantisation.ts'
 
 /**
- * Decodes one block of a position update q: `readLength` coordinates, starting at `from`. `from` must be a multiple of
- * `readLength`.
+ * The change of a position, as a function that decodes one block of `readLength` coordinates. `from` is the block's
+ * first coordinate, a multiple of `readLength`.
  */
 type Change = (from: number) => Decoded<Float32Array>
 
@@ -83,9 +83,9 @@ function changeIn(payload: Content, dimension: number, bits: Bits): Change {
 }
 
 /**
- * Encodes the change of this member's position.
- * The new position `moved` differs from `model` by a rounding error, which the next update corrects. Returns undefined
- * if the new position would not be finite.
+ * Encodes the update that moves this member's `position` to `model`. Returns the payload and the new position `moved`,
+ * or undefined if the new position would not be finite. The update is quantised, so `moved` only approximates `model`.
+ * The next update corrects the error.
  */
 export function encodeUpdate(
   position: Position,

@@ -35,7 +35,7 @@ import { drawPeers } from './sampling.ts'
 export interface RpelOptions extends RunOptions {
   /** s: number of peers whose models this peer pulls at each step. */
   readonly pulls: number
-  /** b_hat: number of attackers that the rule must tolerate. */
+  /** How many of the models pulled in one step may come from attackers (b_hat in the paper). */
   readonly effectiveF: number
 }
 

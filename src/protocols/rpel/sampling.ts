@@ -26,19 +26,21 @@ export interface SamplingPlan {
   readonly attackers: number
   /** s: number of peers from which each peer pulls in a step. */
   readonly pulls: number
-  /** T: number of steps for which b_hat, the bound on attackers among the pulled peers, must hold. */
+  /** T: number of steps for which the bound of `effectiveAttackers` must hold. */
   readonly horizon: number
-  /** Accepted probability that an honest peer pulls from more than b_hat attackers in at least one of the T steps. */
+  /**
+   * The accepted probability that, within `horizon` steps, some honest peer draws more attackers in one step than
+   * `effectiveAttackers` returns.
+   */
   readonly delta: number
 }
 
 /**
- * Returns b_hat, the smallest k with (n - b) T P(X > k) <= delta, where X is the number of attackers among s peers
- * drawn from the n - 1 others. With probability 1 - delta no honest peer pulls from more than b_hat attackers in any of
- * T steps. O(s).
+ * Returns a bound on the attackers among the peers that an honest peer pulls from in one step (the paper's b_hat). With
+ * probability at least 1 - delta, the bound holds for all honest peers in all `horizon` steps. O(pulls).
  *
- * This is the exact union bound. The paper's closed form is much looser, and its experiments choose b_hat by
- * simulation.
+ * The result is the smallest k with (n - attackers) * horizon * P(a draw has more than k attackers) <= delta. This is
+ * the exact union bound. The paper's closed form is much looser, and its experiments choose b_hat by simulation.
  */
 export function effectiveAttackers({ n, attackers, pulls, horizon, delta }: SamplingPlan): number {
   const probabilities = hypergeometric(n - 1, Math.min(attackers, n - 1), pulls)
@@ -70,9 +72,12 @@ export function hypergeometric(size: number, marked: number, s: number): Float64
 }
 
 /**
- * Returns the smallest number of pulls s with 3 b_hat < s + 1, or n - 1 if there is no such s. The result is at least
- * ceil(log2 n), so that models spread quickly. Why 3 b_hat: trimmed mean needs 2 b_hat + 1 models to tolerate b_hat
- * attackers, and up to b_hat models may be missing.
+ * Returns s, the number of peers from which each peer pulls a model in a step. This is the smallest s for which:
+ * - s >= ceil(log2 n), so that models spread quickly;
+ * - s + 1 > 3k, where k bounds the attackers among the s peers (`effectiveAttackers`). Trimmed mean needs 2k + 1
+ *   models, and k more may be missing.
+ *
+ * Returns n - 1 if there is no such s.
  */
 export function choosePulls({ n, ...plan }: Omit<SamplingPlan, 'pulls'>): number {
   const max = n - 1

@@ -1,7 +1,9 @@
 /**
- * The computations of a server on its shares of the workers' vectors X, [n][d]. Both servers know E = X - U, which
- * reveals nothing because U is random (correlated-randomness.ts). For workers that do not take part, the rows of X and
- * E are zero. If both servers know a term of a sum, only the first server adds it to its share.
+ * Computes on the workers' vectors X, [n][d], of which each server holds only an additive secret share.
+ *
+ * Both servers know E = X - U, where U is a random mask that hides X (correlated-randomness.ts). The rows of X and E
+ * are zero for workers that do not take part. A term that both servers know must enter a sum only once, so only the
+ * first server adds it to its share.
  */
 import type { PeerId } from '../../mesh/mesh.ts'
 import { sha256Bytes } from '../../util/digest.ts'
@@ -16,7 +18,10 @@ export interface ServerSide {
   readonly randomness: ServerRandomness
 }
 
-/** Reveals the masked vectors E = X - U to both servers. */
+/**
+ * Returns each worker's vector minus its random mask. Both servers learn these differences by exchanging their masked
+ * shares. A worker without an entry in `shares` gets zeros.
+ */
 export async function openMaskedRows(
   channel: StepChannel,
   { other, randomness }: ServerSide,
@@ -92,7 +97,7 @@ export async function checkRanges(
   return candidates.filter(({ worker }) => isInRange(worker)).map(({ peer }) => peer)
 }
 
-/** One worker's row of E = X - U: its vector minus its random mask. `worker` is the position in the list of workers. */
+/** One worker's vector minus its random mask, which both servers know. `worker` is the worker's index. */
 export interface MaskedRow {
   readonly worker: number
   readonly opened: Words

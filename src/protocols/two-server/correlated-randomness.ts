@@ -22,20 +22,22 @@ export interface Sizes {
 
 /** One server's shares of the random numbers that the dealer drew for a step. */
 export interface ServerRandomness {
-  /** Returns the mask for the vector of worker i: row i of U, [d]. */
+  /** Returns this server's share of the random mask that hides the vector of worker i, [d]. */
   row(i: number): Words
-  /** Returns the mask v for the range proof of worker i, [80 * bits]. */
+  /** Returns this server's share of the random mask that hides the range proof of worker i, [`Sizes.proof`]. */
   mask(i: number): Words
-  /** Returns the squares of the mask v for worker i, [80 * bits]. */
+  /** Like `mask`, but returns shares of the mask's element-wise squares. */
   squares(i: number): Words
-  /** The inner products of the vectors' masks: K = U U^T, [n * n]. */
+  /** This server's share of the inner products of all pairs of vector masks (see `row`), [n * n]. */
   readonly gram: Words
-  /** The weighted sum of the vectors' masks: w = u^T U, [d]. */
+  /**
+   * This server's share of the sum of the vector masks (see `row`), weighted by the second server's `weightMask`, [d].
+   */
   readonly weighted: Words
 }
 
 export interface SecondServerRandomness extends ServerRandomness {
-  /** The mask u for the weights, [n]. Only the second server has it. */
+  /** The random mask that hides from the first server which weight each worker's vector gets, [n]. */
   readonly weightMask: Words
 }
 
@@ -78,7 +80,10 @@ function expandWeightMask(ring: Ring, seed: Uint8Array, n: number): Words {
   return ring.expand(seed, 3 * n, n)
 }
 
-/** Caches the rows of the mask U. A server needs each row three times, and generating it is slow. */
+/**
+ * Returns `randomness` with the results of `row` cached. A server needs each row three times, and generating it is
+ * slow.
+ */
 export function cacheRows<R extends ServerRandomness>(randomness: R): R {
   const cache = new Map<number, Words>()
   const row = (i: number) => {

@@ -7,7 +7,7 @@ export type TwoServerProblem =
       readonly clipNorm: number
       readonly fractionBits: number
       readonly dimension: number
-      /** The largest `clipNorm` that cannot overflow with these fraction bits; 0 if there is none. */
+      /** The largest `clipNorm` that avoids the overflow with the same `fractionBits`; 0 if there is none. */
       readonly largestClipNorm: number
     }
   | { readonly code: 'AGREEMENT_TWO_SERVER_UNCHECKED'; readonly n: number; readonly f: number }

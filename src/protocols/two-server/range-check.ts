@@ -56,20 +56,27 @@ export function clipToNorm(vector: Float32Array, clipNorm: number): Float32Array
   return norm <= clipNorm ? vector : vector.map((x) => (x * clipNorm) / norm)
 }
 
-/** k: number of random signed sums for each vector. */
+/** How many sums the range check tests for each vector. Each sum adds up the coordinates with random signs. */
 export const signedSumCount = 80
 
 export interface VectorRange {
-  /** Number of bits of a signed sum. The sums must lie in [-B, B) with B = 2^(bits-1). */
+  /**
+   * The range check adds up a vector's coordinates with random signs. Each such sum must fit into a signed integer of
+   * this many bits, so it must lie in [-B, B) with B = 2^(bits-1).
+   */
   readonly bits: number
   /** Largest L2 norm of an accepted vector, on the same scale as `clipNorm` (not in fixed point). */
   readonly acceptedNorm: number
 }
 
-/** Largest `bits` at which squared distances cannot overflow: 128 B^2 < 2^63, with B = 2^(bits-1). */
+/**
+ * The largest `VectorRange.bits` at which squared distances cannot overflow. They can reach 128 B^2 with B =
+ * 2^(bits-1), and must stay below 2^63.
+ */
 const maxBits = 28
 /**
- * The safety margin of the range check. The limit B on signed sums is at least this many times an honest vector's norm.
+ * The safety margin that lets honest vectors pass the range check. The check limits sums of coordinates with random
+ * signs, and that limit is at least this many times an honest vector's norm.
  */
 const tailFactor = 6
 
@@ -91,7 +98,8 @@ export function proofLength(bits: number): number {
 }
 
 /**
- * Returns the range proof, [80 * bits]: the bits of s + B for each signed sum s of `vector`, lowest bit first.
+ * Returns a worker's proof that the norm of `vector` is small, [80 * bits]. It adds up the coordinates 80 times, with
+ * random signs. For each sum s, the proof holds the binary digits of s + 2^(bits-1), lowest first.
  * @param seed the seed of the random signs
  */
 export function proveRange(ring: Ring, vector: Words, seed: Uint8Array, bits: number): Words {
@@ -122,8 +130,8 @@ export interface RangeProofShare {
 }
 
 /**
- * Returns this server's share of the check values of a range proof. If the proof is correct, the two servers' shares
- * sum to zero.
+ * Returns this server's secret share of the residual: a vector that is all zeros if the worker's range proof is
+ * correct. The residual is the sum of both servers' shares.
  */
 export function rangeResidual(ring: Ring, share: RangeProofShare, bits: number, isFirst: boolean): Words {
   const { sums, proof, mask, squares, opened } = share
@@ -141,8 +149,8 @@ export function rangeResidual(ring: Ring, share: RangeProofShare, bits: number, 
 }
 
 /**
- * Hashes this server's share of the check values.
- * The digests of both servers are equal if and only if their shares add up to zero.
+ * Hashes this server's result of `rangeResidual`. The second server negates it first. So both servers get the same hash
+ * exactly if their results add up to zero, which means that the range proof is correct.
  */
 export function hashResidual(ring: Ring, residual: Words, isFirst: boolean): Uint8Array {
   return sha256(bytesOf(isFirst ? residual : ring.subtract(zeros(lengthOf(residual)), residual)))

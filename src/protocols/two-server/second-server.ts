@@ -130,12 +130,12 @@ async function sendWeights(
 }
 
 /**
- * Returns the squared distances between m workers, [m * m]. A distance that is impossible for vectors in range becomes
- * infinity.
+ * Returns the matrix of squared distances between m of the n workers' vectors, [m * m]. Values below 0 or above
+ * `maxDistance` become Infinity.
  *
  * @param pairs squared distances of all pairs of n workers, in the order of `pairIndex`
- * @param positions positions of the m workers in the list of all n workers
- * @param maxDistance largest possible squared distance between vectors in range
+ * @param positions indices of the m workers in the list of all n workers
+ * @param maxDistance the largest squared distance that two vectors within the norm limit can have
  */
 function distanceMatrix(
   pairs: Float64Array,

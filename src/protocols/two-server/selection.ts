@@ -57,7 +57,7 @@ interface RuleInput {
   readonly distances: Float64Array
 }
 
-/** The weights of the n vectors in a mean, [n]. */
+/** A weighted mean of the n secret vectors, represented by the weight of each vector: [n]. */
 type Mean = Float64Array
 
 function applyMixes({ n, rule }: RuleInput, mixes: readonly Mix[]): readonly Mean[] {
@@ -129,8 +129,8 @@ function unsupported(rule: string, asked: string): Error {
 }
 
 /**
- * Weights as integers with a common divisor. Shares can be multiplied only by integers, because rounding a share would
- * destroy it.
+ * Weights as fractions: weight i is `numerators[i] / divisor`. The numerators are integers, because a secret share can
+ * be multiplied only by an integer.
  */
 export interface IntegerWeights {
   readonly numerators: Float64Array
@@ -138,14 +138,14 @@ export interface IntegerWeights {
 }
 
 /**
- * If the weights are not all equal, each is multiplied by this factor and rounded to an integer. With 2^24, the
- * weighted sum of vectors that passed the range check stays below 2^53, so float64 holds it exactly.
+ * The fixed-point scale for unequal weights: a weight w becomes the integer round(w * 2^24). For vectors in the allowed
+ * range, the weighted sum then stays below 2^53, so float64 holds it exactly.
  */
 const weightScale = 2 ** 24
 
 /**
- * Returns `weights` as integers. If all weights other than 0 are equal, each becomes 1 and the divisor is the number of
- * these weights. Otherwise weights are rounded to multiples of 2^-24.
+ * Converts `weights` to fractions with a common divisor. A plain mean stays exact: [1/3, 0, 1/3, 1/3] becomes [1, 0, 1,
+ * 1] / 3. All other weights are rounded to multiples of 2^-24.
  */
 export function integerWeights(weights: Float64Array): IntegerWeights {
   const largest = weights.reduce((most, weight) => Math.max(most, weight), 0)

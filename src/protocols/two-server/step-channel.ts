@@ -19,7 +19,7 @@ export interface RoleAssignment {
   readonly first: PeerId
   /** The second server. It learns the distances and runs the rule. */
   readonly second: PeerId
-  /** The dealer. It distributes correlated randomness and sees no share. */
+  /** The dealer. It gives the servers the random masks that they compute with, and sees no worker's data. */
   readonly dealer: PeerId
 }
 

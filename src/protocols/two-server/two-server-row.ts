@@ -118,7 +118,7 @@ function minWorkers(rule: Pick<AgreementRule, 'minimum'>, f: number): number {
   return Math.max(...Array.from({ length: f + 1 }, (_, s) => rule.minimum(f - s) + s))
 }
 
-/** Runs the rule on example points, and throws if it needs more than their distances. */
+/** Runs the rule on dummy data, and throws if it needs anything besides the pairwise distances between vectors. */
 function tryRule(rule: DistanceRule, n: number, f: number): void {
   const distances = Float64Array.from({ length: n * n }, (_, at) => (Math.floor(at / n) - (at % n)) ** 2)
   rule.check(

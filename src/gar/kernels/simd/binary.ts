@@ -8,10 +8,13 @@ import {
 } from '../../../util/webassembly.ts'
 
 /**
- * The functions that the binary exports. `rows` is the address of a table with the 32-bit address of each row. `bytes`
- * is the number of bytes that are read of each row, a multiple of 64. `length` is a number of coordinates. If `wide` is
- * true, the result is float64, otherwise float32. Functions that return a number, except `touch` and `sum`, return 0 if
- * they read a value that is not finite.
+ * The functions that the WebAssembly binary exports. Common parameters:
+ * - `rows`: the address of an array of 32-bit pointers, one for each row.
+ * - `bytes`: how many bytes to read from each row, a multiple of 64.
+ * - `length`: a number of coordinates.
+ * - `wide`, if boolean: true writes the result as float64, false as float32.
+ *
+ * A return value of 0 means that an input was NaN or infinite. This does not apply to `touch` and `sum`.
  */
 export interface Kernel {
   areFinite(rows: number, count: number, bytes: number): number
@@ -65,8 +68,8 @@ type Sort = (rows: number, at: number, bytes: number, out: number, stride: numbe
 export interface Binary {
   readonly kernel: Kernel
   /**
-   * Returns a kernel for n rows that averages the values with ranks from..to-1 in each coordinate. The kernel sorts in
-   * registers. Undefined if the binary has no kernel for this n and these ranks.
+   * Returns a kernel that sorts the n values of each coordinate in registers, and averages those at the sorted indices
+   * from..to-1. Undefined if the binary has no kernel for these arguments.
    */
   rankMean(n: number, from: number, to: number): RankMean | undefined
   /** Returns the function that sorts n values in registers. Undefined if the binary has no function for this n. */

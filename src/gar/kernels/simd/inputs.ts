@@ -12,8 +12,11 @@ const coordinateBytes = Float32Array.BYTES_PER_ELEMENT
 const maxStreams = 32
 
 /**
- * The table of row addresses for the current chunk. Vectors in the workspace's memory are read in place, except that
- * the tail of an unpadded vector is copied. All other vectors are copied.
+ * An array of pointers that tells the kernels where to read the current chunk of each vector. A pointer leads to the
+ * vector itself if possible. It leads to a copy of the chunk if:
+ * - the vector is outside the WebAssembly memory;
+ * - a SIMD load could read past the end of a vector; or
+ * - there are more than `maxStreams` vectors.
  */
 export class InputTable {
   /** The address of the table. */
@@ -24,15 +27,14 @@ export class InputTable {
   readonly #places: readonly (VectorPlace | undefined)[]
   /** The address for the copy of each row. */
   readonly #copies: readonly number[]
-  /** Positions of the vectors inside the workspace's memory. */
+  /** The indices of the vectors that are stored in the WebAssembly memory. */
   readonly #inside: readonly number[]
-  /** Positions of the vectors outside the workspace's memory. */
+  /** The indices of the vectors that are stored outside the WebAssembly memory. */
   readonly #outside: readonly number[]
   readonly #arePadded: boolean
   /**
-   * The addresses of two tables, used to copy a chunk's rows next to each other in memory before it is processed.
-   * `from` lists the addresses of the original rows, and `to` those of the copies. Needed only with more than
-   * `maxStreams` rows.
+   * With more than `maxStreams` rows, each chunk is first copied to contiguous memory. `from` and `to` point to the
+   * lists of source and destination addresses for this copy.
    */
   readonly #gathered: { readonly from: number; readonly to: number } | undefined
 
@@ -66,7 +68,7 @@ export class InputTable {
       }
   }
 
-  /** Moves the table to the coordinates from..to-1. */
+  /** Points the table at the coordinates from..to-1 of each vector, and copies them where necessary. */
   moveTo(from: number, to: number): void {
     // Kernels must not read past the end of an unpadded vector: other values may follow, or the memory may end.
     const areReadInside = this.#arePadded || isUnpadded(to - from)
@@ -118,7 +120,10 @@ export class OutputBuffer {
     this.#copy = space.take(paddedBytes(length))
   }
 
-  /** Calls `write` with the address for the coordinates from..to-1, and returns what `write` returns. */
+  /**
+   * Lets the callback `write` fill the coordinates from..to-1 of the result, at the address `out`. Returns the
+   * callback's return value.
+   */
   write(from: number, to: number, write: (out: number) => boolean): boolean {
     if (this.#isInside && isUnpadded(to - from))
       return write(this.#result.byteOffset + from * coordinateBytes)

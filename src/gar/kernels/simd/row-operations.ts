@@ -87,7 +87,7 @@ export class RowSorter {
   readonly #sort: (rows: number, at: number, bytes: number) => number
   readonly #bytesAtOnce: number
 
-  /** Makes a sorter for `n` rows. Only the ranks from..to-1 are guaranteed to be correct. */
+  /** Makes a sorter for `n` rows. The sort may be partial: only output rows `from` to `to - 1` are reliable. */
   constructor({ kernel, sort }: Binary, space: Workspace, n: number, from: number, to: number) {
     const coordinates = Math.min(
       maxSortedCoordinates,
@@ -115,8 +115,9 @@ export class RowSorter {
   }
 
   /**
-   * Sorts the columns in the first `bytes` bytes of each row. The rows are sorted in runs that fit into the cache.
-   * After each run, `visit` gets the offset and the size of the run in bytes. Returns whether all values are finite.
+   * Sorts each coordinate's values across the rows, for the first `bytes` bytes of each row. Works in slices that fit
+   * into the cache, and calls `visit` with each sorted slice's offset and size in bytes. Returns whether all values are
+   * finite.
    */
   eachRun(rows: number, bytes: number, visit: (at: number, bytes: number) => void): boolean {
     let areFinite = true

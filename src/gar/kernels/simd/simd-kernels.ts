@@ -35,7 +35,7 @@ export function simdKernels(options: SimdOptions = {}): Kernels | undefined {
   return binary === undefined ? undefined : new SimdKernels(binary, memory)
 }
 
-/** A range of coordinates of `count` rows. `rows` is the address of the table with the address of each row. */
+/** The same range of coordinates in each of `count` rows. `rows` points to an array of pointers, one for each row. */
 interface Chunk {
   readonly rows: number
   readonly count: number
@@ -65,7 +65,8 @@ class SimdKernels implements Kernels {
   readonly #binary: Binary
   readonly #space: Workspace
   /**
-   * The current and all earlier buffers of the memory. Growing creates a new buffer, but old vectors keep the old one.
+   * Every buffer that the WebAssembly memory has had, to recognise vectors that lie in this memory. Growing the memory
+   * creates a new buffer object, but existing vectors still refer to an older one.
    */
   readonly #buffers = new WeakSet<ArrayBufferLike>()
   readonly #cache: VectorCache
@@ -137,10 +138,7 @@ class SimdKernels implements Kernels {
     return this.#binary.kernel.areFinite(rows, count, paddedBytes(length)) !== 0
   }
 
-  /**
-   * Returns the place of each vector, or of its cached copy, in the kernels' memory. The place is undefined if the
-   * vector is outside this memory and has no copy.
-   */
+  /** Locates each vector, or its cached copy, in WebAssembly memory. An entry is undefined if neither is there. */
   #placesOf(vectors: readonly Float32Array[]): (VectorPlace | undefined)[] {
     const cached = this.#cache.placesOf(vectors)
     return vectors.map((vector, i) =>
@@ -154,7 +152,9 @@ class SimdKernels implements Kernels {
     return this.#buffers.has(buffer)
   }
 
-  /** Returns the operation that adds the sums of each chunk to the numbers at the address `sums`. */
+  /**
+   * Returns a visitor that computes squared distances for each chunk, and adds them to the totals at address `sums`.
+   */
   #adder(reduction: Reduction, count: number, sums: number): ChunkVisitor {
     const { kernel } = this.#binary
     if (reduction.kind === 'squared-distances') {
@@ -180,7 +180,9 @@ class SimdKernels implements Kernels {
     }
   }
 
-  /** Returns the function that writes the coordinates of `point` in a chunk to the address `out`, in float64. */
+  /**
+   * Returns a function that computes `point` for one chunk of coordinates, and stores it as float64 at address `out`.
+   */
   #pointer(point: Point, count: number, out: number): (rows: number, bytes: number) => void {
     const { kernel } = this.#binary
     if (point.kind === 'zero') {
@@ -294,7 +296,7 @@ function countOf({ vectors, mixes }: Pick<Rows, 'vectors' | 'mixes'>): number {
   return last === undefined ? vectors.length : rowCount(last)
 }
 
-/** Number of coordinates in a chunk, such that the inputs and the rows of all mixes fit into `chunkBytes`. */
+/** Returns the number of coordinates per chunk at which the inputs and pre-aggregated rows fit into `chunkBytes`. */
 function chunkLengthOf({ vectors, mixes }: Rows): number {
   const rows = vectors.length + mixes.reduce((sum, mix) => sum + rowCount(mix) + 2 * vectors.length, 0)
   const fitting = Math.floor(chunkBytes / Float32Array.BYTES_PER_ELEMENT / rows / 64) * 64

@@ -1,10 +1,9 @@
 /**
- * A cache of vectors in the kernels' memory, for simulations: a thousand members read the same thousand vectors, and
- * each aggregates them. The cache copies only frozen vectors (util/typed-array.ts) of at most 1 MiB. It copies a vector
- * only after more reads than one member needs.
+ * Speeds up simulations in which many members aggregate the same vectors: each vector is copied into WebAssembly memory
+ * once, instead of on every read. A vector is cached only if it is immutable (`declareFrozen`), has at most 1 MiB, and
+ * has been read several times.
  *
- * The cache has two halves. New copies go to one half. When this half is full, the other half is cleared and gets the
- * new copies.
+ * The cache has two halves. New copies fill one half. When it is full, the other half is cleared and filled next.
  */
 import { isFrozen } from '../../../util/typed-array.ts'
 import { paddedBytes, type VectorPlace, Workspace } from './workspace.ts'
@@ -28,7 +27,7 @@ interface Copy extends VectorPlace {
 
 export class VectorCache {
   readonly #space: Workspace
-  /** The copy of each vector. For a vector without a copy, the number of times that it was read. */
+  /** Maps a vector to its cached copy or, until it is cached, to the number of times it has been read. */
   readonly #met = new WeakMap<Float32Array, Copy | number>()
   /** The addresses of the cache's two halves. A half has no address until it is first used. */
   readonly #halves: number[] = []
@@ -40,8 +39,8 @@ export class VectorCache {
   }
 
   /**
-   * Returns the place of each vector's copy, or undefined for a vector without a copy. The places remain valid until
-   * the next call.
+   * Returns where each vector is cached in WebAssembly memory, or undefined for a vector that is not cached. The
+   * addresses are valid until the next call.
    */
   placesOf(vectors: readonly Float32Array[]): (VectorPlace | undefined)[] {
     const stride = Workspace.strideOf(paddedBytes(vectors[0]?.length ?? 0))

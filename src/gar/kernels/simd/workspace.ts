@@ -13,9 +13,9 @@ export class Workspace {
   #numbers: Float64Array
   /** The address of the range from which `take` allocates. */
   #start = 0
-  /** Number of bytes of the range that are in use. */
+  /** How many bytes `take` has allocated, counted from `#start`. */
   #taken = 0
-  /** The size of the range in bytes. */
+  /** How many bytes are reserved for `take`, counted from `#start`. */
   #size = 0
 
   constructor(memory: WasmMemory) {

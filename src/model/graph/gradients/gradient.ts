@@ -1,4 +1,4 @@
-/** The types of the tables of gradients. */
+/** The types of the functions that compute each operation's gradient during backpropagation. */
 import type { Builder } from '../builder.ts'
 import type { Call, Value } from '../shapes.ts'
 

@@ -49,9 +49,7 @@ const crop = (b: Builder, x: Value, shape: readonly number[]) =>
   shape.reduce((rest, size, axis) => b.slice(rest, axis, 0, size), x)
 
 /**
- * Returns the gradient of the input image of a convolution. The gradient of an input number is a sum over the
- * windows that cover the number. Each window adds its entry in `g`, multiplied by the weight that the filter
- * gives to the input number in this window.
+ * Returns the gradient of the input image of a convolution: the transposed convolution of `g` with `filter`.
  *
  * @param g the gradient of the output of the convolution
  * @param shape the shape of the image

@@ -40,8 +40,8 @@ interface Binary {
 }
 
 /**
- * Number of elements in a stripe of a row. A stripe takes 16 KiB. The number must be a multiple of 16, because a 32-bit
- * word has the signs of 16 elements.
+ * Rows are processed in pieces (stripes) of this many elements, 16 KiB each. Must be a multiple of 16, because signs
+ * are packed 16 to a 32-bit word.
  */
 const stripeLength = 2048
 const stripeBytes = 8 * stripeLength

@@ -6,9 +6,11 @@
 import { allFinite, greater, widenLower, widenUpper } from './lanes'
 
 /**
- * Writes `count` rows of `length` coordinates as float64, `stride` bytes apart. Each coordinate after the
- * last complete group of four gets its own group, padded with zeros. So `addSquaredDistances` needs no
- * special case. Returns whether all values are finite.
+ * Converts `count` rows of `length` float32 values to float64, and writes them to `out`, `stride` bytes apart. Returns
+ * whether all values are finite.
+ *
+ * `addSquaredDistances` reads groups of four, so each leftover value is padded: a b c d e f becomes
+ * a b c d, e 0 0 0, f 0 0 0.
  */
 export function widen(rows: usize, count: i32, length: i32, out: usize, stride: usize): bool {
   const whole: usize = (length & ~3) * 4
@@ -36,8 +38,8 @@ export function widen(rows: usize, count: i32, length: i32, out: usize, stride: 
 }
 
 /**
- * Adds the squared distance between rows i and j in this block to sums[i * count + j], for i < j. `wide` is the output
- * of `widen`, with `bytes` bytes in each row.
+ * For each pair of rows i < j, adds their squared distance to sums[i * count + j]. `wide` is the address of `count`
+ * float64 rows, as `widen` writes them: `bytes` bytes long and `stride` bytes apart.
  */
 export function addSquaredDistances(wide: usize, count: i32, bytes: usize, stride: usize, sums: usize): void {
   for (let i: i32 = 0; i + 1 < count; i += 2) {

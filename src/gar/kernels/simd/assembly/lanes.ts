@@ -59,7 +59,7 @@ export function allFinite(greatest: v128): bool {
   return !v128.any_true(i32x4.ge_u(greatest, i32x4.splat(0xff000000)))
 }
 
-/** The maximum of `greatest` and `withoutSign(x)` in each lane. */
+/** Updates `greatest`, each lane's running maximum of absolute values, with `x`. Uses the encoding of `withoutSign`. */
 // @ts-expect-error: decorator
 @inline
 export function greater(greatest: v128, x: v128): v128 {

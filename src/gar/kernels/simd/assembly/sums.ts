@@ -86,7 +86,7 @@ export function weighted(
   return allFinite(seen)
 }
 
-/** out[k] = factor * row[k], rounded once. */
+/** Sets out[k] = factor * row[k]. Multiplies in float64, and rounds the product to float32. */
 export function scale(row: usize, factor: f64, bytes: usize, out: usize): void {
   const factors = f64x2.splat(factor)
   for (let k: usize = 0; k < bytes; k += 16) {

@@ -1,6 +1,6 @@
 /**
- * Sums of coordinates with signs -1, 0 or 1. An element x of Z_2^64 is split into four signed limbs d_k of 16 bits:
- * x = sum 2^(16k) d_k. One instruction then multiplies eight limbs by their signs and adds them in pairs.
+ * Kernels that sum 64-bit integers modulo 2^64, each multiplied by a sign: -1, 0 or 1. For speed, an integer x is split
+ * into four signed 16-bit digits d_k, called limbs: x = sum 2^(16k) d_k. One SIMD instruction then handles eight limbs.
  */
 
 /**
@@ -35,9 +35,9 @@ export function split(elements: usize, bytes: usize): void {
 }
 
 /**
- * Adds the signed sum of row i to the element at `sums + i * step`. Rows are `stride` bytes apart. `bytes` is the
- * number of bytes to read from each row, a multiple of 16. A row must have fewer than 2^16 elements, so that the sums
- * fit into 32 bits.
+ * For each row i, multiplies its elements by `signs` and adds the products to the total at address `sums + i * step`.
+ * Rows are `stride` bytes apart and `bytes` bytes long, a multiple of 16. A row must have fewer than 2^16 elements, so
+ * that intermediate sums fit into 32 bits.
  */
 export function addSigned(
   signs: usize, rows: usize, count: i32, bytes: usize, stride: usize, sums: usize, step: usize,
