@@ -133,6 +133,12 @@ export const mdnsWorkPerSecondMs: Milliseconds = 20
 export const workPerSocketMs: Milliseconds = 1
 
 /**
+ * An IP address counts as quiet while it uses no more than this processor time, in milliseconds. This peer serves quiet
+ * addresses before other strangers.
+ */
+export const quietAddressAllowance: Allowance = { atOnce: 200, perSecond: 0.25 }
+
+/**
  * The maximum size of a yamux frame, equal to yamux's largest flow-control window. Without this limit, yamux would
  * buffer up to 4 GiB before checking a frame's length.
  */

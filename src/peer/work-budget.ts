@@ -5,12 +5,16 @@
  * Each member has an account. Strangers have one for each IP address, and one for all of them together. An account grows by
  * a share of the thread's time. A member's account also grows with useful traffic. While an account is overdrawn, this peer
  * does not read its sockets, and TCP slows the sender down. No message is lost, and nobody is blamed.
+ *
+ * Quiet addresses, which have used little time so far, are served before other strangers. So a new peer can join while
+ * strangers at other addresses send a flood.
  */
 import { BlockList } from 'node:net'
 import type { Milliseconds, PeerId } from '../mesh/mesh.ts'
 import {
   maxReadCostMs,
   maxWorkCreditMs,
+  quietAddressAllowance,
   workPerMebibyteMs,
   workPerMessageMs,
   workPerSocketMs,
@@ -19,18 +23,21 @@ import {
 /** Processor time that a peer may still use. */
 export class WorkAccount {
   readonly #share: number
-  #balanceMs = maxWorkCreditMs
+  readonly #maxCreditMs: Milliseconds
+  #balanceMs: Milliseconds
   #since: Milliseconds = 0
 
   /** @param share the milliseconds of credit that the account earns per millisecond */
-  constructor(share: number) {
+  constructor(share: number, maxCreditMs = maxWorkCreditMs) {
     this.#share = share
+    this.#maxCreditMs = maxCreditMs
+    this.#balanceMs = maxCreditMs
   }
 
   /** Adds `ms`, which is negative for a cost. Returns the balance. */
   add(ms: Milliseconds, now: Milliseconds): Milliseconds {
-    const grown = Math.min(maxWorkCreditMs, this.#balanceMs + (now - this.#since) * this.#share)
-    this.#balanceMs = Math.min(maxWorkCreditMs, grown + ms)
+    const grown = Math.min(this.#maxCreditMs, this.#balanceMs + (now - this.#since) * this.#share)
+    this.#balanceMs = Math.min(this.#maxCreditMs, grown + ms)
     this.#since = now
     return this.#balanceMs
   }
@@ -39,6 +46,32 @@ export class WorkAccount {
   waitMs(now: Milliseconds): Milliseconds {
     return Math.max(0, -this.add(0, now) / this.#share)
   }
+
+  isFull(now: Milliseconds): boolean {
+    return this.add(0, now) === this.#maxCreditMs
+  }
+}
+
+interface AddressAccounts {
+  readonly own: WorkAccount
+  /** The address counts as quiet while this account has credit. */
+  readonly quiet: WorkAccount
+}
+
+/** The accounts that pay for the bytes of one sender. */
+interface Payers {
+  /** The sender must wait while any of these accounts is overdrawn. */
+  readonly limiting: readonly WorkAccount[]
+  /** These accounts are charged too, but never make the sender wait. */
+  readonly others?: readonly WorkAccount[]
+}
+
+function pay({ limiting, others = [] }: Payers, costMs: Milliseconds, now: Milliseconds): void {
+  for (const account of [...limiting, ...others]) account.add(-costMs, now)
+}
+
+function waitMsOf({ limiting }: Payers, now: Milliseconds): Milliseconds {
+  return Math.max(...limiting.map((account) => account.waitMs(now)))
 }
 
 /**
@@ -75,9 +108,10 @@ export class WorkBudget {
    * other addresses flood this peer.
    */
   readonly #memberAddresses = new Map<PeerId, string>()
-  /** The account of each IP address from which non-members connect, least recently used first. */
-  readonly #addresses = new Map<string, WorkAccount>()
+  /** The accounts of each IP address from which non-members connect, least recently used first. */
+  readonly #addresses = new Map<string, AddressAccounts>()
   readonly #strangers: WorkAccount
+  readonly #quietStrangers: WorkAccount
   /** The socket read whose processor time is being measured. If `isFree` is set, nobody is charged for it. */
   #read: { isFree: boolean } | undefined
 
@@ -85,6 +119,7 @@ export class WorkBudget {
     this.#share = workPerSecondMs / 1_000
     this.#isMember = isMember
     this.#strangers = new WorkAccount(this.#share)
+    this.#quietStrangers = new WorkAccount(this.#share)
   }
 
   /** The latest IP address of each current member. */
@@ -103,9 +138,12 @@ export class WorkBudget {
    */
   admit(address: string): boolean {
     const now = availableMs()
-    if (this.#addresses.get(address)?.waitMs(now)) return false
-    if (this.#strangers.waitMs(now) > 0 && !this.#hasMemberAt(address)) return false
-    for (const account of this.#accountsOf(address)) account.add(-workPerSocketMs, now)
+    const isKnown = this.#addresses.has(address) || this.#hasMemberAt(address)
+    // A refused address must take no memory.
+    if (!isKnown && this.#quietStrangers.waitMs(now) > 0) return false
+    const payers = this.#payersOf(address, now)
+    if (waitMsOf(payers, now) > 0) return false
+    pay(payers, workPerSocketMs, now)
     return true
   }
 
@@ -118,9 +156,9 @@ export class WorkBudget {
     let timer: NodeJS.Timeout | undefined
     const charge = (costMs: Milliseconds) => {
       const now = availableMs()
-      const accounts = this.#accountsOf(remoteAddress, peerOf())
-      for (const account of accounts) account.add(-costMs, now)
-      const waitMs = Math.max(...accounts.map((account) => account.waitMs(now)))
+      const payers = this.#payersOf(remoteAddress, now, peerOf())
+      pay(payers, costMs, now)
+      const waitMs = waitMsOf(payers, now)
       clearTimeout(timer)
       if (waitMs > 0 && !socket.destroyed) {
         socket.pause()
@@ -176,28 +214,38 @@ export class WorkBudget {
     queueMicrotask(() => process.nextTick(end))
   }
 
-  #accountsOf(address: string, peer?: PeerId): readonly WorkAccount[] {
+  #payersOf(address: string, now: Milliseconds, peer?: PeerId): Payers {
     if (peer !== undefined && this.#isMember(peer)) {
       const account = this.#members.get(peer) ?? new WorkAccount(this.#share)
       this.#members.set(peer, account)
       if (address !== '') this.#memberAddresses.set(peer, address)
-      return [account]
+      return { limiting: [account] }
     }
-    // One address gets half the share of all, so that it cannot keep other addresses out.
-    const account = this.#addresses.get(address) ?? new WorkAccount(this.#share / 2)
+    const { own, quiet } = this.#accountsAt(address, now)
+    if (this.#hasMemberAt(address)) return { limiting: [own] }
+    if (quiet.waitMs(now) > 0) return { limiting: [own, this.#strangers] }
+    return { limiting: [own, this.#quietStrangers], others: [quiet, this.#strangers] }
+  }
+
+  #accountsAt(address: string, now: Milliseconds): AddressAccounts {
+    const accounts = this.#addresses.get(address) ?? {
+      // One address gets half the share of all, so that it cannot keep other addresses out.
+      own: new WorkAccount(this.#share / 2),
+      quiet: new WorkAccount(quietAddressAllowance.perSecond / 1_000, quietAddressAllowance.atOnce),
+    }
     this.#addresses.delete(address)
-    this.#forgetFullAccounts()
-    this.#addresses.set(address, account)
-    return this.#hasMemberAt(address) ? [account] : [account, this.#strangers]
+    this.#forgetFullAccounts(now)
+    this.#addresses.set(address, accounts)
+    return accounts
   }
 
   #hasMemberAt(address: string): boolean {
     return this.#memberAddresses.values().some((known) => known === address)
   }
 
-  #forgetFullAccounts(): void {
-    for (const [address, account] of this.#addresses) {
-      if (account.add(0, availableMs()) < maxWorkCreditMs) return
+  #forgetFullAccounts(now: Milliseconds): void {
+    for (const [address, { own, quiet }] of this.#addresses) {
+      if (!own.isFull(now) || !quiet.isFull(now)) return
       this.#addresses.delete(address)
     }
   }

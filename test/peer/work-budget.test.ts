@@ -54,10 +54,18 @@ test('strangers gain nothing from having many addresses', () => {
   assert.equal(admitted.filter(Boolean).length, most)
 })
 
+test('a new address is served although a flood from eight others has used up the time of strangers', () => {
+  const budget = new WorkBudget(noIncome.workPerSecondMs, () => false)
+  const flood = Array.from({ length: 4_000 }, (_, i) => budget.admit(`address ${i % 8}`))
+  assert.ok(flood.filter(Boolean).length < 2_100)
+  for (let socket = 0; socket < 100; socket++) assert.ok(budget.admit('the address of a joiner'))
+})
+
 test('when strangers have used up their time, their sockets are refused, but a member connects again', async (t) => {
   const { node, member } = await twoMembers(t, noIncome)
   await member.open('pull')
-  for (let i = 0; i <= limits.maxWorkCreditMs / limits.workPerSocketMs; i++) node.host.work.admit('127.0.0.2')
+  for (let i = 0; i <= limits.maxWorkCreditMs / limits.workPerSocketMs; i++)
+    node.host.work.admit(`address ${i}`)
   await once(openSocket(node.host.addresses()[0], '127.0.0.3'), 'close')
   await member.dial()
 })
