@@ -28,7 +28,7 @@ export interface Contraction {
   readonly bound: string
   /** The smallest n that satisfies `bound`. */
   readonly needed: number
-  /** rho: the honest spread after one exchange is at most rho times the spread before. Below 1 if n >= needed. */
+  /** One exchange leaves at most this fraction of the spread of the honest vectors. Below 1 if n >= `needed`. */
   readonly factor: number
   /** How the spread is measured: as the range of each coordinate, or as the largest L2 distance of honest vectors. */
   readonly measure: 'coordinate range' | 'diameter'
@@ -102,8 +102,8 @@ function contractionOfMda(faults: FaultModel): Contraction {
  * Returns how many exchanges it takes to halve the diameter `halvings` times. The diameter is the largest L2 distance
  * between two honest vectors.
  *
- * A `factor` that is proven only per coordinate (`coordinate range`) needs a few more exchanges: the vector of the
- * coordinates' ranges can be sqrt(n - f - 1) times as long as the diameter (docs/PROOFS.md 4).
+ * If `measure` is `coordinate range`, a few more exchanges are needed: converting a bound on each coordinate to a bound
+ * on the diameter loses a factor of sqrt(n - f - 1) (docs/PROOFS.md 4).
  */
 export function roundsForHalvings(
   halvings: number,

@@ -3,7 +3,7 @@
  * rules.
  *
  * The guard assesses gradients and models separately, and gives one of three answers:
- *   proven: the guarantee of the profile holds.
+ *   proven: the guarantee that the setting `agreement.profile` selects is proven for this swarm.
  *   outside the proof: the swarm can run, but without that guarantee, and starts only with --outside-proof.
  *   impossible: an exchange may bring too few vectors to compute the rule. Under the policies `quorum` and `reliable`,
  *     an exchange may end with n - f vectors.
@@ -34,8 +34,8 @@ export interface PhaseGuarantee {
   readonly phase: Phase
   readonly rule: string
   /**
-   * The condition on n, such as `n >= 3f+1`, under which exchanges provably bring honest vectors closer together. For a
-   * rule without such a proof, the condition under which the rule can run at all.
+   * The number of members that the rule needs, as a formula such as `n >= 3f+1`. Normally this is the bound from the
+   * proof that the rule brings honest vectors closer together. Without such a proof, it is the minimum to run the rule.
    */
   readonly bound: string
   /** The smallest n that satisfies `bound`; Infinity if no n does. */

@@ -45,8 +45,8 @@ export interface LearnOptions extends Pick<FaultModel, 'f' | 'late'>, ProfileOpt
   readonly window?: number | undefined
   readonly onProgress?: OnProgress
   /**
-   * Ends learning. Under `reliable`, slower peers need this peer's help after its last step, so abort only when these
-   * peers have finished too.
+   * Ends learning. Under the policy `reliable`, slower peers still need this peer's broadcast votes after its last
+   * step. So abort only when they have finished too.
    */
   readonly signal: AbortSignal
 }

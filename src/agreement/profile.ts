@@ -1,17 +1,15 @@
 /**
- * Profiles: how many exchanges a step has, and what this guarantees.
+ * A profile sets how many exchanges a step has, and so what is guaranteed. Below, the spread is how far apart the
+ * honest members' vectors are.
  *
- * `practical`: one exchange of gradients and one of models. Honest models stay close: their spread settles near
- *   f/(n-3f) * eta * S, where eta is the learning rate and S the spread of the honest gradients (docs/PROOFS.md 7).
- *   This is not LEARN's theorem.
- * `proven`: LEARN's theorem. Step t halves the spread of gradients N(t) times, and the spread of models once. The
- *   rule's contraction factor gives the number of exchanges (docs/PROOFS.md 8). N(t) = ceil(log2 t) suits data that
- *   differ; N(t) = 0 suits data that are alike, and skips the agreement on gradients. A constant above 0 is a
- *   compromise between the two.
- * `garfield`: the loop of LEARN's authors in Garfield (Guerraoui et al., "Garfield: system support for Byzantine
- *   machine learning", DSN 2021): 1 + ceil(log2 t) exchanges of gradients and one of models, whatever the rule's factor
- *   is.
- * `single`: one exchange of gradients and none of models, as in published simulators.
+ * - `practical`: one exchange of gradients and one of models. LEARN's theorem does not apply, but honest models stay
+ *   close. Their spread settles near f/(n-3f) * learning rate * spread of the gradients (docs/PROOFS.md 7).
+ * - `proven`: as many exchanges as LEARN's theorem needs with the chosen rule (docs/PROOFS.md 8). Step t halves the
+ *   spread of models once, and the spread of gradients N(t) times. Use N(t) = ceil(log2 t) if the members' data differ.
+ *   Use 0, which skips the agreement on gradients, if their data are alike. A constant above 0 is a compromise.
+ * - `garfield`: 1 + ceil(log2 t) exchanges of gradients and one of models, for every rule. LEARN's authors implemented
+ *   it this way (Guerraoui et al., "Garfield: system support for Byzantine machine learning", DSN 2021).
+ * - `single`: one exchange of gradients and none of models, as in published simulators.
  */
 import type { Step } from '../mesh/mesh.ts'
 import { type FaultModel, provenContraction, roundsForHalvings } from './contraction.ts'
@@ -88,8 +86,8 @@ function roundsByProfile(
 }
 
 /**
- * Returns how many exchanges are needed to shrink the spread by a factor of 2^`halvings`. If the rule has no proven
- * contraction factor below 1, assumes that each exchange halves the spread.
+ * Returns how many exchanges are needed to halve the differences between honest vectors `halvings` times. If the rule
+ * is not proven to shrink them, assumes one exchange for each halving.
  */
 export function deriveRounds(halvings: number, rule: AgreementRule, faults: FaultModel): number {
   const contraction = provenContraction(rule, faults)

@@ -28,8 +28,9 @@ export const combineOnThisThread: Combine = (rule, ...call) => rule.aggregate(..
 /**
  * Returns the rule that `text` describes, such as `trmean`, `nnm>trmean` or `midpoint`.
  *
- * @throws the errors of `parseRule`; GAR_NOT_GIVEN for rules that need incomplete vectors, because members exchange
- * only complete vectors
+ * @throws the errors of `parseRule`
+ * @throws GAR_NOT_GIVEN for rules that are made for vectors with missing coordinates, because members exchange only
+ *   complete vectors
  */
 export function parseAgreementRule(text: string): AgreementRule {
   if (text.trim() === trimmedMidpoint.text) return trimmedMidpoint

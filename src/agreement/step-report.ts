@@ -21,7 +21,7 @@ export interface StepTimes {
   readonly ruleMs: Milliseconds
 }
 
-/** One agreement on vectors, as seen by one peer. */
+/** A peer's report on an agreement: one or more rounds in which members exchange and aggregate vectors. */
 export interface AgreementReport {
   readonly rounds: number
   /** The members whose vectors arrived in the last exchange, sorted. */
@@ -31,7 +31,7 @@ export interface AgreementReport {
   /** This peer's vector before the agreement, [d]. Read-only, like `after`. */
   readonly before: Float32Array
   readonly after: Float32Array
-  /** The result of the rule. Present only if the protocol processes this result further to get `after`. */
+  /** The output of the rule, [d]. If absent, `after` is the output of the rule. */
   readonly aggregate?: Float32Array
   /**
    * How far apart the vectors of the first exchange were: all but f of them lie within this L2 distance of the result.
@@ -57,7 +57,7 @@ export interface AgreementReport {
   readonly fallbackRounds: number
 }
 
-/** How many vectors one exchange missed, and how much closer it is proven to bring the honest vectors. */
+/** The proven guarantee of one exchange, which depends on how many vectors were missing. */
 export interface ExchangeReport {
   /**
    * The number of missing members that may be honest: u_i in docs/PROOFS.md. Members that sent an invalid vector do not
@@ -65,8 +65,8 @@ export interface ExchangeReport {
    */
   readonly late: number
   /**
-   * The largest fraction of the range of honest values that remains after this exchange, under trimmed mean. For
-   * example, 0.5 means that the range is at least halved. 1 if nothing is proven. k_i in docs/PROOFS.md.
+   * Under trimmed mean, this exchange multiplies the range of the honest values by at most this factor (k_i in
+   * docs/PROOFS.md). For example, 0.5 means that the range is at least halved. 1 means that nothing is proven.
    */
   readonly factor: number
 }
@@ -84,8 +84,8 @@ export interface Progress {
 export type OnProgress = ((progress: Progress) => void) | undefined
 
 /**
- * Returns the `onWaiting` option for an exchange, which tells `onProgress` which members are still missing. Returns
- * `{}` if `onProgress` is undefined, so that the exchange need not list these members.
+ * Returns the option that makes an exchange report its missing members to `onProgress`. Returns `{}` if `onProgress` is
+ * undefined.
  */
 export function reportWaiting(
   onProgress: OnProgress,

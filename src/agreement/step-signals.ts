@@ -1,6 +1,6 @@
 /**
- * One abort signal for each step. A peer that has finished a step continues to help slower peers with this step. The
- * signal ends this help once members no longer accept messages of the step.
+ * One abort signal for each step. A peer that has finished a step keeps answering slower peers in the background. The
+ * signal stops this work when the step leaves the window.
  */
 import type { Step } from '../mesh/mesh.ts'
 

@@ -11,8 +11,8 @@
  *   3. a member counts as a witness once all origins in its report are delivered here too
  *   4. once there are n - f witnesses, return all delivered values
  * Why n - f witnesses suffice: two sets of n - f witnesses share n - 2f >= f+1 members, so at least one honest member.
- *   The n - f origins in this member's report are in both results. The exchange ends because the broadcasts and reports
- *   of n - f honest members reach everybody.
+ *   Both results contain the n - f values that this common witness reported. The exchange ends because the broadcasts
+ *   and reports of n - f honest members reach everybody.
  *
  * A member that is done keeps taking part in the broadcasts until all are delivered or `helpSignal` aborts, because
  * slower members need its votes.

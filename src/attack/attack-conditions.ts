@@ -22,7 +22,7 @@ export interface AttackConditions {
    * or as secret shares.
    */
   readonly knowsHonestVectors: boolean
-  /** For how many steps the attacker's mesh refuses to send a second message under a tag that it has used. */
+  /** For how many steps the attacker's mesh remembers its sent messages. An attack can replay only older messages. */
   readonly window: number
 }
 

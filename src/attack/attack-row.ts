@@ -58,7 +58,7 @@ export const commonVector: ForgingRow = (...row) => forging(true, ...row)
 
 /**
  * Creates a table entry for an attack in which each attacker forges its own vector. That vector can depend on the
- * attacker's honest vector, its position among the attackers, or random numbers.
+ * attacker's honest vector, its index among the attackers, or random numbers.
  */
 export const individualVector: ForgingRow = (...row) => forging(false, ...row)
 

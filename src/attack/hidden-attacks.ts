@@ -24,7 +24,7 @@ export function alie(tauFor: (n: number, f: number) => number, ddof: number): Ve
   }
 }
 
-/** Selects the formula for the strength of the ALIE attack (`alieZ`): count only the honest vectors, or all n. */
+/** Selects one of the two published formulas for the strength of the ALIE attack. `alieZ` lists them. */
 export type AliePopulation = 'honest' | 'all'
 
 /**
@@ -32,10 +32,11 @@ export type AliePopulation = 'honest' | 'all'
  * mean without standing out (section 3 of the paper). f of the n vectors are forged, 1 <= f < n.
  *
  * To form a majority, the attackers need s = floor(n/2 + 1) - f honest vectors that lie farther out than their own. So
- * tau is the quantile of the normal distribution at this probability, depending on `of`:
+ * tau is the p-quantile of the standard normal distribution, where p is the share of vectors that lie below tau. `of`
+ * selects the formula for p:
  *
- * - `honest`: (n - f - s) / (n - f), as in the libraries epfml and Blades;
- * - `all`: (n - s) / n, as in the library Garfield. Its constant 1.035 is the value for n = 20, f = 8.
+ * - `honest`: p = (n - f - s) / (n - f), as in the libraries epfml and Blades;
+ * - `all`: p = (n - s) / n, as in the library Garfield, whose fixed tau of 1.035 is the value for n = 20, f = 8.
  *
  * With few attackers, `honest` gives a nearly harmless tau <= 0 (n = 10, f = 1: -0.14), as the published code does. Set
  * a fixed tau in this case. To keep tau finite, s is at least 1, and the numerator at least 0.5.
@@ -98,8 +99,9 @@ export function clampToSpread(tau: number, ddof: number): VectorAttack {
 export type Perturbation = 'std' | 'sign' | 'unit_vec'
 
 /**
- * Min-max (Shejwalkar, Houmansadr, "Manipulating the Byzantine", NDSS 2021). Moves the honest mean along a direction,
- * until the largest distance to an honest vector reaches the largest distance between two honest vectors.
+ * Min-max (Shejwalkar, Houmansadr, "Manipulating the Byzantine", NDSS 2021). Sends the honest mean, shifted as far as
+ * possible within a limit. The limit: the forged vector's distance to each honest vector must not exceed the largest
+ * distance between two honest vectors.
  */
 export function minMax(direction: Perturbation): VectorAttack {
   return perturbedMean(
@@ -110,9 +112,9 @@ export function minMax(direction: Perturbation): VectorAttack {
 }
 
 /**
- * Min-sum, from the same paper as min-max. The score of a vector is the sum of its squared distances to all honest
- * vectors. The attack moves the honest mean along a direction, until the moved vector's score reaches the smallest
- * honest score.
+ * Min-sum, from the same paper as `minMax`. Sends the honest mean, shifted as far as possible while it stays at least
+ * as central as every honest vector. A vector is more central if the sum of its squared distances to the honest vectors
+ * is smaller.
  */
 export function minSum(direction: Perturbation): VectorAttack {
   return perturbedMean(

@@ -23,8 +23,8 @@ export interface InterceptedMessage {
    */
   readonly means: 'all' | 'some' | 'asked'
   /**
-   * Sends `payload` in place of the honest payload. By default, recipients and tag stay the same. If you change the
-   * tag, the payload is sent without waiting for a request, because no member would ask for the new tag.
+   * Sends `payload` in place of the honest payload, by default to the same recipients and under the same tag. Under
+   * another tag, the payload is always published, even if the honest message is sent only on request.
    */
   send(payload: Uint8Array, options?: { readonly to?: readonly PeerId[]; readonly tag?: Tag }): Promise<void>
 }

@@ -5,16 +5,18 @@
  */
 import { mean, norm, type VectorAttack } from './vector-attack.ts'
 
-/** Sends a copy of the honest vector at `position`. If there are fewer vectors, copies the last vector. */
+/** Sends a copy of the honest vector with the index `position`, or of the last vector if the index is too large. */
 export function mimic(position: number): VectorAttack {
   return ({ honest }) => copyOf(honest, position)
 }
 
 /**
- * Like `mimic`, but the attack chooses which member to copy. In the first `warmup` exchanges it estimates, by power
- * iteration, the direction in which honest vectors vary most, and copies the vector that is farthest in this direction.
- * After that it always copies the member chosen last. The iteration starts at the vector farthest from the mean, so
- * attackers with the same view make the same choice.
+ * Like `mimic`, but chooses an extreme member to copy:
+ * - In the first `warmup` exchanges, estimates the direction in which honest vectors vary most (by power iteration).
+ *   Copies the vector that lies farthest in this direction.
+ * - Afterwards, keeps the last choice.
+ *
+ * Nothing is random, so attackers that see the same vectors copy the same member.
  */
 export function learningMimic(warmup: number): VectorAttack {
   let direction: Float64Array | undefined

@@ -1,6 +1,4 @@
-/**
- * Attacks that are not in the table: a user's function that forges vectors, or a script that controls the attackers.
- */
+/** User-defined attacks: a function that forges vectors, or a script that controls the attackers. */
 import { attackError } from './errors.ts'
 import { forgingMesh } from './forging.ts'
 import type { Attack } from './parse-attack.ts'

@@ -75,7 +75,7 @@ export function parseAttack(text: string): Attack {
 interface AttackSchedule {
   /** The first step of the attack. */
   readonly from: number
-  /** Number of steps from one attack of an attacker to its next attack. Attackers take turns, by peer id. */
+  /** Each attacker attacks once in this many steps. The attackers take turns. */
   readonly every: number
 }
 

@@ -35,9 +35,7 @@ export interface AdversaryWorld {
   readonly random: Random
   /** Aborts when the run is over. */
   readonly signal: AbortSignal
-  /**
-   * Yields the messages that the attackers' honest protocol code wants to send. Only one loop may read these messages.
-   */
+  /** Yields the messages that the attackers would send if they were honest. Only one loop may read these messages. */
   intents(): AsyncIterable<Intent>
   /** Yields the messages that honest members publish to all under matching tags, from the beginning of the run. */
   overhear(pattern: TagPattern): AsyncIterable<Overheard>
@@ -70,8 +68,8 @@ export interface Attacker {
 }
 
 /**
- * A message that an attacker's honest protocol code wants to send. Other members receive it only if the script sends
- * it, for example with `follow`.
+ * A message that an attacker would send if it were honest. Each attacker runs the normal protocol, but its messages are
+ * held back. The script decides whether to send them, for example with `follow`.
  */
 export interface Intent {
   readonly attacker: Attacker
@@ -84,8 +82,8 @@ export interface Intent {
    * How the message is sent:
    *
    * - `published`: it goes to its recipients at once.
-   * - `offered`: it goes only to members that ask for it. If members get different versions, `payload` is just one
-   *   version, preferably the attacker's own.
+   * - `offered`: it goes only to members that ask for it. If the answer depends on who asks, `payload` is the answer
+   *   for the attacker itself, or else the first answer for another member.
    */
   readonly means: 'published' | 'offered'
   /** Follows the protocol: publishes or offers the message. */
@@ -104,8 +102,8 @@ export interface ScriptOptions {
   readonly colluders: ReadonlySet<PeerId>
   readonly signal: AbortSignal
   /**
-   * Receives the messages of honest members. The simulator provides a faster way than the default.
-   * @default through the mesh of the first attacker
+   * Replaces the way in which the script receives the messages of honest members. The simulator sets it for speed.
+   * @default listens on the mesh of the first attacker
    */
   readonly overhear?: AdversaryWorld['overhear']
   /** Takes an attacker off the network, or brings it back. @default the attacker only stops sending */
@@ -119,7 +117,7 @@ export interface RunningScript {
   readonly done: Promise<void>
 }
 
-/** Runs `script` over the meshes of its attackers. */
+/** Starts `script`. `meshes` has one mesh for each attacker that the script controls. */
 export function runScript(
   script: Script,
   meshes: readonly [Mesh, ...Mesh[]],
@@ -146,8 +144,8 @@ export function runScript(
 interface AttackerState {
   isPresent: boolean
   /**
-   * True once the attacker's protocol code has moved the mesh to a step by calling `mesh.advance`. Until then, the
-   * script's `publish` must move the mesh to the step of each message that it sends.
+   * True once a protocol has called `mesh.advance` on this attacker's mesh. While false, `Attacker.publish` calls
+   * `advance` itself, with the step of the message.
    */
   hasProtocol: boolean
 }

@@ -11,8 +11,8 @@ export function reverseMean(scale: number): VectorAttack {
 }
 
 /**
- * Sends -scale times the attacker's own vector: "reverse" in Garfield, with scale 100. The attack needs no honest
- * vectors.
+ * Sends -scale times the attacker's own vector, so it needs no honest vectors. With scale 100, this is the attack
+ * "reverse" of the Garfield library.
  */
 export function reverse(scale: number): VectorAttack {
   return ({ own }) => own.map((x) => -scale * x)
@@ -23,9 +23,9 @@ export const cancel: VectorAttack = ({ honest, attackers }) =>
   Float32Array.from(mean(honest), (x) => -(honest.length / attackers) * x)
 
 /**
- * Adapts `attack` to attackers that cannot see honest vectors, as in the Garfield library. In their place, `attack`
- * gets the vectors that the attackers computed honestly. For a lone attacker this is a single vector, so attacks that
- * use the standard deviation, such as ALIE, find it to be 0.
+ * Adapts `attack` to attackers that cannot see the honest members' vectors, as in the Garfield library. `attack` gets
+ * the attackers' own unforged vectors instead. A lone attacker has only one vector, so attacks such as ALIE see a
+ * standard deviation of 0.
  */
 export function fromAttackersVectors(attack: VectorAttack): VectorAttack {
   return (view) => attack({ ...view, honest: view.colluding })
@@ -49,8 +49,8 @@ export function dissensus(epsilon: number): PerRecipientAttack {
 }
 
 /**
- * Sends the same value in all coordinates. Zero stops rules that trust small vectors; NaN destroys the result of rules
- * that check nothing.
+ * Sends `value` in all coordinates. Zeros can stall training under a rule that prefers short vectors. NaN corrupts the
+ * result of a rule that does not check its inputs.
  */
 export function constant(value: number): VectorAttack {
   return ({ honest }) => new Float32Array(honest[0]?.length ?? 0).fill(value)
@@ -62,15 +62,15 @@ export function gaussian(mu: number, sigma: number): VectorAttack {
     Float32Array.from({ length: honest[0]?.length ?? 0 }, () => mu + sigma * random.normal())
 }
 
-/** Sends uniform noise in [low, high): "random" in Garfield, with [0, 1). */
+/** Sends uniform noise in [low, high). With [0, 1), this is the attack "random" of the Garfield library. */
 export function uniform(low: number, high: number): VectorAttack {
   return ({ own, random }) => own.map(() => low + (high - low) * random.uniform())
 }
 
 /**
- * Simulates memory faults: sends the attacker's own vector, with bit `bit` of each float32 flipped with probability
- * `rate`. Bit 31 is the sign; with rate 1 this is "bit flipping" in epfml's code. Bits 23 to 30 are the exponent:
- * flipping one can give huge values, infinity or NaN.
+ * Simulates memory faults in the attacker's own vector: flips one bit of each float32, with probability `rate`.
+ * - `bit` 31 is the sign. With rate 1, this is the attack "bit flipping" in the code at github.com/epfml.
+ * - `bit` 23 to 30 is in the exponent. A flip can give huge values, infinity or NaN.
  */
 export function bitFlip(bit: number, rate: number): VectorAttack {
   return ({ own, random }) => {

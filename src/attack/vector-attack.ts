@@ -66,7 +66,10 @@ export function mean(vectors: readonly Vector[]): Float64Array {
   return sum
 }
 
-/** Returns the standard deviation of h vectors, per coordinate, with h - ddof as divisor; 0 if h = 1. */
+/**
+ * Returns the standard deviation of each coordinate, given the mean `center`. As in NumPy, the divisor is the number of
+ * vectors minus `ddof`. A single vector gives 0.
+ */
 export function standardDeviation(
   vectors: readonly Float32Array[],
   center: Float64Array,
@@ -103,7 +106,7 @@ export function squaredDistance(a: ArrayLike<number>, b: ArrayLike<number>): num
   return sum
 }
 
-/** Returns |a|, in float64. */
+/** Returns the Euclidean length of `a`, in float64. */
 export function norm(a: ArrayLike<number>): number {
   let sum = 0
   for (let k = 0; k < a.length; k++) sum += (a[k] ?? 0) ** 2

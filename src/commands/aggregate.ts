@@ -14,9 +14,9 @@ import { type ByteInput, fileInput, type InputVectors, readVector, readVectors }
 export interface AggregateFlags {
   readonly rule: string
   readonly f: number
-  /** Parameters of the rule's last stage, as `name=value`. */
+  /** Parameters of the rule, as `name=value`. In a chain such as `nnm>trmean`, they apply to the last rule. */
   readonly param: readonly string[]
-  /** The position or the id of the caller's own vector. */
+  /** The index or id of the input that counts as the member's own vector, for rules that need one, such as `monna`. */
   readonly own?: string
   /** The file with the vector from which an iterative rule starts. */
   readonly start?: string

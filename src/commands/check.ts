@@ -69,7 +69,7 @@ interface PhaseReport {
   readonly needed: number | null
   /** The proven factor by which a round shrinks the differences between honest vectors; null if nothing is proven. */
   readonly factor: number | null
-  /** The measure of distance between honest vectors that a round shrinks by `factor`; null if nothing is proven. */
+  /** The quantity that shrinks by `factor`: `coordinate range` or `diameter`. Null if nothing is proven. */
   readonly of: string | null
   /** The source of the proof; null if no contraction is proven. */
   readonly source: string | null

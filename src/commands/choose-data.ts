@@ -42,8 +42,8 @@ function isDescribedBy(description: string, { settings, modelKind }: ResolvedSwa
 }
 
 /**
- * Refuses a new state directory that contains samples. The user has then confused `--data` with `--dataset`, and the
- * private key would end up among the samples.
+ * Throws if a new state directory contains training data. The user has probably confused `--data` with `--dataset`, and
+ * the private key would end up among the data files.
  *
  * @throws COMMAND_BAD_OPTION
  */

@@ -30,7 +30,7 @@ export interface DemoProcess extends DemoPeer {
 
 /**
  * Creates a directory and a key for each peer under `root`. The peers with the highest ids become the attackers. Data
- * are also dealt in id order, so the attackers always get the last shares, although keys are random.
+ * are dealt in the order of the ids, so the attackers get the same shares of the data in every run.
  */
 export async function createPeers(
   root: string,

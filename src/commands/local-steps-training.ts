@@ -17,8 +17,10 @@ export function localStepsTraining(model: ModelName, steps: number) {
 }
 
 /**
- * Returns initial `training` settings for models and data that have no tuned settings. With momentum 0.9, the SGD
- * learning rate corresponds to 0.02 in PyTorch. The rate for Adam is PyTorch's default.
+ * Returns initial `training` settings for models and data that have no tuned settings.
+ * - SGD: with momentum 0.9, the learning rate 0.2 equals 0.02 in PyTorch. medoid's momentum averages the gradients,
+ *   whereas PyTorch's sums them.
+ * - Adam: the learning rate is PyTorch's default.
  */
 export function untunedTraining(isSgd: boolean) {
   return { steps: 40, learningRate: { kind: 'cosine', rate: isSgd ? 0.2 : 0.001 } } as const

@@ -13,7 +13,7 @@ export interface ModelFlags {
   readonly freeze: readonly string[]
   readonly loss?: Loss['kind']
   readonly batch: number
-  /** Sizes that the model leaves open, as `name=number`. */
+  /** Sizes for the model's dynamic axes, such as `length=64`. */
   readonly size: readonly string[]
   /** Compares only this engine with the CPU. @default all engines of this machine */
   readonly engine?: EngineChoice

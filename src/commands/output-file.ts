@@ -5,7 +5,7 @@ import { writeFileAtomic } from '../util/write-file.ts'
 import { commandError } from './errors.ts'
 
 /**
- * Checks that `file` can be written. A command calls this before long work whose result goes to the file. Does nothing if
+ * Checks that `file` can be written, so that a command fails before its long work rather than after. Does nothing if
  * `file` is undefined.
  *
  * @throws COMMAND_NOT_WRITTEN

@@ -83,8 +83,8 @@ async function readAddress(path: string): Promise<z.infer<typeof addressSchema> 
 
 export interface OpenFlags {
   /**
-   * The state directory of the peer. @default the directory of a running peer under `.medoid`, or else the most recent
-   * one
+   * The state directory of the peer.
+   * @default the directory of a running peer under `.medoid`. If no peer runs, the directory with the latest run
    */
   readonly data?: string
   /** Whether to start a browser, rather than only print the address. */

@@ -9,8 +9,12 @@ const repeatMs = 500
 const parentCheckMs = 1_000
 
 /**
- * Calls `stop` when this process should end: at Ctrl-C or SIGTERM, when the terminal closes, when the IPC channel to
- * the parent process closes, and when npm ends, if npm started this process. Returns a function that stops listening.
+ * Calls `stop` when this process should end:
+ * - at Ctrl-C or SIGTERM;
+ * - when the terminal closes (SIGHUP);
+ * - when the IPC channel to the parent process closes;
+ * - when the npm process that started this one ends.
+ * Returns a function that stops listening.
  *
  * Under `nohup`, the process must continue when its terminal closes. `nohup` starts programs with SIGHUP ignored, but
  * Node.js does not keep this setting. So SIGHUP counts only if one of the standard streams is a terminal. Under

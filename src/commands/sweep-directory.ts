@@ -62,7 +62,7 @@ export class ResultWriter {
     this.#onFailure = onFailure
   }
 
-  /** Resolves after an attempt to write the result. If the attempt fails, the result stays in memory. */
+  /** Tries to write a result to the journal. If writing fails, still resolves, and keeps the result for a retry. */
   async add(finished: FinishedRun): Promise<void> {
     this.#unwritten.push(finished)
     await this.#writeNext()

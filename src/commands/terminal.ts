@@ -20,14 +20,14 @@ export class Screen {
     return this.#output.isTTY === true
   }
 
-  /** Prints a line above the live lines. */
+  /** Prints a permanent line above the temporary lines that `show` displays. */
   print(line: string): void {
     this.#erase()
     this.#output.write(`${line}\n`)
     this.#draw()
   }
 
-  /** Replaces the live lines. Does nothing if the output cannot rewrite lines. */
+  /** Displays temporary lines, replacing those of the previous call. Does nothing if the output is not a terminal. */
   show(lines: readonly string[]): void {
     if (!this.isLive) return
     this.#erase()
@@ -35,7 +35,7 @@ export class Screen {
     this.#draw()
   }
 
-  /** Keeps the live lines as they are; later output goes below them. */
+  /** Makes the lines that `show` displayed last permanent. Later output goes below them. */
   settle(): void {
     this.#live = []
   }
@@ -125,7 +125,10 @@ interface OutputStream {
  */
 const gone = new Set(['EPIPE', 'ERR_STREAM_DESTROYED'])
 
-/** Calls `onFailed` when a write fails. Passes no error if the reader has merely closed the pipe, as `head` does. */
+/**
+ * Calls `onFailed` when a write fails. Its argument is undefined if the reading program has merely closed the pipe, as
+ * `head` does.
+ */
 export function onOutputFailure(
   streams: readonly Pick<OutputStream, 'on'>[],
   onFailed: (error: Error | undefined) => void,

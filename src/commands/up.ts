@@ -175,7 +175,7 @@ function openLog({ logLevel, log: format }: UpFlags, screen: Screen, stderr: Los
  * - the number of parameters and `firstModel` come from the script;
  * - the protocol `local-steps` gets `local=1`, so that each round calls the script once.
  *
- * Any other kind of `origin` is returned unchanged.
+ * If this peer joins or resumes a swarm instead of founding it, `origin` is returned unchanged.
  */
 function withModelOf({ dimension, firstModel: found }: ExternalLearner, origin: Origin): Origin {
   if (origin.kind !== 'found') return origin

@@ -8,8 +8,8 @@
  * How:
  *   1. Each member broadcasts a summary of its data, so that all members agree on all summaries
  *      (agreed-broadcast.ts).
- *   2. Each member combines the summaries, by medians and by counts above f (shared-facts.ts). The result is
- *      the same for all members, bit for bit.
+ *   2. Each member combines the summaries (shared-facts.ts): it takes the median of each number, and keeps the
+ *      categories that more than f members list. The result is the same for all members, bit for bit.
  *
  * With n = 4f, an attacker that also controls the order of messages can make honest members end with different
  * facts. No agreement is needed if the swarm's settings list the classes and the data have no other categories.
@@ -80,7 +80,7 @@ export interface DataAgreementOptions {
 }
 
 /**
- * Returns the facts that all honest members agree on.
+ * Returns a summary of all members' data, such as means and categories. All honest members get the same result.
  *
  * @param summary a summary of this member's own data; undefined for a server
  */

@@ -38,7 +38,7 @@ export interface AttackerOptions {
 }
 
 /**
- * Returns the mesh and the learner of an attacker. They use the given mesh and learner of an honest member.
+ * Wraps an honest mesh and learner so that they carry out the attack.
  *
  * @throws ATTACK_IDLE if the attack has no effect in this peer's role
  */

@@ -57,8 +57,8 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
 }
 
 /**
- * Creates the founder's model file, whose digest the founder must sign, and returns `options.origin` with updated
- * settings. For any other peer, or with a custom learner, returns `options.origin` unchanged.
+ * On the founder, creates the initial model file, and returns `options.origin` with the file's digest in its settings.
+ * Changes nothing on other peers, with a custom learner, or if the model needs no file.
  */
 async function settleModel({ options, data, signal }: PeerContext): Promise<Origin> {
   const { origin, dataset, backend, learner } = options

@@ -30,8 +30,10 @@ import { repeatPublished } from './repeat-published.ts'
 import type { ResolvedSwarm } from './resolve-swarm.ts'
 
 /**
- * Completes the data settings from a summary of the founder's data. Fills in a table's columns, the classes unless they
- * are listed, and the size of a vocabulary of characters.
+ * Fills in the data settings that depend on the founder's data:
+ * - the classes, unless the settings already list them;
+ * - for a table, the input columns, and which of them hold categories;
+ * - for text with one token per character, the size of the vocabulary.
  */
 export function settleData(settings: DataSettings, { numbers, terms, words }: Summary): DataSettings {
   const { kind, target, predict, inputs, vocabulary } = settings
@@ -132,10 +134,11 @@ function agreeOrFetch(mesh: Mesh, options: FactsOptions): Promise<Summary> {
 }
 
 /**
- * Returns the facts that all members share. If this member has not stored them yet, it first agrees on them
- * with the other members.
+ * Returns the statistics with which all members encode their data: means, deviations, categories and vocabulary. Reads
+ * them from disk if they are stored. Otherwise agrees on them with the other members, and stores them.
  *
- * @throws DAEMON_UNFIT_DATA if most members have other columns than the founder
+ * @throws DAEMON_UNFIT_DATA if most members lack one of the founder's input columns, or have another type of value in
+ *   it
  */
 export async function shareFacts(mesh: Mesh, options: FactsOptions): Promise<Summary> {
   const { swarm, samples, source, path, signal } = options
@@ -159,8 +162,8 @@ export async function shareFacts(mesh: Mesh, options: FactsOptions): Promise<Sum
 }
 
 /**
- * Returns the path of the file that stores the messages this member sent in an unfinished agreement. The path depends
- * on the roster, because each roster has its own agreement.
+ * Returns the path of the file in which this member keeps its sent messages until the members have agreed on the facts
+ * about the data. Each roster has its own agreement, and so its own file.
  */
 function sentPath(factsPath: string, { members }: Mesh): string {
   const roster = toHex(sha256(...members.map(({ peer }) => peer)))

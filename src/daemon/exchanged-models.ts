@@ -11,7 +11,10 @@ export interface ExchangedModelsOptions {
   readonly mesh: Mesh
   /** Returns the tag under which members exchange the models of `step`. */
   readonly models: (step: Step) => Tag
-  /** Set for protocols that fetch the current model themselves. Undefined if members exchange models in every step. */
+  /**
+   * Set if the protocol itself brings a returning member up to date, as local steps do. Undefined if members exchange
+   * models in every step.
+   */
   readonly catchUp: CatchUp | undefined
   /** The number of the last step, as the settings say. */
   readonly steps: Step
@@ -27,8 +30,10 @@ export interface ExchangedModelsOptions {
 type Arrivals = Map<Step, Set<PeerId>>
 
 /**
- * Gives a returning member a current model: the aggregate of n - f models that the other members broadcast. If the
- * protocol fetches the current model itself (option `catchUp`), the aggregate is needed only for the final model.
+ * Gives a returning member a current model: the aggregate of n - f models that the other members broadcast.
+ *
+ * Some protocols, such as local steps, bring the member up to date themselves (option `catchUp`). They need the
+ * aggregate only at the end of the run.
  */
 export class ExchangedModels implements ModelSource {
   readonly #options: ExchangedModelsOptions
@@ -81,7 +86,8 @@ export class ExchangedModels implements ModelSource {
   /**
    * Returns how many members must have sent their message before a step counts as complete:
    * - for whole models, `quorum`;
-   * - for updates, at most 2f + 1. The swarm continues with that many, so more may never arrive.
+   * - for the updates of local steps, `quorum` or 2f + 1, whichever is smaller. The swarm continues with that many, so
+   *   more may never arrive.
    */
   #quorumOf(arrivals: Arrivals): number {
     const { f, quorum } = this.#options

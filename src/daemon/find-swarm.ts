@@ -44,7 +44,7 @@ export interface FindSwarmOptions {
   readonly origin: Origin
   readonly data: string
   readonly identity: Identity
-  /** Starts the host. Only a joiner needs it here, to request the description of the swarm. */
+  /** Starts this peer's libp2p node. Called only when joining, to request the description of the swarm. */
   readonly openHost: () => Promise<Host>
   readonly log: Log
   readonly signal: AbortSignal

@@ -156,8 +156,8 @@ export interface ReceiveOptions extends FirstModelOptions {
 }
 
 /**
- * Receives the first model from other members, unless this member already has it. Then agrees with them on the
- * facts about the data.
+ * Receives the initial model from other members, unless this member already has it. Then agrees with them on how to
+ * encode the data, for example on the categories of a table's columns.
  *
  * @throws DAEMON_MODEL_WITHHELD, DAEMON_NO_DATASET, DAEMON_UNFIT_DATA, DATA_*
  */

@@ -71,7 +71,7 @@ export function handoverFiles(data: string, latest: () => StepModel | undefined)
 export interface HandoverOptions {
   readonly mesh: Pick<Mesh, 'self' | 'members' | 'clock'>
   readonly fetchFile: FetchFile
-  /** The bound on attackers among all members. */
+  /** The maximum number of attackers among all members. */
   readonly f: number
   readonly signal: AbortSignal
 }
@@ -119,8 +119,8 @@ export async function fetchLatestModel(
 }
 
 /**
- * Fetches a file from all other members in parallel, and passes each copy to `take`. `take` returns undefined to wait
- * for more copies, or a value with which the promise resolves.
+ * Fetches a file from all other members in parallel, and passes each copy to `take`. Resolves to the first result of
+ * `take` that is not undefined.
  */
 function fetchFromAll<T>(
   file: Omit<FileRequest, 'signal'>,

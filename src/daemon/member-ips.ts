@@ -13,8 +13,8 @@ import { readMemberIps, writeMemberIps } from './state-directory.ts'
 const saveIntervalMs = 5_000
 
 /**
- * Loads the members' saved IP addresses into the work budget, and periodically saves any changes. Returns a function
- * that saves once more and stops.
+ * Tells `work` the members' IP addresses from the state directory `data`, and periodically saves any changes. Returns a
+ * function that stops the periodic saving, after one last save.
  */
 export async function keepMemberIps(data: string, work: WorkBudget): Promise<() => Promise<void>> {
   const stored = await readMemberIps(data)

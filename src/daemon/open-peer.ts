@@ -26,8 +26,8 @@ export interface PeerContext {
   /** Refused connections and dropped messages that are nobody's fault. They only appear in the log. */
   readonly drops: FaultCounter
   /**
-   * Returns the host, and starts it on the first call. Starting it lazily lets a founder check its swarm before any
-   * socket is opened.
+   * Returns the libp2p host. It starts only on the first call, so that a founder can check its swarm before any socket
+   * is opened.
    */
   readonly openHost: () => Promise<Host>
   /**

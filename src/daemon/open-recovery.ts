@@ -39,7 +39,10 @@ export interface Recovery {
    * last step under the new roster, because slower members may need its messages to reach their quorum.
    */
   readonly result: StepModel | undefined
-  /** The model with which all members started the run, [d]. Only for protocols with `catchUp`. */
+  /**
+   * The model with which all members started the run, [d]. Set only if the protocol itself brings a returning member up
+   * to date (`Protocol.catchUp`), as local steps do.
+   */
   readonly firstModel: Float32Array | undefined
   /** The step after which the loaded model was saved; 0 for the initial model. */
   readonly savedStep: Step
@@ -49,9 +52,12 @@ export interface Recovery {
   readonly save: () => Promise<void>
 }
 
-/** What a process keeps when the roster changes. */
+/** The state that a running peer carries over from one roster to the next. */
 export interface KeptState {
-  /** The model with which all members started the run, [d]. Set only if `Protocol.catchUp` is set. */
+  /**
+   * The model with which all members started the run, [d]. Set only if the protocol itself brings a returning member up
+   * to date (`Protocol.catchUp`), as local steps do.
+   */
   firstModel?: Float32Array
   /** The model after the last complete step. */
   latest?: StepModel

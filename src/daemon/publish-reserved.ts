@@ -1,5 +1,5 @@
 /**
- * Publishes messages of a step only after the step has been reserved on disk.
+ * Records the number of a step on disk (reserves the step) before publishing any of its messages.
  *
  * A peer that repeated a step after a restart would sign two different messages under the same tag. This would
  * prove that it is an attacker. The reservation tells a new process for which steps the old process may have

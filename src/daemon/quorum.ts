@@ -14,7 +14,7 @@ export interface QuorumOptions {
   readonly members: readonly Member[]
   /** Returns how many members with the given role may be absent. */
   readonly maxAbsent: (role: string) => number
-  /** The guarantee as a sentence, for log lines. */
+  /** A sentence that says what is proven for this swarm. It is logged when the quorum is lost or restored. */
   readonly standing: string
   readonly log: Log
   /** How often the quorum was lost under earlier rosters. @default 0 */

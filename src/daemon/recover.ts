@@ -59,7 +59,7 @@ export interface RunFrom {
   readonly signal: AbortSignal
 }
 
-/** The abort reason for a run of the protocol that the recovery rules interrupt. */
+/** The reason with which the protocol is aborted when this peer must wait and rejoin at a later step. */
 const interrupted = new DOMException('this peer waits for a later step', 'AbortError')
 
 /** Runs the protocol and yields its reports. Ends when this peer has the model of the last step. */
@@ -133,7 +133,7 @@ class Recovery {
     throw this.#signal.reason
   }
 
-  /** Runs the protocol until its last step. If the recovery rules interrupt the run, returns their decision. */
+  /** Runs the protocol until its last step. If this peer must stop early and wait, returns that `wait` decision. */
   async *#learnFrom(firstStep: Step): AsyncGenerator<StepReport, Decision | undefined, undefined> {
     const { learner, rules, run, role, steps, handsOver } = this.#options
     const interruption = new AbortController()
@@ -235,8 +235,8 @@ class Recovery {
   }
 
   /**
-   * Waits until a majority of the members is connected. Some protocols can take steps without a quorum. Without this
-   * wait, a member that is cut off would finish the run alone. On its return, the others would then skip to the end.
+   * Waits until a majority of the members is connected. Otherwise, under a protocol that needs no quorum, a member that
+   * is cut off would finish the run alone. Once it reconnected, the others would follow it and skip to the end.
    */
   async #waitForMajority(signal: AbortSignal): Promise<void> {
     const { mesh, rules, onMissing, steps } = this.#options
@@ -304,8 +304,8 @@ class Recovery {
   }
 
   /**
-   * Passes the members whose hello is missing to `onMissing`. Returns the time from which this peer's wait can count as
-   * stalled, or Infinity if that time has already passed.
+   * Tells `onMissing` which members have sent no hello, and whether this peer is stalled: still without a quorum after
+   * waiting `stallMs`. Returns the time at which `stallMs` runs out, or Infinity if it already has.
    */
   #reportMissing(now: Milliseconds): Milliseconds {
     const { greeter, onMissing, rules } = this.#options
@@ -354,7 +354,5 @@ class Recovery {
   }
 }
 
-/**
- * How long to wait before asking the recovery rules for a new decision, if they set no deadline and nothing changes.
- */
+/** The length of a pause that has no deadline. After it, the peer decides again what to do. */
 const longestPauseMs: Milliseconds = 60_000

@@ -21,7 +21,7 @@ import type { Milliseconds, PeerId, Step } from '../mesh/mesh.ts'
  */
 export const blockSteps = 8
 
-/** The cap on the doubling timeout after which a member gives up a stalled step. */
+/** The timeout for a stalled step doubles each time it expires, up to this limit. */
 const maxPatienceMs: Milliseconds = 10 * 60_000
 
 /**
@@ -39,7 +39,7 @@ export interface RecoverySettings {
   /** All members, including `self`. */
   readonly members: readonly PeerId[]
   /**
-   * Which `members` are servers, and how many servers may attack. `f` and `quorum` below apply to the other members.
+   * The servers among `members`, with their own bound on attackers. The settings `f` and `quorum` do not count servers.
    */
   readonly servers?: Omit<Group, 'quorum'>
   readonly f: number
@@ -89,10 +89,10 @@ export type Decision =
  * - `start`: its process has started.
  * - `joined`: more than f members wait for a later step, so the current step cannot end.
  * - `behind`: the other members are further ahead than the window.
- * - `stalled`: the step did not end, because some members publish only in later steps.
+ * - `stalled`: the step did not end, because some members have skipped ahead to a later step.
  * - `stale`: the saved model is many steps old.
- * - `old-state`: according to other members, this member has published messages of later steps than its disk
- *   records.
+ * - `old-state`: its disk is out of date, for example restored from a backup. Another member holds a message from it
+ *   for a step that the disk does not record.
  */
 export type WaitReason = 'start' | 'joined' | 'behind' | 'stalled' | 'stale' | 'old-state'
 
@@ -127,7 +127,7 @@ export class RecoveryRules {
    * lasts too long, this member skips ahead too (rule LEAVE in docs/RECOVERY.md).
    */
   #stalledSince: Milliseconds | undefined
-  /** The time at which enough members became ready. This member waits a little longer for the rest. */
+  /** When enough members became ready to resume training. This member then waits a little longer for the rest. */
   #readySince: Milliseconds | undefined
   /** Whether this member, since it last began to wait, has obtained the model that it needs to resume at step `#at`. */
   #hasCaughtUp = false
@@ -264,8 +264,8 @@ export class RecoveryRules {
   }
 
   /**
-   * Reserves the block of `step`. Returns the step number that must be written to disk before a message of
-   * `step` is published. Returns undefined if the block is already reserved.
+   * Reserves the block of steps that contains `step`. Returns the step number that the caller must write to disk before
+   * it publishes a message of `step`. Returns undefined if the block is already reserved.
    */
   reserve(step: Step): Step | undefined {
     this.skipTo(step)
@@ -400,8 +400,9 @@ export class RecoveryRules {
   }
 
   /**
-   * Returns the (f+1)-th highest number. At least one honest member has this number or a higher one, because at
-   * most f members are attackers.
+   * Given the step that each member claims, returns the (f+1)-th highest. Attackers cannot inflate the result: at least
+   * one honest member claims this step or a later one. If there are servers, they are counted as a separate group, and
+   * the higher result wins.
    */
   #vouched(numbers: ReadonlyMap<PeerId, Step>): Step {
     const vouchedBy = ({ members, f }: Group) =>
@@ -417,7 +418,7 @@ export class RecoveryRules {
     return this.#startOfBlock(step) + this.#blockSteps - 1
   }
 
-  /** Returns the first step of the next block after the block of `step`. */
+  /** Returns the first step of the following block. With blocks of 8 steps, steps 1 to 8 all give 9. */
   #nextBlock(step: Step): Step {
     return this.#endOfBlock(step) + 1
   }

@@ -1,7 +1,9 @@
 /**
- * Keeps a peer from contradicting itself if it restarts while the members agree on the facts about their data, before
- * training. The peer's messages in that phase depend on which messages reached it in time. So after a restart it could
- * sign a different message under the same tag, which the others would treat as an attack.
+ * Keeps a restarted peer from contradicting its earlier messages.
+ *
+ * Before training, members agree on how to encode their data. A peer's messages in that phase depend on which messages
+ * reached it in time. So after a restart it could sign a different message under the same tag, which the others would
+ * treat as an attack.
  */
 import { readFile } from 'node:fs/promises'
 import { dirname } from 'node:path'

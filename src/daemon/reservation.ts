@@ -17,8 +17,10 @@ export interface Reservation {
 }
 
 /**
- * Returns the step after which the member resumes. Normally this is the last reserved step. If the roster is newer than
- * the reservation, steps may be repeated, so the member resumes after `modelStep`.
+ * Returns the step after which a restarted member resumes:
+ * - Normally `reserved.floor`, so that it skips every step in which it may already have published.
+ * - `modelStep` if the roster has changed since the reservation. Repeating steps is then safe, because messages signed
+ *   for different rosters cannot conflict.
  *
  * @param changes the version of the current roster: its number of changes
  * @param modelStep the last step whose model the member has

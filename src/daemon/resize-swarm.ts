@@ -19,8 +19,8 @@ export function canChangeRoster(swarm: ResolvedSwarm): boolean {
 }
 
 /**
- * Returns `swarm` resized to n members. If n is too small for the founder's f, lowers f (at most to 0) until the
- * guard's verdict is as good as at the start of the run.
+ * Returns `swarm` resized to n members. Lowers f as far as needed to keep the swarm's guarantee: the guard's verdict
+ * must be `proven`, or the same as before. If no f achieves this, f becomes 0.
  */
 export function resizeSwarm<Swarm extends ResolvedSwarm>(swarm: Swarm, n: number): Swarm {
   if (n === swarm.settings.n) return swarm

@@ -127,7 +127,7 @@ function dimensionOf({ task, data, model, modelFile }: SwarmSettings, kind: Mode
     : modelFile.parameters || 1
 }
 
-/** Refuses balanced batches for samples without classes. */
+/** Refuses the setting `training.batches: balanced` if the data have no classes to balance. */
 function checkBatches({ task, data, training }: SwarmSettings): void {
   if (training.batches !== 'balanced' || task.data === 'mnist' || predictsClass(data)) return
   const what = data.kind === 'text' ? 'the next token' : 'a number'

@@ -1,8 +1,9 @@
 /**
  * Records on disk that training has started, before the first training message is published.
  *
- * A restarted peer that finds this record refuses to run (DAEMON_ALREADY_BEGAN). If it began again at step 1, it would
- * sign a second, different message under the same tag. Other members would take that as proof of an attack.
+ * A restarted peer that finds this record must not begin again at step 1. It would sign a second, different message
+ * under the same tag, which other members take as proof of an attack. Instead it rejoins the run, or fails with
+ * DAEMON_ALREADY_BEGAN if the protocol does not let members return.
  */
 import type { Mesh } from '../mesh/mesh.ts'
 import { wrapMesh } from '../mesh/wrap-mesh.ts'

@@ -17,9 +17,10 @@ const agreement = z.object({
   /** Whether `after` is smaller than `before`. Absent if there was only one round. */
   shrunk: z.boolean().optional(),
   /**
-   * One entry for each round. `late` is the number of missing vectors that may be honest. `factor` bounds how much of
-   * the differences between honest vectors remains after trimmed mean: 0.5 means at most half, and 1 means no
-   * guarantee.
+   * One entry for each round:
+   * - `late`: the number of missing vectors that may be honest.
+   * - `factor`: the proven effect of trimmed mean. 0.5 means that the differences between honest vectors are at least
+   *   halved, and 1 means no guarantee.
    */
   exchanges: z.array(z.object({ late: z.number(), factor: z.number() })),
   /** The number of rounds that no proof covers, because too many vectors were missing. */
@@ -124,9 +125,9 @@ export const statusSchema = z.object({
       /** The number of rounds in which the member's vector was missing. */
       missed: z.number(),
       /**
-       * The influence of the member's vector in the last step. `distance` is the distance from the aggregate,
-       * divided by the median distance of all vectors. `weight` is the weight in the aggregate, absent if the
-       * weight differs between coordinates.
+       * The influence of the member's vector in the last step:
+       * - `distance`: its distance from the aggregate. 2 means twice the median distance of all vectors.
+       * - `weight`: its weight in the aggregate. Absent if the weight differs between coordinates.
        */
       influence: z.object({ distance: z.number(), weight: z.number().optional() }).optional(),
       /** What happened to the member since this peer started. */

@@ -71,7 +71,7 @@ interface Term {
 type Outcome = Pick<DaemonReport, 'stepMs' | 'modelPath' | 'failure'>
 
 /**
- * Trains under one roster after another, until the run ends.
+ * Trains until the run ends. If the roster changes, training continues with the new members.
  *
  * @throws DAEMON_REMOVED
  */
@@ -144,8 +144,8 @@ async function openTerm(run: Run, cleanup: Cleanup): Promise<Term> {
 }
 
 /**
- * Returns a mesh that saves `hasBegun` to disk before this peer publishes its first training message. Protocols that do
- * not let members rejoin need this flag to detect a restart during training.
+ * Returns a mesh that records on disk that training has begun, before it publishes the first training message. A
+ * restarted peer needs to know this if its protocol does not let members rejoin.
  */
 function recordStart({ data, fail }: PeerContext, membership: Membership, mesh: Mesh): Mesh {
   return recordStartBeforePublishing(mesh, async () => {
@@ -188,8 +188,8 @@ function watchPresence(
 }
 
 /**
- * Returns a mesh whose `listen` uses the roster that is current at the time of the call. The iteration throws when that
- * roster changes.
+ * Returns a mesh that stays usable when the roster changes. A `listen` in progress throws at the change, and the next
+ * `listen` uses the new roster.
  */
 function currentMesh(run: Run, first: Term): Pick<Mesh, 'self' | 'listen'> {
   return {

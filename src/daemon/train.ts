@@ -60,7 +60,10 @@ export interface TrainOptions {
   readonly signal: AbortSignal
 }
 
-/** Trains the model. If training diverges, returns AGREEMENT_DIVERGED, and the model is evaluated but not saved. */
+/**
+ * Trains the model, and returns undefined on success. If training diverges, returns the error AGREEMENT_DIVERGED. A
+ * diverged model is evaluated but not saved.
+ */
 export async function train(options: TrainOptions): Promise<CodedError | undefined> {
   // The signal must cover all phases, because the protocol continues to answer slower members after its last
   // step.
@@ -119,9 +122,11 @@ async function runPhases(options: TrainOptions): Promise<CodedError | undefined>
 }
 
 /**
- * Takes the training steps. Special case: a peer that finished training before a roster change takes part only to help
- * slower members. Such a peer keeps its finished model, and stops early if the swarm makes no progress (checked every
- * `lingerMs`).
+ * Takes the training steps.
+ *
+ * After a roster change, a peer may get here although it has already finished training. It then takes steps only to
+ * help slower members, and restores its finished model afterwards. Every `lingerMs` it checks whether training still
+ * progresses, and stops if not.
  */
 async function takeStepsIfNeeded(options: TrainOptions): Promise<undefined> {
   const { mesh, learner, tracker, swarm, recovery } = options

@@ -4,7 +4,7 @@ import { dataError } from './errors.ts'
 
 export interface BatchKey {
   readonly seed: number
-  /** The position of the member in the list of members. */
+  /** The member's index in the member list. */
   readonly member: number
   /** The learning step, counted from 1. */
   readonly step: number
@@ -32,7 +32,7 @@ export function drawBatch(key: BatchKey, samples: number, batch: number): Uint32
  * How samples are drawn.
  *
  * - `uniform`: every sample is equally likely.
- * - `balanced`: every class of the share is equally likely, even if it has few samples.
+ * - `balanced`: every class of the member's data is equally likely. Very small classes are left out (`findOwnClasses`).
  * - `auto`: `balanced` if samples have a class, otherwise `uniform`.
  */
 export type DrawKind = 'auto' | 'uniform' | 'balanced'
@@ -55,8 +55,8 @@ export function findOwnClasses(labels: Uint8Array | Int32Array): OwnClasses {
 }
 
 /**
- * Draws `batch` positions. For each position the function first draws a class, with equal probability for all classes,
- * and then a sample of this class. The same sample can be drawn twice. The same arguments always give the same batch.
+ * Draws `batch` sample indices so that all classes are equally likely: each draw picks a class, and then a sample of
+ * that class. The same sample can be drawn twice. The same arguments always give the same batch.
  */
 export function drawBalancedBatch(key: BatchKey, own: OwnClasses, batch: number): Uint32Array {
   const random = seededRandom(key.seed, 'batch', key.member, key.step)

@@ -1,4 +1,7 @@
-/** Checks and decodes summaries from other members, and sample formats from files. shared-facts.ts encodes them. */
+/**
+ * Validates and decodes descriptions of data: the statistics that other members send (`Summary`), and the format of the
+ * samples that a model file stores (`SampleFormat`). shared-facts.ts encodes them.
+ */
 import { z } from 'zod'
 import { dataSettings } from './data-settings.ts'
 import { maxSummaryBytes, maxTermLength, type SampleFormat, type Summary } from './shared-facts.ts'

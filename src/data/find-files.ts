@@ -16,7 +16,10 @@ export const arrayPattern = /\.(?:npy|npz)$|idx\d+[-_.]ubyte(?:\.gz)?$|\.idx\d*(
 export const picturePattern = /\.(?:png|jpe?g|webp|gif|tiff?)$/i
 export const textPattern = /\.(?:txt|text|md)(?:\.gz)?$/i
 
-/** The file name patterns for each kind of data. `images` includes tables, which can list the pictures' classes. */
+/**
+ * The file name patterns for each kind of data. `images` also matches tables, because pictures may come with a table of
+ * their labels.
+ */
 const patternsOfKind: Readonly<Record<DataSettings['kind'], readonly RegExp[]>> = {
   images: [picturePattern, arrayPattern, tablePattern],
   table: [tablePattern],

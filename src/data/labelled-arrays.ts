@@ -19,9 +19,9 @@ export interface FoundArrays {
 }
 
 /**
- * Finds the arrays at `path`, which is a file or a directory. An array contains test data if its name or the name of
- * its file passes `isTestName` (`x_test`, `t10k-images-idx3-ubyte`). The target is the array with the name `target`. If
- * no array has this name, the target is the only array with a single axis.
+ * Finds the arrays at `path`, which is a file or a directory.
+ * - Test data are recognised by the name of the array or file, such as `x_test` or `t10k-images-idx3-ubyte`.
+ * - The values to predict are in the array that `target` names, or else in the only one-dimensional array.
  *
  * @throws DATA_MISSING, DATA_BAD_ARRAYS, and what `openArrays` throws
  */

@@ -37,8 +37,8 @@ export interface TrainAndTest {
 export interface LocalData {
   readonly train: PartSurvey
   /**
-   * The survey of the test data. Absent if there are none, in which case part of the training data is held out for
-   * testing.
+   * Statistics and problems of the test data. Absent if the member has no separate test data: part of the training data
+   * is then held out for testing.
    */
   readonly test?: PartSurvey
   readonly summary: Summary

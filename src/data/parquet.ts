@@ -5,7 +5,7 @@ import type { ByteSource } from './byte-source.ts'
 import { dataError, reasonOf } from './errors.ts'
 import { type Cell, cellOf, type TableReader } from './table-reader.ts'
 
-/** The number of rows in a block. */
+/** The maximum number of rows that the reader yields at a time. */
 const blockRows = 1024
 
 /** @throws DATA_UNREADABLE */

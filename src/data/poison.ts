@@ -26,9 +26,9 @@ export function poisoned(samples: Dataset, poison: Poison): Dataset {
 }
 
 /**
- * Label flipping: of k classes, class y becomes k - 1 - y. A quantity y becomes -y. The attacker then computes its
- * gradients honestly. Allen-Zhu et al. ("Byzantine-resilient non-convex SGD", 2021) and Karimireddy et al. (2021) test
- * the same attack.
+ * Label flipping: reverses the order of the classes. With ten classes, 0 becomes 9, 1 becomes 8, and so on. A
+ * regression target y becomes -y. Allen-Zhu et al. ("Byzantine-resilient non-convex SGD", 2021) and Karimireddy et al.
+ * (2021) test the same attack.
  */
 function flipTargets(tensor: Tensor, { classes, cardinalities }: TargetSpec): Tensor {
   const last = (classes?.length ?? cardinalities?.[0] ?? 1) - 1

@@ -16,8 +16,8 @@ export interface TensorSpec {
   readonly type: ElementType
   readonly shape: readonly number[]
   /**
-   * For categories and tokens: the number of different values of each element. A single number applies to
-   * all elements.
+   * For categories and tokens: how many values each element can take. For example, [2, 5] describes two columns with 2
+   * and 5 categories. A list with one number applies to all elements.
    */
   readonly cardinalities?: readonly number[]
 }
@@ -41,7 +41,7 @@ export interface Samples {
   readonly size: number
   /** The input tensors, in the order of `Dataset.inputs`. */
   readonly inputs: readonly Tensor[]
-  /** The targets of the samples. Absent if the data set has no target. The model's output is then the loss. */
+  /** The values that the model should predict. Absent if the data set has none: the model must output its own loss. */
   readonly target?: Tensor
 }
 

@@ -89,7 +89,7 @@ export function inOrder(terms: readonly string[]): string[] {
 /** The largest encoded summary that members send and accept. */
 export const maxSummaryBytes = 2 ** 20
 
-/** Maximum length of a category's text. Longer texts are treated as prose. */
+/** Maximum length of a category's name. A text column with a longer value counts as free text, not as categories. */
 export const maxTermLength = 256
 
 /** Returns a summary as plain data, which JSON can hold. */
@@ -99,7 +99,7 @@ const summaryValues = ({ numbers, terms, words }: Summary) => ({
   words: [...words],
 })
 
-/** Encodes a summary as JSON. If it is too long, leaves out the longest lists of terms and the rarer words. */
+/** Encodes a summary as JSON. To fit `maxSummaryBytes`, drops the longest category lists and the rarer words. */
 export function encodeSummary(summary: Summary): Uint8Array {
   const encoded = new TextEncoder().encode(JSON.stringify(summaryValues(summary)))
   return encoded.length <= maxSummaryBytes ? encoded : encodeSummary(shorter(summary))

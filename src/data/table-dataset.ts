@@ -1,7 +1,7 @@
 /**
- * Makes a data set from a table. Numbers get mean 0 and standard deviation 1. A category becomes its position in the
- * list that all members share. One pass packs the rows, in memory or in a temporary file. Training then reads the
- * packed rows at random.
+ * Makes a data set from a table. Numbers are scaled to mean 0 and standard deviation 1. Categories are numbered, in the
+ * same way at all members. The table is converted once and kept in memory or in a temporary file, so that training can
+ * read its rows in any order.
  */
 import { ByteStore, readRows, type StoreOptions } from './byte-source.ts'
 import type { DataSettings } from './data-settings.ts'

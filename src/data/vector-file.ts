@@ -7,7 +7,7 @@ import { type ElementFormat, float32Of } from './elements.ts'
 import { dataError } from './errors.ts'
 import { decodeNpyHeader, isNpy, maxNpyHeadBytes, rowsFromColumnMajor, vectorShapeOf } from './npy.ts'
 
-/** The number of coordinates of one vector in each read: 256 KiB of float32, so that disk seeks are rare. */
+/** How many coordinates of a vector are read at once. Large reads (256 KiB of float32) keep disk seeks rare. */
 const blockCoordinates = 2 ** 16
 
 /** n vectors of d coordinates. */

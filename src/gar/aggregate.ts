@@ -20,7 +20,7 @@ export type ParametersOf<Name extends RuleName> = keyof RuleTable[Name]['paramet
  */
 type OptionsOf<Name extends RuleName> = {
   readonly rule: Name | `${string}>${Name}`
-  /** Maximum number of vectors that attackers choose freely. */
+  /** Maximum number of vectors that may come from attackers. */
   readonly f: number
   readonly params?: ParametersOf<Name>
 }

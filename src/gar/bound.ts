@@ -27,7 +27,7 @@ export const noAttackers: Bound = atLeast(Number.POSITIVE_INFINITY, 1)
 /** n >= 2f+1: more than half of the vectors are honest. No robust rule can do with less. */
 export const honestMajority: Bound = atLeast(2, 1)
 
-/** n >= f+1: at least one vector is honest. The bound of pre-aggregators that guarantee nothing alone. */
+/** n >= f+1: at least one vector is honest. Used by pre-aggregators that are not robust by themselves. */
 export const oneHonestVector: Bound = atLeast(1, 1)
 
 /** Returns the bound that holds if all `bounds` hold. Leaves out each inequality that follows from another one. */

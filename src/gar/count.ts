@@ -35,9 +35,8 @@ function readCount(text: string): Count | undefined {
  * neighbours, and this parameter is the number of these neighbours.
  *
  * - `n-f-2`: the number in the Krum paper, which proves that the rule is robust for n >= 2f+3.
- * - `n-f-1`: n >= 2f+1 suffices for the weaker (f, kappa)-robustness (Allouah et al., "Fixing by Mixing",
- *   AISTATS 2023). The score of an honest vector is then at most the sum of its distances to all other honest
- *   vectors. The score of an attacker's vector includes the distances to at least n-2f honest vectors.
+ * - `n-f-1`: needs only n >= 2f+1, but has a weaker guarantee, called (f, kappa)-robustness (Allouah et al., "Fixing by
+ *   Mixing", AISTATS 2023).
  * - a fixed number: nothing is proven.
  */
 export function neighbors(): Parameter<Count, 'n-f-2' | 'n-f-1' | number> {

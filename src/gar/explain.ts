@@ -112,7 +112,7 @@ function weightsOf({ combination, mixes, withStart }: CombinationPass, n: number
   return Float64Array.from({ length: rows }, (_, i) => weights.get(i) ?? 0).subarray(0, n)
 }
 
-/** The weights of the rows in a combination, by position; undefined if they differ between coordinates. */
+/** Maps the index of each combined vector to its weight. Undefined if the weights differ between coordinates. */
 function rowWeights(combination: Combination): ReadonlyMap<number, number> | undefined {
   switch (combination.kind) {
     case 'copy':

@@ -30,7 +30,7 @@ export type AggregateFunction = (
   f: number,
   given?: ExtraInputs,
   /**
-   * The vector [d] that receives the result and is returned. Reusing this vector saves an allocation, which takes as
+   * The vector [d] that receives the result and is returned. Pass one to save time: allocating a new vector takes as
    * long as reading the inputs.
    */
   into?: Float32Array,
@@ -73,7 +73,7 @@ export interface StageContext {
 export interface Projection {
   /** The scalar products x_i.r of the inputs x_i with r: [n]. */
   readonly products: Float64Array
-  /** The length |r| of the direction. */
+  /** The Euclidean length of the direction on which the inputs were projected. */
   readonly length: number
 }
 
@@ -90,7 +90,7 @@ export type Reduction =
  */
 export type Point =
   | { readonly kind: 'zero' }
-  /** The mean of the values with ranks from..to-1: a median or a trimmed mean. */
+  /** In each coordinate, the mean of `sortedValues.slice(from, to)`: a median or a trimmed mean. */
   | { readonly kind: 'ranks'; readonly from: number; readonly to: number }
   /** The weighted sum of the rows, added in the order of the rows. */
   | { readonly kind: 'weights'; readonly weights: Float64Array }
@@ -127,12 +127,12 @@ export type Combination =
   | { readonly kind: 'mean'; readonly positions: readonly number[] }
   /** The weighted sum of the rows, added in the order of the rows. */
   | { readonly kind: 'weighted'; readonly weights: Float64Array }
-  /** The mean of the values with ranks from..to-1 among the n sorted values. */
+  /** In each coordinate, the mean of `sortedValues.slice(from, to)`. */
   | { readonly kind: 'rank-mean'; readonly from: number; readonly to: number }
   /**
-   * The mean of the `keep` values nearest to a centre, which is the mean of the values with ranks from..to-1. If two
-   * values are equally near, the smaller is kept. The kept values are consecutive in sorted order, and are summed from
-   * the smallest up.
+   * In each coordinate, the mean of the `keep` values nearest to a centre. The centre is the mean of
+   * `sortedValues.slice(from, to)`. If two values are equally near, the smaller is kept. The kept values are summed
+   * from the smallest up.
    */
   | { readonly kind: 'nearest-mean'; readonly from: number; readonly to: number; readonly keep: number }
   /** The mean of the values that are not missing, or 0 if all are missing. */

@@ -1,6 +1,7 @@
 /**
- * Represents the covariance of n rows by an n x n matrix, computed from their pairwise distances alone (classical
- * scaling: Torgerson 1952). The cost does not depend on the length of the rows.
+ * Linear algebra for rules that need the covariance of n vectors of length d. The d x d covariance matrix would be too
+ * large. These rules use an n x n matrix instead, computed from the distances between the vectors (classical scaling:
+ * Torgerson 1952).
  */
 
 /** A symmetric matrix [n * n], row by row. */

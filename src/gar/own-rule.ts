@@ -15,8 +15,7 @@ interface OwnRuleOptions {
   readonly after?: string
   /**
    * Whether members with the same vectors get the same result. Declare `always` if the result depends only on the
-   * vectors and f. The simulator then computes it once for all those members. If f = 0, the guard also relies on this
-   * declaration.
+   * vectors and f. The simulator and the guard trust this declaration (see `SameForAll`).
    * @default never
    */
   readonly sameForAll?: SameForAll

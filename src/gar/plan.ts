@@ -1,6 +1,6 @@
 /**
- * Combines the stages of a pipeline into one generator that yields passes over the vectors. The output rows of
- * pre-aggregators are never stored: each pass recomputes them from the inputs.
+ * Turns a pipeline of pre-aggregators and a rule, such as `nnm>trmean`, into a sequence of passes over the vectors. The
+ * vectors that pre-aggregators produce are never stored: each pass recomputes them from the inputs.
  */
 import type { Combination, Mix, PreAggregator, Reduction, Rule, StageContext } from './gar.ts'
 
@@ -15,14 +15,14 @@ interface Pass {
   readonly withStart: boolean
 }
 
-/** A pass that computes numbers for each row or pair of rows. */
+/** A pass that computes squared distances: between all pairs of vectors, or from each vector to one point. */
 export interface ReductionPass extends Pass {
   readonly reduction: Reduction
   /** The number of vectors that remain after pre-aggregation (`mixes`). */
   readonly rows: number
 }
 
-/** The pass that computes the result. */
+/** The last pass, which computes the aggregated vector. */
 export interface CombinationPass extends Pass {
   readonly combination: Combination
   readonly scores?: Float64Array
@@ -59,7 +59,8 @@ export function* planPasses(
 }
 
 /**
- * Returns the context for the stage after `mix`. It lacks `drawProjection`, which works only on the original inputs.
+ * Returns the context for the stage that follows a pre-aggregator, whose output `mix` describes. Removes
+ * `drawProjection`, which works only on the original input vectors.
  */
 function contextAfter(mix: Mix, { own, ...current }: StageContext): StageContext {
   const isRegrouped = mix.kind === 'means' && mix.regroups === true
@@ -72,8 +73,8 @@ function contextAfter(mix: Mix, { own, ...current }: StageContext): StageContext
 }
 
 /**
- * Runs a rule or pre-aggregator, and returns its result. Turns each of its requests for sums into a pass over the rows
- * that `input` describes.
+ * Runs a rule or pre-aggregator, and returns its result. Whenever it asks for distances, yields the pass that computes
+ * them.
  */
 function* runStage<Decision>(
   input: Omit<ReductionPass, 'reduction'>,
@@ -84,7 +85,7 @@ function* runStage<Decision>(
   return request.value
 }
 
-/** Number of rows that a mix returns. */
+/** The number of vectors that the pre-aggregation step `mix` produces. */
 export function rowCount(mix: Mix): number {
   return mix.kind === 'means' ? mix.of.length : mix.by.length
 }
@@ -109,8 +110,8 @@ export function sumCount({ reduction, rows }: ReductionPass): number {
 }
 
 /**
- * Completes a matrix of pairwise distances in place: kernels write only the entries above the diagonal. Leaves the sums
- * of other reductions unchanged. Returns `sums`.
+ * If `sums` is a matrix of pairwise distances, copies its upper triangle to the lower one, which kernels do not write.
+ * Returns `sums`.
  */
 export function mirrorDistances({ reduction, rows }: ReductionPass, sums: Float64Array): Float64Array {
   if (reduction.kind === 'squared-distances')

@@ -4,15 +4,11 @@ import type { Bound } from './bound.ts'
 import type { PreAggregator, Rule } from './gar.ts'
 
 /**
- * Whether members with the same vectors get the same result:
+ * Whether a rule gives the same result to all members that have the same vectors:
  *
- * - `always`: the result depends on the vectors and f alone.
- * - `without-attackers`: the results are the same only if f = 0. For example, `monna` then averages all
- *   vectors.
- * - `never`: the result depends on random numbers, on the member's own vector, or on the member's starting point.
- *
- * If f = 0, a swarm may use a rule without a proven contraction only if all members get the same result. The simulator
- * computes an `always` rule only once for all members with the same vectors.
+ * - `always`: yes, the result depends on the vectors and f alone.
+ * - `without-attackers`: only if f = 0. For example, `monna` averages the n - f vectors nearest to the member's own.
+ * - `never`: no, the result depends on random numbers, on the member's own vector, or on the member's starting point.
  */
 export type SameForAll = 'always' | 'without-attackers' | 'never'
 
@@ -40,7 +36,7 @@ export interface ConfiguredPreAggregator {
   readonly bound: Bound
   readonly sameForAll: SameForAll
   readonly run: PreAggregator
-  /** Number of rows that the pre-aggregator returns for n rows. @default n */
+  /** The number of vectors that the pre-aggregator returns for n input vectors. @default n */
   rowsOf?(n: number): number
   /**
    * Given how many vectors the next stage needs, returns how many this stage needs. For example, bucketing needs more,

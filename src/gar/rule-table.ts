@@ -18,7 +18,7 @@ const even = oneOf('mean-of-middles', 'lower', 'upper')
 const krumParameters = { neighbors: neighbors(), distance: oneOf('squared', 'euclidean') }
 /** Declares a rule parameter that limits the number of iterations, such as `T` of `geomed`. */
 const passes = (byDefault: number) => whole(1, 1_000_000, byDefault)
-/** Declares a rule parameter that is a real number. By default, both the number and its reciprocal must fit float32. */
+/** Declares a rule parameter x that is a real number. With the default `min`, both x and 1/x fit into a float32. */
 const real = (byDefault: number, min = 1e-38) => ({
   ...between(min, 1e38, byDefault),
   allowed: `a number from ${min} to 1e38`,

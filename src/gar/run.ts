@@ -15,7 +15,7 @@ export interface RunInputs extends Pick<ExtraInputs, 'start' | 'valid'> {
 }
 
 /**
- * Computes the result of a plan: [n][d] to [d].
+ * Aggregates the input vectors, [n][d], into one vector, [d], by running the passes of `plan`.
  *
  * @throws GAR_NOT_FINITE
  */

@@ -21,7 +21,7 @@ import { prefixes } from './wire.ts'
 export const chunkBytes = 1 << 20
 
 /**
- * The largest number of chunks in a payload. The hashes of so many chunks take 1 MiB, as much as one chunk. So a frame
+ * The largest number of chunks in a payload. Their hashes together take 1 MiB, the size of one chunk. So a frame
  * that has room for a chunk also has room for all hashes.
  */
 export const maxChunks = chunkBytes / sha256Bytes

@@ -145,7 +145,7 @@ export function encodeKeyInvitation({ rosterDigest, keyId, ports }: KeyInvitatio
   return concat(rosterDigest, keyId, u16(ports.ip4), u16(ports.ip6))
 }
 
-/** Decodes an invitation. Undefined if `bytes` are not an invitation, or if both ports in the invitation are 0. */
+/** Decodes a request for a datagram key. Undefined if `bytes` are malformed, or if both UDP ports are 0. */
 export function decodeKeyInvitation(bytes: Uint8Array): KeyInvitation | undefined {
   return decodeWith(bytes, (reader) => {
     const rosterDigest = reader.bytes(sha256Bytes)
@@ -188,8 +188,8 @@ export class ReplayWindow {
   }
 
   /**
-   * Records a fresh counter. Call this method only for authentic datagrams, because a new highest counter moves the
-   * window.
+   * Marks `counter` as received. Authenticate the datagram first: a forged high counter would make all genuine
+   * datagrams look too old.
    */
   add(counter: number): void {
     if (counter >= this.#highest + replayWindow) this.#received.fill(0)

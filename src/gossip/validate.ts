@@ -3,9 +3,11 @@
  * to blame for a wrong message. `effectsOf` says whether gossip relays the message. Cheap checks come first. The inbox
  * is changed only after the signature is verified, so nobody can use up another member's quota.
  *
- * Before the signature is verified, the relay is to blame: honest members relay only announcements that they accept
- * themselves. Afterwards the sender is to blame for the signed part. The relay is still to blame for a wrong inline
- * payload, and for relaying a private message.
+ * Who is to blame:
+ * - Until the signature is verified: the relay, which is the peer that delivered the announcement. Honest members relay
+ *   only announcements that they accept themselves.
+ * - For a fault in a correctly signed part: the sender.
+ * - For a wrong inline payload, or for relaying a private message: the relay.
  *
  * Comments name the verdict of each check: [REJECT] blames somebody, [IGNORE] drops the message without blame.
  */
@@ -41,8 +43,8 @@ export interface ValidationContext {
   readonly verify: VerifySignature
   readonly describe: DescribeTag
   /**
-   * Returns whether this peer may check the signature of one more too old or too new message from `relay`. By default
-   * there is no limit.
+   * Rate-limits signature checks of messages whose step is outside the window. Returns false if `relay`, the peer that
+   * delivered the message, has reached its limit. By default there is no limit.
    */
   readonly mayVerifyOutsideWindow?: (relay: PeerId) => boolean
 }
@@ -89,8 +91,8 @@ export function validateAnnouncement(
 }
 
 /**
- * Checks whether an announcement is authentic, and whether it may arrive from `relay` by the path `via`. Does not
- * register the announcement in the inbox.
+ * Checks that an announcement is authentic, and that a private message came directly from its sender. Does not register
+ * the announcement in the inbox.
  */
 export function verifyAnnouncement(
   context: ValidationContext,

@@ -1,7 +1,6 @@
 /**
- * Creates the learners of one arm (one combination of a scenario's settings). Each member that trains has a share of
- * the training data. With the quadratic loss, each member instead has a center, and its gradient pulls the model
- * towards this center.
+ * Creates the learners of one arm. Each member that trains gets a share of the training data. The synthetic task
+ * `quadratic` has no data: each member's gradient pulls the model towards a random point, the member's center.
  */
 import type { Split } from '../data/partition.ts'
 import type { Poison } from '../data/poison.ts'
@@ -112,8 +111,8 @@ function splitOf({ split, alpha, shards, sizes }: ArmSettings['task']): Split {
 }
 
 /**
- * Creates learners with quadratic losses. The measured loss of a model is half its squared distance from the mean of
- * the honest centers, so it is 0 at the honest optimum.
+ * Creates learners for a synthetic task, in which each member pulls the model towards a random point, its center. The
+ * best model is the mean of the honest members' centers. The measured loss is half the squared distance from that mean.
  */
 function quadraticLearners(settings: ArmSettings, honest: readonly number[]): ArmLearners {
   const { n, seed, task, training } = settings

@@ -21,8 +21,8 @@ export interface BreakingPoint {
 }
 
 /**
- * A rule counts as broken at this harm score or above. At 1, the honest models end as far from the optimum as they
- * began.
+ * A rule counts as broken if an attack does at least this much harm. A harm of 1 means that training made no progress:
+ * the honest models end as far from the optimum as they began.
  */
 export const brokenHarm = 1
 
@@ -86,7 +86,7 @@ class Search {
   readonly #name: string
   readonly #harmOf: MeasureHarm
   #worst: Tried = { given: new Map(), harm: Number.NEGATIVE_INFINITY }
-  /** The most recent numeric parameter for which the search found a more harmful value. */
+  /** The last numeric parameter whose search increased the harm. `#breaking` finds the threshold of this parameter. */
   #last: { readonly parameter: string; readonly range: SignedRange; readonly value: number } | undefined
 
   constructor(name: string, harmOf: MeasureHarm) {
@@ -104,8 +104,8 @@ class Search {
   }
 
   /**
-   * Searches the values of a numeric parameter. First tries a few values with each sign, then searches only the sign
-   * that did more harm.
+   * Finds the most harmful value of a numeric parameter. First tries a few positive and negative values, then searches
+   * more finely on the side that did more harm.
    */
   async searchNumbers(parameter: string, ranges: readonly SignedRange[]): Promise<void> {
     let [range] = ranges

@@ -399,7 +399,7 @@ function dashOf(names: readonly string[]) {
   return { field: 'series', type: 'nominal', title: null, scale: { domain: names, range } }
 }
 
-/** Returns the encoding of measured values along an axis, for Vega-Lite. */
+/** Returns the Vega-Lite description of a numeric axis for `values`. */
 function quantitative({ title, scale = 'linear', range }: Axis, values: readonly (number | null)[]) {
   const type = 'quantitative'
   if (scale === 'linear')

@@ -48,8 +48,8 @@ function checkModel({ model, task, training: { optimiser } }: ArmSettings): void
 }
 
 /**
- * Throws if the value of a setting is the path of a script. In scenario files, `readScenarioFile` has already replaced
- * such paths by the loaded scripts. Code that calls `defineScenario` must import the script instead.
+ * Throws if a setting contains the path of a script. Only scenario files may name scripts by path, and their scripts
+ * are loaded before this check. A scenario in TypeScript must import its scripts.
  */
 function refusePath(field: string, value: unknown, instead: string): void {
   if (!isScriptPath(value)) return
@@ -58,8 +58,10 @@ function refusePath(field: string, value: unknown, instead: string): void {
 }
 
 /**
- * Checks the settings that depend on `network.order`. If the order is not `timely`, delays have no bound: there can be
- * no deadlines, and the bandwidth and loss of links have no effect.
+ * Unless `network.order` is `timely`, the simulator may delay messages without bound. In that case, this check refuses:
+ * - a protocol that needs timely messages;
+ * - the policy `synchronous`, which has deadlines;
+ * - packet loss and bandwidth limits, which would have no effect.
  */
 function checkOrder(settings: ArmSettings): void {
   const { synchrony, network } = settings

@@ -187,7 +187,7 @@ export interface SystemRow {
   readonly arms: readonly Arm[]
 }
 
-/** Settings that do not distinguish rows: each attack has a column of its own, and each `f` has a table of its own. */
+/** The settings that never create a new row in a comparison: `attack` selects the column, and `f` the table. */
 const axisSettings = new Set(['attack', 'f'])
 
 /** Settings that the name of a row leaves out. */
@@ -209,7 +209,7 @@ function sameness({ seeds, settings }: Arm): string {
   return JSON.stringify([seeds, ...paths.map((path) => settingAt(settings, path))])
 }
 
-/** Splits arms into rows, so that no row has two arms with the same attack. */
+/** Distributes `arms` over rows of the comparison table. A row has room for only one arm per attack. */
 function split(arms: readonly Arm[]): Omit<SystemRow, 'system'>[] {
   const byAttack = [...Map.groupBy(arms, attackOf).values()]
   const [first = []] = byAttack.toSorted((a, b) => b.length - a.length)
@@ -233,7 +233,10 @@ function titleOf(settings: ArmSettings): string {
   return rule === undefined ? agreement.protocol : `${agreement.protocol}, ${formatSetting(agreement[rule])}`
 }
 
-/** Whether a setting has an effect: false for a rule that the protocol does not use. */
+/**
+ * Whether the setting at `path` has an effect. Only `agreement.rule` and `agreement.modelRule` can give false, because
+ * some protocols ignore them.
+ */
 function isUsed(settings: ArmSettings, path: string): boolean {
   if (path !== 'agreement.rule' && path !== 'agreement.modelRule') return true
   return protocolOf(settings).rules.some((rule) => path === `agreement.${rule}`)

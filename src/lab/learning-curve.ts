@@ -8,7 +8,7 @@ import type { CurvePoint, Measurement } from './results.ts'
 
 export interface LearningCurveOptions {
   readonly swarm: Pick<ArmLearners, 'learners' | 'measure'>
-  /** Positions of the members to measure: the honest members that hold the run's result and never crash. */
+  /** The indices of the members to measure. They are honest, never crash, and their models are the run's result. */
   readonly honest: readonly number[]
   /** Number of steps from one measurement to the next; 0 for no measurements before the last step. */
   readonly everySteps: number
@@ -41,8 +41,8 @@ export class LearningCurve {
   }
 
   /**
-   * Measures the member at a position if a measurement is due at this step. Must be called each time an honest member
-   * has completed a step. Returns undefined if no measurement is due.
+   * Call this whenever an honest member has completed a step; `position` is its index in the member list. Measures its
+   * model if a measurement is due, and otherwise returns undefined.
    */
   afterStep(position: number, step: number): Promise<void> | undefined {
     const { honest, everySteps, steps, onStep } = this.#options
@@ -51,7 +51,7 @@ export class LearningCurve {
     return everySteps === 0 || step % everySteps !== 0 ? undefined : this.#measure(position, step)
   }
 
-  /** Measures the current models of the members at `positions`, on all test samples. */
+  /** Measures the current models of the members with the indices `positions`, on all test samples. */
   async measureFinal(positions = this.#options.honest): Promise<Measurement> {
     const { swarm } = this.#options
     const scores: ModelScore[] = []

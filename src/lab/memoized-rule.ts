@@ -20,8 +20,8 @@ interface Answer {
 }
 
 /**
- * Returns a rule that stores its latest results. Returns `rule` itself if members that received the same
- * vectors may compute different results.
+ * Wraps `rule` with a cache of its latest results. A rule that can give different results for the same vectors, such as
+ * a random one, is returned unchanged.
  */
 export function memoizeRule(rule: AgreementRule): AgreementRule {
   if (rule.sameForAll !== 'always') return rule

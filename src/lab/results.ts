@@ -61,9 +61,9 @@ export interface RunResult {
    */
   readonly refusedSteps: number
   /**
-   * How much closer together the agreements brought the honest members' gradients, and their models. Measured on the
-   * members that hold the trained model and never crash. Null if the run ended early, or if fewer than two of these
-   * members contribute vectors.
+   * How much the differences between honest members shrank when they exchanged and aggregated vectors. There is one
+   * entry for gradients and one for models. Only members that hold the trained model and never crash are measured. An
+   * entry is null if the run ended early, or if fewer than two of these members contribute vectors.
    */
   readonly contraction: Readonly<Record<'gradient' | 'model', MeasuredContraction | null>>
   /**

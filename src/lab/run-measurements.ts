@@ -1,6 +1,7 @@
 /**
- * Measurements that only a simulator can make: the true spread of the honest members before and after each agreement,
- * and the work of the honest members in a run.
+ * Measurements that only a simulator can make:
+ * - how far apart the honest members' vectors are (their spread), before and after aggregation;
+ * - how much the honest members compute and send in a run.
  */
 import { isSettled } from '../agreement/combine-gathered.ts'
 import type { AgreementReport, StepReport } from '../agreement/step-report.ts'
@@ -183,9 +184,9 @@ export interface Work {
   readonly messages: number
   /** The number of payload bytes that an honest member sent or forwarded, on average. */
   readonly bytes: number
-  /** Number of messages from the honest member that sent the most messages. */
+  /** The largest number of messages that any one honest member sent. */
   readonly mostMessages: number
-  /** Number of payload bytes from the honest member that sent the most bytes. */
+  /** The largest number of payload bytes that any one honest member sent. */
   readonly mostBytes: number
 }
 

@@ -142,8 +142,8 @@ function parse(combination: Section, position: number, arm: Section): ArmSetting
 }
 
 /**
- * Whether `value` sets the field at this path. A list or a plain value counts as setting every path below it: `{ a: [1]
- * }` has the path `a.b`.
+ * Whether the nested settings in `value` contain the path. A path that leads into a list or a plain value always
+ * counts: `{ a: [1] }` contains `a.b`.
  */
 function hasPath(value: unknown, [first, ...rest]: readonly string[]): boolean {
   if (first === undefined || !isSection(value)) return true

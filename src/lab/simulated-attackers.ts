@@ -39,7 +39,7 @@ export interface SimulatedAttackerOptions {
 }
 
 export interface SimulatedAttackers {
-  /** The meshes that the members' protocol code uses, by position. */
+  /** The mesh that each member's protocol code uses, in the order of the member list. */
   readonly meshes: readonly Mesh[]
   /** Returns the learner for a member's protocol code: `own`, or a wrapper that forges its gradients. */
   readonly learner: (position: number, own: Learner) => Learner

@@ -62,7 +62,7 @@ export interface SimulatedSwarmOptions extends WorldOptions, Partial<ProfileOpti
    * @default the option `learner`
    */
   readonly restartedLearner?: (position: number) => Learner
-  /** Which measures of spread to compute. They cover the honest members that never crash. @default both */
+  /** How to measure the distance between honest members' vectors. Members that crash are left out. @default both */
   readonly measure?: SpreadMeasure
   /** Called after each step of each honest member. Virtual time stands still until a returned promise settles. */
   readonly onStep?: (position: number, report: StepReport) => Promise<void> | void
@@ -72,13 +72,16 @@ export interface SimulatedSwarmOptions extends WorldOptions, Partial<ProfileOpti
 
 /** The totals of a run. They are reported even if the run ended early. */
 export interface RunCounts {
-  /** Number of steps completed by the slowest honest member in `resultHolders`. Members that crash are left out. */
+  /**
+   * Number of steps that the slowest member completed. Counts only honest members that never crash and that hold the
+   * trained model: for example, a server but not its workers.
+   */
   readonly steps: number
   readonly unprovenRounds: number
   readonly fallbackRounds: number
   /**
-   * Number of steps that left the model unchanged, summed over the honest members in `resultHolders`. Members that
-   * crash are left out.
+   * How often a step left a member's model unchanged, summed over members. Counts only honest members that never crash
+   * and that hold the trained model: for example, a server but not its workers.
    */
   readonly refusedSteps: number
   readonly work: Work

@@ -33,11 +33,14 @@ export interface ArmSummary {
   readonly fallbackRounds: number
   readonly refusedSteps: number
   /**
-   * How much closer aggregation brought the honest gradients and models. Over the seeds, `agreements` and `unshrunk`
-   * are summed, and the other fields are averaged. Null unless every run reached the end.
+   * How much aggregation shrank the differences between honest members, for gradients and for models. Counts are summed
+   * over the seeds, and the other figures are averaged. Null if any run lacks this measurement.
    */
   readonly contraction: Readonly<Record<(typeof phases)[number], MeasuredContraction | null>>
-  /** Mean work over all runs, including runs that ended early; null if a run was refused. */
+  /**
+   * The gradients computed and the messages and bytes sent, averaged over all runs, even those that ended early. Null
+   * if a run was refused.
+   */
   readonly work: Work | null
   /** Mean virtual time over all runs, including runs that ended early; null if a run was refused. */
   readonly virtualMs: number | null

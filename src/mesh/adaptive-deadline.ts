@@ -1,8 +1,8 @@
 /**
  * Deadlines that follow the pace of the swarm (`synchrony.deadlineMs: auto`).
  *
- * Nobody counts as late while an honest member must still be working. So lateness begins when an exchange has its
- * quorum and waits for at most f members. From that moment on, each missing member has two time budgets:
+ * While more than f members are missing from an exchange, at least one of them is honest, so nobody counts as late.
+ * The clock starts once a quorum has answered and at most f are missing. Each of them then has two time budgets:
  *
  * - the *allowance*, granted afresh in every exchange: 100 ms, plus twice this peer's computing time, plus half of the
  *   time that this peer waited for the quorum. Both times are medians of the last three exchanges;
@@ -20,15 +20,12 @@ import type { Milliseconds, PeerId } from './mesh.ts'
 export const reserveMs: Milliseconds = 10_000
 
 /**
- * The minimum lateness that any member is allowed. It covers differences in network delay, which dominate in rounds
+ * Every member may be this late without penalty. This covers differences in network delay, which dominate in rounds
  * with almost no computation.
  */
 const minAllowanceMs: Milliseconds = 100
 
-/**
- * Converts the setting `synchrony.deadlineMs` to a fixed deadline, for code that cannot use an adaptive one. `auto`
- * becomes `reserveMs`.
- */
+/** Returns the setting `synchrony.deadlineMs` as a number, for code that needs a fixed deadline. `auto` gives 10 s. */
 export function fixedDeadlineMs(setting: Milliseconds | 'auto'): Milliseconds {
   return setting === 'auto' ? reserveMs : setting
 }
@@ -47,8 +44,8 @@ class TypicalDuration {
 }
 
 /**
- * The measured durations of one kind of exchange. Each kind is measured separately, because gradients must be computed
- * before they are exchanged, and models need not be.
+ * The measured durations of one kind of exchange. Kinds differ in speed: for example, an exchange of gradients has to
+ * wait for their computation, while an exchange of models does not.
  */
 class Pace {
   readonly computing = new TypicalDuration()
@@ -131,8 +128,8 @@ export class AdaptiveDeadline {
   }
 
   /**
-   * Ends the exchange, and updates each member's reserve of extra time. A member that was later than allowed loses
-   * reserve, and a punctual member regains some.
+   * Ends the exchange, and updates how late each member may be in future. A member that exceeded its allowed delay gets
+   * less time, and a punctual member regains some.
    */
   end(now: Milliseconds): void {
     for (const [peer, arrivedAt] of this.#arrivals) {

@@ -40,17 +40,16 @@ export class Attendance {
   }
 
   /**
-   * Records that an exchange did not wait for `peer`. This reduces the member's debt of missed deadlines, so that
-   * exchanges eventually wait for it again. Use this method only with adaptive deadlines, which keep that wait short if
-   * the member is still silent.
+   * Records that an exchange did not wait for `peer`. This counts like a message that came in time, so a silent member
+   * eventually gets another chance.
+   *
+   * Use this method only with adaptive deadlines. With a fixed deadline, each new chance could cost a full deadline.
    */
   recordSkipped(peer: PeerId): void {
     this.recordReceived(peer)
   }
 
-  /**
-   * Clears a member's debt of missed deadlines. Used when an absent member announces the step at which it will return.
-   */
+  /** Forgets all deadlines that `peer` has missed, so that exchanges wait for it again. */
   forgive(peer: PeerId): void {
     this.#debts.delete(peer)
   }

@@ -6,8 +6,8 @@
  *
  * Guarantees:
  * - An exchange ends if `quorum` members, usually n - f, send a value that decodes.
- * - Under the policy `synchronous`, the result contains the value of every honest member. For this, the
- *   deadline must cover computation, network delay, one relay and the time between the members' starts.
+ * - Under the policy `synchronous`, the result contains the value of every honest member. This requires a deadline
+ *   that covers computing a value, sending it, forwarding it once, and the gap between the members' start times.
  *
  * How long an exchange waits under each policy:
  * - `quorum`: for the first `quorum` values, this peer's own included. The values of up to f honest members
@@ -18,9 +18,9 @@
  *   missed too many deadlines (attendance.ts). With `adaptive`, the deadline follows the pace of the swarm
  *   (adaptive-deadline.ts).
  *
- * A fixed deadline counts from this peer's own start. An exchange ends before the deadline if enough messages
- * arrive. The mesh relays these messages, so the other members can end their exchange at most one relay later
- * (docs/PROOFS.md 6). An attacker that sends its value to a single member delays the others by at most this relay.
+ * Each member counts a fixed deadline from its own start, so members must not drift apart. An attacker could try to
+ * make one member finish early, by sending its value only to that member. But the mesh forwards the value to the
+ * others, so they fall behind only by the time that forwarding takes (docs/PROOFS.md 6).
  */
 import { abortable, withChildSignal } from '../util/signal.ts'
 import { AdaptiveDeadline, fixedDeadlineMs } from './adaptive-deadline.ts'
@@ -38,7 +38,7 @@ export interface SynchronousPolicy {
   readonly policy: 'synchronous'
   readonly deadlineMs: Milliseconds
   readonly attendance: Attendance
-  /** Decides instead of `deadlineMs` when an exchange ends. */
+  /** A deadline that follows the pace of the swarm. If present, it decides when an exchange ends, not `deadlineMs`. */
   readonly adaptive?: AdaptiveDeadline
 }
 
@@ -67,14 +67,14 @@ export interface CollectOptions<T> {
   /** The minimum number of values needed to end the exchange: n - f, or more if the aggregation rule requires it. */
   readonly quorum: number
   /**
-   * Whether the protocol lets members skip steps. If so, an exchange with an adaptive deadline stops waiting for a
-   * member once it has sent the same kind of message in a later step.
+   * Whether the protocol lets members skip steps. If true, the exchange does not wait for members that have already
+   * sent this kind of message for a later step. Has an effect only with an adaptive deadline.
    * @default false
    */
   readonly maySkip?: boolean
   /**
-   * Called after each check that leaves the exchange still waiting. `stalled` is true if the deadline has passed
-   * without a quorum.
+   * Called repeatedly while the exchange waits, for example after a message arrives. `stalled` is true if the deadline
+   * has passed without a quorum.
    */
   readonly onWaiting?: (waitingFor: readonly PeerId[], stalled: boolean) => void
   readonly signal: AbortSignal

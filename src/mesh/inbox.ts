@@ -6,10 +6,11 @@
  * sender, tag, length and digest. `deliver` then hands over the payload.
  *
  * Invariants:
- * 1. One claim per sender and tag is accepted, and only the payload of this claim is delivered.
+ * 1. One announcement per sender and tag is accepted, and only its payload is delivered.
  * 2. The inbox holds messages from `window` steps before the current step to `window` steps after it.
  *    `advance` deletes the messages of older steps.
- * 3. One sender holds at most `maxPendingPerPeer` claims and `maxPendingBytesPerPeer` bytes.
+ * 3. For each sender, the inbox holds at most `maxPendingPerPeer` messages and `maxPendingBytesPerPeer` bytes.
+ *    A sender's only message may exceed the byte limit.
  */
 import { Channel, untilAborted } from '../util/channel.ts'
 import type { FaultKind } from './fault.ts'
@@ -24,8 +25,8 @@ export interface InboxLimits {
   /** Maximum number of messages that one sender may announce for the steps in the inbox. */
   readonly maxPendingPerPeer: number
   /**
-   * Maximum total size in bytes of the payloads that one sender may announce for the steps in the inbox. If the sender
-   * has no other payload in the inbox, only the size limit of the tag applies.
+   * Maximum total size of one sender's payloads in the inbox, in bytes. Payloads count as soon as they are announced. A
+   * single payload may exceed this limit if the sender has no other message in the inbox.
    */
   readonly maxPendingBytesPerPeer: number
 }

@@ -43,8 +43,8 @@ export interface Mesh {
   publish(tag: Tag, payload: Uint8Array, options?: PublishOptions): Promise<void>
 
   /**
-   * Stores `payload` for members that `ask` for `tag`. A function can return a different payload for each member, or
-   * undefined to refuse.
+   * Stores `payload` for members that `ask` for `tag`. If `payload` is a function, it returns the answer for the asking
+   * member, or undefined to refuse.
    */
   offer(tag: Tag, payload: Uint8Array | ((asker: PeerId) => Content | undefined)): void
 
@@ -56,7 +56,8 @@ export interface Mesh {
 
   /**
    * Requests the payload that `peer` published or offers under `tag`, and waits until `peer` has such a payload.
-   * Rejects when `signal` aborts. Under a tag for all members, the answer is also delivered to `listen` and relayed.
+   * Rejects when `signal` aborts. If the tag's audience is `all`, the answer also appears in `listen`, and is relayed
+   * to the other members.
    */
   ask(peer: PeerId, tag: Tag, options: AskOptions): Promise<Uint8Array>
 
@@ -67,8 +68,8 @@ export interface Mesh {
   blame(fault: Fault): void
 
   /**
-   * Sets the step that this peer works on. The mesh keeps only messages of nearby steps (`defaultWindow`): it deletes
-   * older messages, and drops messages of later steps.
+   * Sets the step that this peer works on, and moves the window with it. The mesh deletes messages that are now too
+   * old, and drops incoming messages that are too far ahead (see `defaultWindow`).
    */
   advance(step: Step): void
 }
@@ -152,8 +153,8 @@ export interface TagDescription {
    */
   readonly audience: 'all' | 'recipients'
   /**
-   * True if the message is not secret, and its recipients are limited only to save traffic. A simulated adversary can
-   * read such a message, as the papers assume. Applies only to the audience `recipients`.
+   * True if simulated attackers may read the message even when it is not addressed to them. Set it for messages that go
+   * to selected recipients only to save traffic, and are not secret. Has no effect if `audience` is `all`.
    * @default false
    */
   readonly isPublic?: boolean

@@ -1,6 +1,6 @@
 /**
- * Creates all learners of a simulated swarm in the calling thread. The learners share an engine, a network and
- * the data.
+ * Creates all learners of a simulated swarm in the calling thread. They share the engine, the compiled model and the
+ * data sets.
  */
 import { divide } from '../data/partition.ts'
 import { type Poison, poisoned } from '../data/poison.ts'
@@ -31,8 +31,8 @@ export interface SwarmLearnerOptions extends Omit<LearnerOptions, 'data'> {
 }
 
 /**
- * Returns a learner for each server, followed by a learner for each member. `createLearner` would return
- * learners with the same results, bit for bit.
+ * Returns the learners of the servers, followed by those of the members that have data. Each computes the same results
+ * as a learner from `createLearner`, bit for bit.
  *
  * @throws MODEL_*, DATA_*
  */

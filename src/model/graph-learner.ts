@@ -31,7 +31,7 @@ export interface GraphLearnerOptions {
   readonly common?: Dataset | undefined
   /** The seed of the batches. This seed, the member and the step determine the samples of a batch. */
   readonly seed: number
-  /** The position of this member among all members, counted from 0. */
+  /** This member's index in the member list, counted from 0. */
   readonly member: number
   /** Number of samples in a batch. */
   readonly batch: number

@@ -97,10 +97,7 @@ export class GraphNetwork {
   readonly #options: GraphNetworkOptions
   /** The frozen tensors with more than `maxConstantLength` elements, by name. */
   readonly #frozen: Values
-  /**
-   * Compiled programs. The key consists of the purpose and the shapes of the data, because a program fits only
-   * one batch size.
-   */
+  /** Compiled programs, by purpose (such as `gradient`) and input shapes. Each batch size needs its own program. */
   readonly #programs = new Map<string, Compiled>()
   #lastRun: Promise<unknown> = Promise.resolve()
 
@@ -302,8 +299,8 @@ export class GraphNetwork {
 }
 
 /**
- * Pads the classes' logit offsets to the number of the model's outputs. Surplus outputs get an offset that excludes
- * them from the loss.
+ * Pads `offsets`, which are added to the logits, to the length `outputs`. If the model has more outputs than there are
+ * classes, the padding gives the extra outputs the probability 0.
  */
 function offsetsFor(offsets: Float32Array, outputs: number): Tensor {
   if (offsets.length > outputs)

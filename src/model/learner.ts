@@ -21,7 +21,7 @@ export interface Evaluation {
   readonly samples: number
   /** All metrics that fit the task; absent if the task is unknown to the learner. */
   readonly figures?: Figures
-  /** The result on the common test set; absent if the learner has none. */
+  /** The result on the test set that all members share; absent if the learner has no such set. */
   readonly common?: Omit<Evaluation, 'common'>
 }
 

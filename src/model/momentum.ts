@@ -26,8 +26,8 @@ export function withMomentumAt(
  * Returns a learner whose `gradient` returns m = beta * m + (1 - beta) * g. Here g is the gradient of `learner`, and m
  * is the momentum, which starts at 0. Each call updates m, so call `gradient` exactly once in each step.
  *
- * A member that restarts or was away loses its momentum, and resumes with m = g. Starting from 0 again would give (1 -
- * beta) * g, which is much shorter than the other members' vectors.
+ * A member that restarts or was away loses its momentum, and resumes with m = g. Starting from 0 again would give
+ * (1 - beta) * g, which is much shorter than the other members' vectors.
  *
  * @param beta the momentum coefficient, 0 <= beta < 1. With 0, `gradient` returns plain gradients
  */

@@ -13,6 +13,8 @@ export interface OpenModelOptions {
 }
 
 /**
+ * Reads or builds the model that `text` names.
+ *
  * @param text a path that ends in `.onnx`, or a built-in model such as `table:hidden=128`
  *
  * @throws MODEL_FILE_FAILED, MODEL_UNKNOWN and other MODEL_*

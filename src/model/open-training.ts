@@ -25,8 +25,8 @@ export interface OpenedSamples {
 /**
  * Opens the data sets.
  *
- * @param parsed the result of `parseDataSettings(samples)`. If it is given, this thread does not load the parser, which
- *   saves 7 MB
+ * @param parsed the result of `parseDataSettings(samples)`. Passing it saves 7 MB of memory, because this thread
+ *   need not load the parser
  * @throws DATA_*
  */
 export async function openSamples(

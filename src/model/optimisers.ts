@@ -25,8 +25,8 @@ interface Sgd {
 
 interface Adam {
   /**
-   * Selects how weight decay is applied. `adam` adds lambda * theta to the gradient, where theta is the parameter
-   * vector. `adamw` leaves the gradient unchanged and shrinks all parameters by the same factor.
+   * Selects how weight decay is applied. `adam` adds `weightDecay` times the parameters to the gradient. `adamw` leaves
+   * the gradient unchanged and shrinks all parameters by the same factor.
    */
   readonly kind: 'adam' | 'adamw'
   readonly beta1: number

@@ -5,7 +5,7 @@ import type { Graph } from './graph/graph.ts'
 import { GraphNetwork } from './graph-network.ts'
 
 export interface PredictedBatch {
-  /** The position of the first sample in the data set. */
+  /** The index, in the data set, of this batch's first sample. */
   readonly start: number
   readonly samples: Samples
   /**

@@ -1,7 +1,6 @@
 /**
- * Writes a trained model for other programs: `model.onnx` for ONNX Runtime, and `model.safetensors` as a
- * `state_dict` for PyTorch. Both files contain the notes of the model in their metadata, such as the format of
- * its samples.
+ * Writes a trained model for other programs: `model.onnx` for ONNX Runtime, and `model.safetensors` as a `state_dict`
+ * for PyTorch. Both files include the model's metadata, such as the format of its samples.
  */
 import { join } from 'node:path'
 import type { Graph, Node } from './graph/graph.ts'

@@ -38,8 +38,8 @@ export interface SweepState {
 export type RunState = { readonly kind: 'swarm'; readonly peers: readonly WatchedPeer[] } | SweepState
 
 /**
- * The figures of one curve at one step. A later point for the same curve and step is merged into the earlier point, and
- * overwrites figures of the same name.
+ * The values of one curve at one step, such as loss and accuracy. Points with the same curve and step are merged. If
+ * both have a value of the same name, the later one wins.
  */
 export interface CurvePoint {
   /** The name of a peer, or of an arm. */

@@ -10,7 +10,7 @@
  *     peer   -> joiner  {"is":"change","proven":{...}}         one for each change of the roster so far
  *     peer   -> joiner  {"is":"roster","signed":{...},"addresses":{"12D3...":["/ip4/..."]}}
  *                   or  {"is":"redirect","addresses":[...]}    the founder's addresses, if the peer has no roster yet
- *                   or  {"is":"candidate","needed":5}          so many members must vote for the joiner first
+ *                   or  {"is":"candidate","needed":5}          the joiner first needs the votes of 5 members
  *                   or  {"is":"refused","code":"PEER_SWARM_FULL"}
  */
 
@@ -102,8 +102,9 @@ neverPeers.addSubnet('ff00::', 8, 'ipv6')
 /**
  * Returns the addresses in `texts` that this peer may dial, each ending in `/p2p/<peer>`.
  *
- * Only TCP and WebSockets at an IP address or a DNS name are allowed, or an attacker could make members use local
- * sockets. Loopback addresses are allowed only if the peer that sent `texts` runs on this machine (`isSameMachine`).
+ * Only TCP and WebSockets at an IP address or a DNS name are allowed. Otherwise an attacker could make members connect
+ * to local sockets. Loopback addresses are allowed only if the peer that sent `texts` runs on this machine
+ * (`isSameMachine`).
  */
 export function dialableAddresses(peer: PeerId, texts: readonly string[], isSameMachine: boolean): string[] {
   return texts.flatMap((text) => {

@@ -58,7 +58,9 @@ export interface AdmissionServerOptions {
   readonly onProblem?: (problem: CodedError) => void
 }
 
-/** The interval at which a waiting joiner gets a frame. libp2p closes streams that are idle for two minutes. */
+/**
+ * The interval between keep-alive messages to a waiting joiner. libp2p closes streams that are idle for two minutes.
+ */
 const heartbeatMs: Milliseconds = 20_000
 
 /**

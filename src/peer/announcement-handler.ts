@@ -38,7 +38,7 @@ export interface AnnouncementHandlerOptions {
   readonly onDropped: (dropped: Fault) => void
   /** Called with the size of each announced payload that reaches the inbox. */
   readonly onDelivered: (bytes: number) => void
-  /** Sends a publication to all members. */
+  /** Forwards a received announcement to all members. */
   readonly relay: (publication: Publication) => void
   /** Called when a member has sent a message for a step beyond this peer's window. */
   readonly onAhead: (peer: PeerId, step: Step) => void
@@ -51,7 +51,7 @@ export interface AnnouncementHandlerOptions {
 
 export class AnnouncementHandler {
   readonly #options: AnnouncementHandlerOptions
-  /** The payloads that are being fetched, by publication. */
+  /** The payload downloads in progress, one for each announced message. */
   readonly #fetching = new Map<Publication, Promise<Payload>>()
 
   /**

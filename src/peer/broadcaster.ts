@@ -11,8 +11,8 @@ import type { Presence } from './presence.ts'
 import { announcementOf, type Publication, type PublicationStore, type Publisher } from './publications.ts'
 
 /**
- * When missed announcements are resent, payloads up to this size are included. Receiving such a payload again from
- * every member is cheaper than opening a stream to request it once.
+ * The largest payload that is included when an announcement is resent. For such small payloads, receiving duplicates is
+ * cheaper than pulling them.
  */
 const tinyPayloadBytes = 256
 
@@ -31,10 +31,7 @@ export interface BroadcasterOptions {
 
 export class Broadcaster {
   readonly #options: BroadcasterOptions
-  /**
-   * Queued publications, by recipient. A member has a queue while a direct stream to it is in use, and the queued
-   * publications go out on the next stream.
-   */
+  /** The publications that wait to be sent, by recipient. A queue exists only while a send to its member is running. */
   readonly #queues = new Map<PeerId, Publication[]>()
   /** The members for which `catchUp` is running. The value is true if another catch-up must follow. */
   readonly #catchingUp = new Map<PeerId, boolean>()
@@ -107,8 +104,11 @@ export class Broadcaster {
   }
 
   /**
-   * Returns the announcements that `peer` may have missed: those of this peer's messages to `peer`, and those of other
-   * members' broadcasts. Only tiny payloads are included, because `peer` may already have most payloads.
+   * Returns the announcements that `peer` may have missed. They cover:
+   * - the messages that this peer sent to `peer`;
+   * - the messages that other members sent to everyone.
+   *
+   * Only tiny payloads are included, because `peer` may already have most payloads.
    */
   async #missedBy(peer: PeerId): Promise<readonly Uint8Array[]> {
     const { self, outbox, publications, publisher, inlineLimit } = this.#options

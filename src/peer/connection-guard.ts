@@ -1,10 +1,10 @@
 /**
- * Limits the work that a connected peer can cause in libp2p. yamux answers every ping. libp2p negotiates a
- * protocol for every stream, even if the stream is reset at once. So a peer could make this peer work for
- * half a millisecond with only 24 bytes. The guard reads the headers of yamux frames first, and closes the
- * connection of a peer that sends too many.
+ * Limits the work that a connected peer can cause in libp2p. Without a limit, 24 received bytes can cost half a
+ * millisecond: libp2p negotiates a protocol for every new stream, even one that is reset at once. Its stream
+ * multiplexer, yamux, also answers every ping.
  *
- * The guard wraps Noise, which proves the peer id, and yamux, which receives the decrypted bytes.
+ * `ConnectionGuard` reads the header of each frame before yamux does, and disconnects a peer that sends too many
+ * frames. It also wraps the encryption layer, Noise, to learn which peer is at the other end.
  */
 import { noise } from '@chainsafe/libp2p-noise'
 import { yamux } from '@chainsafe/libp2p-yamux'
@@ -38,9 +38,7 @@ import { reuseKeyObjects } from './tuning.ts'
 import { Usage } from './usage.ts'
 import type { WorkBudget } from './work-budget.ts'
 
-/**
- * The protocol by which libp2p peers describe themselves. Its decoder needs the protection of `FrameCheck`.
- */
+/** The protocol by which libp2p peers describe themselves. Its frames must be checked before libp2p decodes them. */
 const identifyProtocol = '/ipfs/id/1.0.0'
 
 export interface ConnectionGuardOptions {
@@ -96,7 +94,7 @@ export class ConnectionGuard {
     }
   }
 
-  /** yamux for `createLibp2p`. */
+  /** The stream multiplexer for `createLibp2p`: yamux, with rate limits and checks of incoming frames. */
   readonly muxer = (): StreamMuxerFactory => {
     const inner = yamux({
       maxInboundStreams: maxStreamsPerConnection,
@@ -116,7 +114,7 @@ export class ConnectionGuard {
     }
   }
 
-  /** Closes `connection` when its peer has used up its allowance. */
+  /** Watches `connection`, and closes it if the other peer exceeds a rate limit on streams, pings or bytes. */
   #limit(connection: MessageStream): void {
     const { isMember, onRefused } = this.#options
     const peer = this.#peers.get(connection) ?? ''

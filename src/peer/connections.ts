@@ -24,7 +24,7 @@ export interface DialSettings {
    */
   readonly tieBreakMs: Milliseconds
   /**
-   * The shortest mean pause between two attempts to dial a member.
+   * The pause between the first attempts to dial a member, before random jitter is applied. Later pauses are longer.
    * @default 200 ms
    */
   readonly firstPauseMs: Milliseconds
@@ -176,9 +176,11 @@ class MemberDialer {
   }
 
   /**
-   * Tries to replace a relayed connection by a better one: calls `attempt` whenever the connection is relayed and
-   * `isNeeded` returns true. The pause between attempts doubles, because switching connections interrupts transfers,
-   * and does not help if the member's own network is the problem.
+   * Tries to replace a relayed connection by a better one. Calls `attempt` repeatedly while the connection is relayed
+   * and `isNeeded` returns true.
+   *
+   * The pause doubles after each attempt. If the member's own network is the problem, frequent switching would only
+   * interrupt transfers.
    */
   async #improve(
     isNeeded: (circuit: Connection) => boolean,
@@ -204,7 +206,7 @@ class MemberDialer {
     }
   }
 
-  /** Returns the connection in use, and records its relay. */
+  /** Returns the current connection to the member. If it is relayed, marks the relay as just tried. */
   #connection(): Connection | undefined {
     const connection = this.#host.links.connection(this.#peer)
     if (connection === undefined) return undefined

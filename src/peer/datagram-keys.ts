@@ -123,8 +123,8 @@ function textOf(keyId: Uint8Array): string {
 export type InvitationOutcome = 'agreed' | 'declined' | 'gone' | FaultKind
 
 /**
- * Invites the member at the other end of `stream` to send datagrams. The member accepts by answering with an encryption
- * key, which is passed to `onKey` before the member may use it. Returns how the invitation ended.
+ * Invites the member at the other end of `stream` to send datagrams to this peer, and returns the outcome. To accept,
+ * the member answers with an encryption key. `onKey` receives this key before the member starts sending.
  */
 export async function invite(
   stream: Stream,
@@ -159,7 +159,7 @@ export interface InvitationHandlerOptions {
   readonly blame: (fault: Fault) => void
 }
 
-/** Returns the handler of incoming invitations. */
+/** Returns the stream handler that answers when a member invites this peer to send datagrams (see `invite`). */
 export function invitationHandler({
   rosterDigest,
   ports,

@@ -46,7 +46,7 @@ export interface DatagramSocketsOptions {
   readonly onUnsent: () => void
 }
 
-/** Opens the shared sockets. Rejects with PEER_CANNOT_LISTEN. */
+/** Opens the UDP sockets that receive from any sender. Rejects with PEER_CANNOT_LISTEN. */
 export async function openDatagramSockets(options: DatagramSocketsOptions): Promise<DatagramSockets> {
   const endpoints = await Promise.all(endpointsToBind(options.listen).map(withFreePort))
   return new DatagramSockets(endpoints, options)
@@ -211,8 +211,8 @@ function newSocket(family: Family, { reuseAddr }: { readonly reuseAddr: boolean 
 }
 
 /**
- * The endpoints for the UDP sockets of a host that listens on the multiaddrs `listen`: one for each address family. If
- * the host has several addresses of a family, the socket of this family listens on all addresses of the machine.
+ * Returns where to bind UDP sockets, given the multiaddrs in `listen`: at most one endpoint for IPv4 and one for IPv6.
+ * Several addresses of one IP version become the wildcard address, `0.0.0.0` or `::`.
  */
 export function endpointsToBind(listen: readonly string[]): readonly Endpoint[] {
   const endpoints = listen.flatMap((text) => {

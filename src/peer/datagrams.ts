@@ -56,12 +56,16 @@ export interface DatagramStatus {
 /**
  * Why a datagram was dropped.
  *
- * Before sending: `away`: the recipient is not connected. `crowded`: the queue for the recipient was full. `late`: the
- * step of the message left the window while the datagram was queued. `unsent`: the operating system could not send the
- * datagram.
+ * Before sending:
+ * - `away`: the recipient is not connected.
+ * - `crowded`: the queue for the recipient was full.
+ * - `late`: the step of the message left the window while the datagram was queued.
+ * - `unsent`: the operating system could not send the datagram.
  *
- * After receiving: `strange`: the key id is unknown. `replayed`: the counter was used before, or is before the replay
- * window. `forged`: the datagram cannot be decrypted.
+ * After receiving:
+ * - `strange`: the key id is unknown.
+ * - `replayed`: its counter was used before, or is too old to check.
+ * - `forged`: the datagram cannot be decrypted.
  */
 export type DropReason = 'away' | 'crowded' | 'late' | 'unsent' | 'strange' | 'replayed' | 'forged'
 
@@ -175,7 +179,7 @@ export class Datagrams {
     this.#updateEndpoint(detail)
   }
 
-  /** Points a member's socket at the endpoint that came with the member's newest key. */
+  /** Directs future datagrams for a member to the UDP address from the latest key agreement with that member. */
   #updateEndpoint({ remotePeer }: Connection): void {
     const peer: PeerId = remotePeer.toString()
     if (this.#others.has(peer)) this.#sockets?.setEndpoint(peer, this.#keys.sendingKey(peer)?.to)

@@ -4,7 +4,7 @@
  *
  * If a server fails, at most one chunk is lost, because the next server continues with that chunk. If a server is slow,
  * the next server is asked too, while the slow one continues. So slow attackers delay a payload only until an honest
- * server is asked. A server is not slow if the pulls from other members are no faster (pull-rates.ts).
+ * server is asked. A server counts as slow only in comparison with the pulls from other members (pull-rates.ts).
  */
 
 import { setMaxListeners } from 'node:events'
@@ -155,7 +155,7 @@ export interface FetchOptions {
   readonly signal: AbortSignal
 }
 
-/** Pulls a payload: asks one server after another until the payload is complete. Rejects when `signal` aborts. */
+/** Pulls a payload: asks one member after another until the payload is complete. Rejects when `signal` aborts. */
 export async function fetchPayload(transfer: Transfer, options: FetchOptions): Promise<Payload> {
   const { limits, servers, pull, keepsPace, onFault, onStalled, pause, signal } = options
   const completion = new AbortController()

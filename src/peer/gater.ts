@@ -1,7 +1,7 @@
 /**
  * The gater decides who may connect and who may open which streams. Members may do everything. Strangers may hold a few
- * connections for a short time, and use only identify, the dial-back and the admission protocol. The same rules hold for
- * TCP, WebSockets and circuits.
+ * connections for a short time. They may only ask to join, ask for a reachability test (dial-back), and use libp2p's
+ * `identify` protocol. The same rules hold for TCP, WebSockets and relayed connections.
  */
 import type {
   Connection,
@@ -195,7 +195,7 @@ export class Gater implements ConnectionGater {
     return true
   }
 
-  /** Whether `peer` counts towards `maxStrangers`. */
+  /** Whether `peer` is neither a member nor expected to become one. Only such peers count towards `maxStrangers`. */
   #isStranger(peer: PeerId): boolean {
     return !this.isMember(peer) && !this.#isExpected(peer)
   }

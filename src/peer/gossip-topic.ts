@@ -15,8 +15,8 @@ export interface GossipTopicOptions {
   /** Handles an announcement from `relay`, and returns what gossipsub should do with it. */
   readonly handle: (announcement: Uint8Array, relay: PeerId) => Effects['gossip']
   /**
-   * Called when a peer subscribes to the topic. If gossipsub starts relaying to that peer only later, it is called a
-   * second time then, because the peer may have missed messages in between.
+   * Called when a peer subscribes to the topic. Gossipsub may start relaying to that peer only later. That causes a
+   * second call, because the peer may have missed messages in between.
    */
   readonly onSubscribed: (peer: PeerId) => void
 }

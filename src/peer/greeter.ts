@@ -3,8 +3,8 @@
  * Members send hellos when they connect and after an interruption. Recovery (docs/RECOVERY.md) relies on
  * them.
  *
- * A hello is one frame of JSON on a stream of its own. Noise proves who sent it. So a hello has no signature,
- * and members do not forward it.
+ * A hello is one frame of JSON on a stream of its own. It needs no signature, because the connection authenticates the
+ * sender, and members do not forward hellos.
  *
  *     {"roster":"<64 hex digits>","from":17,"shown":"<base64>","again":true}
  */
@@ -27,13 +27,13 @@ export const helloSchema = z.strictObject({
   /** The first step for which the sender may still publish messages. */
   from: z.int().min(1).max(1_000_000_000),
   /**
-   * The sender's last completed step. A returning member can request the model of this step. Sent only under protocols
-   * with `Protocol.handsOver`.
+   * The sender's last completed step. A returning member can catch up by requesting the model of this step. Absent if
+   * the protocol does not support such requests (`Protocol.handsOver`).
    */
   completed: z.int().min(0).max(1_000_000_000).optional(),
   /**
-   * In a hello from A to B: the latest announcement that A has received from B, in base64. If B has restarted, its own
-   * signature proves to B that it has already published in that step.
+   * The latest announcement that the sender has from the receiver, in base64. It tells a restarted receiver in which
+   * step it has already published. The sender cannot forge it, because the receiver signed it.
    */
   shown: z.string().max(maxHelloBytes).optional(),
   /** Whether the receiver must send its stored announcements again. */
@@ -86,8 +86,8 @@ export class Greeter {
   readonly #sending = new Map<PeerId, boolean>()
   readonly #mustAskAgain = new Set<PeerId>()
   /**
-   * The members to which this peer resent its messages less than `againMs` ago. The value is true if the member has
-   * since asked again.
+   * The members to which this peer resent its announcements within the last `againMs`. The value is true if the member
+   * is waiting for another resend.
    */
   readonly #resent = new Map<PeerId, boolean>()
   #from: Step | undefined

@@ -207,9 +207,8 @@ async function createNode(
 }
 
 /**
- * Runs libp2p's identify protocol on the open connections to all members, or only to `peer` if given. gossipsub
- * discovers peers only through this protocol. If it fails for a member, this peer uses direct streams to that member
- * until it reconnects.
+ * Lets gossipsub discover the connected members, or only `peer` if given, by running libp2p's identify protocol.
+ * Failures are ignored: a member that gossipsub has not discovered gets its announcements over direct streams.
  */
 async function identifyMembers(node: Libp2p<Services>, gater: Gater, peer?: Libp2pPeerId): Promise<void> {
   const connections = node

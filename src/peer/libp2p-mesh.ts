@@ -56,7 +56,7 @@ import { systemClock, systemRandom } from './system.ts'
 import type { Bytes } from './traffic.ts'
 
 export interface Traffic extends Bytes {
-  /** The time during which at least one payload was being sent or received by a pull. */
+  /** The total time during which at least one pull was running, in either direction. */
   readonly transferMs: number
 }
 
@@ -87,7 +87,8 @@ export class Libp2pMesh implements Mesh {
   readonly #faults = new FaultLog()
   readonly #closing = new AbortController()
   /**
-   * Limits memory use: each answer to `Mesh.ask` may copy a payload, so only one is prepared at a time per requester.
+   * Prepares the answers to each member's `Mesh.ask` requests one at a time. This limits memory use, because each
+   * answer may copy a payload.
    */
   readonly #answering = new RequestLimiter(1)
   #topic: GossipTopic | undefined
@@ -289,7 +290,10 @@ export class Libp2pMesh implements Mesh {
     return publication !== undefined && mayRead(publication, asker) ? publication.payload : undefined
   }
 
-  /** See `PayloadSource.waitForAnnouncement`. */
+  /**
+   * Answers a member's `Mesh.ask`: waits until this peer has the requested message, and returns its announcement.
+   * Returns undefined if the request is invalid or its step is outside the window.
+   */
   async #waitForAnnouncement(
     { origin, tag }: AskRequest,
     asker: PeerId,

@@ -12,20 +12,22 @@ import { peerError } from './errors.ts'
 /** Limits on the exchange of messages. A swarm file sets only `inlineLimit`, as `limits.inlineBytes`. */
 export interface WireLimits {
   /**
-   * Payloads up to this size travel inside their announcement. Gossip sends an announcement over several connections,
-   * so a larger payload costs less when it is pulled once.
+   * Payloads up to this size travel inside their announcement. Larger payloads are pulled separately. This saves
+   * traffic, because gossip delivers each announcement several times.
    * @default 65,536 bytes
    */
   readonly inlineLimit: number
   /**
-   * How long this peer pulls a payload from one member before it also asks the next. The wait doubles each time, so
-   * that busy members do not all send the same payload. So k attackers in a row can delay a pull by 2^k - 1 times this
-   * setting. The deadline of a round must allow for that delay.
+   * How long this peer waits for a payload from one member before it also asks the next. The wait doubles after each
+   * slow member, to avoid many parallel downloads of one payload.
+   *
+   * The deadline of a round must allow for these waits. For example, three slow attackers in a row cost 1 + 2 + 4 times
+   * this setting, and k attackers 2^k - 1 times.
    * @default 250 ms
    */
   readonly headStartMs: Milliseconds
   /**
-   * A pull ends if the server sends no byte for this long. Nobody is blamed, but another server is asked.
+   * If a member sends no byte of a requested payload for this long, this peer asks another member. Nobody is blamed.
    * @default 2,000 ms
    */
   readonly stallTimeoutMs: Milliseconds
@@ -78,7 +80,7 @@ export interface HostLimits {
    */
   readonly strangerIdleMs: Milliseconds
   /**
-   * How long a stranger is safe from being disconnected in favour of another stranger.
+   * How long a newly connected stranger is safe from being disconnected to make room for another stranger.
    * @default 1,000 ms
    */
   readonly strangerGraceMs: Milliseconds
@@ -121,8 +123,8 @@ export const workPerMessageMs: Milliseconds = 1
 export const workPerMebibyteMs: Milliseconds = 30
 
 /**
- * Rate limit on the file downloads that one member gets for free. Downloads within the limit increase the processor
- * time that this peer grants the member (work-budget.ts). Further downloads reduce it.
+ * How often one member may download files from this peer without a penalty. Further downloads are charged to the
+ * member's budget of processor time (work-budget.ts), which slows the member down.
  */
 export const fileAllowance: Allowance = { atOnce: 8, perSecond: 1 / 60 }
 
@@ -133,8 +135,8 @@ export const mdnsWorkPerSecondMs: Milliseconds = 20
 export const workPerSocketMs: Milliseconds = 1
 
 /**
- * An IP address counts as quiet while it uses no more than this processor time, in milliseconds. This peer serves quiet
- * addresses before other strangers.
+ * Strangers at an IP address get priority while that address stays within this allowance of processor time, in
+ * milliseconds. So a new peer can join while other addresses flood this peer.
  */
 export const quietAddressAllowance: Allowance = { atOnce: 200, perSecond: 0.25 }
 
@@ -233,8 +235,8 @@ export const strangerAllowance: PeerAllowance = {
 export const strangersTogether: Allowance = { atOnce: 512, perSecond: 64 }
 
 /**
- * Rate limit on signature checks of messages whose step is too old or too new to keep. It applies to each forwarding
- * member. A check takes 100 us, and reveals only which step the sender has reached.
+ * Rate limit on verifying messages from outside the window, for each member that forwards them. This peer does not keep
+ * such messages, and verifies them only to learn which step their sender has reached. Each check takes 100 us.
  */
 export const outsideWindowAllowance: Allowance = { atOnce: 64, perSecond: 16 }
 
@@ -244,10 +246,10 @@ export const outsideWindowAllowance: Allowance = { atOnce: 64, perSecond: 16 }
  */
 export const gossipFrameAllowance: Allowance = { atOnce: 4_096, perSecond: 4_096 }
 
-/** Maximum size in bytes of the varint at the start of each frame, which contains the length of the frame. */
+/** Maximum size in bytes of a frame's length prefix, which is a varint. */
 export const maxLengthBytes = 4
 
-/** Maximum number of protocols that a peer may propose for one stream. gossipsub proposes four. */
+/** Maximum number of protocol names that a peer may try when it negotiates a new stream. gossipsub tries four. */
 export const maxProposals = 16
 
 /**
@@ -279,8 +281,8 @@ export const maxPullStreams = 2 * maxServedRequests + 16
 export const maxDirectStreams = 32
 
 /**
- * Maximum number of streams of the datagram protocol on one connection. Members agree on a key over one
- * stream, while older streams may still be closing.
+ * Maximum number of streams on one connection for agreeing on the key that encrypts UDP datagrams. One stream is
+ * enough, but older ones may still be closing.
  */
 export const maxDatagramStreams = 4
 
@@ -359,7 +361,7 @@ export const circuitAllowance: Allowance = { atOnce: 8, perSecond: 1 }
 
 /**
  * The flow-control window of a relayed connection. The relay pauses the sender when this many bytes are queued for the
- * receiver, though as many again may still be in flight. With a round trip of 50 ms, the window allows 20 MB/s.
+ * receiver. One more window of data may already be on its way. With a round trip of 50 ms, the window allows 20 MB/s.
  */
 export const circuitWindowBytes = 1 << 20
 
@@ -385,8 +387,8 @@ export const dialRequestAllowance: Allowance = { atOnce: 8, perSecond: 0.5 }
 export const maxWebSocketMessageBytes = 65 * 1024
 
 /**
- * The slack for WebSocket bytes that carry no data, such as headers and pings. A connection is closed when such bytes
- * exceed its data by more than this plus `maxWebSocketMessageBytes`.
+ * Limits floods of WebSocket overhead, such as pings and empty frames. A connection is closed when it has received more
+ * overhead than: bytes of real data + `maxWebSocketMessageBytes` + this margin.
  */
 export const webSocketOverheadBytes = 4 * 1024
 

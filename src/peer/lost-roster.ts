@@ -16,13 +16,14 @@ const pauseMs: Milliseconds = 1_000
 export interface LostRosterOptions extends Pick<JoinOptions, 'document' | 'roles' | 'signal'> {
   /** Whether `peer` is a joiner that waits for admission. Such a peer has no roster to give. */
   readonly isWaiting: (peer: PeerId) => boolean
-  /** The bound on attackers among all members. */
+  /** The maximum number of attackers among all members. */
   readonly f: number
 }
 
 /**
- * Asks the connected peers, one by one, for the roster that this founder signed. Returns it once f + 1 of its members
- * have sent it, because up to f attackers could send the roster of an old run. Rejects when `signal` aborts.
+ * Asks the connected peers, one by one, for the roster that this founder signed. Accepts a roster only when f + 1 of
+ * the members listed in it have sent it. Fewer senders could all be attackers that replay the roster of an old run.
+ * Rejects when `signal` aborts.
  */
 export async function findLostRoster(host: Libp2p, options: LostRosterOptions): Promise<CompleteSwarm> {
   const asked = new WeakSet<Connection>()

@@ -62,8 +62,8 @@ export class PublicationStore {
   }
 
   /**
-   * Finds a publication. The digest is necessary because one member can have several publications under one tag: an
-   * attacker can equivocate, and an offer can answer each member differently.
+   * Finds a publication by its sender, tag and payload digest. Sender and tag are not enough: an attacker can send
+   * conflicting payloads, and `Mesh.offer` can give each member a different one.
    */
   find(from: PeerId, tag: Tag, digest: Uint8Array): Publication | undefined {
     const publications = this.#steps.get(tag.step)?.get(keyOf(from, tag)) ?? []
@@ -120,8 +120,8 @@ export class Publisher {
   }
 
   /**
-   * Returns the publication that answers another member's `ask` request with `answer`. Copies `answer` if its bytes
-   * could still change, which is possible for payloads from `Mesh.offer`.
+   * Prepares the signed reply to a member that asked for this peer's message under `tag`. The payload `answer` is
+   * copied if its bytes could still change.
    */
   async publishAnswer(tag: Tag, answer: Content): Promise<Publication> {
     const known = await this.#published.get(answer)

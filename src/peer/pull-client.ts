@@ -22,7 +22,9 @@ import { type Bytes, IdleTimer, isInvalidFrame, receiveFrames, sendFrame } from 
 export type RequestOutcome<T> =
   | { readonly end: 'done'; readonly value: T }
   /**
-   * The server has no answer, is busy or has left, or another server sends the same chunks faster. Nobody is to blame.
+   * The request gave no result, and nobody is to blame. Possible reasons:
+   * - The server has no answer, is busy, or has left.
+   * - Another server sends the same chunks faster.
    */
   | { readonly end: 'nothing' }
   /**

@@ -11,17 +11,14 @@ import type { Milliseconds, PeerId } from '../mesh/mesh.ts'
  */
 const minShare = 1 / 3
 
-/**
- * Minimum size of an answer for it to count towards a server's measured transfer rate. Shorter answers, such as
- * `absent`, say nothing about the rate.
- */
+/** A pull updates a member's measured speed only after this many bytes. Shorter transfers say nothing about speed. */
 const minMeasuredBytes = 16 * 1024
 
 /** Measures one pull. */
 export interface PullMeter {
   add(bytes: number): void
   stop(): void
-  /** Whether the pull's mean rate is at least a third of the median rate of the other members. */
+  /** Whether this pull is still running, at no less than a third of the median speed of pulls from other members. */
   keepsPace(): boolean
 }
 

@@ -14,7 +14,7 @@ export interface ReachableAddress {
   /** The multiaddr, without the peer id. */
   readonly address: string
   readonly range: Range
-  /** The network interface with this address, such as `eth0`. Absent for addresses of a router and for names. */
+  /** The network interface with this address, such as `eth0`. Absent for a DNS name or a router's address. */
   readonly interface?: string
 }
 

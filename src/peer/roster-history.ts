@@ -107,7 +107,7 @@ export class RosterHistory {
     return changeBytes(this.#options.first.run, change)
   }
 
-  /** @param signature in base64 */
+  /** Whether `signature`, in base64, is `peer`'s signature of `change`. */
   isSignedBy(peer: PeerId, change: RosterChange, signature: string): boolean {
     return this.#options.verify(peer, this.bytesOf(change), Buffer.from(signature, 'base64'))
   }

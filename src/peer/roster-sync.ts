@@ -51,7 +51,7 @@ export class RosterSync {
     this.#host.node.addEventListener('connection:open', ({ detail }) => void this.#update(detail))
   }
 
-  /** Call this function when the roster or this member's votes have changed. */
+  /** Brings the connected members up to date. Call it when the roster or this member's votes have changed. */
   updateAll(): void {
     this.#hasNews ||= this.#votes.own.length > 0 || this.#votes.history.current.latest.length > 0
     for (const connection of this.#host.node.getConnections()) void this.#update(connection)

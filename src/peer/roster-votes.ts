@@ -32,7 +32,7 @@ export interface OpenProposal {
 export class RosterVotes {
   readonly history: RosterHistory
   readonly #options: VotesOptions
-  /** The valid votes of each member, including this one. */
+  /** The valid votes of each member, including this peer's own votes. */
   readonly #votes = new Map<PeerId, readonly Vote[]>()
 
   constructor(options: VotesOptions) {
@@ -87,7 +87,7 @@ export class RosterVotes {
       this.takeChange({ change: this.#changeOf(decided.proposal), signatures: [...decided.signatures] })
   }
 
-  /** Adds a change to the history, if it is new and proven. */
+  /** Adds a roster change to the history, if it is new and a majority of the members has signed it. */
   takeChange(proven: ProvenChange): void {
     if (this.history.add(proven) !== 'added') return
     this.#votes.clear()

@@ -115,7 +115,7 @@ export interface SwarmRoles {
   readonly trainer: string
   /** The number of members with the role `trainer`. */
   readonly trainers: number
-  /** The peers that have a fixed role, each with this role. */
+  /** The reserved roles, by peer id. */
   readonly named: ReadonlyMap<PeerId, string>
 }
 

@@ -6,7 +6,7 @@ export class Usage {
   #used = 0
   #since: Milliseconds = 0
 
-  /** Counts `amount`. If the total would exceed the allowance, counts nothing and returns false. */
+  /** Uses up `amount` of the allowance and returns true. If too little is left, uses nothing and returns false. */
   take(amount: number, { atOnce, perSecond }: Allowance, now: Milliseconds): boolean {
     this.#used = Math.max(0, this.#used - ((now - this.#since) / 1_000) * perSecond)
     this.#since = now

@@ -1,10 +1,13 @@
 /**
- * Limits the processor time that other peers can take from this peer's main thread. Limits on counts cannot cover every
- * kind of frame that libp2p decodes. So this module measures the time, whatever the bytes are.
+ * Limits the processor time that other peers can take from this peer's main thread. It measures the time spent on each
+ * socket read, so it also covers kinds of traffic that have no limit of their own.
  *
- * Each member has an account. Strangers have one for each IP address, and one for all of them together. An account grows by
- * a share of the thread's time. A member's account also grows with useful traffic. While an account is overdrawn, this peer
- * does not read its sockets, and TCP slows the sender down. No message is lost, and nobody is blamed.
+ * The time is charged to an account. Each member has its own. A stranger's time is charged both to its IP address and
+ * to an account that all strangers share. Accounts refill at a steady rate, and members earn extra time with useful
+ * traffic.
+ *
+ * While a sender's account is overdrawn, this peer stops reading from that sender, and TCP slows the sender down. No
+ * message is lost, and nobody is blamed.
  *
  * Quiet addresses, which have used little time so far, are served before other strangers. So a new peer can join while
  * strangers at other addresses send a flood.
@@ -27,7 +30,7 @@ export class WorkAccount {
   #balanceMs: Milliseconds
   #since: Milliseconds = 0
 
-  /** @param share the milliseconds of credit that the account earns per millisecond */
+  /** @param share the rate at which the account refills. With 0.1, it gains 100 ms per second */
   constructor(share: number, maxCreditMs = maxWorkCreditMs) {
     this.#share = share
     this.#maxCreditMs = maxCreditMs
@@ -54,7 +57,7 @@ export class WorkAccount {
 
 interface AddressAccounts {
   readonly own: WorkAccount
-  /** The address counts as quiet while this account has credit. */
+  /** A small budget that identifies IP addresses with little traffic. They get priority until it is overdrawn. */
   readonly quiet: WorkAccount
 }
 
@@ -87,8 +90,8 @@ export interface Input {
 }
 
 /**
- * The maximum time between two checks of an overdrawn budget, while the peer's socket is paused. The checks are needed
- * because new messages can refill a member's budget earlier than expected.
+ * While a socket is paused because its time budget is used up, the budget is checked at least this often. New messages
+ * add to a member's budget, so the pause may end earlier than predicted.
  */
 const recheckMs: Milliseconds = 50
 

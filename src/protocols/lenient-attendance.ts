@@ -1,9 +1,9 @@
 /**
- * Attendance for protocols in which each member waits for a different subset of the members.
+ * Decides when to stop waiting for a member, in protocols where each peer waits for different members.
  *
- * A peer that waited for a silent attacker is behind for a while, and misses the deadlines of peers that did not wait.
- * If every miss counted, one silent attacker could make honest peers stop waiting for each other for good. So a missed
- * deadline counts only if the member also missed an earlier one, and has sent nothing in between.
+ * Suppose that A waits for a silent attacker, and B waits for A. A then misses B's deadline, although A is honest. If
+ * every miss counted, B could give up on A for good. So a miss counts only if the member has sent nothing since its
+ * previous miss.
  *
  * The price: the others wait one deadline longer for a silent member, and wait at every step for a member that is
  * always slightly late.

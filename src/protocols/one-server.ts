@@ -80,8 +80,8 @@ export interface ServerModel {
 /**
  * Yields the server's newest model whenever the reader asks for one, and never the same model twice.
  *
- * The mesh advances as soon as a model arrives, even if the reader is still busy. Otherwise the mesh would soon reject
- * new models as too far ahead.
+ * The mesh's window moves forward as soon as a model arrives, even if the reader is still busy. Otherwise the mesh
+ * would soon reject new models as too far ahead.
  */
 export async function* receiveNewestModels(
   mesh: Mesh,

@@ -26,25 +26,26 @@ export interface ReturnOptions {
   /** The model with which all members started the run, [d]. @default the learner's model */
   readonly firstModel?: Float32Array | undefined
   /**
-   * Whether this member missed step `firstStep` - 1, and so needs the other members' model. False if all members start
-   * or resume together, each with its own model.
-   * @default `firstStep` > 1
+   * True if the other members have trained on without this member, so that it needs their model. False if all members
+   * start or resume together, each with its own model.
+   * @default true if `firstStep` > 1
    */
   readonly isBehind?: boolean | undefined
 }
 
 /**
- * Tells the daemon how an absent member rejoins the run. Only for protocols that fetch the current model themselves.
+ * Tells the daemon how an absent member rejoins the run, if the protocol's own code (not the daemon) fetches the
+ * current model.
  */
 export interface CatchUp {
   /**
-   * Returns the tag of the message that every member publishes in `step`. Once n - f of these messages have arrived, a
+   * Returns the tag of the message that every member publishes in `step`. Once 2f + 1 of these messages have arrived, a
    * returning member can take part in the next step.
    */
   readonly update: (step: Step) => Tag
   /**
-   * How many steps a member reserves with one disk write. Before it publishes in a step, a member records that step on
-   * disk, so that it cannot send conflicting messages after a restart.
+   * A member must record a step on disk before it publishes in that step, so that it cannot contradict itself after a
+   * restart. To save disk writes, it records this many steps at once.
    */
   readonly blockSteps: number
   /** Wraps `mesh` so that the models that members exchange arrive as plain float32 vectors, however they were sent. */
@@ -60,9 +61,10 @@ export interface Traffic {
 /** Decodes the protocol's messages for an attack, and encodes the vectors that the attack forges. */
 export interface AttackedVectors {
   /**
-   * Applies an attack to the attacker's mesh, and returns the mesh on which its protocol code must run.
+   * Returns the mesh on which the attacker runs the protocol, with `attack` applied.
    *
-   * @param attack wraps a mesh to forge its messages. It sees the vectors decoded, as float32 messages of kind `value`
+   * @param attack takes a mesh that carries plain float32 vectors (messages of kind `value`), and returns a mesh that
+   *   forges them
    */
   wrapMesh(attack: (mesh: Mesh) => Mesh): Mesh
   /** Returns replacements for `learner.parameters` and `learner.load` that also record the attacker's current model. */
@@ -84,11 +86,12 @@ export interface Protocol {
 
   /** The rule settings that the protocol uses: `rule` for gradients, `modelRule` for models. */
   readonly rules: readonly ('rule' | 'modelRule')[]
-  /** Whether the setting `profile` (agreement/profile.ts) applies to the protocol. */
+  /** Whether the protocol uses the setting `profile`, which selects the number of exchanges in a step. */
   readonly hasProfiles?: boolean
   /**
-   * How the training data are distributed. `own`: each member that trains has its own samples. `shared`: they all have
-   *   the same samples, so any of them can compute any batch.
+   * How the training data are distributed among the members that train:
+   * - `own`: each has its own samples;
+   * - `shared`: all have the same samples, so any of them can compute any batch.
    */
   readonly data: 'own' | 'shared'
   /**
@@ -110,11 +113,11 @@ export interface Protocol {
    */
   readonly attackedVectors?: (mesh: Mesh) => AttackedVectors
   /**
-   * Largest number of recipients of a message from a member that trains.
-   * @default all servers if workers train; all other members if peers train
+   * The largest number of members to which a worker or peer sends one message.
+   * @default the number of servers for a worker; the number of other members for a peer
    */
   readonly maxRecipients?: (plan: ProtocolPlan) => number
-  /** Whether every vector goes to all members. If so, a simulation can forge one vector for all attackers. */
+  /** Whether every vector goes to all members. If so, simulated attackers can share one forged vector. */
   readonly sendsToAll?: boolean
 
   /** Whether some messages may get lost (`PublishOptions.lossy`). If so, the daemon opens a UDP socket. */
@@ -144,16 +147,16 @@ export interface Protocol {
   /** Returns the total traffic of all members in `step`, if nobody attacks or is missing. */
   cost(plan: ProtocolPlan, step: Step): Traffic
   /**
-   * Tells a member that was absent where to find the current model. The returned function gives the tag under which
-   * members exchange their models at the end of a step. The member combines n - f of these models and resumes.
+   * Returns a function from a step to the tag under which members exchange their models at the end of that step. A
+   * member that was absent collects n - f of these models, combines them, and resumes.
    *
-   * Undefined if members exchange no models. With `catchUp`, the exchange is certain only after the last step.
+   * Undefined if members exchange no models. A protocol with `catchUp` may skip the exchange in all steps but the last.
    */
   readonly models?: (plan: ProtocolPlan) => ((step: Step) => Tag) | undefined
   readonly catchUp?: CatchUp
   /**
-   * Whether a member that was absent catches up by requesting the current model from the members with `resultRole`. Set
-   * this if a model is all that it needs to resume, and the protocol does not define `models`.
+   * True if a returning member catches up by asking others for the current model. It asks the members whose role is
+   * `resultRole`. This is the alternative to `models`, and works only if a member needs nothing but a model to resume.
    */
   readonly handsOver?: boolean
   run(mesh: Mesh, learner: Learner, options: RunOptions): AsyncGenerator<StepReport, void, undefined>

@@ -3,14 +3,16 @@
  * included, and f is the bound on Byzantine members among them. Byzantine members can delay the start and the finish by
  * one timeout each.
  *
- * Start: a member begins when all members have announced that their data and model are loaded. After the timeout,
- *   n - f announcements suffice. Each member counts the timeout from its own announcement, so a slow loader could
- *   still wait while others train. Therefore a member also begins as soon as an honest member has certainly begun.
- *   This is certain if b + 1 members of one role have sent messages of step 1, where b is the bound on Byzantine
- *   members of this role.
- * Finish: a member that has taken its last step helps slower members. It leaves once n - f members, itself included,
- *   and all members that are connected to it have finished. It waits at most half of the timeout for all connected
- *   members, and at most the whole timeout for n - f members.
+ * Start: each member announces when its data and model are loaded. It begins as soon as one of these holds:
+ * - All members have announced.
+ * - n - f members have announced, and the timeout has passed since its own announcement.
+ * - An honest member has certainly begun: among the members of one role, more have sent messages of step 1 than can be
+ *   Byzantine. Without this case, a member that loaded slowly could still be waiting while the others train.
+ *
+ * Finish: after its last step, a member stays to help slower members. It leaves as soon as one of these holds:
+ * - n - f members have finished, including itself and all members that are connected to it.
+ * - n - f members have finished, and half of the timeout has passed.
+ * - The whole timeout has passed.
  */
 import { Attendance } from '../mesh/attendance.ts'
 import { bytes } from '../mesh/codec.ts'

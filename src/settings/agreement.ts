@@ -1,7 +1,4 @@
-/**
- * The sections `agreement` and `synchrony` of swarm files and scenarios, and the plan that the guard and the
- * protocol receive.
- */
+/** Defines and resolves the sections `agreement` and `synchrony` of swarm files and scenarios. */
 import { z } from 'zod'
 import { profiles } from '../agreement/profile.ts'
 import { type AgreementRule, parseAgreementRule } from '../agreement/rule.ts'
@@ -106,7 +103,8 @@ export interface PlanSettings {
 }
 
 /**
- * Returns the plan that the guard and the protocol use.
+ * Converts settings to the form that the guard and the protocol use. Parses the rules, and resolves keywords such as
+ * `late: f`.
  *
  * @param dimension the number of parameters of the model
  * @throws GAR_* if a rule is invalid

@@ -105,8 +105,8 @@ export interface AdversarialOrderOptions {
   /** How many honest vectors the adversary delivers last to each member, so that the member goes on without them. */
   readonly f: number
   /**
-   * If set, the delayed senders are drawn at random for each receiver and exchange. Otherwise each receiver always
-   * misses the same senders.
+   * A seed for choosing at random whose vectors arrive too late, anew for each receiver and exchange. Without a seed, a
+   * receiver misses the same senders in every exchange.
    */
   readonly seed?: number | undefined
 }
@@ -171,7 +171,7 @@ interface Read {
   readonly whose: PeerId | undefined
 }
 
-/** A cache of parsed tags. It saves time, because the schedule looks at all messages in flight before every choice. */
+/** A cache of parsed tags. Without it, choosing the next message to deliver would parse all pending tags again. */
 class Tags {
   readonly #read = new Map<string, Read>()
   readonly #exchanges = new Map<string, number>()

@@ -11,8 +11,8 @@ const manuallyBroken = 0x8000
 export class Connections {
   readonly #peers: readonly PeerId[]
   /**
-   * For each pair of members: why their connection is broken (see `manuallyBroken`), or 0 for a working connection. A
-   * symmetric matrix, [n * n].
+   * The state of the connection between each pair of members, as a symmetric matrix, [n * n]. An entry is 0 if the
+   * connection works. Otherwise it counts the partitions that separate the pair, plus `manuallyBroken` after `break()`.
    */
   readonly #broken: Uint16Array
   readonly #gone = new Set<number>()

@@ -13,22 +13,22 @@ import { simError } from './errors.ts'
 import { MessageRandom } from './message-random.ts'
 import type { VirtualClock } from './virtual-clock.ts'
 
-/** A message in flight: a publication, a question or an answer. */
+/** A packet in flight: a published message, a request for a message, or the answer to such a request. */
 export interface Packet {
   readonly key: number
   readonly byteLength: number
   /** Whether the message is sent only once, and never arrives if the link loses it. */
   readonly lossy: boolean
-  /** The member that the message originates from. For a question, this is the member that asks. */
+  /** The member that the message originates from. For a request (`Mesh.ask`), this is the member that asks. */
   readonly from: PeerId
   readonly tagText: string
 }
 
-/** Carries messages between members. The sender `via`, `to` and `receivers` are indices into the member list. */
+/** Carries messages between members. Members are given by their index in the member list; `via` is the sender. */
 export interface Transport {
   /** Sends a packet, and calls `arrive` when it arrives. A lossy packet may never arrive. */
   send(via: number, to: number, packet: Packet, arrive: () => void): void
-  /** Calls `arrive` with the position of each member that the packet reaches. */
+  /** Sends a packet to all `receivers`, and calls `arrive` for each one that the packet reaches. */
   sendToMany(via: number, receivers: readonly number[], packet: Packet, arrive: (to: number) => void): void
 }
 
@@ -81,8 +81,8 @@ export type LinkOf = (from: number, to: number) => Link
 const defaultRetransmitMs = 200
 
 /**
- * The factor that packs a delay and a member's position into one sortable number: `delay * positions + position`. A
- * delay must not exceed 2^33 ticks.
+ * The factor that packs a delay and a member's index into one sortable number: `delay * positions + index`. A delay
+ * must not exceed 2^33 ticks.
  */
 const positions = 2 ** 20
 

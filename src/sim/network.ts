@@ -49,7 +49,10 @@ export class Network {
   readonly #everyoneBut: (readonly number[])[] = []
   readonly #taps = new Set<(publication: Publication) => void>()
   #newestStep: Step = 0
-  /** Caches the random seed (`key`) of the last requested tag, because many members usually request the same tag. */
+  /**
+   * The tag of the latest `ask`, and the random seed derived from it. Cached, because many members ask for the same
+   * tag.
+   */
   #lastQuestion: { readonly tagText: string; readonly key: number } | undefined
 
   constructor({ members, seed, transport, trace, clock, window }: NetworkOptions) {
@@ -180,10 +183,7 @@ export class Network {
     return () => this.#onReconnected(pairs.filter(([a, b]) => this.#connections.join(a, b)))
   }
 
-  /**
-   * Forgets the publications of steps before `step - 2 * window`. `window` is the number of past steps whose messages a
-   * member keeps.
-   */
+  /** Forgets the messages that are more than two windows older than `step`. */
   advance(step: Step): void {
     if (step <= this.#newestStep) return
     this.#newestStep = step

@@ -4,8 +4,8 @@
  *
  *     12.345 p003>p001 p002 1/gradient/value/0 0 48 0d9f3be26c7a1584
  *
- * The fields are: virtual time in ms; sender and receiver; origin; tag; number of the payload among the origin's
- * payloads under this tag; length in bytes; digest. Only an equivocator has payloads with numbers above 0.
+ * The fields are: virtual time in ms; sender>receiver; original sender; tag; variant; length in bytes; digest. The
+ * variant is 0, unless the original sender sent different payloads under one tag: these are numbered 0, 1, and so on.
  *
  * The hash covers exactly the content of the lines, so equal hashes mean equal runs. `hashTrace` computes the hash of a
  * run from its lines.
@@ -88,7 +88,7 @@ export class Trace {
   }
 }
 
-/** The end of a trace line, which describes the message and is reused for each delivery. `words` is its 64-bit hash. */
+/** The part of a trace line that is the same for all deliveries of a message. `words` is the 64-bit hash of `text`. */
 export interface TraceEntry {
   readonly text: string
   readonly words: readonly [number, number]

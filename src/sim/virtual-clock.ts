@@ -99,7 +99,7 @@ export class VirtualClock {
 
   /**
    * Returns the clock for one member. Virtual time stands still while a member computes (`hold`). If several members
-   * compute at one instant, they continue in the order of their positions.
+   * compute at one instant, they continue in the order of the member list.
    *
    * @param workMs virtual time that each computation takes. @default 0
    */
@@ -180,7 +180,7 @@ export class VirtualClock {
 
   /**
    * Waits for all computations that members started with `hold` at this instant of virtual time. Then lets the members
-   * continue, in the order of their positions. So the real duration of a computation has no effect on the run.
+   * continue, in the order of the member list. So the real duration of a computation has no effect on the run.
    */
   async #releaseHolds(): Promise<void> {
     const holds = this.#holds

@@ -1,6 +1,6 @@
 /**
- * SHA-256 digests, and canonical JSON, the text from which the digest of a value is computed. Uses plain byte arrays,
- * so callers need no Node.js types.
+ * SHA-256 digests, and canonical JSON, which gives equal values the same text and so the same digest. Uses plain byte
+ * arrays, so callers need no Node.js types.
  */
 import { createHash } from 'node:crypto'
 

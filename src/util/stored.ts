@@ -51,7 +51,7 @@ export function storedVector(bytes: StoredBytes): StoredVector {
   return { length: bytes.byteLength / 4, read: (from, into) => bytes.read(4 * from, bytesOf(into)) }
 }
 
-/** The bytes from..to-1, or fewer at the end. The caller must not write to them. */
+/** Returns the bytes from..to-1, or fewer if `content` ends before `to`. The caller must not write to them. */
 export function readBytes(content: Content, from: number, to: number): Uint8Array {
   if (content instanceof Uint8Array) return content.subarray(from, to)
   const bytes = new Uint8Array(Math.min(to, content.byteLength) - from)

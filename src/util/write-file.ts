@@ -44,7 +44,7 @@ export async function writeFileAtomic(
 /** Error codes that `link()` gives on file systems without hard links, such as exFAT and some network drives. */
 const noLinks = new Set(['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS', 'EINVAL', 'EACCES', 'EMLINK'])
 
-/** Gives `file` the name `path`; the old name may remain. Rejects with EEXIST if `path` exists. */
+/** Hard-links `file` to `path`, or renames it if there are no hard links. Rejects with EEXIST if `path` exists. */
 async function moveToNewPath(file: string, path: string): Promise<void> {
   try {
     // Unlike rename, link fails if the path exists.

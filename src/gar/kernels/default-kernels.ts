@@ -8,8 +8,8 @@ import { simdKernels } from './simd/simd-kernels.ts'
 let byDefault: Kernels | undefined
 
 /**
- * Returns the SIMD kernels with private memory, which are created once for each thread. If the SIMD kernels were not
- * built or cannot run, returns the reference kernels.
+ * Returns this thread's SIMD kernels, which share no memory with other threads. Falls back to the reference kernels if
+ * the SIMD kernels were not built or cannot run.
  */
 export function defaultKernels(): Kernels {
   byDefault ??= simdKernels() ?? referenceKernels

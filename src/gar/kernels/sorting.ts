@@ -22,8 +22,8 @@ export function sortingNetwork(n: number, from = 0, to = n): Int32Array {
 }
 
 /**
- * Maximum number of cached sorting networks. Building a network takes as long as one sort with it, but networks are
- * large: one for a thousand rows has twenty thousand comparators.
+ * Maximum number of cached sorting networks. The cache is small, because a network for a thousand rows has twenty
+ * thousand comparators.
  */
 const maxCached = 8
 const cached: {
@@ -85,8 +85,9 @@ export class BlockSorter {
   }
 
   /**
-   * Returns [n] rows: in each column, row r has the value of rank r, with -0 before 0. Only the requested ranks are
-   * valid. The next call overwrites the rows. Values must be finite. O(n log^2 n) for each column.
+   * Sorts each column in ascending order (-0 before 0), and returns the n rows: row 0 has the smallest values. Only the
+   * rows from..to-1 (see the constructor) are valid, and the next call overwrites them. Values must be finite.
+   * O(n log^2 n) for each column.
    */
   sort(block: readonly Float32Array[]): readonly Float32Array[] {
     const length = block[0]!.length
@@ -99,9 +100,10 @@ export class BlockSorter {
 }
 
 /**
- * Converts the bits of float32 values to signed integers with the same order (-0 before 0), and back. Read as integers,
- * negative floats are in reverse order, so all their bits except the sign are flipped. Integers can be exchanged
- * without a branch, three times as fast as floats.
+ * Converts the bits of float32 values in place to integers that sort in the same order (-0 before 0). A second call
+ * converts them back. Integers can be compared and swapped without a branch, three times as fast as floats.
+ *
+ * Read as integers, negative floats are in reverse order, so all their bits except the sign are flipped.
  */
 function toggleKeys(rows: readonly Int32Array[], length: number): void {
   for (const row of rows) {

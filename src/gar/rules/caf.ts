@@ -13,8 +13,9 @@ export interface CafOptions {
    * - `exact` computes the eigenvector.
    * - `1` estimates it by one step of power iteration from a random vector, exactly as the library byzfl does.
    *
-   * Each round lowers an input's weight according to its deviation, relative to the largest deviation. `exact` ignores
-   * inputs whose weight is already 0. `1` does not, so a single huge outlier keeps the other weights almost unchanged.
+   * The choice also affects outliers. Each round multiplies an input's weight by 1 - (its squared deviation / the
+   * largest squared deviation). With `exact`, an outlier stops counting as the largest once its weight is 0. With `1`
+   * it keeps counting, so one huge outlier leaves all other weights almost unchanged.
    */
   readonly powerIters: 'exact' | '1'
 }

@@ -14,7 +14,7 @@ export interface GeomedOptions {
   readonly nu: number
   /** Maximum number of iterations. */
   readonly T: number
-  /** The iteration ends when no weight changes by more than this fraction of its value. */
+  /** The result is a weighted mean of the inputs. Iteration ends once no weight changes by more than this fraction. */
   readonly ftol: number
 }
 
@@ -57,8 +57,10 @@ function normalize(shares: Float64Array): Float64Array<ArrayBuffer> {
 
 export interface CenteredClippingOptions {
   /**
-   * The starting point v_0. `start` is the vector that the caller gives as `start`, or zero if there is none. `own` is
-   * the caller's own vector.
+   * Where the iteration starts:
+   * - `start`: at the caller's `start` vector, or at zero if there is none.
+   * - `zero`: at zero.
+   * - `own`: at the caller's own vector.
    */
   readonly m0: 'start' | 'zero' | 'own'
   /** Number of iterations. */
@@ -97,8 +99,10 @@ export function centeredclipping({ m0, L, tau }: CenteredClippingOptions): Rule 
 }
 
 /**
- * Performs one iteration of centered clipping on the weights that express the centre v as a sum of the inputs x_i. The
- * new centre is (1 - sum s_i) v + sum s_i x_i, where s_i = min(1, tau / distances[i]) / n.
+ * Performs one iteration of centered clipping. The centre v is a weighted sum of the inputs x_i, so this function takes
+ * and returns only the weights.
+ *
+ * The new centre is (1 - sum s_i) v + sum s_i x_i, where s_i = min(1, tau / distances[i]) / n.
  */
 function nextWeights(weights: Float64Array, distances: Float64Array, tau: number): Float64Array<ArrayBuffer> {
   const n = distances.length

@@ -15,7 +15,7 @@ import {
   type SubsetCost,
 } from './subset-search.ts'
 
-/** Rejects n and f for which MVA could take longer than about one second. */
+/** Rejects n and f for which minimum-variance averaging could take longer than about one second. */
 export const checkMva = limitSubsets('mva', () => 10_000_000)
 
 /**
@@ -47,11 +47,13 @@ function pairwiseSum(distances: Float64Array, n: number, subset: readonly number
 }
 
 /**
- * The sum of the squared distances within a subset, with a lower bound for incomplete subsets.
+ * Returns the cost that minimum-variance averaging minimises: the sum of the squared distances within a subset.
  *
- * Suppose that the subset still needs r positions. Each new position adds its distances to the chosen positions. It
- * also adds at least half the sum of the distances to its r-1 nearest neighbours. The bound is the present sum plus the
- * r smallest of these additions.
+ * For a subset that still lacks r vectors, the cost is a lower bound, which lets the search skip hopeless subsets. Each
+ * candidate vector would add at least:
+ * - its distances to the vectors already chosen, and
+ * - half its distances to its r-1 nearest neighbours (half, so that no pair counts twice).
+ * The bound is the sum so far plus the additions of the r cheapest candidates.
  */
 function pairwiseCost(distances: Float64Array, n: number, size: number): SubsetCost {
   /** nearest[j * n + r]: the sum of the r smallest distances from position j to other positions. */
@@ -155,8 +157,8 @@ function eigenvalueCost(distances: Matrix, size: number): SubsetCost {
 }
 
 /**
- * A lower bound of the largest eigenvalue of the matrix M = `gram`: v.Mv / v.v for a vector v after a few power steps.
- * The steps stop as soon as the bound exceeds `limit`.
+ * Returns a cheap lower bound on the largest eigenvalue of `gram`, from up to four steps of power iteration. Stops
+ * early once the bound exceeds `limit`.
  */
 function eigenvalueLowerBound(gram: Matrix, limit: number): number {
   let quotient = 0

@@ -79,8 +79,8 @@ export interface Graph {
 }
 
 /**
- * Returns whether the graph, without the `removed` vertices ([n], 1 if removed), has a vertex cover of at most `budget`
- * vertices.
+ * Returns whether at most `budget` vertices suffice to touch every edge of the graph (a vertex cover). Vertices that
+ * are marked with 1 in `removed`, [n], are ignored, and so are their edges.
  *
  * The search is exact. It branches on the vertex of highest degree: either that vertex is in the cover, or all its
  * neighbours are. If no vertex has degree 3 or more, there is at most one branch for each cycle. The search visits at

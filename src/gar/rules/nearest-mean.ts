@@ -28,8 +28,7 @@ export function rowAsPoint(position: number, rows: number): Point {
  *
  * - Formula: the mean of the n-f inputs with the smallest norm. Of equal norms the lowest position wins.
  * - Cost: O(n d).
- * - Bound: n >= 2f+1. The rule accepts every vector that is shorter than the longest honest input, even a reversed
- *   gradient.
+ * - Bound: n >= 2f+1. The rule looks only at norms, so it accepts even a reversed gradient that is short enough.
  * - Source: Gupta, Liu, Vaidya, "Byzantine fault-tolerant distributed machine learning using stochastic gradient
  *   descent and norm-based comparative gradient elimination", 2020.
  */

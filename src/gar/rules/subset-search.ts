@@ -5,10 +5,10 @@
 import { garError } from '../errors.ts'
 import { smallestPositions } from './positions.ts'
 
-/** Computes the cost of a subset incrementally, as positions are added. Adding a position must never lower the cost. */
+/** Computes the cost of a subset of the vectors, as they are added one by one. Adding must never lower the cost. */
 export interface SubsetCost {
   /**
-   * Adds `position` to the subset. Positions must be added in ascending order.
+   * Adds the vector with index `position` to the subset. Indices must be added in ascending order.
    *
    * Returns the exact cost once the subset has its full size, and until then a lower bound on the final cost. To save
    * work, it may return early with any lower bound that exceeds `limit`.
@@ -25,8 +25,10 @@ export interface SubsetCost {
 const relativeTolerance = 1e-12
 
 /**
- * Returns the cheapest subset of `size` positions from 0..n-1, in ascending order. Ties go to the lexicographically
- * first subset. `atMost` must be the cost of some known subset of this size; a lower value speeds up the search.
+ * Returns the cheapest subset of `size` indices from 0..n-1, in ascending order. Ties go to the lexicographically first
+ * subset.
+ *
+ * @param atMost the cost of some known subset of this size; a lower value speeds up the search
  */
 export function cheapestSubset(n: number, size: number, cost: SubsetCost, atMost: number): readonly number[] {
   const chosen: number[] = []
@@ -53,8 +55,8 @@ export function cheapestSubset(n: number, size: number, cost: SubsetCost, atMost
 }
 
 /**
- * Returns one candidate subset per row: the positions of the `size` rows nearest to it. The best of these candidates is
- * usually close to the optimal subset.
+ * Returns, for each vector, the indices of the `size` vectors nearest to it. The best of these subsets is usually close
+ * to the optimal one.
  */
 export function neighborhoodsOf(distances: Float64Array, n: number, size: number): number[][] {
   return Array.from({ length: n }, (_, i) => smallestPositions(distances.subarray(i * n, (i + 1) * n), size))

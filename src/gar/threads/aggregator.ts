@@ -22,8 +22,8 @@ export const maxThreads = 64
 export const fewValues = 2 ** 20
 
 /**
- * Number of pages (256 MiB) reserved for the scratch memory of the kernels. A kernel that cannot allocate memory ends
- * its thread, and the pool then stops all other threads.
+ * WebAssembly pages (256 MiB) that vectors may not occupy, so that the kernels have room for temporary data. A kernel
+ * that runs out of memory would stop all threads.
  */
 const sparePages = 2 ** 12
 
@@ -183,7 +183,7 @@ class ThreadedAggregator implements Aggregator {
     return result
   }
 
-  /** Prevents the release of vectors in the arena until the caller calls the returned function. */
+  /** Keeps a call's vectors in shared memory from being freed, until the returned function is called. */
   #beginUse(inputs: readonly Float32Array[], into: Float32Array | undefined): () => void {
     const addresses = inputs.flatMap((vector, position) =>
       this.#arena.contains(vector) ? [this.#addressOf(vector, position)] : [],

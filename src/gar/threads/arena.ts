@@ -15,7 +15,7 @@ export const alignment = 64
 const pageBytes = 2 ** 16
 /** The limit of 32-bit addresses: 4 GiB. Reserved pages cost no memory until they are used. */
 const maxPages = 2 ** 16
-/** Minimum growth of the memory, in pages (16 MiB). Each growth creates another buffer object. */
+/** The memory grows by at least this many pages (16 MiB), so that it rarely has to grow. */
 const growthPages = 256
 
 interface AllocatedBlock {
@@ -41,7 +41,7 @@ export class Arena {
   readonly memory: SharedMemory
   readonly #free = new FreeList()
   readonly #blocks = new Map<number, AllocatedBlock>()
-  /** All buffer objects that the memory has had. Views of older buffer objects remain valid. */
+  /** Every buffer object that the memory has had. Growing creates a new one, but views of the old ones stay valid. */
   readonly #buffers = new WeakSet<ArrayBufferLike>()
   readonly #maxPages: number
   #usedBytes = 0
@@ -84,7 +84,7 @@ export class Arena {
     this.#freeIfUnused(address, block)
   }
 
-  /** Keeps a block allocated, even if it is released, until `endUse` has been called as often as `beginUse`. */
+  /** Marks a block as in use: `release` does not free it until the matching `endUse`. Uses may overlap. */
   beginUse(address: number): void {
     const block = this.#blocks.get(address)
     if (block !== undefined) block.uses++

@@ -10,7 +10,7 @@ import { type Kernels, type Rows, stripeLength } from '../kernels/kernels.ts'
  */
 const maxStripesAtOnce = 16
 
-/** The data passed to a thread when it starts. Apart from the shared memory, it is plain data. */
+/** The data passed to a thread when it starts. */
 export interface ThreadSetup {
   readonly memory: SharedMemory
   readonly kernels: Kernels['name']
@@ -29,7 +29,7 @@ export interface Job {
   readonly checked: boolean
   /** For each vector, the address of the range of coordinates that this job processes. */
   readonly rows: readonly number[]
-  /** The addresses of the bitmaps of present coordinates, for rules that need them. */
+  /** For each vector, the address of a bitmap that marks which coordinates arrived. Only some rules need this. */
   readonly valid: readonly number[] | undefined
   /** Number of coordinates of each vector that this job processes. */
   readonly length: number

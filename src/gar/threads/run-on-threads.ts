@@ -1,6 +1,6 @@
 /**
- * Runs a plan on a pool of threads. The result has the same bits as the result of `runPlan` (gar/run.ts). It does not
- * depend on which thread processed which stripe.
+ * Runs a rule's plan (its passes over the vectors) on a pool of threads. However the threads divide the coordinates,
+ * the result has the same bits as that of `runPlan` (gar/run.ts).
  */
 import { notFiniteError } from '../inputs.ts'
 import { stripeLength } from '../kernels/kernels.ts'
@@ -24,15 +24,15 @@ const visitedWindowBytes = 2 ** 25
 /** Maximum memory in bytes for the partial sums of one job. Each stripe of 8,192 coordinates has its own sums. */
 const maxSumsBytes = 2 ** 24
 /**
- * The threads get their work in batches, sized for at least this many stripes (8,192 coordinates each) per thread. With
- * smaller batches the load is less even, so threads wait longer for the slowest one.
+ * A batch of work should give each thread at least this many stripes (ranges of 8,192 coordinates). Smaller batches
+ * divide less evenly, so threads wait longer for the slowest one.
  */
 const minStripesPerThread = 4
 
 export interface RunOnThreadsOptions extends PreparedRun {
   readonly arena: Arena
   readonly pool: WorkerPool
-  /** A vector in the arena that receives the result. @default a new ordinary array */
+  /** A vector in the threads' shared memory that receives the result. @default a new ordinary array */
   readonly into?: Float32Array | undefined
   /**
    * Window size in bytes, summed over all vectors. A window is the range of coordinates that the threads process at a
@@ -43,7 +43,7 @@ export interface RunOnThreadsOptions extends PreparedRun {
 }
 
 /**
- * Computes the result of a plan: [n][d] to [d]. Vectors in the arena must stay allocated until the promise settles.
+ * Computes the result of a plan: [n][d] to [d]. Do not free the vectors before the promise settles.
  *
  * @throws GAR_NOT_FINITE, AGGREGATOR_MEMORY_FULL, AGGREGATOR_WORKER_DIED, AGGREGATOR_CLOSED
  */

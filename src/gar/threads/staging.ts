@@ -16,7 +16,7 @@ export interface Window {
 
 /** A vector or bitmap that the threads read one slice (`Window`) at a time. */
 export interface Row {
-  /** Returns the address of a window in shared memory. Copies the window there if necessary. */
+  /** Returns the address of the slice `window` in shared memory. Copies the slice there if necessary. */
   placeOf(window: Window): number
 }
 
@@ -24,8 +24,8 @@ export interface StagingOptions {
   /** The largest number of coordinates in a `Window`, the slice of a vector that is copied at once. */
   readonly windowLength: number
   /**
-   * If true, the copy of each whole vector stays in shared memory for later passes. If false, only two slices of each
-   * vector are there at a time.
+   * If true, vectors stay in shared memory once they are copied, so reading them again needs no second copy. If false,
+   * shared memory holds only two slices of each vector at a time.
    */
   readonly keep: boolean
 }

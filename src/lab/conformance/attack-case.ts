@@ -85,10 +85,7 @@ function requireParameters(one: Case, values: Readonly<Record<string, number>>, 
 
 const shortNames: Readonly<Record<string, string>> = { brute: 'mda' }
 
-/**
- * Returns a function that aggregates as the attacked members do: with the pre-aggregators, the rule and the f of the
- * case.
- */
+/** Returns the aggregation that the attack tries to defeat. The test case gives its rule, pre-aggregators and f. */
 function attackedRule(one: Case): Aggregate {
   const named = readParameter(one, 'agg', z.string())
   const rule = shortNames[named] ?? named

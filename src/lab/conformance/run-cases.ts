@@ -93,7 +93,12 @@ async function answerTo(one: Case, runner: RuleRunner): Promise<Answer> {
   return result
 }
 
-/** The result of a case: one vector, a pre-aggregator's output vectors, or a list of the attack ALIE's factors z. */
+/**
+ * The result of a case. It is one of:
+ * - a rule's or an attack's vector;
+ * - a pre-aggregator's vectors;
+ * - values of z, the number of standard deviations by which the attack ALIE shifts the mean.
+ */
 export type Answer = Float32Array | readonly Float32Array[] | readonly number[]
 
 /** The default tolerance. It covers the error of rounding a float64 result to float32 once. */

@@ -17,7 +17,7 @@ export const builtInModels: Readonly<Record<string, BuiltInRow>> = {
 }
 
 export interface BuiltInModel {
-  /** An example task, for measurements without data. */
+  /** Typical inputs and outputs, for building the model when there is no data set. */
   readonly example: ModelTask
   /**
    * Returns the model for a task. The seed determines the first weights.

@@ -4,13 +4,10 @@ import type { ParameterSet, ParameterValues } from '../../util/parameter.ts'
 import { modelError } from '../errors.ts'
 import type { ModelWriter } from './model-writer.ts'
 
-/** The inputs and outputs that a model needs to fit the data. */
+/** The inputs and outputs that a model must have for a given data set. */
 export interface ModelTask {
   readonly inputs: readonly TensorSpec[]
-  /**
-   * How many numbers the model predicts for each sample or token. This is the number of classes, or 1 for a
-   * quantity.
-   */
+  /** How many numbers the model predicts for each sample or token: the number of classes, or 1 for regression. */
   readonly outputs: number
 }
 
@@ -18,7 +15,7 @@ export interface BuiltInRow {
   /** A description of the model's purpose, in one line. */
   readonly about: string
   readonly parameters: ParameterSet
-  /** An example task, for measurements without data. */
+  /** Typical inputs and outputs, for building the model when there is no data set. */
   readonly example: ModelTask
   /** Whether the model predicts for each token of a sample, as a language model does. @default false */
   readonly predictsEachToken?: boolean
@@ -29,10 +26,7 @@ export interface BuiltInRow {
   write(writer: ModelWriter, values: Readonly<Record<string, unknown>>, task: ModelTask): string
 }
 
-/**
- * Creates a row for the table of built-in models. The type of the `values` passed to `write` is inferred from
- * `parameters`.
- */
+/** Defines a built-in model for the table in `built-in-models.ts`. */
 export function builtIn<P extends ParameterSet>(
   about: string,
   parameters: P,

@@ -24,17 +24,16 @@ export interface TrialLimits {
 
 export interface TrialOptions extends TrialLimits {
   readonly signal?: AbortSignal | undefined
-  /** The module that the process runs. It must call `serveTrials`. @default `trial-process` */
+  /** The entry point of the child process. It must call `serveTrials`. @default `trial-process` */
   readonly module?: URL
 }
 
 /**
- * Computes the gradient of `task` with each engine, and returns a result for each engine. If an engine ends the
- * process or exceeds a limit, its result is a `TrialFailure`. The remaining engines are then measured in a new
- * process.
+ * Computes the gradient of `task` with each engine, in a child process. Returns one result for each engine. An engine
+ * that crashes or exceeds a limit gets a `TrialFailure`, and the remaining engines run in a new process.
  *
- * @param engines the gradients of all engines are compared with the gradient of the first engine
- * @throws MODEL_TRIAL_DIED if the first engine ends the process or exceeds a limit
+ * @param engines the first engine is the reference: the other engines' gradients are compared with its gradient
+ * @throws MODEL_TRIAL_DIED if the first engine crashes or exceeds a limit
  * @throws MODEL_ENGINE_FAILED if the first engine cannot compute the gradient
  */
 export async function runTrials(

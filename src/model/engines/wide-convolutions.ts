@@ -23,7 +23,10 @@ const maxPositions = 256
 /** The size limit for the temporary matrix of a widened ConvTranspose, in elements (4 MiB). */
 const maxProduct = 2 ** 20
 
-/** Returns a graph that computes the same outputs. Graphs with inputs of variable size are returned unchanged. */
+/**
+ * Speeds up convolutions of small images, by merging the images of a batch into one wide image. The returned graph
+ * computes the same outputs. A graph with inputs of variable size is returned unchanged.
+ */
 export function widenConvolutions(graph: Graph): Graph {
   const isFixed = graph.inputs.every(({ shape }) => shape?.every((size) => typeof size === 'number'))
   if (!isFixed || !graph.nodes.some(isConvolution)) return graph

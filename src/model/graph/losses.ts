@@ -36,7 +36,7 @@ const defaultIgnore = -100
 /**
  * Adds the loss to the graph and returns it as a scalar value.
  *
- * @param addTarget adds the input for the targets to the graph
+ * @param addTarget creates the graph input that receives the targets, such as class labels
  * @throws MODEL_LOSS_MISMATCH
  */
 export function lossOf(

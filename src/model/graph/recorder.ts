@@ -36,12 +36,12 @@ export interface Step {
 /** The ONNX opset of the recorded graphs. */
 const opset = 18
 /**
- * The largest size of all values together, in bytes. Without a limit, a single Expand in an untrusted file
- * could request terabytes.
+ * The maximum total size of a graph's tensors, in bytes. Without a limit, a single `Expand` operation in an untrusted
+ * ONNX file could request terabytes.
  */
 const defaultMaxBytes = 2 ** 36
 const maxSteps = 200_000
-/** Constant folding applies only to values with at most this many elements. */
+/** Operations on constants are computed during recording, but only for tensors with at most this many elements. */
 const maxKnownNumbers = 4096
 
 /** Whether the operation needs a name for every output, even unused ones. Without these names ONNX Runtime crashes. */
@@ -113,7 +113,7 @@ export class Recorder {
     return this.constant({ type, shape, data } as unknown as Tensor)
   }
 
-  /** Writes an operation and returns its outputs. */
+  /** Adds an operation to the graph, and returns its outputs. */
   record(
     operation: string,
     inputs: readonly (Value | undefined)[],

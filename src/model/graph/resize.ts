@@ -2,7 +2,7 @@
  * The operation Resize (https://onnx.ai/onnx/operators/onnx__Resize.html), expressed by matrix products.
  *
  * Every mode of Resize is linear and works on one axis after the other. Along an axis, the output is y = A x,
- * where x is the input. `A[i][j]` is the weight of input number `j` in output number `i`.
+ * where x is the input. `A[i][j]` is the weight of input element `j` in output element `i`.
  */
 import { graphError } from './errors.ts'
 import { type Attributed, floatOf, intOf, stringOf } from './graph.ts'
@@ -11,13 +11,12 @@ import type { Call } from './shapes.ts'
 export interface AxisMatrix {
   readonly axis: number
   /**
-   * The transpose of the matrix A in y = A x, in row-major order. It has a row for each input number and a
-   * column for each output number.
+   * The interpolation weights, in row-major order. Entry [j][i] is the weight of input element j in output element i.
    */
   readonly matrix: Float32Array
 }
 
-/** The largest number of elements of a matrix. This is enough to double an axis of size 4,096. */
+/** The maximum number of elements in the matrix that resizes one axis. Enough to resize from 4,096 to 8,192. */
 const maxMatrixSize = 2 ** 25
 
 /** Returns a matrix for each axis that Resize changes. `from` and `to` are the shapes of the input and the output. */
@@ -54,7 +53,7 @@ interface Stretch {
   readonly scale: number
 }
 
-/** Converts a position in the output to a position in the input. The result can lie between two input numbers. */
+/** Maps an output index to its place in the input, along one axis. The result can be a fraction, such as 2.5. */
 function sourceOf(node: Attributed, output: number, { size, wanted, scale }: Stretch): number {
   const mode = stringOf(node, 'coordinate_transformation_mode', 'half_pixel')
   const centre = Math.fround((output + 0.5) / scale) - 0.5
@@ -65,7 +64,7 @@ function sourceOf(node: Attributed, output: number, { size, wanted, scale }: Str
   throw graphError({ code: 'MODEL_ONNX_UNSUPPORTED', reason: `Resize with coordinates of the kind ${mode}` })
 }
 
-/** Returns the indices of the input numbers near the position `place`, each with its weight in the output. */
+/** Returns the input indices and weights that interpolate the value at `place`, which can be a fraction. */
 function weightsOf(node: Attributed, place: number, size: number): [input: number, weight: number][] {
   const mode = stringOf(node, 'mode', 'nearest')
   if (mode === 'nearest') return [[nearest(stringOf(node, 'nearest_mode', 'round_prefer_floor'), place), 1]]

@@ -1,8 +1,8 @@
 /**
  * Computes the shape and type of every operation's outputs while the graph is built.
  *
- * A graph is built for one batch size, so all sizes are known numbers. The table `rules` contains the
- * operations that `builder.ts` writes. `translate.ts` expresses all other operations by these operations.
+ * A graph is built for one batch size, so all sizes are known numbers. Only basic operations are covered, because
+ * `translate.ts` first rewrites all others as combinations of basic ones.
  */
 import { graphError } from './errors.ts'
 import { type Attributes, type ElementType, elementTypes, intOf, intsOf, sizeOf, stringOf } from './graph.ts'
@@ -44,7 +44,7 @@ type ShapeRule = (call: Call, ...inputs: Value[]) => Kind | readonly Kind[]
 /**
  * Returns the type and shape of each output of an operation.
  *
- * @throws MODEL_SHAPE_MISMATCH, MODEL_SHAPE_UNKNOWN, and MODEL_OPERATION_UNKNOWN for operations without a rule
+ * @throws MODEL_SHAPE_MISMATCH, MODEL_SHAPE_UNKNOWN, and MODEL_OPERATION_UNKNOWN for an unsupported operation
  */
 export function kindsOf(call: Call): readonly Kind[] {
   const { operation, layer, inputs } = call
@@ -64,7 +64,7 @@ function mismatch({ operation, layer, inputs }: Call, reason: string): never {
 }
 
 /**
- * Returns the elements of an input that determines the shape of the output.
+ * Returns the elements of an input that must be known in advance, such as the target shape of a Reshape.
  *
  * @throws MODEL_SHAPE_UNKNOWN if the elements are known only when the graph runs
  */
@@ -302,10 +302,7 @@ export interface AxisSlice {
   readonly count: number
 }
 
-/**
- * Returns the kept positions for each axis that the operation Slice shortens. All positions lie inside the
- * tensor.
- */
+/** Returns the indices that a Slice operation keeps along each sliced axis, clamped to the size of the tensor. */
 export function slicesOf(call: Call): AxisSlice[] {
   const [x, starts, ends, axes, steps] = call.inputs
   if (x === undefined || starts === undefined || ends === undefined)

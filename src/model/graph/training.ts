@@ -5,11 +5,11 @@
  * |---|---|
  * | `input/NAME` | an input of the model |
  * | `target` | the targets, unless the model computes its own loss |
- * | `offsets` | numbers that are added to the outputs of the classes before the loss; only with `hasOffsets` |
- * | `parameter/NAME` | an initializer in `trained` or `fed`. Other initializers are constants of the graph |
+ * | `offsets` | one number for each class, added to its logit before the loss; only with `Task.hasOffsets` |
+ * | `parameter/NAME` | a weight tensor listed in `Task.trained` or `Task.fed`. All others are constants |
  * | `loss`, `output` | the loss, and the first output of the model |
  * | `gradient/NAME` | the gradient of the loss with respect to a parameter |
- * | `statistic/NAME` | a running statistic of batch normalisation after this step; only with `updatesStatistics` |
+ * | `statistic/NAME` | a new running mean or variance of batch normalisation; only with `Task.updatesStatistics` |
  */
 import { Builder } from './builder.ts'
 import { differentiate } from './differentiate.ts'
@@ -29,11 +29,9 @@ export interface Task {
    * @default false
    */
   readonly hasOffsets?: boolean
-  /** Names of the initializers that are trained. */
+  /** Names of the weight tensors (ONNX initializers) to train. */
   readonly trained: ReadonlySet<string>
-  /**
-   * Names of frozen initializers that the caller passes to each run. All other frozen initializers become constants.
-   */
+  /** Names of frozen weight tensors that become inputs of the graph. All other frozen tensors become constants. */
   readonly fed?: ReadonlySet<string>
   /** Whether Dropout is active. @default true */
   readonly dropout?: boolean
@@ -87,8 +85,8 @@ export function trainingGraph(model: Graph, task: Task): TrainingGraph {
 }
 
 /**
- * Returns the graph for evaluation. It computes the loss and the output, with stored statistics and without
- * dropout.
+ * Returns the graph for evaluation, which computes the loss and the output. Dropout is off, and batch normalisation
+ * uses its stored statistics.
  */
 export function evaluationGraph(model: Graph, task: Task): Graph {
   const { b, output } = forward(model, { ...task, dropout: false, batchStatistics: false })

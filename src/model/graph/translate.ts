@@ -33,8 +33,8 @@ export function translate(layer: Layer): readonly Value[] {
 }
 
 /**
- * Returns an operation's list of integers, such as its axes. Reads the input with the index `input`, or else
- * `attribute`, where older ONNX versions keep the list.
+ * Returns an operation's list of integers, such as its axes. Newer ONNX versions pass the list as `inputs[input]`, and
+ * older versions as the attribute named `attribute`.
  */
 function listOf({ b, inputs, ...layer }: Layer, input: number, attribute: string): Value | undefined {
   const list = intsOf(layer, attribute)

@@ -10,10 +10,7 @@ export const trainerVersion = 1
 /** Maximum number of parameters in a script's model. That many take 2 GB, the limit for a single read or write. */
 export const maxTrainerParameters = 500_000_000
 
-/**
- * The longest line that medoid reads, in characters. This is enough for the message `hello` of a model with about
- * 50,000 tensors.
- */
+/** The longest line that medoid reads, in characters. It lets a script's first message list about 50,000 tensors. */
 export const maxMessageLength = 8 * 1024 * 1024
 
 const tensor = z.object({

@@ -27,8 +27,9 @@ export interface TrainerOptions {
    */
   readonly timeoutMs?: number | undefined
   /**
-   * The pause before the first restart.
-   * @default a second
+   * How long to wait before restarting a script that has failed. The pause doubles with each failure in a row, up to a
+   * minute.
+   * @default one second
    */
   readonly pauseMs?: number | undefined
   readonly log: Log

@@ -7,7 +7,7 @@ export interface Curve {
   readonly label: string
   /** The points of the curve, sorted by step. Each has a value for the plotted metric. */
   readonly points: readonly Pick<CurvePoint, 'step' | 'figures'>[]
-  /** The name of a CSS variable. */
+  /** The name of the CSS variable that holds the curve's colour. */
   readonly colour: string
   /** Lengths of dashes and gaps, in pixels. */
   readonly dash: readonly number[]
@@ -16,7 +16,7 @@ export interface Curve {
 export interface PlotContent {
   readonly curves: readonly Curve[]
   readonly metric: string
-  /** The axis reaches at least to this step. */
+  /** The x-axis extends at least to this step. */
   readonly steps: number
 }
 

@@ -53,7 +53,7 @@ async function requestDialBack(connection: Connection, own: Multiaddr): Promise<
   })
 }
 
-/** Answers requests for a dial-back. Dials end when `closing` aborts. */
+/** Dials peers back that ask whether they are reachable. Pending dials are cancelled when `closing` aborts. */
 export function answerDialBacks(node: Libp2p, closing: AbortSignal): Promise<void> {
   const usage = new Usage()
   const answer = async (stream: Stream, { remoteAddr, remotePeer }: Connection) => {

@@ -112,8 +112,10 @@ async function receiveAddress(stream: Stream, circuit: Connection, signal: Abort
 }
 
 /**
- * Dials `theirs` from the local port of `own`. In a hole punch both members dial, so `direction` decides whether this
- * peer initiates the handshake (`outbound`) or responds to it (`inbound`).
+ * Dials the other member's address, `theirs`, from the port in this peer's address, `own`.
+ *
+ * @param direction `outbound` if this peer starts the handshake, `inbound` if it responds. The caller must choose,
+ *   because in a hole punch both members dial
  */
 async function dialFrom(
   node: Node,

@@ -30,7 +30,7 @@ interface Yamux {
 
 const yamuxOf = (connection: Connection): Yamux => Reflect.get(connection, 'muxer')
 
-/** The socket, WebSocket or circuit below the encryption of `connection`. */
+/** Returns the raw transport that carries `connection`: a TCP socket, a WebSocket or a relay circuit. */
 export function transportOf(connection: Connection): MultiaddrConnection {
   return Reflect.get(connection, 'maConn')
 }

@@ -40,10 +40,10 @@ export interface Link {
 const probeIntervalMs: Milliseconds = 3_000
 const keptProbes = 20
 
-/** The probes of one connection. */
+/** Pings one connection, and keeps the recent results. */
 class Probes {
   readonly since = systemClock.now()
-  /** When the last answered probe was sent. */
+  /** The time at which the latest successful ping was sent. */
   aliveAt: Milliseconds = 0
   /** The last round trips, oldest first. A lost probe is undefined. */
   results: readonly (Milliseconds | undefined)[] = []

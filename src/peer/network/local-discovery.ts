@@ -23,7 +23,7 @@ const searchIntervalMs: Milliseconds = 1_000
  */
 const memberIntervalMs: Milliseconds = 3_600_000
 
-/** The name of a swarm's service. It does not reveal the swarm's id. */
+/** The mDNS service name of a swarm. It contains only a hash of the swarm's id, so it does not reveal the id. */
 function serviceOf(swarmId: string): string {
   return `_medoid-${toHex(sha256(Buffer.from(swarmId))).slice(0, 8)}._udp.local`
 }

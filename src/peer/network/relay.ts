@@ -3,7 +3,8 @@
  * the relay on a `hop` stream, the relay asks the target on a `stop` stream, and then copies bytes between the two.
  * Source and target run Noise over the circuit, so the relay can only delay or end it.
  *
- * Membership replaces reservations: every member relays between the members to which it is directly connected.
+ * Unlike in the specification, a target need not reserve a slot: every member relays between the members to which it is
+ * directly connected.
  * docs/NETWORKS.md says why `@libp2p/circuit-relay-v2` is not used.
  */
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
@@ -37,8 +38,8 @@ type Leg = typeof hop
 
 const statusOk = 100
 /**
- * A member is allowed processor time in proportion to its relayed bytes. Each read counts as at least this many bytes,
- * because even a short read has a fixed cost.
+ * Each piece of relayed data counts as at least this many bytes when a member is granted processor time for it. Even a
+ * tiny piece takes a fixed time to handle.
  */
 const minCountedBytes = 8 * 1024
 
@@ -49,7 +50,7 @@ export interface RelayOptions {
   readonly work: WorkBudget
 }
 
-/** The relayed connections (circuits) between one directly connected member and one other member. */
+/** The relayed connections (circuits) from one member to another, tracked to limit their number and rate. */
 interface Pair {
   readonly usage: Usage
   /** Oldest first. */

@@ -1,4 +1,7 @@
-/** Accepts WebSockets, with or without TLS. Each socket counts as a pending handshake as soon as it connects. */
+/**
+ * Accepts WebSockets, with or without TLS. Each socket goes to libp2p as soon as TCP connects, so the limits on pending
+ * handshakes also cover the TLS and HTTP handshakes.
+ */
 import { once } from 'node:events'
 import { createServer as createHttpServer } from 'node:http'
 import { type BlockList, createServer, type Server, type Socket } from 'node:net'

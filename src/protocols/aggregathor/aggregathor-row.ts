@@ -18,8 +18,8 @@ import {
 } from './fill.ts'
 
 /**
- * The size of a chunk. The default fits into one Ethernet frame, and the maximum into the largest datagram. The size
- * must be a multiple of 8, so that chunks stay aligned.
+ * The size in bytes of the chunks into which a gradient is cut for lossy transport. The default fits into one Ethernet
+ * frame, and the maximum into the largest datagram. The size must be a multiple of 8, so that chunks stay aligned.
  */
 const chunkBytes: Parameter<number> = {
   default: '1200',

@@ -1,15 +1,11 @@
 /**
- * Applies the swarm's rule to the workers' gradients, slice by slice. A slice has vectors for a range of coordinates,
- * one from each worker with usable values there.
+ * Applies the swarm's rule to gradients of which parts may be lost. The rule runs separately on each slice: a range of
+ * coordinates, with the values that are available for it.
  *
- * Of n workers at most f are attackers, and a missing worker counts as an attacker. So if a slice has m vectors, at
- * most f - (n - m) of them are forged.
- *
- * The rule runs with the largest number of attackers, up to f, that it tolerates among m vectors. This number is at
- * least f - (n - m): if the rule's bound is n >= a f + b for constants a >= 1 and b, then m >= a (f - (n - m)) + b.
- *
- * If a slice has fewer than n - f vectors, more than f workers are missing. The rule then skips this slice, and the
- * aggregate is 0 there.
+ * Assumes that attackers and missing workers together are at most f. If k workers are missing from a slice:
+ * - k <= f: at most f - k attackers remain. The rule is set to tolerate as many attackers as it can, up to f. That is
+ *   at least f - k, because each missing vector lowers a rule's tolerance by at most one.
+ * - k > f: the slice is skipped, and the aggregate is 0 there.
  */
 import { combineGathered } from '../../agreement/combine-gathered.ts'
 import { fallbackRule } from '../../agreement/guard.ts'
@@ -31,9 +27,7 @@ export interface AggregateOptions {
 export interface SliceAggregate {
   /** The aggregate, [d]. It is 0 in coordinates for which too few values arrived. */
   readonly vector: Float32Array
-  /**
-   * Whether trimmed mean replaced the rule in some slice, because too few vectors arrived for the rule even with f = 0.
-   */
+  /** True if some coordinates had too few values to run the rule at all, so that trimmed mean was used there. */
   readonly isFallback: boolean
 }
 

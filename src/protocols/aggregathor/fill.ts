@@ -14,8 +14,8 @@ import { seededRandom } from '../../util/prng.ts'
 import { type Chunking, chunkCount, chunkRange, fillGaps, type PartialVector, type Range } from './chunks.ts'
 
 /**
- * The ways to handle a vector with lost chunks. `stale`, which fills gaps with the worker's earlier values, is the
- * default, because the other two can discard a whole vector for one lost chunk.
+ * The ways to handle a vector with lost chunks. The default, `stale`, fills gaps with the worker's earlier values. The
+ * other two can discard a whole vector because of one lost chunk.
  */
 export const fillPolicies = ['stale', 'nan', 'drop-vector'] as const
 export type FillPolicy = (typeof fillPolicies)[number]

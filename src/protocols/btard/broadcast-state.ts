@@ -115,8 +115,10 @@ export class BroadcastState {
 
   /**
    * Returns this member's proposal: for each sender, the payload digest that at least n - 2f members reported in
-   * `round`, or else `absent`. The threshold ensures that all honest members propose a digest that n - f honest members
-   * reported.
+   * `round`, or else `absent`.
+   *
+   * Why n - 2f: if any member has seen n - f reports of a digest, at least n - 2f of them are honest. These reports
+   * reach all honest members, which then propose the same digest.
    */
   proposeView(round: number): View {
     const { members, f } = this.#group

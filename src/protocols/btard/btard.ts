@@ -8,7 +8,9 @@
  * Guarantees:
  *   Honest models are bit-identical after each step. No honest peer is banned.
  *   A step is applied, or it bans at least one attacker and leaves the model unchanged. So at most f steps are refused.
- * How, at each step: public randomness r from the previous step draws m validators. The other c peers are contributors.
+ * Terms: in each step, m peers are validators, which check the others' work. The other c peers are contributors, which
+ *   compute gradients. Each gradient is cut into c parts. Column j is the aggregate of all contributors' parts j.
+ * How, at each step: a random value r, which all peers know from the previous step, selects the validators.
  *   1. Contributors compute the gradient of the batch that r assigns, and cut it into c parts. All peers draw a nonce.
  *      Everybody publishes the hashes of its parts and of its nonce.
  *   2. Contributors send part j to contributor j, the owner of column j.
@@ -76,9 +78,9 @@ export interface BtardOptions extends RunOptions, ColumnLimits {
 /**
  * Runs BTARD at this peer.
  *
- * @param learner must compute the same gradients at every peer, so that peers can check each other. So all peers need
- *   the same data, model, seed and `member` option. A gradient may depend only on the model and the batch number, which
- *   rules out momentum.
+ * @param learner peers check each other by recomputing gradients, so all peers must create their learners with the same
+ *   data, model, seed and `member` option. A gradient may depend only on the model and the batch number, so momentum is
+ *   not allowed.
  * @throws AGREEMENT_BTARD_*, AGREEMENT_DIVERGED, AGREEMENT_WRONG_POLICY
  */
 export async function* btard(
@@ -93,8 +95,8 @@ export async function* btard(
   const schedule = new BroadcastSchedule(mesh, membership, timer, { ...options, deadlineMs })
   let randomness = initialRandomness(membership.active)
   /**
-   * Number of gradients that every peer recomputed to verify the previous step. This work delays the current step's
-   * hashes, so peers must wait longer for each other.
+   * Number of gradients that every peer recomputed to verify the previous step. This work delays the start of the
+   * current step, so peers must wait longer for each other.
    */
   let recomputed = 0
 

@@ -1,13 +1,14 @@
 /**
- * CenteredClip, iterated to its fixed point (Karimireddy, He, Jaggi, "Learning from History for Byzantine Robust
- * Optimization", ICML 2021), and the scalars by which all peers can check a result without its inputs.
+ * CenteredClip, a robust mean (Karimireddy, He, Jaggi, "Learning from History for Byzantine Robust Optimization", ICML
+ * 2021), and a way for peers to check its result without seeing all inputs.
  *
- * For input vectors x_i and a fixed point v, the clipped differences x_i - v sum to zero. The inner products of these
- * differences with any direction z also sum to zero. For a wrong v, the products almost surely do not sum to zero if z
- * is drawn after v was published.
+ * The correct result v is the point at which the clipped differences x_i - v of all inputs x_i sum to zero. To check v:
+ * 1. After v is published, the peers draw a random direction z.
+ * 2. The sender of each x_i publishes one number: the inner product of its clipped difference with z.
+ * 3. These numbers sum to zero if v is correct. For a wrong v, they almost surely do not.
  *
  * All machines compute identical bits, because only additions, multiplications, divisions and square roots are used, in
- * a fixed order. The rule `centeredclipping` of gar differs: it takes a given number of iterations from a given start.
+ * a fixed order. Unlike the rule `centeredclipping`, this code iterates until v converges, up to a limit.
  */
 import { type PublicRandomness, publicRandom } from './public-randomness.ts'
 
@@ -74,8 +75,8 @@ function coordinateMedian(vectors: readonly Float32Array[]): Float64Array {
 }
 
 /**
- * The numbers that a peer publishes so that others can check the c aggregated parts of the gradient: c inner products,
- * then c distances. See `computeColumnScalars`.
+ * The numbers that a peer publishes so that others can check the aggregation. There are two for each part of the
+ * gradient (`computeColumnScalars`). All products come first, then all distances.
  */
 export type Scalars = Float64Array
 
@@ -128,13 +129,13 @@ export function computeColumnScalars(
 export interface ColumnLimits {
   readonly tau: number
   /**
-   * The allowance for numerical error when an aggregated part v of the gradient is checked. If v is correct, the inner
-   * products that its c contributors publish sum to 0. The sum may be off by `tolerance * c * (tau + |v|)`.
+   * The allowance for numerical error in the check of an aggregate v with c inputs. The check adds up one `product`
+   * (`computeColumnScalars`) for each input. The sum must be within `tolerance * c * (tau + |v|)` of 0.
    */
   readonly tolerance: number
   /**
-   * The distance threshold Delta_max of the paper. A column (an aggregated part of the gradient) is suspect if more
-   * than half of the contributors report a larger distance between their own part and the column.
+   * An aggregate is suspect if more than half of its inputs are reported to be farther than `delta` from it. The paper
+   * calls this limit Delta_max.
    */
   readonly delta: number
 }

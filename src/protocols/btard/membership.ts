@@ -2,9 +2,9 @@
  * The lists of active peers, banned peers and disputes. All honest peers have the same lists, because they compute them
  * from messages on which they agree.
  *
- * A dispute is a complaint without evidence: a part did not arrive, or a peer received another message than the others.
- * One of the two peers is an attacker. Honest peers are never in dispute with each other, so an honest peer has at most
- * f disputes. A peer with more than f disputes is an attacker.
+ * A dispute is one peer's complaint about another, without evidence: for example, that a gradient part did not arrive.
+ * Either the accuser or the accused is an attacker. So an honest peer has at most f disputes, and a peer with more is
+ * an attacker.
  */
 import type { PeerId } from '../../mesh/mesh.ts'
 import { createErrorFactory, type Sentences } from '../../util/coded-error.ts'

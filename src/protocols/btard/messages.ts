@@ -7,6 +7,9 @@
  *     PHASE/done/0                   member -> all            the hash of the final view
  *     PHASE/copy/0/o=SENDER          on request               the payload of SENDER
  *
+ * A contributor computes a gradient and splits it into parts. The owner of a part aggregates it. A view lists the
+ * digests of the payloads that a member holds, and the king is the leader of a round.
+ *
  * PHASE is one of `broadcastPhases`. Decoders return undefined for a malformed payload.
  */
 import { decodeMemberSet, encodeMemberSet, memberSetBytes } from '../../agreement/member-set.ts'
@@ -128,7 +131,10 @@ export function decodeScalars(payload: Uint8Array, columns: number): Scalars | u
 }
 
 export interface Accusations {
-  /** Contributors that published wrong hashes or scalars. Everybody recomputes their gradients. */
+  /**
+   * Members accused of publishing hashes or check values (`Scalars`) that do not match their correct gradient. Every
+   * peer recomputes these gradients to judge the accusation.
+   */
   readonly accused: readonly PeerId[]
   /**
    * Members against which the accuser has a complaint that nobody else can check:

@@ -1,11 +1,12 @@
 /**
- * Random numbers that all peers know and nobody can choose. They decide the roles, batches and validation targets of a
- * step.
+ * Random numbers that all peers know and nobody can choose. They decide the roles and batches of a step, and whose
+ * gradients are checked.
  *
  * In each step all peers publish the hash of a nonce. When everybody has all hashes, the peers reveal their nonces. The
- * hash of all nonces is the new randomness. An attacker must choose its nonce before it knows the other nonces. Once it
- * knows them, it can only refuse to reveal its own nonce. If it refuses, it is banned, and the step is refused. So in a
- * whole run f attackers can prevent an unwelcome result at most f times.
+ * hash of all nonces is the new randomness.
+ *
+ * An attacker must therefore choose its nonce before it knows the others. If it dislikes the outcome, it can only
+ * withhold its nonce. That cancels the step, but also gets the attacker banned, so it happens at most f times in a run.
  */
 import type { PeerId, Step } from '../../mesh/mesh.ts'
 import { sha256, sha256Bytes, toHex } from '../../util/digest.ts'

@@ -40,8 +40,8 @@ export function createReport({ completed, f, ...result }: StepResult): BtardRepo
 }
 
 /**
- * Returns the report on a step's aggregation. No peer sees all gradients, so their spread is computed from the
- * distances to the aggregate that their senders published.
+ * Returns the report on a step's aggregation. No peer sees all gradients, but each sender publishes how far its
+ * gradient is from the aggregate. The reported spread comes from these distances.
  */
 function reportAggregate(
   { transcript, direction, gradient = direction }: CompletedStep,

@@ -21,9 +21,7 @@ import { commitToNonce, nonceBytes, type RoleAssignment } from './public-randomn
 
 export interface DecodedBroadcast<T> {
   readonly values: ReadonlyMap<PeerId, T>
-  /**
-   * Bans for senders of missing or invalid payloads. All honest members agree on every payload, and so on these bans.
-   */
+  /** The members to ban because their payload was missing or invalid. All honest members compute the same list. */
   readonly bans: readonly Ban[]
 }
 

@@ -63,10 +63,11 @@ function findOffence(
 }
 
 /**
- * Returns the members to ban.
- * - If there are accusations, each one bans the accused if it is true, and the accuser if it is false.
- * - Otherwise, recomputes the parts of the aggregated gradient that look suspect, because an attacker may have
- *   aggregated them.
+ * Returns the members to ban. Recomputes each accused member's gradient: if the member cheated, it is banned; otherwise
+ * its accusers are.
+ *
+ * If nobody is accused, checks the parts of the aggregate that look suspect, because an attacker may have computed
+ * them.
  */
 export async function judge(
   transcript: Transcript,

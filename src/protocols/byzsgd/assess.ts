@@ -92,8 +92,10 @@ function ruleBound(plan: ProtocolPlan, { isSynchronous }: PaperBounds): Bound {
 
 /**
  * Returns the proven factor by which one exchange shrinks the differences between the servers' models, and the number
- * of servers that the proof needs. Undefined if the rule `contract` has no such proof, like the median. Up to `serverF`
- * honest servers count as late, because servers do not relay each other's messages.
+ * of servers that the proof needs. Undefined if the rule `contract` has no such proof; the median has none.
+ *
+ * Servers do not relay each other's messages. So the proof allows for `serverF` late honest servers, in addition to
+ * `serverF` attackers.
  */
 export function serverContraction({
   servers,

@@ -1,17 +1,17 @@
 /**
  * The server of ByzSGD, GuanYu and LiuBei. byzsgd-worker.ts and liubei/liubei-worker.ts state assumptions and
- * guarantees.
+ * guarantees. There are n_s servers, of which at most f_s attack.
  *
  * How, at each step t:
  *   1. hand out the model theta: publish it to the workers, or offer it to workers that ask
  *   2. gather at least n - f gradients, and take the step: theta = theta - eta(t) rule(gradients)
- *   3. after every T steps: send theta to the other servers, gather at least servers - f_s models, including its own,
+ *   3. after every T steps: send theta to the other servers, gather at least n_s - f_s models, including its own,
  *      and set theta = contract(models), where `contract` is a rule
  *   After the last step: publish the trained model, to the servers too, and set theta = contract(trained models).
  *
- * If a server falls so far behind that nobody keeps the messages of its step, it jumps to the step of the others, and
- * keeps its old model. The other servers may need its model, because they wait for servers - f_s models. The next
- * exchange of models brings the old model up to date.
+ * A server can fall so far behind that the messages of its step have been discarded. It then jumps to the current step
+ * with its outdated model, because the other servers may need it to reach n_s - f_s models. The next exchange of models
+ * brings it up to date.
  */
 import { agreementError } from '../../agreement/errors.ts'
 import type { AgreementReport, StepReport } from '../../agreement/step-report.ts'

@@ -7,16 +7,16 @@
  * Assumes: n peers start from the same model and compute the same connected graph. Each honest peer has at most
  *   `maxAttackers` attackers among its neighbours, and the honest peers are connected even without the attackers. For
  *   the proof, no honest model is late.
- * Guarantees: if the guard says so, each exchange reduces the honest models' distance to their mean by a factor below 1
- *   (contraction-factor.ts). For most sparse graphs this is not proven.
+ * Guarantees: each exchange brings the honest models closer to their mean, if the factor that contraction-factor.ts
+ *   computes is below 1. For most sparse graphs it is not, and nothing is proven.
  * How, at each step t:
  *   1. theta' = theta - eta(t) m, where m is the momentum of my gradients
  *   2. send theta' to the neighbours, and gather their models
  *   3. theta = theta' + sum of W_ij c_j (theta_j' - theta') over the received models theta_j'. W_ij are the weights of
  *      the graph (topology/metropolis-weights.ts). The factors c_j <= 1 limit the influence of distant models
- * Why differences from the own model: in a graph all peers receive different models, so they cannot agree on one
- *   result. They can only take bounded steps towards each other, and honest neighbours bound the steps that attackers
- *   cause.
+ * Why start from the peer's own model: peers have different neighbours, so they cannot all compute the same result.
+ *   Instead, each takes a limited step towards its neighbours. The distances to its honest neighbours bound how far
+ *   attackers can move it.
  * Silent neighbours have no term in the sum. They do not reduce the weight that attackers are assumed to have.
  * Changes from the papers: docs/protocols/clipped-gossip.md.
  */
@@ -118,7 +118,10 @@ function findNeighbourhood(
   }
 }
 
-/** Returns the largest weight that attackers can have together. In the worst case they are the heaviest neighbours. */
+/**
+ * Returns the most weight that attackers can have in a peer's average: the sum of the `maxAttackers` largest weights of
+ * its neighbours.
+ */
 export function maxAttackerWeight({ neighbours }: NodeWeights, maxAttackers: number): number {
   return neighbours
     .map(({ weight }) => weight)

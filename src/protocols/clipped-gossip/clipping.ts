@@ -22,13 +22,13 @@ export interface NeighbourDistances {
   readonly attackerWeight: number
 }
 
-/** Returns the clipping factor c_j, between 0 and 1, for each of the m models. */
+/** Returns a factor for each model that scales its pull on this peer's model: 1 is unclipped, 0 is ignored. */
 export type ClipFactors = (neighbourhood: NeighbourDistances) => Float64Array
 
 /** The rounding error that is allowed when sums of weights are compared. */
 const tolerance = 1e-9
 
-/** The clipping factors of ClippedGossip (He, Karimireddy, Jaggi, 2022), with the paper's practical radius. */
+/** The clipping factors of ClippedGossip (He, Karimireddy, Jaggi, 2022). See `clippedGossipRadius`. */
 export const clippedGossipFactors: ClipFactors = (neighbourhood) =>
   clipToRadius(clippedGossipRadius(neighbourhood), neighbourhood)
 
@@ -69,8 +69,9 @@ export function clippedGossipRadius(neighbourhood: NeighbourDistances): number {
 }
 
 /**
- * Returns the clipping radius of CS+. Sets aside the farthest neighbours until their weights sum to at least twice
- * `attackerWeight`, so that at least half of this weight is honest. The radius is the largest remaining distance.
+ * Returns the clipping radius of CS+: the largest distance that remains after the farthest neighbours are left out. The
+ * neighbours that are left out must together weigh at least 2 * `attackerWeight`. So attackers hold at most half of
+ * their weight.
  */
 export function csPlusRadius(neighbourhood: NeighbourDistances): number {
   const limit = totalWeight(neighbourhood) - 2 * neighbourhood.attackerWeight
@@ -106,8 +107,8 @@ function totalWeight({ weights }: NeighbourDistances): number {
 }
 
 /**
- * Returns a rule that clips the difference between each neighbour's model and the peer's own, and adds the weighted
- * differences to the peer's model. The weights must be in the order of the vectors. O(m d) for m vectors.
+ * Returns a rule that moves a peer's model towards its neighbours' models. `clipFactors` limits how far each neighbour
+ * can pull it. `weights` must be in the order of the vectors. O(m d) for m vectors.
  */
 export function createClippingRule(
   name: string,

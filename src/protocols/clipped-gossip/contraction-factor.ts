@@ -15,8 +15,11 @@ export interface WeightBounds {
 }
 
 /**
- * Returns c in the bound |s_i|^2 <= c sum over honest j of W_ij |x_i - x_j|^2, where s_i is the error that clipping and
- * attackers cause at peer i, and x_i is the model of peer i before the exchange.
+ * Bounds the error that clipping and attackers cause in the model of a peer i. Returns the constant c in
+ *
+ *     |error|^2 <= c * (sum of W_ij |x_i - x_j|^2 over the honest neighbours j)
+ *
+ * where x are the models before the exchange, and W_ij is the weight of neighbour j.
  */
 export type ErrorBound = (weights: WeightBounds) => number
 
@@ -28,9 +31,9 @@ export const clippedGossipError: ErrorBound = ({ attackers, heaviest }) =>
   (1.25 * Math.sqrt(attackers) + Math.sqrt(attackers + heaviest)) ** 2
 
 /**
- * Returns the most by which the weight of a peer's ignored neighbours can exceed the attackers' weight. A peer ignores
- * its farthest neighbours until their weights add up to at least the attackers' weight. For example, to cover 0.3 it
- * may ignore two neighbours of weight 0.2, an excess of 0.1.
+ * Returns an upper bound on the weight that a peer ignores needlessly, because it can ignore only whole neighbours. For
+ * example, if attackers may weigh 0.3 and the farthest neighbours weigh 0.2 each, the peer ignores two of them: 0.1 too
+ * much.
  */
 function excessWeight({ heaviest, areEqual }: WeightBounds): number {
   return areEqual ? 0 : heaviest
@@ -80,8 +83,9 @@ function largestEigenvalue(
 }
 
 /**
- * Returns an upper bound on sqrt(V'/V), where V and V' are the mean squared distances of the honest models from their
- * old mean before and after an exchange. A value of 1 or more guarantees nothing.
+ * Returns an upper bound on the honest models' spread after an exchange, divided by their spread before it. Both
+ * spreads are root-mean-square distances from the honest mean before the exchange. A value of 1 or more guarantees
+ * nothing.
  */
 export function contractionFactor({ min, max }: Spectrum, weights: WeightBounds, error: ErrorBound): number {
   // Without the attackers, the smallest eigenvalue is lower by at most their weight.

@@ -1,9 +1,10 @@
 /**
- * The server's part of DRACO's cyclic code: gathering rows and decoding the mean gradient.
+ * The server's part of DRACO's cyclic code. Each worker sends an encoded gradient, called a row. The server gathers the
+ * rows and decodes the mean gradient.
  *
- * The server leaves out missing rows, oversized rows and rows that do not fit the code, and counts the workers of these
- * rows as attackers. The code tolerates s attackers. If the server would have to leave out more than s rows, it refuses
- * the step. So with at most s attackers an accepted mean is always correct, however many honest workers are late.
+ * The code tolerates s bad rows: rows that are missing, have a huge norm, or contradict the others. The server leaves
+ * them out. If there are more than s, it refuses the step. So with at most s attackers an accepted mean is always
+ * correct, however many honest workers are late.
  */
 import { reportWork } from '../../agreement/step-report.ts'
 import type { Attendance } from '../../mesh/attendance.ts'
@@ -41,8 +42,8 @@ export async function recoverFromRows(
 }
 
 /**
- * Collects each worker's row (its encoded gradient). Waits for all expected workers until the deadline. After that, n -
- * s answers suffice, where s is the number of tolerated attackers. A missing or malformed row is undefined.
+ * Returns each worker's encoded gradient, or undefined where it is missing or malformed. Waits for all expected workers
+ * until the deadline. After the deadline, up to `s` workers (the number of tolerated attackers) may be missing.
  */
 async function gatherRows(
   mesh: Mesh,
@@ -76,10 +77,7 @@ async function gatherRows(
   return rows
 }
 
-/**
- * Reads a row as complex numbers.
- * The payload has first all real parts, then all imaginary parts.
- */
+/** Reads an encoded gradient as complex numbers. The payload has all real parts first, then all imaginary parts. */
 function toComplex(payload: Float64Array): ComplexVector {
   const dimension = payload.length / 2
   return { re: payload.subarray(0, dimension), im: payload.subarray(dimension) }
@@ -88,7 +86,7 @@ function toComplex(payload: Float64Array): ComplexVector {
 export interface DecodedMean {
   readonly mean: Float64Array
   readonly leftOut: readonly number[]
-  /** The workers in `leftOut` that are certainly attackers. */
+  /** The indices of the workers that are certainly attackers. All of them are also in `leftOut`. */
   readonly attackers: readonly number[]
 }
 

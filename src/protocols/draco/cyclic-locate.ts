@@ -33,16 +33,13 @@ import type { CyclicCode } from './cyclic-code.ts'
 const rankCutoff = 1e-9
 
 /**
- * The tolerance of the parity check, in multiples of an encoded gradient's rounding error. The largest value measured
- * for correct data was 18 (docs/protocols/draco.md).
+ * The check for wrong gradients tolerates deviations of up to this many times the rounding error. In measurements,
+ * correct gradients deviated by at most 18 times that error (docs/protocols/draco.md).
  */
 const toleratedRoundings = 256
 
 export interface LocatedErrors {
-  /**
-   * Positions of the workers whose rows must not be used for decoding. Includes the workers that were passed to
-   * `locateErrors` as `known`, because their rows are missing or oversized.
-   */
+  /** Positions of the workers whose encoded gradients must not be used: they are missing, oversized or suspect. */
   readonly leftOut: ReadonlySet<number>
   /** The newly found attackers. Their errors are too large to be rounding errors. */
   readonly attackers: readonly number[]
@@ -78,9 +75,11 @@ export function locateErrors(
 }
 
 /**
- * Estimates how wrong each `leftOut` worker's number in `word` is, by reconstructing the correct number from those of
- * the other workers. This tells attackers from honest workers that were left out because of rounding, whose estimated
- * errors are tiny.
+ * Estimates the size of the error of each worker in `leftOut`. A large error reveals an attacker, while a tiny one may
+ * be due to rounding.
+ *
+ * @param word one number from each worker. An error is the distance from this number to the correct one, which is
+ *   reconstructed from the other workers' numbers
  */
 function estimateErrors(
   code: CyclicCode,
@@ -156,9 +155,10 @@ function mostSuspicious(
 }
 
 /**
- * Returns the coefficients alpha of the error-locator polynomial, whose roots identify the wrong workers. They are a
- * least-squares fit of e[m+r] = sum_l alpha_l e[m+l], where e is each sequence of syndromes (parity-check values). The
- * degree r is the number of attackers that may remain: s minus the size of `leftOut`.
+ * Returns the coefficients of the error-locator polynomial, whose roots identify the workers that sent wrong data.
+ *
+ * Up to r = s - `leftOut.size` such workers remain to be found. With r errors, each parity-check value (syndrome) is
+ * the same weighted sum of the r values before it. The coefficients are these weights, fitted by least squares.
  */
 function fitRecurrence(
   { n, s }: CyclicCode,

@@ -98,7 +98,7 @@ function createRecovery(
   return (step) => recoverByVote(mesh, step, { ...context, history })
 }
 
-/** Reports the gradient that the server recovered from the workers' answers. Undefined if the recovery failed. */
+/** Returns a report on how the server recovered the gradient from the workers' answers. Undefined if it failed. */
 function reportRecovered(recovered: RecoveredGradient): AgreementReport | undefined {
   if ('refusal' in recovered) return undefined
   const { received, missing, attackers, mean } = recovered

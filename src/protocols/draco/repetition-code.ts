@@ -18,7 +18,10 @@ import { withChildSignal } from '../../util/signal.ts'
 import { gatherAnswers, sumTag, voteTag } from './messages.ts'
 import type { RecoveredGradient, RecoveryContext } from './report.ts'
 
-/** Returns the indices of the 2s+1 workers in a group, which are also the indices of the batches that they compute. */
+/**
+ * Returns the indices of the 2s+1 workers in a group, where s is the bound on attackers. The group computes the batches
+ * with the same indices.
+ */
 export function groupMembers(group: number, s: number): readonly number[] {
   const size = 2 * s + 1
   return Array.from({ length: size }, (_, j) => group * size + j)
@@ -73,9 +76,7 @@ export class GroupVote {
     return undefined
   }
 
-  /**
-   * Whether it has become impossible for any digest to reach s+1 votes. This happens only with more than s attackers.
-   */
+  /** Whether no digest can still win a majority of the group's 2s+1 votes. This takes more than s attackers. */
   get isHopeless(): boolean {
     const remaining = 2 * this.#s + 1 - this.#votes
     const most = Math.max(0, ...[...this.#votersByDigest.values()].map((voters) => voters.length))

@@ -16,7 +16,7 @@ export interface DracoOptions
 export interface DracoReport extends StepReport {
   /** The number of computed gradients: 2f+1 at a worker, 0 at the server. */
   readonly gradients: number
-  /** Workers that certainly sent a wrong answer. Empty at a worker. */
+  /** Workers that certainly sent a wrong answer. Only the server's report lists any. */
   readonly attackers: readonly PeerId[]
   readonly refusal: string | undefined
 }

@@ -1,7 +1,9 @@
 /**
- * Kardam's filters decide which gradients enter an update. A gradient enters if it passes the Lipschitz filter and the
- * frequency filter. If too few gradients pass, the server also accepts gradients that only the Lipschitz filter
- * rejected, but limits their norm. This exception is called the fallback.
+ * Kardam's two filters decide which gradients the server uses for an update of the model:
+ * - The Lipschitz filter rejects a gradient that changed too fast, relative to the change of the model.
+ * - The frequency filter rejects a gradient whose worker sent one of the last 2f accepted gradients.
+ *
+ * If too few gradients pass, a fallback accepts gradients that failed only the Lipschitz filter, and limits their norm.
  *
  * Invariants:
  * 1. Any 2f+1 consecutive accepted gradients come from different workers, because nothing bypasses the frequency
@@ -38,7 +40,7 @@ export interface ModelChange {
 
 /**
  * The result of the filters for one gradient. All values but `passes` are rejections:
- * - `grows-too-fast`: the gradient changed faster than the Lipschitz filter allows.
+ * - `grows-too-fast`: the gradient changed too much, relative to the change of the model (the Lipschitz filter).
  * - `no-bound`: the Lipschitz filter has no limit yet, because it has measured fewer than f + 1 workers.
  * - `too-frequent`: the same worker sent one of the last 2f accepted gradients.
  */
@@ -74,7 +76,7 @@ export class GradientFilters {
   // The state of the current update:
   /** The norm of each worker's newest gradient. */
   #norms = new Map<PeerId, number>()
-  /** Gradients that only the Lipschitz filter rejected. */
+  /** Gradients that failed only the Lipschitz filter. `#fallBack` may still accept them. */
   #rejected = new Map<PeerId, RejectedGradient>()
   #count = 0
 
@@ -93,7 +95,7 @@ export class GradientFilters {
     return this.#norms.has(worker)
   }
 
-  /** Starts the next update. */
+  /** Starts collecting gradients for the next update of the model. */
   begin(): void {
     this.#norms = new Map()
     this.#rejected = new Map()
@@ -123,8 +125,8 @@ export class GradientFilters {
   }
 
   /**
-   * Returns the distance between this gradient and the last accepted gradient, divided by the distance that the model
-   * moved in the last update. Returns the norm of this gradient if there is no earlier gradient or model.
+   * Returns how fast the gradient changes: |gradient - last accepted gradient| / |model - previous model|. Returns
+   * |gradient| if there is no earlier gradient or model.
    */
   #growthOf({ gradient }: WorkerGradient, { model, before }: ModelChange): number {
     if (this.#lastAccepted === undefined || before === undefined) return norm(gradient)
@@ -141,8 +143,8 @@ export class GradientFilters {
   }
 
   /**
-   * Completes the update with gradients that only the Lipschitz filter rejected, clipped to the median norm. Returns
-   * the added gradients. Does nothing until n - f workers have answered; the other f may never answer.
+   * Fills up the update if too few gradients have passed, and returns the added gradients. Takes gradients that failed
+   * only the Lipschitz filter, and clips them to the median norm. Does nothing until n - f workers have answered.
    */
   #fallBack(): AcceptedGradient[] {
     const { n, f } = this.#sizes
@@ -190,12 +192,13 @@ class FrequencyFilter {
   }
 }
 
-/** Number of coefficients that the server keeps for each worker, as in the authors' code. */
+/** How many recent Lipschitz coefficients the server keeps for each worker, as in the code of Kardam's authors. */
 const maxCoefficients = 26
 
 /**
- * Empirical Lipschitz coefficients: the change of a worker's gradient between two answers, divided by the change of the
- * model. The server computes them, but attackers can give their own coefficients any value.
+ * Tracks how fast each worker's gradient changes. The measure is the empirical Lipschitz coefficient: the distance
+ * between two consecutive gradients, divided by the distance between their models. Attackers choose their gradients, so
+ * their coefficients can have any value.
  */
 export class LipschitzEstimates {
   readonly #last = new Map<PeerId, WorkerGradient>()

@@ -10,12 +10,12 @@
  *   prevents it.
  * How, from t = 1 until the last step:
  *   1. publish the model of step t
- *   2. judge each gradient that arrives, of any step s <= t; an accepted gradient gets the weight Lambda(t - s)
+ *   2. filter each gradient that arrives. It may belong to an older model; its weight depends on the age of that model
  *      (`dampeningFactor`)
- *   3. after M accepted gradients: theta = theta - eta(t) sum of Lambda(t - s) gradient, and t = t + 1
+ *   3. after M accepted gradients, subtract the learning rate times their weighted sum from the model, and go to t + 1
  *   After the last update, publish the trained model.
- * Why n >= 3f + M: of n - f workers that answer, 2f may have to wait for the frequency filter, and an update needs M
- *   others.
+ * Why n >= 3f + M: f workers may stay silent, the filters block the senders of the last 2f accepted gradients, and an
+ *   update needs M more workers.
  * Changes from the paper: docs/protocols/kardam.md.
  */
 import type { StepReport } from '../../agreement/step-report.ts'
@@ -40,7 +40,7 @@ import {
 
 export const dampenings = ['exponential', 'inverse', 'none'] as const
 
-/** How the weight of a gradient depends on its staleness. */
+/** How the weight of a gradient depends on its staleness: the number of updates since the model it was computed at. */
 export interface Dampening {
   readonly dampening: (typeof dampenings)[number]
   /** With `exponential` dampening, a gradient's weight is exp(-alpha * staleness). */

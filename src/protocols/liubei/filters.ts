@@ -6,7 +6,10 @@ import type { Step } from '../../mesh/mesh.ts'
 import { allFinite } from '../../util/typed-array.ts'
 import { distance } from '../vectors.ts'
 
-/** The step that the worker would take alone. The filters compare received models with this step. */
+/**
+ * The gradient step that the worker would take alone. The filters use it to judge whether a server's model is
+ * plausible.
+ */
 export interface LocalStep {
   readonly step: Step
   /** g_t, the gradient at the worker's model theta_t. */
@@ -73,9 +76,11 @@ export function lipschitzCoefficient(gradient: Float32Array, own: LocalStep): nu
 }
 
 /**
- * Returns how far a received model may be from the model that the worker predicted, as a multiple of the step length
- * `LocalStep.reach`. For step t the bound is (3T+2)(n-f)/(4f) + 2((t-1) mod T), where T is `gather`. It is infinite for
- * f = 0.
+ * Limits how far a server's model may be from the worker's own prediction. Returns a factor: multiply it by
+ * `LocalStep.reach` to get the distance.
+ *
+ * The factor grows with each step, and is reset every `gather` steps, when the servers exchange models. It is infinite
+ * for f = 0.
  */
 export function modelsFilterBound(
   step: Step,
@@ -88,18 +93,17 @@ export function modelsFilterBound(
 export interface LipschitzFilterOptions {
   readonly servers: number
   /**
-   * f_s: the largest number of Byzantine servers. With 1 of 5 servers, the filter treats the largest fifth of the
-   * recent Lipschitz coefficients as too large.
+   * The largest number of Byzantine servers. If 1 of 5 servers may be Byzantine, the filter rejects about the most
+   * suspicious fifth of the models.
    */
   readonly serverF: number
-  /** Number of coefficients to keep. */
+  /** Number of recently checked models with which the filter compares a new model. */
   readonly window: number
 }
 
 /**
- * The Lipschitz filter. The coefficient of a received model says how fast the gradient changes between the worker's
- * own model and this model (`lipschitzCoefficient`). The filter rejects a model whose coefficient is larger than most
- * recent coefficients.
+ * Rejects a server's model if the gradient at that model differs unusually much from the worker's last gradient.
+ * `lipschitzCoefficient` measures the difference. The bound is a quantile of the coefficients of recent models.
  *
  * The filter keeps the coefficients of rejected models too. If it kept only coefficients below the bound, the bound
  * would fall until hardly any model passes (docs/protocols/liubei.md).

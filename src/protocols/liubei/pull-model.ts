@@ -1,17 +1,17 @@
 /**
- * How a LiuBei worker gets its next model from one server that need not be trusted.
+ * How a LiuBei worker gets its next model, usually from a single server, although up to f_s servers are Byzantine.
  *
- * How, until f_s + 1 servers have answered, where f_s is the bound on Byzantine servers:
- *   1. ask a server. If the filters reject its model, or if it is silent, ask the next server
- *   2. accept a model that passes the filters, or that f_s + 1 servers have sent
- *   If no model was accepted:
- *   3. ask all servers, and combine the models of servers - f_s servers with the rule `contract`. If fewer servers send
- *      a model in time, take the worker's own guess
- * Why f_s + 1: at least one of f_s + 1 servers is honest.
- * Why there is a step 3: the Lipschitz filter rejects a share of about f_s / servers of all honest models. Honest
- *   servers have nearly equal models, so in some steps the filter rejects the models of all honest servers.
- * Why the own guess: no attacker can influence it. Too few models can arrive, because honest servers that were left
- *   behind have no model of this step.
+ * How:
+ *   1. Ask the servers one after another, until f_s + 1 have sent a model. Skip silent servers.
+ *   2. Accept the first model that passes the filters (filters.ts). Also accept a model that f_s + 1 servers have sent,
+ *      because at least one of them is honest.
+ *   3. If no model was accepted, ask all servers. Wait for all but f_s of them, and combine their models with the rule
+ *      `contract`. If too few answer in time, use the worker's guess: its current model after a step along its own
+ *      gradient.
+ * Why there is a step 3: the Lipschitz filter also rejects honest models, a share of about f_s / servers. Honest
+ *   servers have nearly equal models, so the filter sometimes rejects all of them.
+ * Why the guess: honest servers that have fallen behind have no model of this step, so too few may answer. No attacker
+ *   can influence the guess.
  */
 import type { AgreementReport } from '../../agreement/step-report.ts'
 import type { StepTimer } from '../../agreement/step-timer.ts'
@@ -34,7 +34,7 @@ export interface PullOptions extends FilterOptions, ServerQueryOptions, Replicat
 /**
  * Where a worker's next model comes from.
  * - `one`: a single server's model that passed the filters.
- * - `alike`: a model that f_s+1 servers sent identically.
+ * - `alike`: a model that the filters rejected, but that so many servers sent that one of them must be honest.
  * - `all`: the aggregate of the servers' models.
  * - `own`: the worker's own estimate of the model.
  */
@@ -42,7 +42,7 @@ export type ModelOrigin = 'one' | 'alike' | 'all' | 'own'
 
 export interface PulledModel {
   readonly theta: Float32Array
-  /** The gradient at theta over the next step's batch, if it was computed. */
+  /** The worker's gradient for the next step, at the model `theta`. Present if checking `theta` already computed it. */
   readonly gradient?: Float32Array | undefined
   readonly origin: ModelOrigin
   /** Number of servers that were asked, one by one or all at once. 0 if the servers published their models. */

@@ -1,8 +1,8 @@
 /**
- * Lets every attack work on robust local steps. Members publish quantised updates of their positions, which an attack
- * cannot read or forge. This class shows the attack the vectors that the rule receives: x_j = w - p_j, where w is the
- * attacker's own model before the round, and p_j a published position. If the attack forges a vector x, the
- * attacker's position becomes w - x.
+ * Adapts attacks to robust local steps. Attacks work on plain vectors, but members publish quantised updates of their
+ * positions. This class translates in both directions, where w is the attacker's model before the round:
+ * - When a member moves its position to p, the attack sees w - p, which is the input of the rule.
+ * - When the attack forges a vector x, the attacker publishes an update that moves its position to w - x.
  */
 
 import type { Delivery, Mesh, PeerId, PublishOptions, Step, Tag, TagPattern } from '../../mesh/mesh.ts'

@@ -67,7 +67,10 @@ export const localStepsRow = protocolRow(
 
 const measured = 'that the rounds withstand attackers was measured, not proven'
 
-/** Returns the guarantee of robust local steps. Only the agreements on models have a proof. */
+/**
+ * Returns what is proven for robust local steps. The proof covers the exchanges of whole models, but not the
+ * aggregation of updates.
+ */
 function assessLocalSteps(
   plan: ProtocolPlan,
   halvings: number,

@@ -3,19 +3,20 @@
  *
  * Assumes: n peers start from the same model, and at most f are attackers. In every round at least 2f+1 peers publish
  *   an update.
- * Guarantees: the closing agreement brings the honest models closer together, as the guard says. The resistance of the
- *   rounds to attackers was measured, not proven.
+ * Guarantees: an agreement after the last round brings the honest models closer together; the guard says by how much.
+ *   That the rounds themselves resist attackers was measured, not proven.
  * Symbols: w is my model. p_j is the published position of member j: the model that this member has announced so far
  *   (positions.ts).
  * How, at each step t, which is one round:
- *   1. u = w, then H times: m = beta m + (1 - beta) g for the gradient g at u, and u = u - eta(t) m
- *   2. publish q = Q(u - p), the quantised difference between u and my own published position p
+ *   1. u = my model after H steps of gradient descent with momentum, starting from w
+ *   2. publish the update q: the difference u - p, rounded to few bits. p is my own published position
  *   3. p_j = p_j + q_j for every update q_j that arrived in time, including my own
  *   4. w = w - rule(x_1, x_2, ...) for x_j = w - p_j
  *   After the last round, the peers run LEARN's averaging agreement on their models; on request also in between.
- * Why members publish the difference to p and not to w: the difference to p contains the rounding error of the previous
- *   update, so rounding errors never add up. And all peers know the same positions of honest members, so equivocation
- *   in one round does not drive the honest models apart for good.
+ * Why members publish u - p and not u - w:
+ *   - u - p corrects the rounding error of the previous update, so rounding errors never add up.
+ *   - An attacker can drive the honest models apart by sending different updates to different peers. The effect does
+ *     not last, because all peers move towards the same positions of honest members.
  * Figures and limits: docs/protocols/local-steps.md.
  */
 import { averagingAgreement } from '../../agreement/averaging-agreement.ts'
@@ -108,8 +109,8 @@ export async function* localSteps(
 const catchUpMs: Milliseconds = 60_000
 
 /**
- * Waits until this member knows the positions of enough members. Returns false after `catchUpMs`; the member then
- * continues from its own model.
+ * Waits until this member knows enough positions to run the rule. Returns true on success, and false if `catchUpMs`
+ * passes first.
  */
 async function waitForPositions(
   mesh: Mesh,
@@ -149,8 +150,9 @@ async function takeLocalSteps(
 }
 
 /**
- * Publishes this member's `update`, and collects the updates of the others. After the deadline, it waits only for as
- * many as the rule needs. Returns true on success, and false if the others get two steps ahead meanwhile.
+ * Publishes this member's `update`, collects the other members' updates, and returns true. Once the deadline has
+ * passed, the rule's minimum number of updates is enough. Gives up and returns false if more than f members reach `step
+ * + 2` first.
  */
 async function exchangeUpdates(
   mesh: Mesh,
@@ -174,11 +176,12 @@ async function exchangeUpdates(
 }
 
 /**
- * Waits until this member knows enough members' positions after `step` to run the rule, and returns true. Gives up and
- * returns false `catchUpMs` after the others have moved on to a later step.
+ * Waits until the rule can run: this member must know enough members' positions at the end of `step`. Returns true on
+ * success. Once more than f members have reached a later step, waits at most another `catchUpMs`, and then returns
+ * false.
  *
- * The wait could otherwise last forever: honest members may have skipped the step, and an attacker's update may start
- * from a position that nobody knows.
+ * The limit is needed because the missing positions may never become known. Honest members may have skipped the step,
+ * and an attacker may have sent an update that cannot be applied.
  */
 function waitUntilApplicable(
   mesh: Mesh,
@@ -194,7 +197,7 @@ function waitUntilApplicable(
   )
 }
 
-/** Waits until more than f members have published an update for a step after `step`, then waits another `catchUpMs`. */
+/** Waits until more than f members have moved past `step`. Then waits another `catchUpMs` as a grace period. */
 async function waitUntilLeftBehind(
   mesh: Mesh,
   step: Step,

@@ -36,8 +36,8 @@ export function omitRepeatedModels(mesh: Mesh): Mesh {
 }
 
 /**
- * Returns a mesh that always publishes the full model, which an attack needs in order to forge it. When given an empty
- * payload, which means "unchanged" (`omitRepeatedModels`), it publishes the previous model again.
+ * Returns a mesh that undoes `omitRepeatedModels`: in place of an empty payload ("unchanged"), it publishes the
+ * previous model again. Attacks need the full model in order to forge it.
  */
 export function publishFullModels(mesh: Mesh): Mesh {
   let model: Uint8Array = new Uint8Array()

@@ -56,7 +56,7 @@ function assessMonna(plan: ProtocolPlan, pre: PreAggregator): Guarantee {
 export interface MonnaSizes {
   readonly n: number
   readonly f: number
-  /** Number of honest models that a peer may miss; f if it continues with the first n - f models. */
+  /** Number of honest models that may arrive too late. Equals f if a peer waits only for the first n - f models. */
   readonly u: number
 }
 

@@ -8,14 +8,14 @@
  *   most sqrt(alpha) standard deviations (`varianceFactor`). If alpha is not below 1, two distant groups of honest
  *   peers may stay apart.
  * How, at each step t:
- *   1. m = beta m + (1 - beta) g for the gradient g at the model theta, and theta' = theta - eta(t) m
+ *   1. compute the gradient g at the model theta, update the momentum m = beta m + (1 - beta) g, and take a local step
+ *      theta' = theta - eta(t) m, where eta is the learning rate
  *   2. send theta' to all, and gather models until the deadline; under the policy `quorum`, gather the first n - f
  *      models
  *   3. theta = mean of the k - f models nearest to theta' among the k received models, which include theta'
- * Why distances to the own model suffice: no attacker can change the own model. If an attacker's model is kept and an
- *   honest model is not, the attacker's model is nearer to the own model. So it does no more harm than an honest model
- *   could. And no other distances are needed: O(n d).
- * Why k - f and not n - f: if an honest model is late, n - f models would always include an attacker's model, however
+ * Why distances to theta' suffice: it is the peer's own model, which no attacker can forge. A forged model displaces an
+ *   honest one only by being nearer to theta'. So it does no more harm than the honest model could. The cost is O(n d).
+ * Why k - f and not n - f: if an honest model is late, keeping n - f models would mean keeping a forged one, however
  *   far away it is (docs/PROOFS.md 5).
  * Changes from the paper: docs/protocols/monna.md.
  */

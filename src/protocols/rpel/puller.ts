@@ -1,9 +1,9 @@
 /**
  * Requests the models of some members, and gathers the answers until a deadline.
  *
- * A puller differs from `collect` (mesh/exchange.ts) in two ways. It always ends at the deadline, because all drawn
- * members may be silent. And requests stay open after the deadline, so that late members can be distinguished from
- * silent ones.
+ * A puller differs from `collect` (mesh/exchange.ts) in two ways:
+ * - It never waits past the deadline, because all the queried members may be silent.
+ * - Requests stay open after the deadline, to tell late members from silent ones.
  */
 import type { Attendance } from '../../mesh/attendance.ts'
 import type { Codec } from '../../mesh/codec.ts'

@@ -3,9 +3,9 @@
  *
  * Assumes: n peers start from the same model, and at most f are attackers. Members are authenticated, and nobody has
  *   several identities. The deadline covers about five steps of the slowest honest peer.
- * Guarantees: with probability 1 - delta no honest peer pulls from more than b_hat attackers in any step of the horizon
- *   (sampling.ts). As long as this holds, the model rule only has to tolerate b_hat attackers among s + 1 models: the
- *   peer's own model and s pulled models.
+ * Guarantees: with probability 1 - delta, no honest peer ever draws more than b_hat attackers in one step. sampling.ts
+ *   computes the bound b_hat for a given number of steps. So the model rule only has to tolerate b_hat attackers among
+ *   s + 1 models: the peer's own model and s pulled models.
  * How, at each step t:
  *   1. theta' = theta - eta(t) m, where m is the momentum of my gradients; offer theta' to others
  *   2. draw s other peers uniformly, and pull their models

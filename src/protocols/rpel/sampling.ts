@@ -28,10 +28,7 @@ export interface SamplingPlan {
   readonly pulls: number
   /** T: number of steps for which the bound of `effectiveAttackers` must hold. */
   readonly horizon: number
-  /**
-   * The accepted probability that, within `horizon` steps, some honest peer draws more attackers in one step than
-   * `effectiveAttackers` returns.
-   */
+  /** The accepted probability that the bound of `effectiveAttackers` fails at least once in `horizon` steps. */
   readonly delta: number
 }
 
@@ -55,8 +52,8 @@ export function effectiveAttackers({ n, attackers, pulls, horizon, delta }: Samp
 }
 
 /**
- * Returns P(X = k) for k = 0..s, [s + 1]. An urn holds `size` balls, and `marked` of them are marked. X is the number
- * of marked balls among s balls that are drawn without replacement.
+ * Returns the hypergeometric distribution, [s + 1]. An urn holds `size` balls, including `marked` marked ones, and `s`
+ * balls are drawn without replacement. Entry k is the probability of drawing exactly k marked balls.
  */
 export function hypergeometric(size: number, marked: number, s: number): Float64Array {
   const terms = new Float64Array(s + 1)

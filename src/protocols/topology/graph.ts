@@ -4,7 +4,7 @@
  */
 import { type Random, seededRandom } from '../../util/prng.ts'
 
-/** The neighbours of each position in the member list, in ascending order. */
+/** An adjacency list: `graph[i]` holds the indices of the neighbours of member i, in ascending order. */
 export type Graph = readonly (readonly number[])[]
 
 export const graphKinds = ['complete', 'ring', 'torus', 'random'] as const
@@ -56,10 +56,10 @@ function largestDivisor(n: number): number {
 }
 
 /**
- * Returns a graph that connects each position with the `degree` nearest positions on a ring. If `degree` is odd, the
- * neighbours are the `degree` - 1 nearest positions and the opposite position. If n and `degree` are odd, one position
- * has one more neighbour. These are Harary's graphs (1962): they stay connected if any `degree` - 1 positions are
- * removed.
+ * Returns a Harary graph (1962), which stays connected if any `degree` - 1 nodes are removed. The nodes lie on a ring.
+ * - Even `degree`: each node is connected to the `degree` nearest nodes.
+ * - Odd `degree`: to the `degree` - 1 nearest nodes, and to the opposite node. If n is odd too, one node gets an extra
+ *   neighbour.
  */
 function ringLattice(n: number, degree: number): Graph {
   const reach = Math.floor(degree / 2)
@@ -90,7 +90,7 @@ function graphFrom(n: number, neighboursOf: (position: number) => readonly numbe
   )
 }
 
-/** Attempted swaps for each edge. With so many attempts hardly any edge stays in place, except in very small graphs. */
+/** How many swaps per edge are tried to randomise a graph. This moves almost every edge, except in tiny graphs. */
 const swapsPerEdge = 10
 
 /**

@@ -9,7 +9,7 @@
 import { largestEigenpair } from '../../gar/matrix.ts'
 import type { Graph } from './graph.ts'
 
-/** Row i of W: the weight W_ii of position i itself, and the weights W_ij of its neighbours j. */
+/** The weights with which one member averages its own vector and its neighbours' vectors. */
 export interface NodeWeights {
   readonly own: number
   readonly neighbours: readonly { readonly neighbour: number; readonly weight: number }[]
@@ -27,8 +27,11 @@ export function metropolisWeights(graph: Graph): readonly NodeWeights[] {
 }
 
 /**
- * Returns the spectral gap: 1 minus the largest absolute eigenvalue of W - J, where all elements of J are 1/n. One
- * round of averaging multiplies the L2 distance to the mean by at most 1 - gap. O(n^3).
+ * Returns the spectral gap, which tells how fast averaging converges: one round multiplies the L2 distance to the mean
+ * by at most 1 - gap.
+ *
+ * The gap is 1 minus the largest absolute eigenvalue of W - J. W is the matrix of `weights`, and all elements of J are
+ * 1/n. O(n^3).
  */
 export function spectralGap(weights: readonly NodeWeights[]): number {
   const n = weights.length

@@ -117,9 +117,9 @@ export function selectRows(
  * Returns a server's share of the squared distances of all pairs of workers, in the order of `pairIndex`. Pairs with a
  * worker that is not in `rows` get 0.
  *
- * The server first computes its share of G = X X^T = E E^T + E U^T + U E^T + U U^T, and then the distances
- * D_ij = G_ii + G_jj - 2 G_ij. The server must send only the distances: G would reveal all inner products to the second
- * server.
+ * X holds the workers' vectors, U their random masks, and both servers know E = X - U. The server computes its share
+ * of the inner products G = X X^T = E E^T + E U^T + U E^T + U U^T, and then of D_ij = G_ii + G_jj - 2 G_ij. It must
+ * send only its share of D: its share of G would reveal all inner products to the second server.
  */
 export function computeDistanceShares(
   ring: Ring,

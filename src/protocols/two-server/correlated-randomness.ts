@@ -1,22 +1,28 @@
 /**
- * Correlated randomness (Beaver, "Efficient multiparty protocols using circuit randomization", CRYPTO 1991): random
- * numbers and their products. The dealer splits them into secret shares, one for each server. Each step needs new
- * random numbers, because a second use would reveal differences between vectors.
+ * The random masks that let two servers compute on vectors that neither may see (Beaver, "Efficient multiparty
+ * protocols using circuit randomization", CRYPTO 1991). A third party, the dealer, draws the masks and computes
+ * products of them. Each server gets a share of each value; the two shares add up to the value. Every step needs new
+ * masks, because a second use would reveal differences between vectors.
  *
- *     U, K = U U^T     [n][d] and [n * n], for the distances
- *     u, w = u^T U     [n] and [d], for the weighted sum; the second server knows u, because it chooses the weights
- *     v, v^2           [n][80 * bits], for the range check
+ *     mask               hides                       product              needed for
+ *     U [n][d]           the workers' vectors        K = U U^T [n * n]    the distances
+ *     u [n]              the vectors' weights        w = u^T U [d]        the weighted sum
+ *     v [n][80 * bits]   the workers' range proofs   v^2                  the check of norms (range-check.ts)
  *
- * Everything except u is split into shares. The first server expands all its shares from a seed. The second server
- * expands most of its shares from another seed. The second server's shares of the products K, w and v^2 depend on both
- * seeds, so the dealer sends these shares. They are called the correction.
+ * Only u is not split into shares: the second server chooses the weights, so it may know their mask.
+ *
+ * Each server generates its shares from a seed of its own. The exception is the second server's shares of the products,
+ * which depend on both seeds. The dealer sends these shares, which are called the correction.
  */
 import { lengthOf, type Ring, type Words } from './ring/ring.ts'
 
 export interface Sizes {
   readonly workers: number
   readonly dimension: number
-  /** Length of a worker's range proof; 0 without the range check. */
+  /**
+   * The length of a worker's range proof, which shows that its vector's norm is small enough. 0 if norms are not
+   * checked.
+   */
   readonly proof: number
 }
 
@@ -28,11 +34,9 @@ export interface ServerRandomness {
   mask(i: number): Words
   /** Like `mask`, but returns shares of the mask's element-wise squares. */
   squares(i: number): Words
-  /** This server's share of the inner products of all pairs of vector masks (see `row`), [n * n]. */
+  /** This server's share of a matrix, [n * n]. Entry i, j is the inner product of the masks of vectors i and j. */
   readonly gram: Words
-  /**
-   * This server's share of the sum of the vector masks (see `row`), weighted by the second server's `weightMask`, [d].
-   */
+  /** This server's share of the sum over all workers i of `weightMask[i]` * (the mask of worker i's vector), [d]. */
   readonly weighted: Words
 }
 

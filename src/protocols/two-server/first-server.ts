@@ -1,6 +1,6 @@
 /**
- * The first server: decides which workers take part, computes the weighted mean with the second server, and publishes
- * this mean.
+ * The first of the protocol's two servers. It decides which workers take part. Both servers together compute a weighted
+ * mean of these workers' gradients, and the first server publishes it.
  */
 import { agreementError } from '../../agreement/errors.ts'
 import { encodeMemberSet } from '../../agreement/member-set.ts'

@@ -1,12 +1,12 @@
 /**
- * Fixed-point vectors in the ring Z_2^64, and the check that the norm of a worker's vector is small enough. Without
- * this check, an attacker could change a coordinate by 2^63, and no distance would show it.
+ * Encodes vectors as integers modulo 2^64 (fixed point), and checks that the norm of a worker's vector is small enough.
+ * Without this check, an attacker could add 2^63 to a coordinate unnoticed: modulo 2^64, no squared distance changes.
  *
- * Each worker proves that 80 random signed sums of its coordinates lie in [-B, B). `computeRange` chooses B. The
- * servers check the proof on their shares and learn nothing else.
+ * Each worker adds up its coordinates 80 times with random signs, and proves that each sum lies in [-B, B).
+ * `computeRange` chooses B. The servers check the proof on secret shares, and learn only whether it is correct.
  *
- * Assumes: both servers and the dealer follow the protocol. Workers learn the random signs only after they have shared
- *   their vectors.
+ * Assumes: both servers follow the protocol, and so does the dealer, which supplies their random masks. Workers learn
+ *   the random signs only after they have shared their vectors.
  * Guarantees: an accepted vector has an L2 norm of at most sqrt(32) B, except with probability 2^-40. Distances between
  *   accepted vectors do not overflow. An honest vector fails with probability below 1e-13.
  * Proofs: docs/protocols/two-server.md#the-range-check.
@@ -70,13 +70,13 @@ export interface VectorRange {
 }
 
 /**
- * The largest `VectorRange.bits` at which squared distances cannot overflow. They can reach 128 B^2 with B =
- * 2^(bits-1), and must stay below 2^63.
+ * The largest allowed `VectorRange.bits`. With more bits, a squared distance could overflow: it can reach
+ * 128 * 4^(bits-1), and must stay below 2^63.
  */
 const maxBits = 28
 /**
- * The safety margin that lets honest vectors pass the range check. The check limits sums of coordinates with random
- * signs, and that limit is at least this many times an honest vector's norm.
+ * A safety margin, so that honest vectors pass: the range check allows sums up to at least `tailFactor` times the
+ * largest honest norm.
  */
 const tailFactor = 6
 
@@ -115,10 +115,11 @@ export function proveRange(ring: Ring, vector: Words, seed: Uint8Array, bits: nu
 }
 
 /**
- * One server's shares for checking one worker's range proof.
- * - `sums`: the signed sums, [80].
- * - `proof`: the bits b of these sums, [80 * bits].
- * - `mask`, `squares`: random numbers v and their squares v^2, each [80 * bits].
+ * The values with which one server checks a worker's proof from `proveRange`. All but `opened` are secret shares: the
+ * true value is the sum of both servers' values.
+ * - `sums`: the sums of the worker's coordinates with random signs, [80].
+ * - `proof`: the bits b that the worker claims for these sums, [80 * bits].
+ * - `mask`, `squares`: random numbers v that hide the bits, and their squares v^2, each [80 * bits].
  * - `opened`: b - v, which both servers know.
  */
 export interface RangeProofShare {
@@ -149,8 +150,8 @@ export function rangeResidual(ring: Ring, share: RangeProofShare, bits: number, 
 }
 
 /**
- * Hashes this server's result of `rangeResidual`. The second server negates it first. So both servers get the same hash
- * exactly if their results add up to zero, which means that the range proof is correct.
+ * Hashes this server's result of `rangeResidual`, so that the servers can compare hashes: equal hashes mean a correct
+ * proof. The two results of a correct proof sum to zero, so the second server negates its result before hashing.
  */
 export function hashResidual(ring: Ring, residual: Words, isFirst: boolean): Uint8Array {
   return sha256(bytesOf(isFirst ? residual : ring.subtract(zeros(lengthOf(residual)), residual)))

@@ -2,10 +2,9 @@
  * Applies an aggregation rule to the distances between vectors, without the vectors. The result is a weight for each
  * vector instead of an aggregate.
  *
- * A rule describes its computation as a plan (gar/plan.ts). The stages of a plan compute means of vectors. Here a mean
- * is represented by the weights of the vectors. Each set of weights sums to 1. The distance between two means with
- * weights a and b, sum a_i x_i and sum b_i x_i, follows from the squared distances D between the vectors (Schoenberg
- * 1935). With c = a - b, whose sum is 0:
+ * Some rules, such as `nnm>krum`, also need the distances between weighted means of the vectors x_i. These follow from
+ * the squared distances D between the vectors (Schoenberg 1935). Let two means have the weights a and b, each with
+ * sum 1, and let c = a - b. The squared distance between the two means is:
  *
  *     |sum c_i x_i|^2 = - 1/2 sum_ij c_i c_j D_ij
  */
@@ -144,8 +143,8 @@ export interface IntegerWeights {
 const weightScale = 2 ** 24
 
 /**
- * Converts `weights` to fractions with a common divisor. A plain mean stays exact: [1/3, 0, 1/3, 1/3] becomes [1, 0, 1,
- * 1] / 3. All other weights are rounded to multiples of 2^-24.
+ * Converts `weights` to fractions with a common divisor. A plain mean stays exact: [1/3, 0, 1/3, 1/3] becomes
+ * [1, 0, 1, 1] / 3. All other weights are rounded to multiples of 2^-24.
  */
 export function integerWeights(weights: Float64Array): IntegerWeights {
   const largest = weights.reduce((most, weight) => Math.max(most, weight), 0)

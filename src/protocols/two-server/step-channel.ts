@@ -15,9 +15,9 @@ export const roleNames = {
 export interface RoleAssignment {
   /** The workers, in the order of the member list. A worker's position is also its row in every matrix. */
   readonly workers: readonly PeerId[]
-  /** The first server. It learns the result and keeps the model. */
+  /** The first server. It sees the aggregated vector, and keeps the model. */
   readonly first: PeerId
-  /** The second server. It learns the distances and runs the rule. */
+  /** The second server. It sees the distances between the workers' vectors, and runs the rule on these distances. */
   readonly second: PeerId
   /** The dealer. It gives the servers the random masks that they compute with, and sees no worker's data. */
   readonly dealer: PeerId

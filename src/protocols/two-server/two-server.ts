@@ -13,8 +13,8 @@
  *   4. The second server runs the rule on the distances, which gives weights (selection.ts).
  *   5. The servers compute shares of the weighted mean, and the second server sends its share to the first.
  *   6. The first server publishes the mean, and everybody takes the step.
- * Why nothing else is revealed: each share of a vector is uniformly random by itself. Every opened value is uniformly
- *   random too, because it is masked with random numbers that the dealer drew for this step only
+ * Why nothing else is revealed: each share of a vector is uniformly random by itself. So is every intermediate value
+ *   that the servers show each other, because it is masked with random numbers that the dealer drew for this step only
  *   (correlated-randomness.ts).
  * Changes from the paper: docs/protocols/two-server.md.
  */
@@ -33,8 +33,8 @@ import { secondServer } from './second-server.ts'
 import { roleNames, StepChannel } from './step-channel.ts'
 
 /**
- * Runs two-server aggregation in this member's role.
- * The second server and the dealer only use the learner's dimension.
+ * Runs two-server aggregation in this member's role: worker, first server, second server or dealer.
+ * The last two do not train, and read only `learner.dimension`.
  * @throws AGREEMENT_ROLES, AGREEMENT_TWO_SERVER_OVERFLOW; at the first server also AGREEMENT_TWO_SERVER_TOO_FEW
  */
 export function twoServer(
@@ -108,7 +108,9 @@ async function sendShares(channel: StepChannel, phase: 'share' | 'check', vector
   await channel.send(channel.tag(phase, 'rest'), bytesOf(rest), roles.second)
 }
 
-/** Runs the dealer, which works one step ahead of the servers. */
+/**
+ * Runs the dealer: the third party that supplies the two servers with random masks. It works one step ahead of them.
+ */
 async function* dealer(
   mesh: Mesh,
   dimension: number,

@@ -5,9 +5,9 @@ import { isUnpadded, paddedBytes, type VectorPlace, Workspace } from './workspac
 const coordinateBytes = Float32Array.BYTES_PER_ELEMENT
 
 /**
- * Maximum number of rows that are read in place. If there are more rows, they are first copied next to each
- * other. Prefetchers and page tables are slower for many separate rows. Rows whose size is a power of two
- * also compete for the same few sets of the cache.
+ * The maximum number of vectors that kernels read in place. With more, each chunk is first copied to contiguous memory.
+ * Reading from many separate places is slow: it overloads the CPU's prefetchers and address translation. Vectors whose
+ * size is a power of two also evict each other from the cache.
  */
 const maxStreams = 32
 

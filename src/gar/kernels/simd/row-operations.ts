@@ -11,7 +11,7 @@ import { paddedBytes, Workspace } from './workspace.ts'
  */
 export type Mixer = (rows: number, length: number) => number
 
-/** Creates the function that applies `mix` to n rows, for chunks of at most `length` coordinates. */
+/** Creates a function that scales or averages n rows as `mix` says, at most `length` coordinates at a time. */
 export function chunkMixer(binary: Binary, space: Workspace, mix: Mix, n: number, length: number): Mixer {
   return mix.kind === 'scales'
     ? scalingMixer(binary, space, mix.by, length)

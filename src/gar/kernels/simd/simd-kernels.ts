@@ -52,7 +52,7 @@ interface ChunkRange {
   readonly touches?: boolean
 }
 
-/** An operation on chunks. */
+/** A computation that processes the vectors one range of coordinates (a chunk) at a time. */
 interface ChunkVisitor {
   /** True if `visit` reads all rows. */
   readonly readsAll: boolean
@@ -202,7 +202,8 @@ class SimdKernels implements Kernels {
   }
 
   /**
-   * Returns `write`, which writes a chunk of the result, and `readsAll`, which says whether `write` reads every row.
+   * Returns a function, `write`, that computes `combination` for one chunk of coordinates and stores the result.
+   * `readsAll` is true if `write` reads all `count` input vectors.
    */
   #writer(combination: WholeCombination, count: number): { readsAll: boolean; write: Writer } {
     const { kernel } = this.#binary

@@ -12,15 +12,15 @@ const halfBytes = 2 ** 25
 /** Maximum size of a cached vector in bytes. */
 const maxVectorBytes = 2 ** 20
 /**
- * How often a single member reads a vector: twice to apply the rule, and once to measure the spread. A vector is copied
- * into the cache only after more reads than this, which indicate that several members use it.
+ * A vector is cached only after more than this many reads, a sign that several simulated members use it. A single
+ * member already reads it three times: twice for the rule, and once to measure how far apart the vectors are.
  */
 const passesOfOneMember = 3
 
 interface Copy extends VectorPlace {
   /**
-   * The value of `#generation` when the copy was made. The copy is invalid once `#generation` has increased by 2,
-   * because its half was then cleared.
+   * How often the cache had switched between its two halves when this copy was made. Two switches later the copy is
+   * invalid, because its memory is reused.
    */
   readonly generation: number
 }

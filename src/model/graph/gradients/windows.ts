@@ -77,8 +77,8 @@ export function unfold(
 }
 
 /**
- * Returns, for each dimension, how far the last window reaches into the padding. The result is negative if the last
- * window ends before the image does.
+ * Returns, for each dimension, how far a sliding window at its last position extends past the end of the image. The
+ * result is negative if the window stops short of the end.
  *
  * @param sizes the sizes of the image
  * @param outputs the number of windows along each dimension

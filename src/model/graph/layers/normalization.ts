@@ -50,9 +50,8 @@ export const rmsNormalization: Translation = ({ b, ...node }, x, scale) => {
 }
 
 /**
- * Batch normalisation. With batch statistics, each channel is normalised by its own mean and variance over the
- * batch. This also updates the running statistics for evaluation. Without batch statistics, the stored
- * statistics are used.
+ * Batch normalisation. In training mode, normalises each channel by its mean and variance over the batch, and updates
+ * the running statistics. Otherwise uses the stored `mean` and `variance`.
  */
 export const batchNormalization: Translation = (layer, x, scale, bias, mean, variance) => {
   const channels = [scale, bias, mean, variance]

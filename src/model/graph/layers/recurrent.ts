@@ -7,7 +7,7 @@ import { intOf, stringOf } from '../graph.ts'
 import type { Value } from '../shapes.ts'
 import { type Layer, refuse, type Translation } from './layer.ts'
 
-/** The states that a cell passes to the next step. Only an LSTM has a memory. */
+/** The values that a recurrent layer passes from one time step to the next. `memory` is the cell state of an LSTM. */
 type States = readonly [hidden: Value, memory?: Value]
 
 /**

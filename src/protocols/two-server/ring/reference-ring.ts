@@ -101,7 +101,13 @@ const diagonals = [0, 1, 2, 3].map(
   (k) => [k, 4 + ((k + 1) % 4), 8 + ((k + 2) % 4), 12 + ((k + 3) % 4)] as const,
 )
 
-/** Returns the first `words` words of the ChaCha20 keystream, for a key of eight words and the nonce 0, 0, `stream`. */
+/**
+ * Returns the start of a ChaCha20 keystream.
+ *
+ * @param key eight 32-bit words
+ * @param stream the last word of the nonce, whose other two words are 0
+ * @param words the length of the result
+ */
 export function keystream(key: Uint32Array, stream: number, words: number): Uint32Array {
   const out = new Uint32Array(Math.ceil(words / 16) * 16)
   const state = Uint32Array.of(...constants, ...key, 0, 0, 0, stream)

@@ -95,8 +95,8 @@ function addPair(a: usize, b: usize, bytes: usize, to: usize): void {
 }
 
 /**
- * Adds the squared distance between row i and `point` in this block to sums[i]. `point` is float64. Returns whether all
- * values are finite.
+ * For each row i, adds its squared distance from `point` to sums[i]. Reads `length` coordinates. `point` is float64.
+ * Returns whether all values are finite.
  */
 export function addSquaredDistancesTo(rows: usize, count: i32, point: usize, length: i32, sums: usize): bool {
   const whole: usize = (length & ~3) * 4

@@ -59,7 +59,9 @@ export function allFinite(greatest: v128): bool {
   return !v128.any_true(i32x4.ge_u(greatest, i32x4.splat(0xff000000)))
 }
 
-/** Updates `greatest`, each lane's running maximum of absolute values, with `x`. Uses the encoding of `withoutSign`. */
+/**
+ * Returns the maximum of `greatest` and |x| in each lane. `greatest` and the result are encoded as by `withoutSign`.
+ */
 // @ts-expect-error: decorator
 @inline
 export function greater(greatest: v128, x: v128): v128 {

@@ -1,6 +1,6 @@
 /**
- * Sorts the columns of rows, and averages sorted values. These functions work for any number of rows. `rank-kernels`
- * has faster functions for few rows.
+ * Sorts the values of several vectors (rows) in each coordinate, and averages selected values. These functions work for
+ * any number of vectors. `rank-kernels` has faster functions for few vectors.
  */
 import { allFinite, greater, loadWide, narrow } from './lanes'
 
@@ -52,12 +52,14 @@ function exchange(low: usize, high: usize): void {
 }
 
 /**
- * Computes, for each coordinate, the mean of the `keep` values nearest to a centre. The centre is the mean of the
- * values with ranks from..to-1. The `count` sorted rows are `stride` bytes apart.
+ * Computes, for each coordinate, the mean of the `keep` values nearest to a centre, such as the median.
  *
- * The nearest values are consecutive in sorted order, so a sliding window finds them. It starts at the `keep` smallest
- * values, and replaces rank r with rank r + keep if the latter is strictly nearer to the centre. `masks` is scratch
- * memory: 32 bytes for each of the count - keep possible replacements.
+ * A window of `keep` values slides upwards over the sorted values. It moves on while the entering value is strictly
+ * nearer to the centre than the leaving one.
+ *
+ * @param sorted `count` rows, `stride` bytes apart, with each column sorted
+ * @param from the centre is the mean of rows `from` to `to` - 1
+ * @param masks scratch memory of 32 * (count - keep) bytes
  */
 export function nearestMean(
   sorted: usize,

@@ -96,7 +96,7 @@ export function scale(row: usize, factor: f64, bytes: usize, out: usize): void {
   }
 }
 
-/** out[k] = row[k], to the bit. */
+/** Copies `row` to `out`, bit for bit. */
 export function copy(row: usize, bytes: usize, out: usize): void {
   memory.copy(out, row, bytes)
 }

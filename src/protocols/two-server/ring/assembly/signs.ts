@@ -21,8 +21,8 @@ export function spread(signs: usize, words: i32, out: usize): void {
 }
 
 /**
- * Splits elements into limbs, in place. The limbs of two adjacent elements x and y are interleaved: x_0 y_0 x_1 y_1 ..
- * `bytes` must be a multiple of 16.
+ * Splits each 64-bit integer into four signed 16-bit digits (limbs), in place. The digits of two adjacent integers x
+ * and y are stored alternately: x_0 y_0 x_1 y_1 and so on. `bytes` must be a multiple of 16.
  */
 export function split(elements: usize, bytes: usize): void {
   // Limbs must lie in [-2^15, 2^15). The addition carries 1 into the next limb if a limb is 2^15 or more; the exclusive
