@@ -2,41 +2,94 @@
  * Plays schedules of failures with whole daemons in virtual time (docs/RECOVERY-TESTS.md). Exits with 1 if a schedule
  * violates an invariant. Without `--protocol`, the seed chooses one. With `LOG=1`, prints the logs of all daemons.
  *
- *     npm run life-cycle:daemons -- [--schedules 16] [--seed 1] [--protocol NAME]
+ *     npm run life-cycle:daemons -- [--schedules 17] [--seed 1] [--protocol NAME] [--jobs CORES] [--real-crypto]
  */
+import { fork } from 'node:child_process'
+import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { z } from 'zod'
 import { playSchedule, swarmNames } from '../test/virtual/schedule.ts'
 
-const text = { type: 'string' } as const
-const whole = z.coerce.number().int().min(1)
-const { data: options, error } = z
-  .object({
-    schedules: whole.default(swarmNames.length),
-    seed: whole.default(1),
-    protocol: z.enum(swarmNames).optional(),
+type Outcome = Awaited<ReturnType<typeof playSchedule>> | { readonly violation: string }
+
+function readOptions() {
+  const text = { type: 'string' } as const
+  const whole = z.coerce.number().int().min(1)
+  const { values } = parseArgs({
+    options: { schedules: text, seed: text, protocol: text, jobs: text, 'real-crypto': { type: 'boolean' } },
   })
-  .safeParse(parseArgs({ options: { schedules: text, seed: text, protocol: text } }).values)
-if (error !== undefined) {
+  const { data, error } = z
+    .object({
+      schedules: whole.default(swarmNames.length),
+      seed: whole.default(1),
+      protocol: z.enum(swarmNames).optional(),
+      jobs: whole.default(Math.min(availableParallelism(), 8)),
+    })
+    .safeParse(values)
+  if (data !== undefined) return { ...data, cheapCrypto: !values['real-crypto'] }
   console.error(z.prettifyError(error))
   process.exit(2)
 }
 
-const { schedules, seed: first } = options
-const totals: Record<string, number> = {}
-let violations = 0
-for (let seed = first; seed < first + schedules; seed++) {
-  const protocol = options.protocol ?? swarmNames[seed % swarmNames.length] ?? 'learn'
-  try {
-    const { counts } = await playSchedule(seed, protocol)
-    for (const [name, count] of Object.entries(counts)) totals[name] = (totals[name] ?? 0) + count
-  } catch (violation) {
-    violations++
-    console.log(`${violation}`)
-    console.log(
-      `  again: LOG=1 npm run life-cycle:daemons -- --schedules 1 --seed ${seed} --protocol ${protocol}`,
-    )
+const options = readOptions()
+const protocolOf = (seed: number) => options.protocol ?? swarmNames[seed % swarmNames.length] ?? 'learn'
+
+/** A child process that plays one schedule after another. If it crashes, its schedule counts as violated. */
+function startPlayer() {
+  const child = fork(import.meta.filename, process.argv.slice(2))
+  let settle = (_: Outcome) => {}
+  child.on('message', (outcome: Outcome) => settle(outcome))
+  child.on('exit', (code, signal) => settle({ violation: `the process has ended with ${signal ?? code}` }))
+  return {
+    play: (seed: number) =>
+      new Promise<Outcome>((resolve) => {
+        settle = resolve
+        child.send(seed)
+      }),
+    stop: () => child.connected && child.disconnect(),
   }
 }
-console.log({ schedules, violations, ...totals })
-process.exitCode = violations === 0 ? 0 : 1
+
+function servePlays(): void {
+  // libp2p throws and catches an error for every packet, and stack traces are expensive.
+  if (!process.env.LOG) Error.stackTraceLimit = 0
+  process.on('message', async (seed: number) => {
+    const playing = playSchedule(seed, protocolOf(seed), options)
+    process.send?.(await playing.catch((error) => ({ violation: `${error}` })))
+  })
+  process.on('disconnect', () => process.stdout.write('', () => process.exit()))
+}
+
+async function playAll(): Promise<void> {
+  const { schedules, seed: first, jobs } = options
+  const totals: Record<string, number> = {}
+  let violations = 0
+  let next = first
+  const work = async () => {
+    let player: ReturnType<typeof startPlayer> | undefined
+    while (next < first + schedules) {
+      const seed = next++
+      player ??= startPlayer()
+      const outcome = await player.play(seed)
+      const command = `--schedules 1 --seed ${seed} --protocol ${protocolOf(seed)}`
+      if ('violation' in outcome) {
+        violations++
+        console.log(`${outcome.violation}\n  again: LOG=1 npm run life-cycle:daemons -- ${command}`)
+        player.stop()
+        player = undefined
+        continue
+      }
+      console.log(
+        `ok: seed ${seed}, ${protocolOf(seed)}, fingerprint ${(outcome.fingerprint >>> 0).toString(16)}`,
+      )
+      for (const [name, count] of Object.entries(outcome.counts)) totals[name] = (totals[name] ?? 0) + count
+    }
+    player?.stop()
+  }
+  await Promise.all(Array.from({ length: jobs }, work))
+  console.log({ schedules, violations, ...totals })
+  process.exitCode = violations === 0 ? 0 : 1
+}
+
+if (process.send === undefined) await playAll()
+else servePlays()

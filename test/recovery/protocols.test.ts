@@ -50,6 +50,9 @@ test('under a protocol without a quorum, a member that is left alone waits for t
     await swarm.learnTogether(machines)
   }))
 
-test('a seed replays a schedule of failures, packet by packet', async () => {
-  assert.deepEqual(await playSchedule(1, 'local-sgd'), await playSchedule(1, 'local-sgd'))
+test('a seed replays a schedule of failures, packet by packet, with real and with cheap cryptography', async () => {
+  assert.deepEqual(
+    await playSchedule(1, 'local-sgd'),
+    await playSchedule(1, 'local-sgd', { cheapCrypto: true }),
+  )
 })

@@ -159,8 +159,9 @@ class VirtualSocket extends Duplex {
   #deliver(bytes: Buffer | null): void {
     const { other } = this
     const network = this.#network
-    network.fingerprint =
-      (31 * network.fingerprint + 1000 * this.#process.clock.now() + (bytes?.length ?? 0)) | 0
+    // A status on the control socket contains the id and the memory of the real process.
+    const size = this.#remote === this.#process.host ? 0 : (bytes?.length ?? 0)
+    network.fingerprint = (31 * network.fingerprint + 1000 * this.#process.clock.now() + size) | 0
     if (other === undefined || other.#isClosed) this.fail('ECONNRESET')
     else
       other.#process.enter(() => {

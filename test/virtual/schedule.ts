@@ -1,9 +1,10 @@
-/** A random schedule of failures for whole daemons. Afterwards all honest members must finish the run together. */
+/** A random schedule of failures for whole daemons. Afterwards all honest members must train together. */
 import assert from 'node:assert/strict'
 import { setTimeout } from 'node:timers/promises'
 import type { SwarmInput } from '../../src/daemon/swarm-schema.ts'
 import type { Machine } from './machine.ts'
 import { simulateDaemons, type VirtualSwarm } from './swarm.ts'
+import type { SystemOptions } from './system.ts'
 
 const swarmOf = (protocol: string, n: number, f: number, rule = 'trmean'): SwarmInput => ({
   ...{ n, f, agreement: { protocol, rule } },
@@ -14,6 +15,7 @@ export const returningSwarms = {
   learn: swarmOf('learn', 4, 1),
   'learn-reliable': { ...swarmOf('learn', 4, 1), synchrony: { policy: 'reliable' } },
   'local-steps': { ...swarmOf('local-steps:local=1', 4, 1), synchrony: { deadlineMs: 'auto' } },
+  'local-steps-every': swarmOf('local-steps:local=1,every=2', 4, 1),
   monna: swarmOf('monna', 5, 1),
   'local-sgd': swarmOf('local-sgd:local=5', 3, 0),
   rpel: swarmOf('rpel', 4, 1),
@@ -80,17 +82,18 @@ const steps = 120
 const lastStormyStep = 56
 
 /** Plays one schedule. Returns how often each failure happened, and rejects if an invariant is violated. */
-export async function playSchedule(seed: number, name: SwarmName) {
+export async function playSchedule(seed: number, name: SwarmName, options?: SystemOptions) {
   const counts: Record<string, number> = {}
   let fingerprint = 0
-  await simulateDaemons(seed, async (swarm) => {
+  const scenario = async (swarm: VirtualSwarm) => {
     await play(swarm, name, (kind, machine) => {
       swarm.note(`${kind}: ${machine.name}`)
       counts[kind] = (counts[kind] ?? 0) + 1
     })
     counts.lostRenames = swarm.disks.reduce((sum, { lostRenames }) => sum + lostRenames, 0)
     fingerprint = swarm.network.fingerprint
-  })
+  }
+  await simulateDaemons(seed, scenario, options)
   return { counts, fingerprint }
 }
 
@@ -132,10 +135,38 @@ async function play(swarm: VirtualSwarm, name: SwarmName, count: (kind: string, 
     await setTimeout(4_000 * random.uniform())
   }
 
-  await swarm.finish(honest(), 900_000)
-  for (const { name, life, step } of honest()) {
-    const distance = Math.max(...(await life.learner.parameters()).map((x) => Math.abs(x - 1)))
-    assert.ok(distance < 0.1, `the model of ${name} is ${distance} from the optimum`)
+  // The calm rest of a run costs more than all its failures.
+  if (random.below(8) > 0) return assertRecovers(swarm, honest())
+  count('finishedRuns', swarm.at(0))
+  await assertFinishes(swarm, honest())
+}
+
+/** The first model is 1 away from the optimum. */
+const maxDistance = 0.1
+
+async function distanceOf({ life }: Machine): Promise<number> {
+  return Math.max(...(await life.learner.parameters()).map((x) => Math.abs(x - 1)))
+}
+
+/** All must take new steps together, and be near the optimum after three in a row. */
+async function assertRecovers(swarm: VirtualSwarm, machines: readonly Machine[]): Promise<void> {
+  for (let inRow = 0; inRow < 3; ) {
+    await swarm.learnTogether(machines)
+    const distance = Math.max(...(await Promise.all(machines.map(distanceOf))))
+    assert.ok(
+      machines.every(({ step }) => step < steps),
+      `no recovery before the last step; a model is ${distance} from the optimum`,
+    )
+    inRow = distance < maxDistance ? inRow + 1 : 0
+  }
+}
+
+async function assertFinishes(swarm: VirtualSwarm, machines: readonly Machine[]): Promise<void> {
+  await swarm.finish(machines, 900_000)
+  for (const machine of machines) {
+    const { name, life, step } = machine
+    const distance = await distanceOf(machine)
+    assert.ok(distance < maxDistance, `the model of ${name} is ${distance} from the optimum`)
     assert.ok(
       life.signed.some((one) => one.phase !== 'done' && one.step > step - 8),
       `${name} never returned`,

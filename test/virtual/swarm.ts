@@ -21,7 +21,7 @@ import type { VirtualDisk } from './disk.ts'
 import { Machine } from './machine.ts'
 import { VirtualNetwork } from './network.ts'
 import { currentProcess, VirtualProcess } from './process.ts'
-import { installSystem } from './system.ts'
+import { installSystem, type SystemOptions } from './system.ts'
 
 export const deadlineMs = 2_000
 const dimension = 8
@@ -32,9 +32,10 @@ const patienceMs = 180_000
 export async function simulateDaemons(
   seed: number,
   scenario: (swarm: VirtualSwarm) => Promise<void>,
+  options: SystemOptions = {},
 ): Promise<void> {
   const swarm = new VirtualSwarm(seed)
-  const uninstall = installSystem(swarm)
+  const uninstall = installSystem(swarm, options)
   const { publish, publishAnswer } = Publisher.prototype
   const recording = (sign: typeof publish): typeof publish =>
     async function (this: Publisher, tag, payload) {

@@ -6,8 +6,10 @@ import crypto from 'node:crypto'
 import files from 'node:fs/promises'
 import { syncBuiltinESMExports } from 'node:module'
 import net from 'node:net'
+import os from 'node:os'
 import timers from 'node:timers/promises'
 import { abortable } from '../../src/util/signal.ts'
+import { replaceCrypto } from './cheap-crypto.ts'
 import { VirtualDisk } from './disk.ts'
 import { type VirtualNetwork, VirtualServer } from './network.ts'
 import { currentProcess, systemError, type VirtualProcess, VirtualTimer } from './process.ts'
@@ -18,16 +20,22 @@ export interface VirtualSystem {
   readonly disks: readonly VirtualDisk[]
 }
 
+export interface SystemOptions {
+  /** Whether `cheap-crypto.ts` replaces signatures and encryption. The traffic stays the same. @default false */
+  readonly cheapCrypto?: boolean
+}
+
 const epochMs = Date.UTC(2030, 0)
 
-type Replace = <Arguments extends unknown[]>(
+/** Makes virtual processes call `virtual` in place of the function `name` of `owner`. */
+export type Replace = <Arguments extends unknown[]>(
   owner: object,
   name: string,
   virtual: (process: VirtualProcess, ...args: Arguments) => unknown,
 ) => void
 
 /** Returns the function that puts the real functions back. Only one system can be installed at a time. */
-export function installSystem(system: VirtualSystem): () => void {
+export function installSystem(system: VirtualSystem, { cheapCrypto }: SystemOptions): () => void {
   const undo: (() => void)[] = []
   const replace: Replace = (owner, name, virtual) => {
     const real = Reflect.get(owner, name)
@@ -47,6 +55,7 @@ export function installSystem(system: VirtualSystem): () => void {
   replaceTime(replace)
   replaceChance(replace)
   replaceDevices(replace, system)
+  if (cheapCrypto) replaceCrypto(replace)
   syncBuiltinESMExports()
   return () => {
     for (const restore of undo) restore()
@@ -91,7 +100,14 @@ function replaceChance(replace: Replace): void {
   replace(crypto, 'randomBytes', (process, length: number) => fill(process, Buffer.alloc(length)))
 }
 
+/** SQLite only locks the directory, and a virtual machine never runs two daemons. */
+class DatabaseSync {
+  exec(): void {}
+  close(): void {}
+}
+
 function replaceDevices(replace: Replace, { network, disks }: VirtualSystem): void {
+  replace(os, 'networkInterfaces', () => ({}))
   replace(net, 'connect', (process, address: string) => network.connect(process, address))
   replace(net, 'createServer', (process, ...args: unknown[]) => {
     const onConnection = args.find((arg) => typeof arg === 'function')
@@ -103,12 +119,7 @@ function replaceDevices(replace: Replace, { network, disks }: VirtualSystem): vo
       if (disk === undefined) throw systemError('ENOENT', path)
       return Reflect.get(disk.calls, name)(path, ...args)
     })
-  // SQLite only locks the directory, and a virtual machine never runs two daemons.
   const { getBuiltinModule } = process
-  class DatabaseSync {
-    exec(): void {}
-    close(): void {}
-  }
   replace(process, 'getBuiltinModule', (_, id: string) =>
     id === 'node:sqlite' ? { DatabaseSync } : getBuiltinModule(id),
   )
