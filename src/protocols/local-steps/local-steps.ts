@@ -36,6 +36,7 @@ import { withChildSignal } from '../../util/signal.ts'
 import { averagingWait } from '../averaging/guard.ts'
 import type { RunOptions } from '../protocol.ts'
 import { difference, subtract } from '../vectors.ts'
+import { finerModel } from './coarse-positions.ts'
 import { PublishedPositions, updateTags } from './positions.ts'
 import type { Bits } from './quantisation.ts'
 import { omitRepeatedModels } from './repeated-models.ts'
@@ -59,7 +60,11 @@ export async function* localSteps(
   const signal = AbortSignal.any([options.signal, end.signal])
   const timer = new StepTimer(mesh.clock)
   let w = await timer.compute(() => learner.parameters())
-  const positions = new PublishedPositions(mesh, options.firstModel ?? w, bits)
+  const first = options.firstModel ?? w
+  const positions = new PublishedPositions(mesh, first, bits)
+  // The rule withstands f coarse positions. And attackers alone must not make a member keep its own model.
+  const chooseModel = (step: Step, own: Float32Array, { after }: AgreementReport) =>
+    positions.countCoarse(step) > f ? finerModel(own, after, first, bits) : after
   // If `follow` fails, the mesh is closed, and the next exchange fails too.
   positions.follow(signal).catch(() => {})
 
@@ -81,7 +86,7 @@ export async function* localSteps(
         mesh.advance(step)
         isBehind = false
         if (!(await timer.exchange(() => waitForPositions(mesh, step - 1, positions, options)))) continue
-        w = (await approachOthers(mesh, step - 1, w, positions, timer, options)).after
+        w = chooseModel(step - 1, w, await approachOthers(mesh, step - 1, w, positions, timer, options))
         await timer.compute(() => learner.load(w))
       }
 
@@ -94,7 +99,7 @@ export async function* localSteps(
       if (isBehind) continue
 
       const round = await approachOthers(mesh, step, w, positions, timer, options)
-      w = step === coarseStep && !isInHurry ? u : round.after
+      w = step === coarseStep && !isInHurry ? u : chooseModel(step, u, round)
 
       const model = await agreeIfDue(mesh, step, w, positions, timer, options)
       w = model?.after ?? w

@@ -27,6 +27,8 @@ import {
 interface DatedPosition extends Position {
   /** The step of the last update; 0 before the first. */
   readonly step: Step
+  /** Whether the last update led here from the initial model, after step 1 (coarse-positions.ts). */
+  readonly isCoarse?: boolean
 }
 
 export const updateTags = { phase: 'gradient', kind: 'update', round: 0 } as const satisfies TagPattern
@@ -124,6 +126,11 @@ export class PublishedPositions {
     }
   }
 
+  /** Returns the number of members whose update of `step` was applied, and has led to a coarse position. */
+  countCoarse(step: Step): number {
+    return [...this.#positions.values()].filter((one) => one.step === step && one.isCoarse).length
+  }
+
   positionAfter(peer: PeerId, step: Step): Vector | undefined {
     this.#applyUpdates(peer, step)
     const position = this.#positionOf(peer)
@@ -152,7 +159,7 @@ export class PublishedPositions {
       const tag = { ...updateTags, step }
       if (next === undefined) this.#mesh.blame({ peer, kind: 'CODEC_NOT_FINITE', tag })
       else if (next.digest !== after) this.#mesh.blame({ peer, kind: 'AGREEMENT_WRONG_PAYLOAD', tag })
-      else this.#move(peer, { ...next, step })
+      else this.#move(peer, { ...next, step, isCoarse: base === this.#first && step > 1 })
     }
     const oldest = Math.max(this.#positionOf(peer).step + 1, last - updateWindow)
     for (const step of updates.keys()) if (step < oldest) updates.delete(step)
