@@ -149,10 +149,12 @@ function createRules({ swarm, mesh }: OpenRecoveryOptions, saved: SavedState): R
   const { f, training, saveEverySteps, synchrony } = settings
   const servers = { members: peersWithRole(mesh.members, 'server'), f: protocol.serverF }
   const deadlineMs = fixedDeadlineMs(synchrony.deadlineMs)
+  // DRACO takes steps with n - f workers even if these are fewer than 2f + 1.
+  const quorum = servers.members.length > 0 ? settings.n - f : minVectors(settings)
   const rules = new RecoveryRules(
     {
       ...{ self: mesh.self, members: mesh.members.map(({ peer }) => peer), servers, f, window, deadlineMs },
-      ...{ quorum: minVectors(settings), steps: training.steps },
+      ...{ quorum, steps: training.steps },
       readyTimeoutMs: startTimeoutMs(settings, mesh.members.length),
       // With `handsOver`, a member gets the newest model before it takes part, and never needs to sit out.
       saveEverySteps: protocol.handsOver ? Number.POSITIVE_INFINITY : saveEverySteps,
