@@ -41,6 +41,7 @@ export type DaemonProblem =
       readonly run: string
       readonly protocol: string
     }
+  | { readonly code: 'DAEMON_FEW_FINAL_MODELS'; readonly received: number }
   | { readonly code: 'DAEMON_LOST_FLOOR'; readonly data: string }
   | { readonly code: 'DAEMON_CANNOT_RECORD'; readonly data: string; readonly reason: string }
   | { readonly code: 'DAEMON_CANNOT_STREAM'; readonly data: string; readonly reason: string }
@@ -121,6 +122,8 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `The peer in ${data} is a member of swarm ${stored}, not of ${given}. Choose another directory with --data.`,
   DAEMON_ALREADY_BEGAN: ({ data, swarm, run, protocol }) =>
     `The peer in ${data} already took part in run ${run} of swarm ${swarm}, and the protocol ${protocol} cannot take back a member that was away. Found or join a new swarm from a new directory with --data.`,
+  DAEMON_FEW_FINAL_MODELS: ({ received }) =>
+    `This peer missed the last step, and only ${received} members sent their final model. If an attacker is among them, the model of this peer may be outdated. Compare its accuracy with that of another member.`,
   DAEMON_LOST_FLOOR: ({ data }) =>
     `${data}/floor.json is missing or damaged, so this peer does not know which steps it took part in. It listens, and takes part again when another member shows it one of its own messages. If none can, join from a new directory and ask the members to run: ${medoidCommand('members', 'replace', 'OLD', 'NEW')}`,
   DAEMON_CANNOT_RECORD: ({ data, reason }) =>

@@ -9,7 +9,7 @@ export interface StepModel {
 
 export interface ModelSource {
   /**
-   * Calls `onNews` whenever a protocol message arrives that may change the result of `latest`. Ends when `signal`
+   * Calls `onNews` whenever a protocol message or the end of a wait may change the result of `latest`, until `signal`
    * aborts.
    */
   watch?(onNews: () => void, signal: AbortSignal): Promise<void>

@@ -10,7 +10,7 @@ import type { Greeter } from '../peer/greeter.ts'
 import type { FetchFile } from '../peer/member-files.ts'
 import { canReturn } from '../protocols/protocol.ts'
 import { maxAttackersByRole, peersWithRole } from '../protocols/roles.ts'
-import { logLineOf } from '../util/log.ts'
+import { type Log, logLineOf } from '../util/log.ts'
 import { daemonError } from './errors.ts'
 import { ExchangedModels } from './exchanged-models.ts'
 import type { KnownSwarm } from './find-swarm.ts'
@@ -135,7 +135,7 @@ export async function openRecovery(
   cleanup.add(() => recording.catch(() => {}))
   return {
     mesh: publishReserved(mesh, rules, (floor) => (recording = record(floor))),
-    ...{ greeter, rules, source: createSource(options), result, firstModel, savedStep: latest.step },
+    ...{ greeter, rules, source: createSource(options, log), result, firstModel, savedStep: latest.step },
     onModel(model) {
       latest = model
       kept.latest = model
@@ -167,7 +167,10 @@ function createRules({ swarm, mesh }: OpenRecoveryOptions, saved: SavedState): R
   return rules
 }
 
-function createSource({ swarm, mesh, greeter, fetchFile, combine }: OpenRecoveryOptions): ModelSource {
+function createSource(
+  { swarm, mesh, greeter, fetchFile, combine }: OpenRecoveryOptions,
+  log: Log,
+): ModelSource {
   const { protocol, plan, settings } = swarm
   const { resultRole, catchUp } = protocol
   const common = { mesh, steps: settings.training.steps, f: maxAttackersByRole(protocol, plan.f)(resultRole) }
@@ -176,6 +179,8 @@ function createSource({ swarm, mesh, greeter, fetchFile, combine }: OpenRecovery
     return new RequestedModels({
       ...{ ...common, greeter, fetchFile, holders: peersWithRole(mesh.members, resultRole) },
       deadlineMs: fixedDeadlineMs(settings.synchrony.deadlineMs),
+      onFewFinalModels: (received) =>
+        log.warn(...logLineOf(daemonError({ code: 'DAEMON_FEW_FINAL_MODELS', received }))),
     })
   return new ExchangedModels({
     ...{ ...common, models, catchUp, combine, dimension: plan.dimension, quorum: minVectors(settings) },

@@ -21,7 +21,15 @@ export interface RequestedModelsOptions {
   readonly steps: Step
   /** The deadline of an exchange. */
   readonly deadlineMs: Milliseconds
+  /** Called if the final model is the median of only 2f final models and an older one. */
+  readonly onFewFinalModels: (received: number) => void
 }
+
+/**
+ * The longest wait for one more member to finish, and between two requests for the final model. Finished members leave
+ * after half of `limits.lingerMs`, by default 15 s.
+ */
+const maxPauseMs: Milliseconds = 5_000
 
 /**
  * Requests the latest model from the members that hold one, and takes the coordinate-wise median of the 2f + 1 newest
@@ -30,21 +38,47 @@ export interface RequestedModelsOptions {
  */
 export class RequestedModels implements ModelSource {
   readonly #options: RequestedModelsOptions
-  /** When to request the final model again: at `atMs`, or once more than `finished` members have completed the run. */
-  #retry = { atMs: 0, finished: 0 }
+  /** The number of final models without which this member does not finish. */
+  readonly #minFinal: number
+  /** The number of finished members when the last pause began. A pause ends early if more finish. */
+  #finishedBefore = 0
+  #isPausing = false
+  /** Undefined until `watch` is called. */
+  #watcher: { readonly onNews: () => void; readonly signal: AbortSignal } | undefined
 
   constructor(options: RequestedModelsOptions) {
     this.#options = options
+    const { mesh, holders, f } = options
+    // With n = 3f + 1, only 2f of the others are certain to answer.
+    const mayLackOne = f > 0 && holders.includes(mesh.self) && holders.length <= 3 * f + 1
+    this.#minFinal = mayLackOne ? 2 * f : 2 * f + 1
+  }
+
+  async watch(onNews: () => void, signal: AbortSignal): Promise<void> {
+    this.#watcher = { onNews, signal }
   }
 
   latest(): Step {
-    const { mesh, greeter, holders, f, steps } = this.#options
+    const { greeter, holders, f, steps } = this.#options
     const completed = holders.map((peer) => greeter.states.get(peer)?.completed ?? 0)
     const vouched = completed.sort((a, b) => b - a)[f] ?? 0
     const finished = this.#countFinished()
-    const mayAsk =
-      finished > 2 * f && (finished > this.#retry.finished || mesh.clock.now() >= this.#retry.atMs)
+    const isEnough = finished >= this.#minFinal
+    if (isEnough && finished <= 2 * f && this.#finishedBefore === 0) void this.#pause(finished)
+    const mayAsk = isEnough && (finished > this.#finishedBefore || !this.#isPausing)
     return mayAsk ? vouched : Math.min(vouched, steps - 1)
+  }
+
+  /** Postpones the next request for the final model. */
+  async #pause(finished: number): Promise<void> {
+    const { mesh, deadlineMs } = this.#options
+    this.#finishedBefore = Math.max(this.#finishedBefore, finished)
+    if (this.#isPausing || this.#watcher === undefined) return
+    const { onNews, signal } = this.#watcher
+    this.#isPausing = true
+    await mesh.clock.sleep(Math.min(deadlineMs, maxPauseMs), { signal })
+    this.#isPausing = false
+    onNews()
   }
 
   #countFinished(): number {
@@ -57,13 +91,18 @@ export class RequestedModels implements ModelSource {
    * `own`: `refresh` will fetch a more recent model when training resumes.
    */
   async adopt(step: Step, own: StepModel, signal: AbortSignal): Promise<StepModel> {
-    const { mesh, steps, deadlineMs } = this.#options
+    const { steps, f, onFewFinalModels } = this.#options
     if (step < steps) return own
     const finished = this.#countFinished()
-    // No later step corrects this model, so no outdated one may enter the median.
-    const model = await this.#request(own, steps, signal)
-    this.#retry = { atMs: mesh.clock.now() + deadlineMs, finished }
-    return model
+    const newest = await this.#request(own, steps, signal)
+    // No later step corrects this model, so an outdated one enters the median only if that cannot be avoided.
+    const received = newest.filter((model) => model.step >= steps).length
+    if (received < this.#minFinal) {
+      void this.#pause(finished)
+      return own
+    }
+    if (received <= 2 * f) onFewFinalModels(received)
+    return this.#medianIfNewer(newest, own)
   }
 
   /**
@@ -72,19 +111,26 @@ export class RequestedModels implements ModelSource {
    */
   async refresh(own: StepModel, signal: AbortSignal): Promise<StepModel> {
     const { mesh, holders } = this.#options
-    return holders.includes(mesh.self) && this.latest() > own.step ? this.#request(own, 0, signal) : own
+    if (!holders.includes(mesh.self) || this.latest() <= own.step) return own
+    return this.#medianIfNewer(await this.#request(own, 0, signal), own)
+  }
+
+  #medianIfNewer(models: readonly StepModel[], own: StepModel): StepModel {
+    const { f } = this.#options
+    const median = models.length > 2 * f ? medianModel(models, f) : own
+    return median.step > own.step ? median : own
   }
 
   /**
-   * Fetches the other members' models of step `oldest` or later, and returns the median of the 2f + 1 newest. Returns
-   * `own` if too few models arrive in time, or if the median is no newer than `own`.
+   * Returns the 2f + 1 newest models that arrive in time, including `own`. Waits for slow members while one of these
+   * models is from before the step `wanted`.
    */
-  async #request(own: StepModel, oldest: Step, parent: AbortSignal): Promise<StepModel> {
+  async #request(own: StepModel, wanted: Step, parent: AbortSignal): Promise<StepModel[]> {
     const { mesh, greeter, fetchFile, holders, f, deadlineMs } = this.#options
     const { length: dimension } = own.parameters
     const maxBytes = modelBytes(dimension)
     const asked = holders.filter((peer) => greeter.states.get(peer)?.isGreeted)
-    let newest = holders.includes(mesh.self) && own.step >= oldest ? [own] : []
+    let newest = holders.includes(mesh.self) ? [own] : []
     await withChildSignal(parent, (signal) => {
       const enough = Promise.withResolvers<void>()
       let answers = 0
@@ -93,9 +139,9 @@ export class RequestedModels implements ModelSource {
           await fetchFile(peer, { name: 'latest-model', maxBytes, signal }),
           dimension,
         )
-        if (model !== undefined && model.step >= oldest)
+        if (model !== undefined)
           newest = [...newest, model].sort((a, b) => b.step - a.step).slice(0, 2 * f + 1)
-        if (++answers >= asked.length - f && newest.length > 2 * f) enough.resolve()
+        if (++answers >= asked.length - f && (newest[2 * f]?.step ?? -1) >= wanted) enough.resolve()
       }
       return Promise.race([
         Promise.all(asked.map(ask)),
@@ -105,7 +151,6 @@ export class RequestedModels implements ModelSource {
       ])
     })
     parent.throwIfAborted()
-    const median = newest.length > 2 * f ? medianModel(newest, f) : own
-    return median.step > own.step ? median : own
+    return newest
   }
 }

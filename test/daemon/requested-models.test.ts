@@ -14,6 +14,7 @@ function finalModel(answers: readonly (readonly [step: number, value: number, af
   const states = new Map(answers.map((_, i) => [`${i}`, state]))
   const source = new RequestedModels({
     ...{ mesh, greeter: { states }, holders: ['self', ...states.keys()], f: 1, steps, deadlineMs: 100 },
+    onFewFinalModels() {},
     async fetchFile(peer) {
       const [step, value, afterMs] = answers[Number(peer)] ?? assert.fail()
       await mesh.clock.sleep(afterMs)
@@ -34,5 +35,32 @@ test('a fast attacker cannot mix an outdated model into the final one', async ()
     step: steps,
     parameters: Float32Array.of(1),
   })
-  assert.equal(await finalModel([...fast, [20, 0.1, 1]]), own)
+  assert.equal(await finalModel([...fast, [20, 0.1, 1], [20, 0.1, 1]]), own)
+})
+
+test('with n = 3f + 1, the final model lies between the honest ones whatever an attacker answers', async () => {
+  const never = Number.POSITIVE_INFINITY
+  for (const attacker of [
+    [steps, -5, never],
+    [steps, -5, 1],
+    [steps - 1, 9, 1],
+    [0, -5, 1],
+  ] as const) {
+    const {
+      step,
+      parameters: [x = 0],
+    } = await finalModel([attacker, [steps, 1, 1], [steps, 2, 5_000]])
+    assert.ok(step === steps && x >= 1 && x <= 2, `${attacker}: ${x} at step ${step}`)
+  }
+})
+
+test('attackers alone cannot end the run of a member', async () => {
+  assert.equal(
+    await finalModel([
+      [steps, -5, 1],
+      [20, 0.1, 1],
+      [20, 0.1, 1],
+    ]),
+    own,
+  )
 })
