@@ -364,13 +364,11 @@ export class RecoveryRules {
    * docs/RECOVERY.md). Returns undefined if the step is not stuck in this way.
    */
   #leaveAt(now: Milliseconds): Milliseconds | undefined {
-    const { self, members, readyTimeoutMs } = this.#settings
-    const isHere = (peer: PeerId) =>
-      peer === self || (this.#from.get(peer) ?? 0) >= this.#at || (this.#spoke.get(peer) ?? 0) >= this.#at
+    const { members, readyTimeoutMs } = this.#settings
     const holds =
       (this.#mode === 'WAIT' || this.#isAwaitingVectors) &&
       members.some((peer) => (this.#from.get(peer) ?? 0) > this.#at) &&
-      this.isQuorum(isHere)
+      this.isQuorum((peer) => this.#hasArrived(peer))
     if (!holds) {
       this.#stalledSince = undefined
       return undefined
@@ -379,6 +377,17 @@ export class RecoveryRules {
     // Before step 1, wait longer for members that are still loading their data.
     const isFirst = this.#mode === 'WAIT' && this.#at === 1
     return this.#stalledSince + Math.max(this.#patience, this.#roundMs, isFirst ? readyTimeoutMs : 0)
+  }
+
+  /** Whether `peer` has reached this member's step, as far as this member can tell. */
+  #hasArrived(peer: PeerId): boolean {
+    const { self } = this.#settings
+    if (peer === self || [this.#from, this.#spoke].some((steps) => (steps.get(peer) ?? 0) >= this.#at))
+      return true
+    // Servers and workers send their vectors only to the other role. With several servers, nobody sees all members.
+    const servers = this.#settings.servers?.members ?? []
+    const isUnseen = servers.length > 1 && servers.includes(peer) === servers.includes(self)
+    return isUnseen && this.#mode === 'LEARN' && this.#present.has(peer)
   }
 
   #wait(from: Step, why: WaitReason): Decision {

@@ -1,20 +1,28 @@
-/** Situations in which `npm run life-cycle:daemons` found that a swarm stood still. */
+/** Situations in which a swarm could stand still. `npm run life-cycle:daemons` has found them. */
 import { test } from 'node:test'
 import { returningSwarms } from '../virtual/schedule.ts'
-import { simulateDaemons } from '../virtual/swarm.ts'
+import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 
-const cheap = { cheapCrypto: true }
+const play = (scenario: (swarm: VirtualSwarm) => Promise<void>) =>
+  simulateDaemons(1, scenario, { cheapCrypto: true })
 
-test('with 2f + 1 workers of which f are silent, training goes on after an honest one restarts', () =>
-  simulateDaemons(
-    1,
-    async (swarm) => {
+// DRACO has only 2f + 1 workers. Under GuanYu, servers do not see each other's messages to the workers.
+for (const name of ['draco', 'guanyu'] as const)
+  test(`under ${name} with f silent workers, training goes on after an honest worker restarts`, () =>
+    play(async (swarm) => {
       swarm.noise = 0
-      await swarm.gather(returningSwarms.draco, 'silent')
-      await swarm.until(() => swarm.at(1).step >= 3)
-      swarm.at(1).kill()
-      swarm.at(1).start()
+      await swarm.gather(returningSwarms[name], 'silent')
+      await swarm.until(() => swarm.at(-2).step >= 3)
+      swarm.at(-2).kill()
+      swarm.at(-2).start()
       await swarm.learnTogether(swarm.honest)
-    },
-    cheap,
-  ))
+    }))
+
+test('under byzsgd with one server lost, training goes on after another server restarts', () =>
+  play(async (swarm) => {
+    const machines = await swarm.gather(returningSwarms.byzsgd)
+    await swarm.until(() => swarm.at(1).step >= 3)
+    for (const server of machines.slice(0, 2)) server.kill()
+    swarm.at(1).start()
+    await swarm.learnTogether(machines.slice(1))
+  }))
