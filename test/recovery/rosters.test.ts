@@ -77,7 +77,7 @@ test('9: two replacements of one member that are decided at once let both succes
     assert.equal(digestsOf([...members, ...successors]).size, 1)
   }))
 
-for (const protocol of ['learn', 'local-steps'] as const) {
+for (const protocol of ['learn', 'local-steps', 'local-steps-every'] as const) {
   test(`under ${protocol}, a change of the roster skips no step, and a restart afterwards repeats none`, () =>
     simulateDaemons(1, async (swarm) => {
       const first = await swarm.gather(returningSwarms[protocol])

@@ -20,7 +20,11 @@ for (const name of ['draco', 'guanyu'] as const)
 
 test('under byzsgd with one server lost, training goes on after another server restarts', () =>
   play(async (swarm) => {
-    const machines = await swarm.gather(returningSwarms.byzsgd)
+    const machines = await swarm.gather({
+      n: 2,
+      f: 0,
+      agreement: { protocol: 'byzsgd:gather=100', rule: 'trmean' },
+    })
     await swarm.until(() => swarm.at(1).step >= 3)
     for (const server of machines.slice(0, 2)) server.kill()
     swarm.at(1).start()

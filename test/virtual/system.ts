@@ -3,6 +3,7 @@
  * files. Code outside a virtual process still gets the real ones.
  */
 import crypto from 'node:crypto'
+import { getEventListeners } from 'node:events'
 import files from 'node:fs/promises'
 import { syncBuiltinESMExports } from 'node:module'
 import net from 'node:net'
@@ -52,6 +53,7 @@ export function installSystem(system: VirtualSystem, { cheapCrypto }: SystemOpti
     Object.defineProperty(performance, 'nodeTiming', { configurable: true, get })
   setTiming(() => (currentProcess() === undefined ? nodeTiming : { idleTime: performance.now() }))
   undo.push(() => setTiming(() => nodeTiming))
+  undo.push(trackSignals(replace))
   replaceTime(replace)
   replaceChance(replace)
   replaceDevices(replace, system)
@@ -60,6 +62,25 @@ export function installSystem(system: VirtualSystem, { cheapCrypto }: SystemOpti
   return () => {
     for (const restore of undo) restore()
     syncBuiltinESMExports()
+  }
+}
+
+/**
+ * Node.js keeps a result of `AbortSignal.any` alive while it has a listener, and with it the whole simulation. Returns
+ * the function that removes these listeners.
+ */
+function trackSignals(replace: Replace): () => void {
+  const { any } = AbortSignal
+  const signals: WeakRef<AbortSignal>[] = []
+  replace(AbortSignal, 'any', (_, sources: AbortSignal[]) => {
+    const signal = any(sources)
+    signals.push(new WeakRef(signal))
+    return signal
+  })
+  return () => {
+    for (const signal of signals.flatMap((reference) => reference.deref() ?? []))
+      for (const listener of getEventListeners(signal, 'abort'))
+        signal.removeEventListener('abort', listener as () => void)
   }
 }
 
