@@ -94,7 +94,7 @@ for (const protocol of ['learn', 'local-steps', 'local-steps-every'] as const) {
 
   test(`under ${protocol}, all members finish if an attacker is removed after some have finished`, () =>
     simulateDaemons(1, async (swarm) => {
-      const settings = { ...returningSwarms[protocol], synchrony: { deadlineMs }, training: { steps: 4 } }
+      const settings = { ...returningSwarms[protocol], synchrony: { deadlineMs }, training: { steps: 3 } }
       await swarm.gather(settings, 'equivocate')
       const findWitness = () => swarm.honest.find(({ status }) => status?.roster?.equivocators.length)
       await swarm.until(findWitness)

@@ -1,5 +1,6 @@
-/** Situations in which a swarm could stand still. `npm run life-cycle:daemons` has found them. */
+/** Situations in which a swarm could stand still. */
 import { test } from 'node:test'
+import { setTimeout } from 'node:timers/promises'
 import { returningSwarms } from '../virtual/schedule.ts'
 import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 
@@ -29,4 +30,19 @@ test('under byzsgd with one server lost, training goes on after another server r
     for (const server of machines.slice(0, 2)) server.kill()
     swarm.at(1).start()
     await swarm.learnTogether(machines.slice(1))
+  }))
+
+test('under local-steps, a member that returns just before an agreement takes part in it', () =>
+  play(async (swarm) => {
+    const staying = (await swarm.gather(returningSwarms['local-steps-every'])).slice(0, 3)
+    const [returning, lost] = [swarm.at(0), swarm.at(3)]
+    for (const machine of staying) machine.gradientMs = 1_000
+    await swarm.until(() => returning.step === 3)
+    returning.kill()
+    returning.start()
+    // Round 4 ends with the update of this member, and its agreement needs the returning one.
+    await swarm.until(() => lost.step === 4)
+    await setTimeout(100)
+    lost.kill()
+    await swarm.until(() => staying.every(({ step }) => step > 6))
   }))

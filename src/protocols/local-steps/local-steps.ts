@@ -71,9 +71,6 @@ export async function* localSteps(
   try {
     // A restarted process has lost its model, and joins the others like a member that was absent.
     let isBehind = options.isBehind ?? firstStep > 1
-    // If all members resume together, their first updates span the whole training, and have large rounding errors.
-    // So each member keeps its own model in this round. The next update corrects the errors.
-    const coarseStep = firstStep > 1 && !isBehind ? firstStep : undefined
     for (let step = firstStep; step <= steps; step++) {
       mesh.advance(step)
       let isInHurry = false
@@ -90,6 +87,12 @@ export async function* localSteps(
         await timer.compute(() => learner.load(w))
       }
 
+      // The agreement on the previous round belongs to this step, so the others may wait for this member in it.
+      if (step === firstStep && step > 1 && !isInHurry) {
+        w = (await agreeIfDue(mesh, step - 1, w, positions, timer, options))?.after ?? w
+        await timer.compute(() => learner.load(w))
+      }
+
       const u = isInHurry ? w : await takeLocalSteps(learner, step, timer, options)
 
       const update = positions.encodeMove(u)
@@ -99,7 +102,7 @@ export async function* localSteps(
       if (isBehind) continue
 
       const round = await approachOthers(mesh, step, w, positions, timer, options)
-      w = step === coarseStep && !isInHurry ? u : chooseModel(step, u, round)
+      w = chooseModel(step, u, round)
 
       const model = await agreeIfDue(mesh, step, w, positions, timer, options)
       w = model?.after ?? w
