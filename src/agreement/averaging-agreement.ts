@@ -1,17 +1,17 @@
 /**
  * Averaging agreement: brings the vectors of honest peers closer together, and keeps them near their mean.
  *
- * Assumes: n members, of which at most f are Byzantine. Each exchange misses at most u honest vectors, or uses reliable
- *   broadcast, where missing vectors do no harm.
- * Guarantees: after `rounds` exchanges the honest spread is at most rho^rounds of what it was, where rho is the rule's
- *   contraction factor (contraction.ts). Under a rule that trims, each coordinate also stays within the honest range.
  * How, in each round:
  *   1. send this peer's vector to all, and gather theirs
  *   2. replace this peer's vector by the rule's aggregate of all vectors received
- * Why it continues with n - f vectors: the other f members may stay silent forever. Up to f of the n - f vectors may
- *   be forged, but the rule limits their influence.
- * Source: LEARN (El-Mhamdi et al., NeurIPS 2021), averaging agreement by MDA and by RB-TM. Proofs: docs/PROOFS.md 2 to
- *   4, 10, 11.
+ * Assumes: at most f of the n members are Byzantine, and at most u honest members are late in a round. With reliable
+ *   broadcast, late members do no harm.
+ * Guarantees: each round shrinks the differences between honest vectors by a factor that depends on the rule
+ *   (contraction.ts). With a rule such as trimmed mean, each coordinate also stays within the range of honest values.
+ * Why a round may end with only n - f vectors: the other f members may stay silent forever. Up to f of the received
+ *   vectors may be forged, but the rule limits their influence.
+ * Source: the algorithms MDA and RB-TM of LEARN (El-Mhamdi et al., NeurIPS 2021).
+ * Proofs: docs/PROOFS.md 2 to 4, 10, 11.
  */
 
 import { streamedF32 } from '../mesh/codec.ts'

@@ -19,11 +19,11 @@ export interface CombineOptions {
 
 export interface Combined {
   readonly vector: Float32Array
-  /** Whether trimmed mean replaced the rule, because too few vectors arrived. */
+  /** True if too few vectors arrived for the configured rule, so the trimmed mean was used instead. */
   readonly isFallback: boolean
   /**
-   * The radius around the result that contains all but f of the input vectors. Present only if the vectors are in
-   * files, which would be too slow to read later. For vectors in memory, the report computes it on demand.
+   * How far apart the inputs are: all but f of them lie within this distance of the result.
+   * Set only if inputs are in files. For inputs in memory, `reportExchange` computes the spread on demand.
    */
   readonly spread?: number
 }
@@ -54,8 +54,8 @@ export function combineGathered(
 }
 
 /**
- * Returns the rule's inputs other than the vectors and f. Each member draws its own random numbers, and only after the
- * vectors have arrived. Otherwise attackers would know in advance which vectors bucketing puts into one group.
+ * Returns the extra inputs that some rules need: this member's own vector, its index, and a source of random numbers.
+ * The source is private to this member, so that attackers cannot predict a rule's random choices.
  */
 function extraInputs({ self, random }: Mesh, { received }: Gathered<Vector>, own: Float32Array) {
   const position = received.findIndex(({ peer }) => peer === self)
@@ -88,10 +88,10 @@ export function reportExchange(
   }
 }
 
-/** Largest spread, relative to the vectors' norm, that counts as rounding. Float32 rounds at about 1e-7. */
+/** Vectors count as equal if they differ by at most this fraction of their norm. Float32 rounds at about 1e-7. */
 const roundingFloor = 1e-6
 
-/** Whether `spread` is only rounding error, compared with the norm of `vector`. */
+/** Returns true if the members' vectors are equal up to rounding: their `spread` is tiny relative to |`vector`|. */
 export function isSettled(spread: number, vector: Float32Array): boolean {
   return spread <= roundingFloor * Math.sqrt(vector.reduce((sum, x) => sum + x * x, 0))
 }

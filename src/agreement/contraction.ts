@@ -9,7 +9,8 @@ import type { AgreementRule } from './rule.ts'
  * What a member waits for in an exchange:
  * - `synchronous`: all vectors, until a deadline.
  * - `quorum`: the first n - f vectors.
- * - `reliable`: enough reliably broadcast vectors that any two honest members share n - f (witnessed-exchange.ts).
+ * - `reliable`: vectors sent by reliable broadcast, until any two honest members have n - f vectors in common
+ *   (witnessed-exchange.ts).
  */
 export type Policy = 'synchronous' | 'quorum' | 'reliable'
 
@@ -37,8 +38,8 @@ export interface Contraction {
 
 /**
  * Returns u, the number of honest vectors that the proofs must assume to be late. It depends on `policy`:
- * - `synchronous`: `late`.
- * - `quorum`: `late`, but at least f. A peer goes on without f vectors, and these may all be honest.
+ * - `synchronous`: the setting `late`.
+ * - `quorum`: the larger of `late` and f. A peer does not wait for the last f vectors, which may all be honest.
  * - `reliable`: 0, because any two honest members share at least n - f vectors.
  */
 export function effectiveLate({ f, late, policy }: FaultModel): number {

@@ -3,10 +3,10 @@
  * rules.
  *
  * The guard assesses gradients and models separately, and gives one of three answers:
- *   proven: the guarantee that the setting `agreement.profile` selects is proven for this swarm.
- *   outside the proof: the swarm can run, but without that guarantee, and starts only with --outside-proof.
- *   impossible: an exchange may bring too few vectors to compute the rule. Under the policies `quorum` and `reliable`,
- *     an exchange may end with n - f vectors.
+ * - proven: the swarm has the guarantee requested in the setting `agreement.profile`.
+ * - outside the proof: the swarm can run, but without that guarantee. It starts only with --outside-proof.
+ * - impossible: the rule needs more vectors than are sure to arrive. For example, the wait policies `quorum` and
+ *   `reliable` ensure only n - f vectors.
  */
 import type { CodedError } from '../util/coded-error.ts'
 import { type Contraction, effectiveLate, type FaultModel, provenContraction } from './contraction.ts'
@@ -34,8 +34,8 @@ export interface PhaseGuarantee {
   readonly phase: Phase
   readonly rule: string
   /**
-   * The number of members that the rule needs, as a formula such as `n >= 3f+1`. Normally this is the bound from the
-   * proof that the rule brings honest vectors closer together. Without such a proof, it is the minimum to run the rule.
+   * The condition, such as `n >= 3f+1`, under which the rule provably brings honest vectors closer together. For a rule
+   * without such a proof: the condition under which it can run at all.
    */
   readonly bound: string
   /** The smallest n that satisfies `bound`; Infinity if no n does. */

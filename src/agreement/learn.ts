@@ -9,9 +9,9 @@
  *   the models stay.
  * How, at each step t:
  *   1. compute the gradient g of one batch at the model theta
- *   2. agree on gradients: gamma = agreement on g
- *   3. take the step: theta = theta - eta(t) gamma
- *   4. agree on models: theta = agreement on theta
+ *   2. agree on gradients: exchange and aggregate them, in as many rounds as the profile says. The result is gamma
+ *   3. take the step with the learning rate eta(t): theta = theta - eta(t) gamma
+ *   4. agree on models in the same way. The result is the new theta
  * Why agree on models too: members receive different vectors, so after step 2 their gradients are close but not equal.
  *   Without step 4 these differences would add up.
  * Why a member continues with n - f vectors: f members may stay silent forever, so it cannot wait for more. This is

@@ -4,11 +4,13 @@
  *
  * - `practical`: one exchange of gradients and one of models. LEARN's theorem does not apply, but honest models stay
  *   close. Their spread settles near f/(n-3f) * learning rate * spread of the gradients (docs/PROOFS.md 7).
- * - `proven`: as many exchanges as LEARN's theorem needs with the chosen rule (docs/PROOFS.md 8). Step t halves the
- *   spread of models once, and the spread of gradients N(t) times. Use N(t) = ceil(log2 t) if the members' data differ.
- *   Use 0, which skips the agreement on gradients, if their data are alike. A constant above 0 is a compromise.
- * - `garfield`: 1 + ceil(log2 t) exchanges of gradients and one of models, for every rule. LEARN's authors implemented
- *   it this way (Guerraoui et al., "Garfield: system support for Byzantine machine learning", DSN 2021).
+ * - `proven`: as many exchanges as LEARN's theorem needs with the chosen rule (docs/PROOFS.md 8). Each step halves the
+ *   spread of models once. The setting `halvings` says how often it halves the spread of gradients:
+ *   - `log2`: ceil(log2 t) times in step t. Use this if the members' data differ.
+ *   - 0: no gradients are exchanged. Use this if the members' data are alike.
+ *   - a constant above 0: a compromise.
+ * - `garfield`: in step t, 1 + ceil(log2 t) exchanges of gradients and one of models, for every rule. LEARN's authors
+ *   implemented this (Guerraoui et al., "Garfield: system support for Byzantine machine learning", DSN 2021).
  * - `single`: one exchange of gradients and none of models, as in published simulators.
  */
 import type { Step } from '../mesh/mesh.ts'
@@ -19,7 +21,8 @@ export const profiles = ['practical', 'proven', 'garfield', 'single'] as const
 export type Profile = (typeof profiles)[number]
 
 /**
- * N(t): how many times the spread of the gradients is halved at step t. Either a constant, or `log2` for ceil(log2 t).
+ * How many times each step must halve the differences between honest gradients. `log2` means ceil(log2 t) times in step
+ * t.
  */
 export type Halvings = 'log2' | number
 

@@ -143,7 +143,10 @@ export interface MissingPayload {
   readonly digest: string
   /** Members that echoed the digest, and so claim to have the payload. */
   readonly holders: ReadonlySet<PeerId>
-  /** Whether to request the payload at once. True if the origin sent another payload, so that waiting is useless. */
+  /**
+   * Whether to request the payload at once. True if the origin sent this member a payload with a different digest, so
+   * the right one will not arrive by itself.
+   */
   readonly isUrgent: boolean
 }
 
@@ -222,9 +225,9 @@ export interface CopyRequest {
 }
 
 /**
- * Fetches a missing payload. Asks the holders first, then all other members, one more member every 500 ms. A member
- * that answers with a wrong copy is not blamed: it may be honest, and have received that payload from a Byzantine
- * origin.
+ * Fetches a missing payload from other members. Asks one more member every 500 ms, starting with those that claim to
+ * have it (`holders`). A member that returns the wrong payload is not blamed, because a Byzantine origin may have
+ * deceived that member.
  */
 export async function fetchCopy(
   mesh: Mesh,

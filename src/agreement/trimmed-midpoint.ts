@@ -3,8 +3,8 @@
  * smallest and the largest of the rest (Dolev, Lynch, Pinter, Stark, Weihl, "Reaching approximate agreement in the
  * presence of faults", JACM 1986).
  *
- * Each exchange halves the honest range, whatever n is (docs/PROOFS.md 11). On gradients it is noisier than trimmed
- * mean, because it averages only two values.
+ * Each exchange halves the range of the honest values, whatever n is (docs/PROOFS.md 11). On gradients, the rule is
+ * noisier than trimmed mean, because it averages only two values.
  */
 import { atLeast, formatBound, minimumN } from '../gar/bound.ts'
 import { checkInput } from '../gar/inputs.ts'
@@ -14,8 +14,8 @@ const bound = atLeast(2, 1)
 const text = 'midpoint'
 
 /**
- * The trimmed midpoint rule. Takes O(n d f) time for n vectors of length d. Throws GAR_TOO_FEW_VECTORS and the other
- * input errors of `gar`.
+ * The trimmed midpoint rule. Takes O(n d f) time for n vectors of length d. Invalid inputs cause the same errors as in
+ * other rules, such as GAR_TOO_FEW_VECTORS.
  */
 export const trimmedMidpoint: ReadyRule = {
   text,
@@ -35,9 +35,9 @@ export const trimmedMidpoint: ReadyRule = {
 }
 
 /**
- * Multiplies coordinate `k` of each vector by `sign`, and returns the (f+1)-th smallest product.
+ * Returns the (f+1)-th smallest value in coordinate `k`. If `sign` is -1, returns the (f+1)-th largest, negated.
  *
- * @param least a buffer of length f+1
+ * @param least a scratch buffer of length f+1
  */
 function orderStatistic(
   vectors: readonly Float32Array[],

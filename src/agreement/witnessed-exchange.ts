@@ -4,11 +4,11 @@
  *
  * Assumes: n >= 3f+1 members, of which at most f are Byzantine. No assumption about timing.
  * Guarantees: the exchange ends at every honest member. Any two honest members share the values of at least n - f
- *   origins, and never have different values of one origin.
+ *   senders, and never have different values of one sender.
  * How:
  *   1. broadcast this member's value reliably, and take part in all other broadcasts (reliable-broadcast.ts)
- *   2. once the values of n - f origins are delivered, send all members a report that lists these origins
- *   3. a member counts as a witness once all origins in its report are delivered here too
+ *   2. once the values of n - f senders are delivered, send all members a report that lists these senders
+ *   3. a member counts as a witness once all senders in its report are delivered here too
  *   4. once there are n - f witnesses, return all delivered values
  * Why n - f witnesses suffice: two sets of n - f witnesses share n - 2f >= f+1 members, so at least one honest member.
  *   Both results contain the n - f values that this common witness reported. The exchange ends because the broadcasts

@@ -10,11 +10,11 @@ import { mean, type Vector, type VectorAttack } from './vector-attack.ts'
 export interface AttackConditions {
   /** The protocol's name and parameters, as reports print them. */
   readonly protocol: string
-  /** Largest number of members that receive a message of the attacker in one step. */
+  /** The largest number of members that the attacker sends to in one step. */
   readonly recipients: number
   /**
-   * Whether the recipients also send their vectors to the attacker, so that it can forge a different vector for each
-   * recipient.
+   * Whether the attacker receives the vectors of the members that it sends to. An attack needs these vectors to tailor
+   * its forgery to each recipient.
    */
   readonly receivesFromRecipients: boolean
   /**
@@ -22,7 +22,10 @@ export interface AttackConditions {
    * or as secret shares.
    */
   readonly knowsHonestVectors: boolean
-  /** For how many steps the attacker's mesh remembers its sent messages. An attack can replay only older messages. */
+  /**
+   * For how many steps the attacker's mesh refuses to send a message a second time. An attack that resends messages
+   * must use older ones.
+   */
   readonly window: number
 }
 

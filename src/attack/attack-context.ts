@@ -26,8 +26,8 @@ export interface AttackContext {
    */
   readonly sharedVectors?: SharedVectors
   /**
-   * Whether an attack may withhold, delay or replace the messages under a tag. A protocol whose vectors travel encoded
-   * or in shares must provide this function.
+   * Selects the messages that an attack may withhold, delay or replace: returns true for their tags. Set it if the
+   * protocol does not send plain vectors, but for example secret shares.
    * @default messages of kind `value`
    */
   readonly isAttacked?: (tag: Tag) => boolean

@@ -1,7 +1,4 @@
-/**
- * The rows of the table of attacks. For each kind of attack, one function creates the row and checks the types of its
- * parameters.
- */
+/** Types and helpers for defining the entries of the table of built-in attacks, one helper for each kind of attack. */
 import type { Mesh } from '../mesh/mesh.ts'
 import type { ParameterSet, ParameterValues } from '../util/parameter.ts'
 import type { IdleReason } from './attack-conditions.ts'

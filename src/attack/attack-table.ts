@@ -1,5 +1,5 @@
 /**
- * The table of attacks by name. There are five kinds of rows (attack-row.ts):
+ * The table of attacks by name. There are five kinds of attacks (attack-row.ts):
  *
  * - all attackers send a common forged vector;
  * - each attacker forges a vector of its own;

@@ -1,7 +1,4 @@
-/**
- * A script for attacks on vectors. It forges one vector from all honest vectors, and all attackers send the forged
- * vector.
- */
+/** An attack script in which the attackers overhear the honest vectors, and then all send the same forged vector. */
 import type { Milliseconds, TagPattern } from '../mesh/mesh.ts'
 import { formatTag, matchesTag } from '../mesh/tag.ts'
 import { encodeVector } from './intercept.ts'
@@ -12,8 +9,8 @@ export interface ForgingOptions {
   /** Creates the function that forges vectors. Called once for each phase. */
   readonly forge: () => VectorAttack
   /**
-   * How long to wait for further honest vectors after the first honest vector. Must be well below the deadline
-   * of honest members.
+   * How long the attackers collect honest vectors before they forge theirs, counted from the first arrival. Must be
+   * well below the honest members' deadline, or the forged vector comes too late.
    */
   readonly rushMs: Milliseconds
   /** The rule that honest members apply in a phase. */
@@ -23,9 +20,10 @@ export interface ForgingOptions {
 }
 
 /**
- * Returns a script in which every attacker sends the same forged vector. The attackers need not train: an attack that
- * needs the attacker's own vector gets the first honest vector instead. Messages that do not match `options.pattern`
+ * Returns a script in which every attacker sends the same forged vector. Messages that do not match `options.pattern`
  * are sent unchanged.
+ *
+ * The attackers need not train. Attacks that normally alter the attacker's own vector alter the first honest one.
  */
 export function forgingScript(options: ForgingOptions): Script {
   const { pattern = { kind: 'value' } } = options

@@ -14,7 +14,7 @@ import {
  * honest vectors, per coordinate. This moves all coordinates in the same direction.
  *
  * @param tauFor returns tau for n vectors, f of them from attackers
- * @param ddof the standard deviation of h honest vectors has the divisor h - ddof
+ * @param ddof as in NumPy: 0 for the population standard deviation, 1 for the sample standard deviation
  */
 export function alie(tauFor: (n: number, f: number) => number, ddof: number): VectorAttack {
   return ({ honest, attackers }) => {
@@ -32,8 +32,8 @@ export type AliePopulation = 'honest' | 'all'
  * mean without standing out (section 3 of the paper). f of the n vectors are forged, 1 <= f < n.
  *
  * To form a majority, the attackers need s = floor(n/2 + 1) - f honest vectors that lie farther out than their own. So
- * tau is the p-quantile of the standard normal distribution, where p is the share of vectors that lie below tau. `of`
- * selects the formula for p:
+ * tau is the p-quantile of the standard normal distribution, where p is the share of vectors other than these s. The
+ * parameter `of` selects which vectors are counted:
  *
  * - `honest`: p = (n - f - s) / (n - f), as in the libraries epfml and Blades;
  * - `all`: p = (n - s) / n, as in the library Garfield, whose fixed tau of 1.035 is the value for n = 20, f = 8.
@@ -93,8 +93,10 @@ export function clampToSpread(tau: number, ddof: number): VectorAttack {
 }
 
 /**
- * The direction in which min-max and min-sum move the honest mean: the standard deviation (ddof 1), the sign of the
- * mean, or the mean scaled to unit length.
+ * The vector along which the attacks min-max and min-sum shift the honest mean:
+ * - `std`: the sample standard deviation of the honest vectors, per coordinate;
+ * - `sign`: the sign of each coordinate of the mean;
+ * - `unit_vec`: the mean, scaled to length 1.
  */
 export type Perturbation = 'std' | 'sign' | 'unit_vec'
 
@@ -112,9 +114,8 @@ export function minMax(direction: Perturbation): VectorAttack {
 }
 
 /**
- * Min-sum, from the same paper as `minMax`. Sends the honest mean, shifted as far as possible while it stays at least
- * as central as every honest vector. A vector is more central if the sum of its squared distances to the honest vectors
- * is smaller.
+ * Min-sum, from the same paper as `minMax`. Scores a vector by the sum of its squared distances to the honest vectors.
+ * Sends the honest mean, shifted as far as possible without exceeding the lowest score of any honest vector.
  */
 export function minSum(direction: Perturbation): VectorAttack {
   return perturbedMean(

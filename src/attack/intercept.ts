@@ -23,8 +23,8 @@ export interface InterceptedMessage {
    */
   readonly means: 'all' | 'some' | 'asked'
   /**
-   * Sends `payload` in place of the honest payload, by default to the same recipients and under the same tag. Under
-   * another tag, the payload is always published, even if the honest message is sent only on request.
+   * Sends `payload` in place of the honest payload. `to` and `tag` default to those of the honest message. With a
+   * different `tag`, the payload is published at once, without waiting for a member to request it.
    */
   send(payload: Uint8Array, options?: { readonly to?: readonly PeerId[]; readonly tag?: Tag }): Promise<void>
 }

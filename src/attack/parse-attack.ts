@@ -27,7 +27,10 @@ export interface Attack {
    * recipients get different vectors, or if the attack changes only how messages are sent.
    */
   readonly forge?: () => VectorAttack
-  /** Like `forge`, for protocols in which a vector has a single recipient. */
+  /**
+   * Creates the function that forges a gradient as soon as it is computed (`Protocol.forgesAtLearner`). Usually the
+   * same as `forge`.
+   */
   readonly forgeForOne?: () => VectorAttack
   /**
    * True if all attackers send the same forged vector in each step, so that it needs to be forged only once
@@ -138,9 +141,8 @@ function attackOnSchedule(
 }
 
 /**
- * Splits the texts of several attacks: `ipm:tau=2,from=10,alie`. Commas also separate parameters. So a new attack
- * begins only after a comma that is followed by a name without `=`, or by the path of a script, which begins with a dot
- * or a slash.
+ * Splits a list of attacks: `ipm:tau=2,from=10,alie` gives `ipm:tau=2,from=10` and `alie`. Commas between parameters do
+ * not split. A script's path counts as a new attack if it begins with a dot or a slash.
  */
 export function splitAttacks(text: string): string[] {
   return text.split(/,(?=\s*(?:[a-z-]+\s*(?:[:,]|$)|[./]))/)

@@ -10,7 +10,7 @@ const lengthMargin = 1e-6
  * just short enough that CGE keeps them and drops the f longest honest vectors. They point opposite to the mean of the
  * remaining honest vectors.
  *
- * Taken from EPFL's attack code, which differs by counting the shortest vector twice.
+ * Taken from EPFL's attack code. Unlike that code, this version does not count the shortest vector twice.
  */
 export const antiCge: VectorAttack = ({ honest, attackers }) => {
   const byLength = honest.map((vector) => ({ vector, length: norm(vector) }))
@@ -38,9 +38,12 @@ export function signNoise(scale: number): VectorAttack {
   }
 }
 
-/** `antiClustering` reduces the angle between its vectors by this margin, in radians. The value is from Blades. */
+/**
+ * `antiClustering` keeps the angle between neighbouring forged vectors this far below the smallest angle between honest
+ * vectors. In radians; the value is from the Blades library.
+ */
 const angleMargin = 0.1
-/** A small angle in radians that `antiClustering` subtracts in addition to `angleMargin`, as in Blades. */
+/** A tiny addition to `angleMargin`, in radians, as in the Blades library. */
 const angleSlack = 1e-4
 
 /**

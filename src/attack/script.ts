@@ -42,8 +42,8 @@ export interface AdversaryWorld {
 }
 
 /**
- * A clock that the script can read but not stop. Each sleep takes at least one millisecond, so that a loop of sleeps
- * cannot stop virtual time.
+ * The script's clock. Each sleep lasts at least one millisecond, so that a loop of `sleep(0)` cannot freeze a
+ * simulation.
  */
 export type ScriptClock = Pick<Clock, 'now' | 'sleep'>
 
@@ -82,8 +82,8 @@ export interface Intent {
    * How the message is sent:
    *
    * - `published`: it goes to its recipients at once.
-   * - `offered`: it goes only to members that ask for it. If the answer depends on who asks, `payload` is the answer
-   *   for the attacker itself, or else the first answer for another member.
+   * - `offered`: it goes only to members that ask for it. An offer can hold different bytes for each member. `payload`
+   *   shows just one version, preferably the one meant for the attacker itself.
    */
   readonly means: 'published' | 'offered'
   /** Follows the protocol: publishes or offers the message. */
@@ -102,11 +102,11 @@ export interface ScriptOptions {
   readonly colluders: ReadonlySet<PeerId>
   readonly signal: AbortSignal
   /**
-   * Replaces the way in which the script receives the messages of honest members. The simulator sets it for speed.
+   * Supplies the honest members' messages to the script. The simulator passes a faster function than the default.
    * @default listens on the mesh of the first attacker
    */
   readonly overhear?: AdversaryWorld['overhear']
-  /** Takes an attacker off the network, or brings it back. @default the attacker only stops sending */
+  /** Disconnects or reconnects an attacker. Without it, an attacker that leaves stays connected but is silent. */
   readonly setPresent?: (attacker: PeerId, isPresent: boolean) => void
 }
 
@@ -144,8 +144,8 @@ export function runScript(
 interface AttackerState {
   isPresent: boolean
   /**
-   * True once a protocol has called `mesh.advance` on this attacker's mesh. While false, `Attacker.publish` calls
-   * `advance` itself, with the step of the message.
+   * Whether protocol code keeps this attacker's mesh at the current step, by calling `mesh.advance`. Until the first
+   * such call, `Attacker.publish` advances the mesh instead.
    */
   hasProtocol: boolean
 }

@@ -38,7 +38,10 @@ export const optimalAlie: VectorAttack = (view) =>
 export const epflEmpire: VectorAttack = (view) =>
   worstOnRay(view, 'around', (center) => ({ from: center, direction: center.map((x) => -x) }))
 
-/** ALIE as in the EPFL attack suites (El-Mhamdi, Guerraoui, Rouault, "Distributed momentum", ICLR 2021). */
+/**
+ * The attack "A little is enough" (ALIE): sends the honest mean + tau * standard deviation. Searches for the most
+ * harmful tau as EPFL's published code does (El-Mhamdi, Guerraoui, Rouault, "Distributed momentum", ICLR 2021).
+ */
 export const epflLittle: VectorAttack = (view) =>
   worstOnRay(view, 'around', (center) => ({
     from: center,
@@ -112,7 +115,7 @@ export interface LineSearch {
   readonly evaluations: number
   /** The first factor that the search tries. */
   readonly start: number
-  /** The initial step size of the search for the factor. */
+  /** The difference between the first two attack strengths that the search tries. */
   readonly step: number
 }
 
@@ -138,8 +141,8 @@ export function searchAbove(harm: (factor: number) => number, search: LineSearch
 }
 
 /**
- * Returns the most harmful factor found by the line search of the EPFL attack suites. The search doubles its step while
- * the harm grows, then tries factors on both sides of the best one, but never below 0.
+ * Searches for the factor that maximises `harm`, as EPFL's published attack code does. Doubles its step while the harm
+ * grows, then tries factors on both sides of the best one, but never below 0.
  */
 export function searchAround(harm: (factor: number) => number, search: LineSearch): number {
   const expansion = expand(harm, search)

@@ -87,8 +87,9 @@ export function replayingMesh(mesh: Mesh, age: number, { isAttacked }: AttackedT
 }
 
 /**
- * After each honest message, also resends an old one with its original tag: the newest that is at least `age` steps
- * old. Honest members drop it as stale. `age` must exceed the window, or the attacker's own mesh refuses the duplicate.
+ * Follows each honest message with an outdated one, which honest members drop. The outdated message is the newest that
+ * is at least `age` steps old, and keeps its original tag. `age` must exceed the window, or the attacker's own mesh
+ * refuses the duplicate.
  */
 export function staleMesh(mesh: Mesh, age: number, { isAttacked }: AttackedTags): Mesh {
   const history = new SentPayloads(age)
@@ -141,7 +142,7 @@ function keyWithoutStep({ tag, means, recipients }: InterceptedMessage): string 
 
 /** The highest round that a tag can have. No real exchange reaches this round. */
 const lastRound = 9999
-/** Flooding multiplies the current step by this factor. The result is so far ahead that no real message uses it. */
+/** `floodingMesh` multiplies the current step by this factor to get step numbers far in the future. */
 const stepFactor = 10_000
 /** The payload of flood messages for steps far ahead. Empty to save memory: honest members drop these messages. */
 const emptyPayload = new Uint8Array()

@@ -11,9 +11,9 @@ import { founderDirectory, joinerDirectory } from './choices.ts'
 import { commandError } from './errors.ts'
 
 /**
- * Returns the first directory that no running peer uses and that belongs to no other swarm. A founder gets `founder`,
- * `founder-2` and so on, and a joiner gets `peer-1`, `peer-2` and so on. The directory stays reserved for this process,
- * so that peers which start at the same moment get different directories.
+ * Picks a state directory and reserves it, so that peers which start together get different ones. A founder tries
+ * `founder`, `founder-2` and so on; a joiner tries `peer-1`, `peer-2` and so on. Skips directories that are in use or
+ * belong to another swarm. For `resume`, simply returns `founder`.
  */
 export async function chooseData(origin: Origin): Promise<string> {
   if (origin.kind === 'resume') return founderDirectory

@@ -157,7 +157,7 @@ function costsOf({ steps, cost }: ComparedSystem): string[] {
  * Returns the footnotes of the table. A row gets a footnote if:
  *
  * - some of its steps were refused, and so left the model unchanged; or
- * - its costs, such as traffic and time, were not measured in the baseline run (`referenceAttack`: normally no attack).
+ * - its traffic and time were not measured in the usual run, which is normally the run without an attack.
  */
 function notesOf({ attacks, systems }: ComparisonPoint): string[] {
   return systems.flatMap(({ system, cells, cost, steps }) => {

@@ -93,7 +93,11 @@ export function startPeer({ peer, origin, colluders, backend }: StartOptions): D
   return { ...peer, child, ended }
 }
 
-/** Waits until the peer has a status with an address. @throws COMMAND_PEER_FAILED if its process ends first */
+/**
+ * Waits until the peer reports its network address, and returns its status.
+ *
+ * @throws COMMAND_PEER_FAILED if its process ends first
+ */
 export async function firstStatus(peer: DemoProcess, signal: AbortSignal): Promise<DaemonStatus> {
   for (;;) {
     signal.throwIfAborted()

@@ -136,7 +136,7 @@ export function statusTable(
   ]
 }
 
-/** Returns the status of all peers as one line, for outputs whose lines cannot be rewritten. */
+/** Returns the status of all peers as one line. Used where the live table cannot be redrawn, as in a log file. */
 export function statusSummary(statuses: readonly (DaemonStatus | undefined)[]): string {
   const present = statuses.filter((status) => status !== undefined)
   const steps = present.map(({ step }) => step)

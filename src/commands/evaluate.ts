@@ -9,8 +9,8 @@ import { openTrained, type TrainedFlags } from './open-trained.ts'
 import { alignColumns } from './terminal.ts'
 
 /**
- * Prints the figures of the model on the test data at `data`. If there are no separate test data, uses all samples at
- * `data`.
+ * Prints the model's metrics, such as accuracy, on the data set `flags.data`. Uses the test split if the data set has
+ * one, and all samples otherwise.
  *
  * @throws COMMAND_BAD_OPTION, MODEL_*, DATA_*
  */

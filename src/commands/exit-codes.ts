@@ -43,7 +43,7 @@ const failures = new Set([
   'AGREEMENT_BTARD_BANNED',
   'AGREEMENT_BTARD_TOO_MANY',
 ])
-/** Errors of the guard, which checks a swarm before it starts. */
+/** The prefix of the error codes with which the guard refuses a swarm. */
 const refusalPrefix = 'AGREEMENT_'
 
 export function exitCodeOf(error: unknown): ExitCode {

@@ -1,7 +1,7 @@
 /** Tested training settings for the protocol `local-steps`. The demo and `medoid init` use these settings. */
 import type { ModelName } from '../settings/training.ts'
 
-/** For each model, the largest learning rate at which it was found to learn under attack. */
+/** For each model, the largest learning rate that still worked in experiments with attackers. */
 const rates: Readonly<Record<ModelName, number>> = { mlp: 4, cnn: 1 }
 
 /** The number of rounds after which `mlp` has learned MNIST. */

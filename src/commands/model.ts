@@ -15,7 +15,7 @@ export interface ModelFlags {
   readonly batch: number
   /** Sizes for the model's dynamic axes, such as `length=64`. */
   readonly size: readonly string[]
-  /** Compares only this engine with the CPU. @default all engines of this machine */
+  /** The engine to benchmark against the CPU, such as `cuda`. @default all engines of this machine */
   readonly engine?: EngineChoice
   /** Whether to compare the gradient with that of TensorFlow.js. */
   readonly check: boolean

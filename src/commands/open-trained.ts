@@ -34,8 +34,9 @@ export interface Trained {
 }
 
 /**
- * Opens the network `mlp` or `cnn` from a directory that contains its weights. Returns undefined if the directory
- * contains an ONNX file, or no such weights.
+ * Loads a trained built-in model, `mlp` or `cnn`, from `model.safetensors` in `directory`. Returns undefined if that
+ * file is missing or belongs to another model. Also returns undefined if the directory has an ONNX model, which takes
+ * precedence.
  */
 async function openBuiltIn(directory: string): Promise<Graph | undefined> {
   const weights = join(directory, 'model.safetensors')

@@ -42,10 +42,10 @@ export async function rememberFlags(data: string, flags: RememberedFlags): Promi
 }
 
 /**
- * Returns `given`, completed by the options of the last start in `data`.
+ * Fills in the options that `given` lacks with those that the last start saved in the state directory `data`.
  *
- * @throws COMMAND_BAD_OPTION if the file is damaged. Falling back to the defaults could open a port that the operator
- *   kept closed
+ * @throws COMMAND_BAD_OPTION if the saved options are damaged. Falling back to the defaults could open a port that the
+ *   operator kept closed
  */
 export async function recallFlags<Flags extends RememberedFlags>(data: string, given: Flags): Promise<Flags> {
   try {

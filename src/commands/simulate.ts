@@ -130,7 +130,7 @@ interface Ended {
   readonly failures: readonly Run[]
 }
 
-/** Executes all runs that have no result in the journal yet, and adds their results to the journal. */
+/** Executes the runs that have no saved result yet. If `out` is set, saves the new results in that directory. */
 async function runMissing(
   file: ScenarioFile,
   runs: readonly Run[],

@@ -167,8 +167,8 @@ function quorumText({ quorum, unprovenRounds, outsideProof }: DaemonStatus): str
 }
 
 /**
- * Returns a line that says how many agreements failed to bring the members' vectors closer together. Only agreements
- * with several rounds are measured. Returns no line if no agreement was measured.
+ * Returns a line that says how often repeated rounds of aggregation failed to bring the members' vectors closer
+ * together. Returns no line if this was never measured.
  */
 function shrinkingLines({ measuredAgreements, unshrunkAgreements }: DaemonStatus): string[] {
   if (measuredAgreements === 0) return []

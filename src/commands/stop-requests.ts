@@ -16,9 +16,8 @@ const parentCheckMs = 1_000
  * - when the npm process that started this one ends.
  * Returns a function that stops listening.
  *
- * Under `nohup`, the process must continue when its terminal closes. `nohup` starts programs with SIGHUP ignored, but
- * Node.js does not keep this setting. So SIGHUP counts only if one of the standard streams is a terminal. Under
- * `nohup` none of them is.
+ * SIGHUP is ignored if no standard stream is a terminal. This keeps the process running under `nohup`, whose own
+ * setting to ignore SIGHUP is reset by Node.js.
  */
 export function onStopRequest(stop: () => void): () => void {
   const hasTerminal = [0, 1, 2].some((descriptor) => isatty(descriptor))

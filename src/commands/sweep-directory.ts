@@ -45,8 +45,8 @@ interface FinishedRun {
 const retryMs = 2_000
 
 /**
- * Writes the results of runs to the journal. While the disk is full, keeps the results in memory, so that the other
- * runs can continue.
+ * Appends the result of each simulated run to `runs.jsonl`. While the disk is full, keeps results in memory, so that
+ * the simulation can continue.
  */
 export class ResultWriter {
   readonly #directory: string

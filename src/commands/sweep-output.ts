@@ -133,8 +133,8 @@ function seedsOf({ accuracy, loss, runs }: ArmSummary): string {
 }
 
 /**
- * Formats how much of the distance between honest vectors remains after an agreement, on average: `40 %`. Also counts
- * agreements that did not reduce the distance: `40 %, 2 of 50 not shrunk`.
+ * Formats how much closer agreements brought the honest vectors. `40 %, 2 of 50 not shrunk` means that on average 40 %
+ * of their distance remained, and that 2 of 50 agreements did not reduce it.
  */
 function describeContraction(contraction: MeasuredContraction | null): string {
   if (contraction === null || contraction.factor === null) return ''

@@ -1,4 +1,4 @@
-/** Output to a terminal: tables, and lines that are rewritten in place. Also handles programs that stop reading early. */
+/** Terminal output: tables, lines that are rewritten in place, and the handling of slow or closed pipes. */
 import { commandError } from './errors.ts'
 
 export interface Output {
@@ -74,10 +74,7 @@ export interface LossyStream extends Omit<Output, 'write'> {
   write(text: string, callback: (error?: Error | null) => void): unknown
 }
 
-/**
- * An output that never holds up the peer. It drops text while the disk is full, while the program that reads the
- * output is slow, and after the reading program has ended.
- */
+/** An output that drops text rather than block the peer: when the disk is full, or a pipe is slow or closed. */
 export class LossyOutput implements Output {
   readonly #stream: LossyStream
   readonly #onRecovered: (lost: number) => void

@@ -49,7 +49,7 @@ export interface UpFlags extends OriginFlags, NetworkFlags {
   readonly report?: string
   /** Whether to serve the page of the run on this machine. */
   readonly page: boolean
-  /** Whether to tell the other members the results of this peer's measurements. */
+  /** Whether to tell the other members how good the model is on this peer's test data. */
   readonly publishMetrics?: boolean
   /** Whether to print the status as lines of JSON. */
   readonly json: boolean
@@ -171,8 +171,8 @@ function openLog({ logLevel, log: format }: UpFlags, screen: Screen, stderr: Los
 }
 
 /**
- * Completes a founder's settings for use with a training script. Unless the swarm file sets these values:
- * - the number of parameters and `firstModel` come from the script;
+ * Fills in the settings that a founder with a training script may leave out of the swarm file:
+ * - `model` (the number of parameters) and `firstModel` come from the script's model;
  * - the protocol `local-steps` gets `local=1`, so that each round calls the script once.
  *
  * If this peer joins or resumes a swarm instead of founding it, `origin` is returned unchanged.
@@ -204,9 +204,10 @@ function sourceWords({ dataset, trainer }: UpFlags): string[] {
 }
 
 /**
- * Returns the lines that are printed at the start. The last line is the command with which another peer joins.
+ * Returns the lines that are printed at the start. If this peer accepts connections, they end with the command that
+ * others run to join.
  *
- * @param source the options for that peer's own data or training script
+ * @param source options to append to that command, such as `--dataset PATH`
  */
 export function introduction(
   data: string,

@@ -1,7 +1,8 @@
 /**
- * Turns a member into an attacker. An attacker runs the normal protocol, but its mesh changes the messages that
- * it sends. In protocols that encode gradients or split them into shares, its learner forges the gradients
- * instead. An attack can also be a script that controls the mesh.
+ * Turns a member into an attacker. The member still runs the normal protocol, and attacks in one of three ways:
+ * - Usually, its mesh changes the outgoing messages.
+ * - If the protocol encodes or secret-shares gradients, its learner forges the gradients beforehand.
+ * - If the attack is a script, the script controls the mesh.
  */
 
 import { requireEffect } from '../attack/attack-conditions.ts'
@@ -33,7 +34,7 @@ export interface MeshAndLearner {
 export interface AttackerOptions {
   readonly swarm: ResolvedSwarm
   readonly cleanup: Cleanup
-  /** Called with the error when the script fails. */
+  /** Called with the error if the attack is a script and that script fails. */
   readonly fail: (error: Error) => void
 }
 
@@ -57,7 +58,7 @@ export function wrapForAttack(
   return { ...honest, mesh: runScriptOn(mesh, kind.script, context, end.signal, fail) }
 }
 
-/** Starts the script, and returns the mesh that it controls. The script runs until `signal` aborts. */
+/** Starts an attack script, which runs until `signal` aborts. Returns the mesh that the script controls. */
 function runScriptOn(
   mesh: Mesh,
   script: Script,

@@ -34,7 +34,7 @@ export type ChangeAnswer = z.infer<typeof changeAnswerSchema>
 
 const refusalSchema = z.object({ error: z.string(), code: z.string() })
 
-/** The daemon's side of `askChange` and `askWithdrawal`. */
+/** Handles the operator's requests to vote for a roster change, or to withdraw a vote. */
 export interface RosterControl {
   request(request: ChangeRequest): Promise<ChangeAnswer>
   withdraw(id: string): Promise<void>

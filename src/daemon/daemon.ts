@@ -57,8 +57,8 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
 }
 
 /**
- * On the founder, creates the initial model file, and returns `options.origin` with the file's digest in its settings.
- * Changes nothing on other peers, with a custom learner, or if the model needs no file.
+ * Creates the initial model file if this peer founds the swarm. Returns `options.origin`, with the file's digest added
+ * to the swarm's settings. Changes nothing if the caller provides the learner, or if the model needs no file.
  */
 async function settleModel({ options, data, signal }: PeerContext): Promise<Origin> {
   const { origin, dataset, backend, learner } = options
@@ -122,8 +122,8 @@ async function admitMembers(
 }
 
 /**
- * Opens the roster service, which gives members access to this peer and tracks roster changes. Also watches for another
- * process that uses this peer's key.
+ * Starts the service that tracks roster changes and lets the current members connect. Ends the run with an error if
+ * this peer is removed, or if another process uses its key.
  */
 async function openRosters(
   peer: PeerContext,

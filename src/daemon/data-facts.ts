@@ -1,8 +1,8 @@
 /**
- * The facts about the data that all members must share before training.
+ * Gives all members the same facts about the data, so that they encode their samples alike.
  *
- * The founder determines the columns, the classes, and the numbers of categories and tokens. The model depends
- * on these facts. The members agree on all other facts: means, deviations, categories and vocabulary.
+ * - The founder fixes the facts that shape the model: columns, classes, and how many categories and tokens there are.
+ * - The members agree on the rest before training: means, deviations, and which categories and tokens are used.
  */
 
 import { readFile, rm } from 'node:fs/promises'
@@ -91,9 +91,9 @@ export interface FactsOptions {
   readonly samples: DataSettings
   /** The path of this member's data, for error messages. */
   readonly source: string
-  /** Returns a summary of this member's own data. Called only if the members must agree on facts. */
+  /** Returns statistics of this member's data, such as means. Called only if the members must agree on them. */
   readonly summarise: () => Promise<Summary>
-  /** The path of the file that stores the facts. */
+  /** The file that stores the agreed facts about the data, such as means and categories. */
   readonly path: string
   readonly fetchFile: FetchFile
   readonly onWaiting: (missing: readonly PeerId[]) => void
@@ -110,8 +110,8 @@ function needsFacts({ kind, normalise, tokens }: DataSettings): boolean {
 }
 
 /**
- * The maximum size of the shared facts. They combine the summaries of all members, so they can be larger than one
- * summary.
+ * The size limit for the agreed statistics of the data. They merge all members' summaries, so they can be larger than
+ * one summary.
  */
 const maxFactsBytes = 16 * maxSummaryBytes
 

@@ -32,8 +32,8 @@ type Arrivals = Map<Step, Set<PeerId>>
 /**
  * Gives a returning member a current model: the aggregate of n - f models that the other members broadcast.
  *
- * Some protocols, such as local steps, bring the member up to date themselves (option `catchUp`). They need the
- * aggregate only at the end of the run.
+ * Some protocols, such as local steps, have their own way to catch up (option `catchUp`). With them, only a member that
+ * missed the end of the run needs this aggregate.
  */
 export class ExchangedModels implements ModelSource {
   readonly #options: ExchangedModelsOptions
@@ -84,10 +84,8 @@ export class ExchangedModels implements ModelSource {
   }
 
   /**
-   * Returns how many members must have sent their message before a step counts as complete:
-   * - for whole models, `quorum`;
-   * - for the updates of local steps, `quorum` or 2f + 1, whichever is smaller. The swarm continues with that many, so
-   *   more may never arrive.
+   * Returns how many members must have sent their message before a step counts as complete. Whole models need `quorum`.
+   * Updates under local steps need at most 2f + 1, because the swarm can go on with only that many members.
    */
   #quorumOf(arrivals: Arrivals): number {
     const { f, quorum } = this.#options

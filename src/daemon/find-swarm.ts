@@ -36,7 +36,7 @@ export type Origin =
 export interface KnownSwarm extends ResolvedSwarm {
   readonly id: string
   readonly document: SwarmDocument
-  /** The membership from the state directory. Absent if this peer has not been admitted yet. */
+  /** The roster and the members' addresses, as saved in the state directory. Absent before this peer's admission. */
   readonly membership?: Membership
 }
 

@@ -1,6 +1,6 @@
 /**
- * The handover to a member that joins a run in progress: the model file, the facts about the data, and the latest
- * model. The new member never relies on the word of a single member.
+ * Gives a member that joins a run in progress what it needs: the initial model file, the agreed description of the
+ * data, and the latest weights. The new member never relies on the word of a single member.
  */
 
 import { createReadStream } from 'node:fs'
@@ -93,8 +93,8 @@ export function fetchConfirmed(
 }
 
 /**
- * Fetches the latest models of 2f + 1 members, and returns their median. The median's step and coordinates each lie
- * within the range of the honest members' values. Returns undefined if too few models arrive in time.
+ * Fetches the latest models of 2f + 1 members, and returns the median of each parameter and of the step number. So f
+ * attackers cannot push any value outside the honest range. Returns undefined if too few models arrive in time.
  */
 export async function fetchLatestModel(
   dimension: number,

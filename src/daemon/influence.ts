@@ -33,8 +33,10 @@ export class InfluenceObserver {
   readonly #influences = new WeakMap<Float32Array, readonly Influence[]>()
 
   /**
-   * Runs the aggregation `compute`, and records the influence of each vector. `compute` receives a wrapped version of
-   * `prepare`, and must call it instead of the original.
+   * Runs an aggregation, and records how much each vector influenced the result.
+   *
+   * @param prepare the rule's `prepare` method
+   * @param compute runs the rule. It must use the `prepare` passed to it, which also records the vectors' weights
    */
   async observe(
     prepare: Prepare,
@@ -50,8 +52,9 @@ export class InfluenceObserver {
   }
 
   /**
-   * Runs the aggregation `compute`, and records the influence of each vector. `compute` must call `watch` on the rule's
-   * plan and execute the returned plan, which reports the weights of the vectors.
+   * Like `observe`, for callers that create the rule's `Plan` themselves.
+   *
+   * @param compute runs the rule. It must execute `watch(plan)` instead of `plan`, so that the weights are recorded
    */
   async observePlan(
     vectors: readonly Vector[],

@@ -30,8 +30,8 @@ export async function openLocalNetwork(
 }
 
 /**
- * Searches the local network for members, if mDNS is on and `peer` is joining with only a swarm id. Returns `peer` with
- * the discovered addresses in `options.origin`, or unchanged if no search is needed.
+ * Finds members through mDNS, for a new peer that has a swarm id but no address to join. Returns `peer` with their
+ * addresses in `options.origin`. If mDNS is off or no search is needed, returns `peer` unchanged.
  */
 export async function findMembersNearby(peer: PeerContext): Promise<PeerContext> {
   const { options, data, log, openHost, signal } = peer

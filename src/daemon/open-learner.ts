@@ -154,7 +154,7 @@ export function learnerOptions(options: OpenLearnerOptions): LearnerOptions {
   }
 }
 
-/** Derives the learner's options from the seed and the `training` settings. Per-member momentum is not included. */
+/** Converts the swarm's seed and `training` settings, except `training.momentum`, to options for a learner. */
 export function trainingOptions({ settings }: ResolvedSwarm): Omit<LearnerOptions, 'model' | 'data'> {
   return { seed: settings.seed, ...learnerSettings(settings.training) }
 }

@@ -1,4 +1,4 @@
-/** Opens the mesh of a complete swarm. Connects to the members, and limits how much each of them may send. */
+/** Opens the mesh once all members have joined. Connects to them, and limits how much each may send. */
 
 import { faultKinds } from '../mesh/fault.ts'
 import type { InboxLimits } from '../mesh/inbox.ts'
@@ -86,7 +86,7 @@ function describeTags(
   return (tag) => (tag.step === 0 && describeData(tag)) || describe(tag)
 }
 
-/** The number of messages that every member publishes outside the steps: `ready` and `done`. */
+/** Besides the protocol's messages, each member publishes two: `ready` before training, and `done` after it. */
 const rendezvousMessages = 2
 
 /**

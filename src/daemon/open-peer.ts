@@ -31,8 +31,8 @@ export interface PeerContext {
    */
   readonly openHost: () => Promise<Host>
   /**
-   * After this call, a non-member's use of a members-only protocol no longer counts as a fault. Call it if the roster
-   * can change, because such a peer may then be an honest member that was just added or removed.
+   * Stops recording a fault when a stranger uses a members-only protocol. Call it if the roster can change: an honest
+   * member that was just added or removed can look like a stranger.
    */
   readonly expectRosterChanges: () => void
   readonly cleanup: Cleanup

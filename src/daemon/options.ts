@@ -18,7 +18,7 @@ export interface DaemonOptions {
   readonly origin: Origin
   /**
    * Your own learner, with your own model and data. Its `dimension` must equal the setting `model` of the
-   * swarm. The daemon adds the swarm's momentum. It does not close the learner at the end of the run.
+   * swarm. The daemon applies `training.momentum` for you. It does not close the learner at the end of the run.
    * @default a learner that trains the swarm's model on `dataset`, in a thread
    */
   readonly learner?: Learner | undefined

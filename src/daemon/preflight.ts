@@ -157,7 +157,7 @@ function logPhases(log: Log, protocol: string, { phases }: Guarantee): void {
     })
 }
 
-/** Returns the rule of each phase. If a phase has several entries, takes the rule of the first entry. */
+/** Returns which rule combines gradients, and which combines models. Lists only the first rule of each phase. */
 function rulesByPhase({ phases }: Guarantee): { readonly phase: string; readonly rule: string }[] {
   return phases
     .filter(({ phase }, i) => phases.findIndex((one) => one.phase === phase) === i)

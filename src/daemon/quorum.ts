@@ -1,9 +1,8 @@
 /**
  * Monitors whether enough members are connected for the guarantee to hold.
  *
- * The guarantee depends on the roster alone. But members disconnect and return, and an absent
- * member counts like an attacker. So the number of absent members in each role must not exceed the declared
- * bound on attackers.
+ * The guard checks only the roster, not who is connected. An absent member counts like an attacker. So each role, such
+ * as worker or server, may have only as many absent members as it tolerates attackers.
  */
 import type { Member, PeerId } from '../mesh/mesh.ts'
 import { type Log, logLineOf } from '../util/log.ts'

@@ -41,11 +41,14 @@ export interface RecoveryOptions {
   readonly onModel: (model: StepModel) => void
   readonly onWait: (from: Step, why: WaitReason) => void
   /**
-   * Called when this peer starts or resumes training at `step`. `missed` counts how often it adopted the other members'
-   * model while it was waiting.
+   * Called when this peer starts or resumes training at `step`. While a peer waits, it keeps up by adopting the other
+   * members' models. `missed` is the number of models adopted during this wait.
    */
   readonly onLearn: (step: Step, missed: number) => void
-  /** Called while this peer waits to take part. `members` are the missing members. */
+  /**
+   * Called while this peer waits to train. `members` are the absent members. `isStalled` is true if too few members are
+   * present to continue.
+   */
   readonly onMissing: (members: readonly PeerId[], isStalled: boolean) => void
   readonly signal: AbortSignal
 }
@@ -133,7 +136,10 @@ class Recovery {
     throw this.#signal.reason
   }
 
-  /** Runs the protocol until its last step. If this peer must stop early and wait, returns that `wait` decision. */
+  /**
+   * Runs the protocol from `firstStep` on. Returns undefined after the last step. Returns a `wait` decision instead if
+   * this peer must stop early and rejoin later.
+   */
   async *#learnFrom(firstStep: Step): AsyncGenerator<StepReport, Decision | undefined, undefined> {
     const { learner, rules, run, role, steps, handsOver } = this.#options
     const interruption = new AbortController()
@@ -217,8 +223,8 @@ class Recovery {
   /**
    * Records the model of a completed step.
    *
-   * If `handsOver` is set, returning members request this model from others. So this peer, unless it is a worker, also
-   * announces the completed step in a hello:
+   * Under some protocols (`handsOver`), a returning member requests a model from the others, so it must know how far
+   * they are. Members other than workers therefore send a hello with their completed step:
    * - every `blockSteps` steps, and after the last step;
    * - when another member is waiting to rejoin at the next step.
    */
@@ -235,8 +241,8 @@ class Recovery {
   }
 
   /**
-   * Waits until a majority of the members is connected. Otherwise, under a protocol that needs no quorum, a member that
-   * is cut off would finish the run alone. Once it reconnected, the others would follow it and skip to the end.
+   * Waits until a majority of the members is connected. Some protocols need no quorum, so without this wait an isolated
+   * member could finish the run alone. On reconnecting, it would make the others skip to the end of the run.
    */
   async #waitForMajority(signal: AbortSignal): Promise<void> {
     const { mesh, rules, onMissing, steps } = this.#options
@@ -304,8 +310,8 @@ class Recovery {
   }
 
   /**
-   * Tells `onMissing` which members have sent no hello, and whether this peer is stalled: still without a quorum after
-   * waiting `stallMs`. Returns the time at which `stallMs` runs out, or Infinity if it already has.
+   * Calls `onMissing` with the members that have sent no hello. Reports a stall if there is still no quorum after a
+   * wait of `stallMs`. Returns when to check again: at the end of that wait, or Infinity if the wait is over.
    */
   #reportMissing(now: Milliseconds): Milliseconds {
     const { greeter, onMissing, rules } = this.#options
@@ -354,5 +360,5 @@ class Recovery {
   }
 }
 
-/** The length of a pause that has no deadline. After it, the peer decides again what to do. */
+/** How long a waiting peer sleeps before it checks its situation again, if it has no deadline and nothing happens. */
 const longestPauseMs: Milliseconds = 60_000

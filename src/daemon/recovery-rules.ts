@@ -9,9 +9,8 @@
  * Assumes: n >= 3f+1 members. At most f of them are attackers or never return.
  * Guarantees: an honest member never publishes two different messages under one tag, even if it crashes during
  * a write. Once n - f honest members are connected, all of them learn together again.
- * How: members reserve steps on disk, in blocks of 8. A member publishes only messages of blocks that it has
- * reserved since its process started. After every interruption, it waits for a block that it has never
- * reserved.
+ * How: steps form blocks of 8. Before a member first publishes in a block, it reserves the block: it marks the block
+ * as used, on disk. After an interruption, the member stays silent until an unused block begins.
  */
 import type { Milliseconds, PeerId, Step } from '../mesh/mesh.ts'
 
@@ -91,8 +90,8 @@ export type Decision =
  * - `behind`: the other members are further ahead than the window.
  * - `stalled`: the step did not end, because some members have skipped ahead to a later step.
  * - `stale`: the saved model is many steps old.
- * - `old-state`: its disk is out of date, for example restored from a backup. Another member holds a message from it
- *   for a step that the disk does not record.
+ * - `old-state`: its state directory is out of date, for example restored from a backup. The evidence is that this
+ *   member once sent a message for a later step than the directory records.
  */
 export type WaitReason = 'start' | 'joined' | 'behind' | 'stalled' | 'stale' | 'old-state'
 
@@ -104,7 +103,10 @@ export class RecoveryRules {
   /** While this member trains: the current step. While it waits: the step at which it will resume. */
   #at: Step
   #floor: Step
-  /** Whether the disk record of the steps that this member may have used is lost. If so, it publishes nothing. */
+  /**
+   * True while this member does not know in which steps it has already published, because the record on disk is lost.
+   * Meanwhile it publishes nothing, so that it cannot contradict an earlier message.
+   */
   #isFloorLost: boolean
   /** The last step whose model this member has. */
   #model: Step
@@ -123,13 +125,13 @@ export class RecoveryRules {
   #roundMs: Milliseconds = 0
   #startedAt: Milliseconds | undefined
   /**
-   * When this member noticed that its step may be stuck, because another member has skipped to a later step. If this
-   * lasts too long, this member skips ahead too (rule LEAVE in docs/RECOVERY.md).
+   * The time since which the current step has seemed stuck, because another member has skipped ahead. After a timeout,
+   * this member skips ahead too (rule LEAVE in docs/RECOVERY.md).
    */
   #stalledSince: Milliseconds | undefined
   /** When enough members became ready to resume training. This member then waits a little longer for the rest. */
   #readySince: Milliseconds | undefined
-  /** Whether this member, since it last began to wait, has obtained the model that it needs to resume at step `#at`. */
+  /** True once this waiting member has obtained the model that it needs to resume. Reset when a new wait begins. */
   #hasCaughtUp = false
   #hasSatOut = false
   /** Whether this process has published messages for any step yet. */
@@ -194,7 +196,7 @@ export class RecoveryRules {
   }
 
   /**
-   * Records a hello. Returns true if the sender was away, and will take part again in a later block of steps.
+   * Records a hello. Returns true if the hello announces that `peer` will return after an interruption.
    *
    * @param from the first step in which the sender may publish messages
    * @param shown the latest step for which the sender holds a message from this member; 0 if it holds none
@@ -222,7 +224,7 @@ export class RecoveryRules {
     return this.#groups.every(({ members, quorum }) => members.filter(counts).length >= quorum)
   }
 
-  /** Records that the protocol has jumped to `step`. If this member is interrupted, it resumes at a later step. */
+  /** Records that the protocol has jumped ahead to `step`. Has no effect while this member waits to resume. */
   skipTo(step: Step): void {
     if (this.#mode === 'LEARN') this.#at = Math.max(this.#at, step)
   }
@@ -264,8 +266,11 @@ export class RecoveryRules {
   }
 
   /**
-   * Reserves the block of steps that contains `step`. Returns the step number that the caller must write to disk before
-   * it publishes a message of `step`. Returns undefined if the block is already reserved.
+   * Marks `step` as used, so that this member never publishes in it again after a crash. Steps are reserved in blocks,
+   * such as 1 to 8.
+   *
+   * Returns the block's last step, which the caller must write to disk before publishing. Returns undefined if the
+   * block is already reserved.
    */
   reserve(step: Step): Step | undefined {
     this.skipTo(step)
@@ -289,7 +294,7 @@ export class RecoveryRules {
    * Returns what to do next, according to the first rule that applies. Call this function again after each
    * decision, and whenever something has changed.
    *
-   * @param modelsOf the latest step whose final models have arrived from n - f members; 0 if there is none
+   * @param modelsOf the latest step for which n - f members have sent their resulting model; 0 if there is none
    */
   decide(now: Milliseconds, modelsOf: Step): Decision {
     this.#startedAt ??= now

@@ -18,8 +18,9 @@ import { daemonError } from './errors.ts'
 const sentSchema = z.record(z.string(), z.string())
 
 /**
- * Returns a mesh that writes each message to the file `path` before it publishes the message. If the file already has a
- * payload under the tag, the mesh publishes that payload instead. `publish` can reject with DAEMON_CANNOT_RECORD.
+ * Wraps `mesh` so that a restarted peer repeats its earlier messages instead of contradicting them. The first payload
+ * for each tag is saved in the file `path` before it is sent. Publishing that tag again sends the saved payload.
+ * `publish` can reject with DAEMON_CANNOT_RECORD.
  */
 export async function repeatPublished(mesh: Mesh, path: string): Promise<Mesh> {
   const sent: z.infer<typeof sentSchema> = await readFile(path, 'utf8')

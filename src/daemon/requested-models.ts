@@ -87,8 +87,8 @@ export class RequestedModels implements ModelSource {
   }
 
   /**
-   * Fetches the final model from the other members if `step` is the last step of the run. For an earlier step, returns
-   * `own`: `refresh` will fetch a more recent model when training resumes.
+   * Fetches the others' model only if `step` is the last step of the run. Otherwise returns `own`, because `refresh`
+   * will fetch the latest model just before training resumes.
    */
   async adopt(step: Step, own: StepModel, signal: AbortSignal): Promise<StepModel> {
     const { steps, f, onFewFinalModels } = this.#options

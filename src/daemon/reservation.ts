@@ -12,7 +12,7 @@ import type { Step } from '../mesh/mesh.ts'
 export interface Reservation {
   /** The last step for which the member may have published messages, under any roster. */
   readonly floor: Step
-  /** The version of the latest roster under which the member may have published. Each roster change adds 1. */
+  /** The latest roster under which the member may have published: 0 for the founder's, plus 1 for each change. */
   readonly changes: number
 }
 
@@ -29,7 +29,7 @@ export function floorUnder(reserved: Reservation, changes: number, modelStep: St
   return changes > reserved.changes ? modelStep : reserved.floor
 }
 
-/** Returns the smallest reservation that covers both `a` and `b`. */
+/** Combines two records of how far a member may have published, by taking the higher value of each field. */
 export function mergeReservations(a: Reservation, b: Reservation): Reservation {
   return { floor: Math.max(a.floor, b.floor), changes: Math.max(a.changes, b.changes) }
 }

@@ -19,8 +19,8 @@ export function canChangeRoster(swarm: ResolvedSwarm): boolean {
 }
 
 /**
- * Returns `swarm` resized to n members. Lowers f as far as needed to keep the swarm's guarantee: the guard's verdict
- * must be `proven`, or the same as before. If no f achieves this, f becomes 0.
+ * Returns `swarm` resized to n members. Fewer members may tolerate fewer attackers, so f is lowered until the guard's
+ * verdict is `proven` or the same as before the resize. f stops at 0.
  */
 export function resizeSwarm<Swarm extends ResolvedSwarm>(swarm: Swarm, n: number): Swarm {
   if (n === swarm.settings.n) return swarm

@@ -38,7 +38,7 @@ export interface RosterServiceOptions {
   readonly log: Log
 }
 
-/** The reason with which `RosterService.outdated` aborts. */
+/** The abort reason of the signal `RosterService.outdated`. */
 export const rosterChanged = new DOMException('the roster has changed', 'AbortError')
 
 /** How long a removed member stays connected, so that it learns of its removal. */
@@ -97,8 +97,8 @@ export class RosterService implements RosterControl {
   }
 
   /**
-   * Registers `read` as the source of equivocation evidence for `roster`. The operator can use this evidence to remove
-   * a member.
+   * Tells this service where to find proof that a member of `roster` signed two different messages under one tag. The
+   * operator can use such proof to remove the member.
    */
   setEvidenceSource(roster: ChangedRoster, read: () => readonly Evidence[]): void {
     const base64 = (proof: Uint8Array | undefined) => Buffer.from(proof ?? []).toString('base64')

@@ -9,8 +9,8 @@ import type { Mesh } from '../mesh/mesh.ts'
 import { wrapMesh } from '../mesh/wrap-mesh.ts'
 
 /**
- * Returns a mesh that calls `record` once, before the first message of step 1 or later. It publishes or offers
- * such messages only after `record` has resolved. If `record` rejects, `publish` rejects with the same error.
+ * Returns a mesh that holds back training messages (step 1 or later) until `record` has resolved. It calls `record`
+ * once, at the first such message. If `record` rejects, `publish` rejects with the same error.
  */
 export function recordStartBeforePublishing(mesh: Mesh, record: () => Promise<void>): Mesh {
   let recorded: Promise<void> | undefined

@@ -84,7 +84,7 @@ export async function makeStateDirectory(data: string): Promise<void> {
   await makeDirectory(data, { mode: 0o700 })
 }
 
-/** The locks from `reserveDirectory`. They stay here until `takeLock` claims them. */
+/** Locks on the state directories of peers that are about to start, by path. `takeLock` hands each to its peer. */
 const reserved = new Map<string, FileLock>()
 
 /**

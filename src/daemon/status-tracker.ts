@@ -238,7 +238,7 @@ export class StatusTracker {
     return new Map(received.flatMap((peer, i) => (influences[i] ? [[peer, influences[i]] as const] : [])))
   }
 
-  /** Updates the quorum, but only during training. Before and after training, members may be absent. */
+  /** Checks whether enough members are connected. Does nothing before and after training, when absences are normal. */
   #updateQuorum(): void {
     // The set always contains this peer. If it is empty, the connected members are not known yet.
     if (this.#phase === 'learning' && this.#present.size > 0) this.#quorum?.update(this.#present)

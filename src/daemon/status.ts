@@ -11,16 +11,16 @@ const agreement = z.object({
    * farthest vectors.
    */
   before: z.number(),
-  /** The spread of the vectors received in the last round. Absent if there was only one round. */
+  /** Like `before`, for the vectors received in the last round. Absent if there was only one round. */
   after: z.number().optional(),
   rounds: z.number(),
   /** Whether `after` is smaller than `before`. Absent if there was only one round. */
   shrunk: z.boolean().optional(),
   /**
    * One entry for each round:
-   * - `late`: the number of missing vectors that may be honest.
-   * - `factor`: the proven effect of trimmed mean. 0.5 means that the differences between honest vectors are at least
-   *   halved, and 1 means no guarantee.
+   * - `late`: the number of members whose vector did not arrive, and which may be honest.
+   * - `factor`: how much trimmed mean provably shrinks the differences between honest vectors, with that many late
+   *   members. 0.5 means at least by half, and 1 means no guarantee.
    */
   exchanges: z.array(z.object({ late: z.number(), factor: z.number() })),
   /** The number of rounds that no proof covers, because too many vectors were missing. */
@@ -108,7 +108,9 @@ export const statusSchema = z.object({
       replaces: z.string().optional(),
       self: z.boolean(),
       connected: z.boolean(),
-      /** How this peer reaches the member (docs/NETWORKS.md). A member that is away keeps the last known values. */
+      /**
+       * How this peer reaches the member, or last reached it. `punched` means by NAT hole punching (docs/NETWORKS.md).
+       */
       route: z.enum(['direct', 'punched', 'relayed']).optional(),
       /** The member that relays the connection. */
       relay: z.string().optional(),
@@ -200,8 +202,8 @@ export const statusSchema = z.object({
   /** The number of steps that left the model unchanged. */
   refusedSteps: z.number(),
   /**
-   * How often this peer could measure whether the members' vectors came closer together. This is possible only when
-   * they are exchanged and aggregated for several rounds in a row.
+   * How many times this peer checked whether repeated rounds of aggregation brought the members' vectors closer
+   * together. An agreement of a single round cannot be checked.
    */
   measuredAgreements: z.number(),
   /** In how many of the `measuredAgreements` the members' vectors did not come closer together. */

@@ -48,13 +48,13 @@ export function parseSwarmFile(text: string): ResolvedSwarm {
   return resolveUnknown(value ?? {})
 }
 
-/** Returns the description that the founder signs. Equal settings always give the same text. */
+/** Returns the settings as the JSON text that the founder signs. Equal settings always give the same text. */
 export function formatSwarmDescription(settings: SwarmSettings): string {
   return canonicalJson(settings as Json)
 }
 
 /**
- * Parses a description, which may come from another machine.
+ * Parses a swarm's settings from the JSON text that the founder signs. The text may come from another machine.
  *
  * @throws SWARM_NOT_YAML, and the errors of `resolveSwarm`
  */

@@ -164,5 +164,5 @@ export type SwarmSettings = z.infer<typeof swarmSchema>
 /** Settings from a file or a program. Missing settings get their defaults. */
 export type SwarmInput = z.input<typeof swarmSchema>
 
-/** Returns one row for each setting. */
+/** Lists all settings, each with its meaning, allowed values and default. */
 export const settingRows = (): SettingRow[] => rowsOf(swarmSchema)

@@ -144,8 +144,8 @@ async function openTerm(run: Run, cleanup: Cleanup): Promise<Term> {
 }
 
 /**
- * Returns a mesh that records on disk that training has begun, before it publishes the first training message. A
- * restarted peer needs to know this if its protocol does not let members rejoin.
+ * Wraps `mesh` so that `hasBegun` is saved to disk before the first training message is published. After a restart,
+ * this flag keeps the peer from beginning again at step 1.
  */
 function recordStart({ data, fail }: PeerContext, membership: Membership, mesh: Mesh): Mesh {
   return recordStartBeforePublishing(mesh, async () => {
@@ -188,8 +188,8 @@ function watchPresence(
 }
 
 /**
- * Returns a mesh that stays usable when the roster changes. A `listen` in progress throws at the change, and the next
- * `listen` uses the new roster.
+ * Each roster has its own mesh. This function returns a proxy that always listens on the current one. When the roster
+ * changes, a running `listen` throws, and the caller can call `listen` again.
  */
 function currentMesh(run: Run, first: Term): Pick<Mesh, 'self' | 'listen'> {
   return {

@@ -33,8 +33,8 @@ export interface FaultCount {
 export const faultPauseMs = 10_000
 
 /**
- * The maximum number of fault counters for non-members. There is one counter for each pair of peer and fault code. Once
- * the limit is reached, faults without a counter are counted under `other peers`.
+ * Faults of non-members are counted separately for at most this many pairs of peer and fault code. Faults of further
+ * pairs are counted under the name `other peers`.
  */
 export const maxStrangerEntries = 4096
 

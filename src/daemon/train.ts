@@ -1,9 +1,9 @@
 /**
- * Training. A member waits for the others, takes all steps, evaluates and saves the model, and stays until the
- * others have finished.
+ * Training. A member waits for the others, takes all steps, evaluates and saves the model, and stays until the others
+ * have finished.
  *
- * During training, only members with the protocol's `resultRole` evaluate and save the model. At the end, all
- * members that train also evaluate and save the model.
+ * The protocol's `resultRole` says whose model is the result, for example the server's. Members with this role also
+ * evaluate and save during training. Other members that train do so only at the end.
  */
 
 import type { AgreementWait } from '../agreement/averaging-agreement.ts'
@@ -45,7 +45,7 @@ export interface TrainOptions {
   readonly data: string
   /** Returns the time spent transferring payloads since the mesh was opened, in milliseconds. */
   readonly transferMs: () => number
-  /** Computes the aggregation rules. */
+  /** Applies a rule to the members' vectors. */
   readonly combine: Combine
   /** This peer's role in the roster. */
   readonly role: string
@@ -54,7 +54,7 @@ export interface TrainOptions {
   readonly save: TrySave
   /** Saves the current model when the run is interrupted. `step` is the last completed step. Never rejects. */
   readonly saveInterrupted: (step: Step) => Promise<void>
-  /** Aborts when the roster changes. This interrupts training, as well as the wait after the last step. */
+  /** Aborts when the roster changes. This interrupts training, and the final wait for slower members. */
   readonly outdated: AbortSignal
   readonly onStep: (stepMs: number) => void
   readonly signal: AbortSignal
@@ -124,9 +124,9 @@ async function runPhases(options: TrainOptions): Promise<CodedError | undefined>
 /**
  * Takes the training steps.
  *
- * After a roster change, a peer may get here although it has already finished training. It then takes steps only to
- * help slower members, and restores its finished model afterwards. Every `lingerMs` it checks whether training still
- * progresses, and stops if not.
+ * A roster change can make a peer train again after it has finished. Such a peer takes steps only to help slower
+ * members, and restores its finished model afterwards. It gives up if training no longer progresses, which it checks
+ * every `lingerMs`.
  */
 async function takeStepsIfNeeded(options: TrainOptions): Promise<undefined> {
   const { mesh, learner, tracker, swarm, recovery } = options

@@ -15,9 +15,8 @@ const maxRowBytes = 2 ** 22
 const separators = [',', ';', '\t', '|'] as const
 
 /**
- * Opens a CSV table. The first row names the columns, unless it contains a number. In that case it is data, and the
- * columns are named 1, 2, 3 and so on. If semicolons separate the values, a comma is a decimal point, as in much of
- * Europe.
+ * Opens a CSV table. The first row is the header. If one of its cells is a number, the row counts as data instead, and
+ * the columns are named 1, 2, 3 and so on. In a file separated by semicolons, `1,5` means 1.5.
  *
  * @throws DATA_UNREADABLE, DATA_TABLE_BAD_HEADER, DATA_TABLE_BAD_ROW
  */

@@ -24,7 +24,7 @@ export async function openParquet(source: ByteSource): Promise<TableReader> {
   const metadata = await parquetMetadataAsync(buffer).catch(refuse)
   const schema = await Promise.resolve(metadata).then(parquetSchema).catch(refuse)
 
-  /** Returns the values of each column from row `rowStart` up to `rowEnd`, in pieces. */
+  /** Reads the rows `rowStart` to `rowEnd - 1`. Returns a list of decoded chunks for each column. */
   const readGroup = async (columns: readonly string[], rowStart: number, rowEnd: number) => {
     const pieces = new Map<string, ColumnData[]>(columns.map((column) => [column, []]))
     const onChunk = (piece: ColumnData) => void pieces.get(piece.columnName)?.push(piece)

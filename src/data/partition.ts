@@ -12,14 +12,15 @@ export type Split =
   /** Uniformly at random, in equal shares. */
   | { readonly kind: 'iid' }
   /**
-   * Each class is divided by shares drawn from a symmetric Dirichlet(alpha). The smaller alpha, the more unequal the
-   * shares. Yurochkin et al. use this split: "Bayesian nonparametric federated learning", ICML 2019.
+   * The samples of each class are divided among the members in random proportions, drawn from Dirichlet(alpha). A
+   * smaller alpha gives more unequal proportions.
+   * Source: Yurochkin et al., "Bayesian nonparametric federated learning", ICML 2019.
    */
   | { readonly kind: 'dirichlet'; readonly alpha: number }
   /**
-   * The samples are sorted by class and cut into equal shards, which are dealt at random. `each` is the number of
-   * shards per member. With one shard, hardly any member has more than two classes. McMahan et al. use two
-   * ("Communication-efficient learning of deep networks", AISTATS 2017).
+   * Gives each member only a few classes. The samples are sorted by class and cut into equal shards, and every member
+   * gets `each` random shards.
+   * McMahan et al. use two shards per member ("Communication-efficient learning of deep networks", AISTATS 2017).
    */
   | { readonly kind: 'shards'; readonly each: number }
   /** Member i gets `sizes[i]` samples, in a mix of classes drawn from Dirichlet(alpha). Samples may be left over. */

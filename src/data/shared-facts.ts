@@ -106,9 +106,8 @@ export function encodeSummary(summary: Summary): Uint8Array {
 }
 
 /**
- * Shortens a summary by cutting its longest list:
- * - a column's list of categories (`terms`) is dropped;
- * - the vocabulary (`words`) loses its rarer half. It must be sorted with the most frequent word first.
+ * Shortens a summary by cutting its longest list. If that list holds a column's categories, it is dropped. If it is the
+ * vocabulary, the rarer half is dropped. `words` must be sorted with the most frequent word first.
  */
 function shorter({ numbers, terms, words }: Summary): Summary {
   const [longest] = [...terms].sort(([, a], [, b]) => b.length - a.length)

@@ -28,9 +28,9 @@ type Target = { readonly column: string } & (
 const unscaled: Moments = { mean: 0, deviation: 1 }
 
 /**
- * Returns the encoding of the columns. Members with the same `settings` and `facts` get the same encoding, whatever
- * the order of their columns.
+ * Decides how each column becomes numbers for the model. The order of the columns in a member's file does not matter.
  *
+ * @param facts the column statistics on which the members have agreed, such as means and categories
  * @throws DATA_BAD_TARGET, DATA_NO_INPUTS
  */
 export function tableLayout(settings: DataSettings, facts: Summary): TableLayout {

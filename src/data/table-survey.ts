@@ -63,8 +63,8 @@ export async function surveyTable(
 }
 
 /**
- * A column of mostly unique strings is treated as identifiers (such as patient ids) rather than categories, but only if
- * it has more than this many distinct values.
+ * A column with at most this many distinct texts is never mistaken for a column of ids. Above this number, a column
+ * whose texts are mostly unique is assumed to hold ids, not categories.
  */
 const minIdentifiers = 10
 

@@ -14,7 +14,11 @@ const maxCounted = 1_000_000
 /** The largest share of invalid characters in a UTF-8 file. A larger share indicates another encoding. */
 const mostInvalid = 0.001
 
-/** @throws DATA_MISSING, DATA_UNREADABLE, DATA_NO_SPACE, DATA_BAD_TARGET */
+/**
+ * Opens the text files at `path` as training and test data.
+ *
+ * @throws DATA_MISSING, DATA_UNREADABLE, DATA_NO_SPACE, DATA_BAD_TARGET
+ */
 export async function openTextData(
   settings: DataSettings,
   path: string,
@@ -129,8 +133,8 @@ async function tokenize(
 }
 
 /**
- * Divides tokens into windows for training and testing. Without test data, the end of the text is held out. A training
- * window begins at every token. Test windows do not overlap, so no token is tested twice.
+ * Cuts text into training and test samples of `window` tokens each. Without `test`, the end of `train` is held out for
+ * testing. Training samples overlap: one begins at every token. Test samples do not, so no token is tested twice.
  */
 function divided(
   train: ByteStore,
@@ -153,12 +157,12 @@ function divided(
 }
 
 interface Windows {
-  /** The position of the first token in these windows. */
+  /** The index of the token at which the first sample starts. */
   readonly from: number
-  /** The position after the last token that these windows may use. */
+  /** Samples use only the tokens before this index. */
   readonly to: number
   readonly window: number
-  /** The number of tokens from the start of a window to the start of the next window. */
+  /** The number of tokens from the start of one sample to the start of the next. */
   readonly stride: number
   readonly vocabulary: number
 }

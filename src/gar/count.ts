@@ -11,7 +11,7 @@ export interface Count {
 
 export type CountText = 'n-f' | `n-f-${number}`
 
-/** The type of a parameter that counts vectors, from 1 to n-f: `7`, `n-f` or `n-f-2`. */
+/** Declares a rule parameter whose value is a number of vectors, from 1 to n-f. Examples: `7`, `n-f`, `n-f-2`. */
 export function count(byDefault: CountText): Parameter<Count, CountText | number> {
   return {
     default: byDefault,

@@ -36,8 +36,8 @@ export interface MeasuredDistances {
   /** Number of pre-aggregators that ran before the measurement: 0 if the original inputs were measured. */
   readonly stage: number
   /**
-   * For m vectors: [m * m] distances between pairs, or [m] distances to a point. If the rule has a starting point, it
-   * is the last of the m vectors.
+   * For m vectors: [m * m] distances between pairs, or [m] distances to a point. If an iterative rule was given a
+   * `start` vector, that vector is included, after the inputs.
    */
   readonly distances: Float64Array
 }
@@ -77,8 +77,10 @@ export function* watchWeights(plan: Plan, n: number, onWeights: (weights: Float6
 }
 
 /**
- * Wraps a rule's `plan` to record what it does, without changing the result. Stores the measured distances in
- * `measured`, and appends the final pass, which combines the vectors, to `combinations`.
+ * Wraps a rule's `plan` to record what the rule does, without changing the result.
+ *
+ * @param measured receives the distances that the rule measures
+ * @param combinations receives the description of how the rule finally combines the vectors
  */
 function* recordPasses(
   plan: Plan,

@@ -9,15 +9,15 @@
 import type { Random } from '../util/prng.ts'
 
 /**
- * A rule: computes one vector from n vectors. Each `yield` requests sums over all coordinates and returns them as
- * float64.
+ * A rule: computes one vector from n vectors. It yields requests for sums over all coordinates, such as the squared
+ * distances between the vectors, and gets the sums back as float64.
  *
  * A rule that selects inputs must break ties by the lowest position. Callers sort the vectors by the sender's peer id,
  * so peers with the same vectors compute the same bits.
  */
 export type Rule = (context: StageContext) => Generator<Reduction, Decision, Float64Array>
 
-/** A stage before a rule, such as `nnm` in `nnm>trmean`. It computes m new rows from n rows. */
+/** Transforms the vectors before a rule runs, as `nnm` does in `nnm>trmean`. It may change the number of vectors. */
 export type PreAggregator = (context: StageContext) => Generator<Reduction, Mix, Float64Array>
 
 /**
@@ -71,7 +71,7 @@ export interface StageContext {
 
 /** The projections of the inputs on a direction r. */
 export interface Projection {
-  /** The scalar products x_i.r of the inputs x_i with r: [n]. */
+  /** The dot product of each input with the direction of the projection: [n]. */
   readonly products: Float64Array
   /** The Euclidean length of the direction on which the inputs were projected. */
   readonly length: number
@@ -98,9 +98,10 @@ export type Point =
 /** How a pre-aggregator computes new rows from old rows, coordinate by coordinate. Each value is rounded to float32. */
 export type Mix =
   /**
-   * New row i is the mean of the old rows at the positions `of[i]`, summed in this order in float64. `regroups` is true
-   * if new row i does not correspond to old row i, as in bucketing. Later stages then cannot tell which row is the
-   * caller's own vector.
+   * New row i is the mean of the old rows at the positions `of[i]`, summed in this order in float64.
+   *
+   * `regroups` is true if the new rows stand for groups of members, as in bucketing. No row then counts as the caller's
+   * own vector.
    */
   | { readonly kind: 'means'; readonly of: readonly (readonly number[])[]; readonly regroups?: true }
   /** New row i is old row i times `by[i]`. */

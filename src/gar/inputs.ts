@@ -92,9 +92,12 @@ function tooFewVectorsError(n: number, f: number, rule: string, bound: Bound): E
 }
 
 /**
- * Checks the inputs that some rules need besides the vectors. The values of the starting point must be finite.
+ * Checks the inputs that some rules need besides the vectors:
+ * - `own` must be the index of a vector;
+ * - `start` must be a finite vector of the same length as the others;
+ * - `valid` must have one bitmap for each vector, which marks the coordinates that are present.
  *
- * @throws GAR_NOT_GIVEN if required bitmaps are missing, GAR_BAD_GIVEN if an input does not fit the vectors
+ * @throws GAR_NOT_GIVEN if the rule needs `valid` and it is missing, GAR_BAD_GIVEN if a check fails
  */
 export function checkExtraInputs(
   vectors: readonly Sized[],

@@ -31,8 +31,8 @@ export interface OwnRule extends OwnRuleOptions {
 }
 
 /**
- * A custom rule written as a generator that requests passes over the vectors, as the built-in rules do (see `Rule` in
- * gar.ts).
+ * A custom rule written as a generator, like the built-in rules. It does not read the vectors itself, but requests
+ * computations on them, such as their distances (see `Rule` in gar.ts).
  */
 export interface OwnPassRule extends OwnRuleOptions {
   /**

@@ -90,8 +90,8 @@ export interface Pipeline extends ReadyRule {
     extra?: Pick<ExtraInputs, 'own' | 'start'>,
   ): { readonly plan: Plan; readonly start: Float32Array | undefined }
   /**
-   * Like `prepareStreamed`, for vectors that allow random access, such as vectors in files. This also supports the
-   * rules that project the vectors on a random direction.
+   * Like `prepareStreamed`, for vectors that can be read at any time, such as vectors in files. Unlike
+   * `prepareStreamed`, it supports rules that need random projections, such as `caf:powerIters=1`.
    */
   prepareStored(
     vectors: readonly Vector[],
@@ -239,7 +239,7 @@ export function parsePreAggregator(text: string, kernels?: Kernels): PreAggregat
   }
 }
 
-/** Returns the bound on n and f under which every stage of the pipeline gets enough rows. */
+/** Returns the bound on n and f under which every stage of the pipeline gets enough vectors. */
 function boundOf(preAggregators: readonly ConfiguredPreAggregator[], rule: ConfiguredRule) {
   return preAggregators.reduceRight(
     (nextBound, preAggregator) =>
@@ -248,10 +248,7 @@ function boundOf(preAggregators: readonly ConfiguredPreAggregator[], rule: Confi
   )
 }
 
-/**
- * Returns whether members that run these stages on the same vectors get the same result. The weakest stage decides:
- * `never` is weaker than `without-attackers`, which is weaker than `always`.
- */
+/** Returns the weakest `sameForAll` of the stages. From weak to strong: `never`, `without-attackers`, `always`. */
 function leastSame(stages: readonly { readonly sameForAll: SameForAll }[]): SameForAll {
   const found = new Set(stages.map(({ sameForAll }) => sameForAll))
   if (found.has('never')) return 'never'

@@ -4,13 +4,13 @@
  */
 import type { Combination, Mix, PreAggregator, Reduction, Rule, StageContext } from './gar.ts'
 
-/** One pass over all coordinates. */
+/** A computation that reads through the input vectors once. */
 interface Pass {
-  /** The pre-aggregation steps that turn the input vectors into the rows that this pass reads. */
+  /** The pre-aggregation steps, such as `nnm`, that the pass applies to the input vectors first. */
   readonly mixes: readonly Mix[]
   /**
-   * True if the starting point of an iterative rule is appended to the input vectors as one more row. Pre-aggregators
-   * never get this row.
+   * True if an extra vector follows the inputs: the starting point of an iterative rule. Always false in the passes of
+   * pre-aggregators.
    */
   readonly withStart: boolean
 }
@@ -31,8 +31,8 @@ export interface CombinationPass extends Pass {
 export type Plan = Generator<ReductionPass, CombinationPass, Float64Array>
 
 /**
- * Yields the passes of all stages, from the first stage to the last. Each stage sees the rows that the stages before it
- * returned.
+ * Runs the pre-aggregators and then the rule, each on the output of the previous one. Yields a pass whenever one of
+ * them needs distances. Returns the last pass, which computes the aggregate.
  */
 export function* planPasses(
   preAggregators: readonly PreAggregator[],
@@ -59,8 +59,8 @@ export function* planPasses(
 }
 
 /**
- * Returns the context for the stage that follows a pre-aggregator, whose output `mix` describes. Removes
- * `drawProjection`, which works only on the original input vectors.
+ * Updates the context after the pre-aggregation step `mix`: sets n to the new number of vectors, and clears the fields
+ * that are valid only for the earlier vectors.
  */
 function contextAfter(mix: Mix, { own, ...current }: StageContext): StageContext {
   const isRegrouped = mix.kind === 'means' && mix.regroups === true
@@ -91,8 +91,8 @@ export function rowCount(mix: Mix): number {
 }
 
 /**
- * Returns pre-aggregation steps that also pass one extra row through unchanged: the starting point of an iterative
- * rule. This row follows the n input vectors, and stays last after each step.
+ * An iterative rule gets its starting point as an extra vector after the n inputs. This function extends each
+ * pre-aggregation step so that the extra vector passes through unchanged, and stays last.
  */
 function withStartRow(mixes: readonly Mix[], n: number): Mix[] {
   let startRow = n
@@ -104,14 +104,14 @@ function withStartRow(mixes: readonly Mix[], n: number): Mix[] {
   })
 }
 
-/** Number of values that a reduction returns. */
+/** The number of squared distances in the result of a pass. */
 export function sumCount({ reduction, rows }: ReductionPass): number {
   return reduction.kind === 'squared-distances' ? rows * rows : rows
 }
 
 /**
- * If `sums` is a matrix of pairwise distances, copies its upper triangle to the lower one, which kernels do not write.
- * Returns `sums`.
+ * Completes the result of a pass in place, and returns it. Kernels write only the upper triangle of a distance matrix,
+ * so this function fills in the lower triangle. Other results stay unchanged.
  */
 export function mirrorDistances({ reduction, rows }: ReductionPass, sums: Float64Array): Float64Array {
   if (reduction.kind === 'squared-distances')

@@ -8,6 +8,7 @@ import type { PreAggregator, Rule } from './gar.ts'
  *
  * - `always`: yes, the result depends on the vectors and f alone.
  * - `without-attackers`: only if f = 0. For example, `monna` averages the n - f vectors nearest to the member's own.
+ *   With f = 0, every member averages all n.
  * - `never`: no, the result depends on random numbers, on the member's own vector, or on the member's starting point.
  */
 export type SameForAll = 'always' | 'without-attackers' | 'never'

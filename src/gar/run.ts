@@ -1,4 +1,4 @@
-/** Runs a plan synchronously on the calling thread. */
+/** Runs an aggregation rule synchronously on the calling thread. */
 import type { Combination, ExtraInputs, Mix, Reduction } from './gar.ts'
 import { notFiniteError } from './inputs.ts'
 import { defaultKernels } from './kernels/default-kernels.ts'
@@ -15,7 +15,7 @@ export interface RunInputs extends Pick<ExtraInputs, 'start' | 'valid'> {
 }
 
 /**
- * Aggregates the input vectors, [n][d], into one vector, [d], by running the passes of `plan`.
+ * Aggregates the input vectors, [n][d], into one vector, [d]. `plan` is the rule with its pre-aggregators.
  *
  * @throws GAR_NOT_FINITE
  */

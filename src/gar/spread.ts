@@ -5,8 +5,7 @@ import { coordinateRanges } from './kernels/reference-loops.ts'
 import { reduceVectors } from './run.ts'
 
 /**
- * The radius of the smallest ball around `center` [d] that contains `keep` of `vectors` [n][d]: the keep-th smallest L2
- * distance. O(n d).
+ * Returns the L2 distance from `center` to its k-th nearest vector, where k = `keep`. O(n d) for n vectors of length d.
  *
  * @throws GAR_BAD_KEEP unless 1 <= keep <= n, and what `checkVectors` throws
  */
@@ -37,8 +36,8 @@ export function ranges(vectors: readonly Float32Array[]): Float64Array {
 }
 
 /**
- * The diagonal of the bounding box of `vectors`: the L2 norm of `ranges`. If peers exchange vectors and take trimmed
- * means, the box always shrinks, while the diameter can grow a little. O(n d).
+ * The length of the diagonal of the vectors' bounding box. O(n d). It shows progress towards agreement better than
+ * `diameter`: taking trimmed means can increase the diameter a little, but never enlarges the box.
  */
 export function boxDiagonal(vectors: readonly Float32Array[]): number {
   return Math.sqrt(ranges(vectors).reduce((sum, range) => sum + range * range, 0))

@@ -138,7 +138,7 @@ export interface KeyInvitation {
 /** The length of an AES-256 key in bytes. */
 export const datagramKeyBytes = 32
 
-/** The size in bytes of the largest frame of the key agreement, which is the invitation. */
+/** The size in bytes of a `KeyInvitation`, the largest frame that peers send to set up a datagram key. */
 export const maxKeyFrameBytes = sha256Bytes + keyIdBytes + 2 + 2
 
 export function encodeKeyInvitation({ rosterDigest, keyId, ports }: KeyInvitation): Uint8Array {
@@ -157,7 +157,7 @@ export function decodeKeyInvitation(bytes: Uint8Array): KeyInvitation | undefine
   })
 }
 
-/** Decodes the key that answers an invitation. Undefined if `bytes` have the wrong length for a key. */
+/** Decodes the reply to a request for a datagram key. Undefined if `bytes` have the wrong length for a key. */
 export function decodeDatagramKey(bytes: Uint8Array): Uint8Array | undefined {
   return bytes.byteLength === datagramKeyBytes ? bytes : undefined
 }

@@ -34,7 +34,7 @@ export interface PullRequest {
   readonly firstChunk: number
 }
 
-/** Asks a member for the message that this member published or offers under a tag. */
+/** Asks a member for its own message with a given tag. Unlike a pull, this needs no earlier announcement. */
 export interface AskRequest {
   readonly kind: 'ask'
   readonly origin: PeerId
@@ -54,7 +54,7 @@ export interface Answer {
 /** The size of the largest request in bytes. */
 export const maxRequestBytes = 1 + 1 + maxPeerIdLength + 1 + maxTagLength + sha256Bytes + 4
 
-/** The size in bytes of the largest frame of an answer: a status byte and the hashes of the largest payload. */
+/** The maximum size of an answer frame in bytes: a status byte and all chunk hashes, which fit in `chunkBytes`. */
 export const maxAnswerBytes = 1 + chunkBytes
 
 const statuses: readonly Status[] = ['here', 'absent', 'busy']

@@ -43,8 +43,8 @@ export interface ValidationContext {
   readonly verify: VerifySignature
   readonly describe: DescribeTag
   /**
-   * Rate-limits signature checks of messages whose step is outside the window. Returns false if `relay`, the peer that
-   * delivered the message, has reached its limit. By default there is no limit.
+   * Returns whether to spend a signature check on a message that is outside the window. False if the peer `relay` has
+   * delivered too many such messages. By default there is no limit.
    */
   readonly mayVerifyOutsideWindow?: (relay: PeerId) => boolean
 }
@@ -91,8 +91,8 @@ export function validateAnnouncement(
 }
 
 /**
- * Checks that an announcement is authentic, and that a private message came directly from its sender. Does not register
- * the announcement in the inbox.
+ * Checks that an announcement is authentic. A message for specific recipients must also come directly from its sender.
+ * Does not register the announcement in the inbox.
  */
 export function verifyAnnouncement(
   context: ValidationContext,

@@ -35,8 +35,8 @@ export interface ArmLearners {
 /**
  * Creates one learner for each member of an arm.
  *
- * @param honest positions of the members that train and do not attack
- * @param poison how the member at a position alters its data
+ * @param honest the indices of the members that train and do not attack
+ * @param poison given a member's index, returns how that member corrupts its training data
  * @throws MODEL_*, DATA_*
  */
 export async function createArmLearners(

@@ -12,7 +12,7 @@ import type { ArmSettings } from './scenario-schema.ts'
  * Returns the options of the simulator for the links between members.
  *
  * @param roles the role of each member; servers come first
- * @param attacks the attack of each attacker, by position
+ * @param attacks the attack of each attacker, by its index in the member list
  */
 export function linkOptions(
   settings: ArmSettings,

@@ -62,12 +62,15 @@ export async function findBreakingPoint(
   return search.found()
 }
 
-/** A range of absolute values, and the sign of the values. */
+/** A positive or negative range. For example, `{ from: 1, to: 10, sign: -1 }` covers -1 to -10. */
 interface SignedRange extends Bounds {
   readonly sign: 1 | -1
 }
 
-/** Returns one range to search for each sign that a parameter accepts. */
+/**
+ * Returns the ranges in which to search a parameter: a positive and a negative one. Leaves out a range if `read`, the
+ * parameter's parser, rejects its values.
+ */
 function rangesOf(read: (text: string) => unknown): SignedRange[] {
   return ([1, -1] as const).flatMap((sign) => {
     const takes = (value: number) => read(`${sign * value}`) === sign * value
@@ -86,7 +89,10 @@ class Search {
   readonly #name: string
   readonly #harmOf: MeasureHarm
   #worst: Tried = { given: new Map(), harm: Number.NEGATIVE_INFINITY }
-  /** The last numeric parameter whose search increased the harm. `#breaking` finds the threshold of this parameter. */
+  /**
+   * The numeric parameter that most recently made the attack more harmful. `#breaking` looks for its smallest value
+   * that breaks the rule.
+   */
   #last: { readonly parameter: string; readonly range: SignedRange; readonly value: number } | undefined
 
   constructor(name: string, harmOf: MeasureHarm) {
@@ -228,9 +234,9 @@ function coarseExponents({ from, to }: Bounds): number[] {
 }
 
 /**
- * Returns the smallest value whose harm is at least `enough`, rounded to three digits. The harm must be less than
- * `enough` at `from`, and at least `enough` at `to`. If the harm crosses `enough` several times between `from` and
- * `to`, the result is one of the crossings.
+ * Finds by bisection the parameter value at which an attack's harm reaches the threshold `enough`, rounded to three
+ * digits. The harm must be below the threshold at the lower bound, and reach it at the upper bound. If the harm crosses
+ * the threshold several times, any crossing may be returned.
  */
 export async function findBreakingValue(harm: HarmAt, { from, to }: Bounds, enough: number): Promise<number> {
   let [mild, strong] = [Math.log10(from), Math.log10(to)]

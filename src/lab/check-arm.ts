@@ -48,8 +48,8 @@ function checkModel({ model, task, training: { optimiser } }: ArmSettings): void
 }
 
 /**
- * Throws if a setting contains the path of a script. Only scenario files may name scripts by path, and their scripts
- * are loaded before this check. A scenario in TypeScript must import its scripts.
+ * Throws if a setting is the path of a script rather than the script itself. Paths are resolved only when a scenario is
+ * read from a file. A program that builds its own scenario must import the script.
  */
 function refusePath(field: string, value: unknown, instead: string): void {
   if (!isScriptPath(value)) return
@@ -58,7 +58,7 @@ function refusePath(field: string, value: unknown, instead: string): void {
 }
 
 /**
- * Unless `network.order` is `timely`, the simulator may delay messages without bound. In that case, this check refuses:
+ * Checks that the settings fit `network.order`. Every order except `timely` allows unbounded delays, which rules out:
  * - a protocol that needs timely messages;
  * - the policy `synchronous`, which has deadlines;
  * - packet loss and bandwidth limits, which would have no effect.

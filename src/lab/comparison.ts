@@ -27,8 +27,8 @@ export type ComparisonCell =
       readonly loss: number | null
       readonly spread: number | null
       /**
-       * Number of steps that left the model unchanged, averaged over seeds and members. Includes only honest members
-       * that never crash and whose models count toward the run's result.
+       * How many steps left a member's model unchanged. This is the mean over the seeds and over the honest members
+       * that hold the run's result. Members that crash are left out.
        */
       readonly refusedSteps: number
     }
@@ -58,7 +58,7 @@ export interface ComparedSystem {
   readonly standing: ComparedStanding
   /** Why there is no proof for the system; null if `standing` is `proven`. */
   readonly reason: string | null
-  /** Number of exchanges that missed too many vectors for the proof to hold, summed over all runs of this system. */
+  /** Number of exchanges in which more vectors were missing than the proof allows, summed over all runs. */
   readonly unprovenRounds: number
   /**
    * Number of exchanges in which trimmed mean replaced the rule because too few vectors arrived, summed over all runs
@@ -209,7 +209,7 @@ function sameness({ seeds, settings }: Arm): string {
   return JSON.stringify([seeds, ...paths.map((path) => settingAt(settings, path))])
 }
 
-/** Distributes `arms` over rows of the comparison table. A row has room for only one arm per attack. */
+/** Puts `arms` into one row of the comparison table, or into several if some arms have the same attack. */
 function split(arms: readonly Arm[]): Omit<SystemRow, 'system'>[] {
   const byAttack = [...Map.groupBy(arms, attackOf).values()]
   const [first = []] = byAttack.toSorted((a, b) => b.length - a.length)

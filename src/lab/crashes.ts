@@ -1,10 +1,11 @@
 /**
- * Honest members that crash in the middle of a run, and the new processes that replace the crashed processes.
+ * Simulates crashes and restarts of honest members.
  *
- * A crash loses everything: received messages, model and momentum. A new process starts with the initial model at a
- * step that no honest member has reached, so it cannot contradict what the member signed before the crash. The
- * simulator gives the new process the number of this step; how a real process learns the number is not simulated. Until
- * its first agreement on models, the new process can harm others as much as an attacker.
+ * A crash loses everything: received messages, model and momentum. The member restarts with the initial model, so it
+ * can do as much harm as an attacker until it has agreed on a model with the others.
+ *
+ * It resumes at a step that no honest member has reached, so that it cannot contradict messages that it signed before
+ * the crash. The simulator supplies this step, whereas a real process has to find it out.
  */
 import type { Mesh, Milliseconds, Step } from '../mesh/mesh.ts'
 import type { SimWorld } from '../sim/world.ts'

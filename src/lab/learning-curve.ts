@@ -8,7 +8,7 @@ import type { CurvePoint, Measurement } from './results.ts'
 
 export interface LearningCurveOptions {
   readonly swarm: Pick<ArmLearners, 'learners' | 'measure'>
-  /** The indices of the members to measure. They are honest, never crash, and their models are the run's result. */
+  /** The indices of the members to measure: the honest members that hold the trained model and never crash. */
   readonly honest: readonly number[]
   /** Number of steps from one measurement to the next; 0 for no measurements before the last step. */
   readonly everySteps: number
@@ -41,8 +41,10 @@ export class LearningCurve {
   }
 
   /**
-   * Call this whenever an honest member has completed a step; `position` is its index in the member list. Measures its
-   * model if a measurement is due, and otherwise returns undefined.
+   * Call this whenever an honest member has completed a step. Measures the member's model every `everySteps` steps.
+   * Returns undefined if no measurement is due.
+   *
+   * @param position the member's index in the member list
    */
   afterStep(position: number, step: number): Promise<void> | undefined {
     const { honest, everySteps, steps, onStep } = this.#options

@@ -65,8 +65,8 @@ async function drawMetric(
 }
 
 /**
- * Removes `part`, which names the attack, from an arm's label, so that a rule has the same label and colour in all
- * panels.
+ * Removes the attack's name (`part`) from an arm's label: `median, alie` becomes `median`. Each attack has its own
+ * chart, and this gives a rule the same label and colour in all of them.
  */
 function withoutPart(label: string, part: string): string {
   const name = label.replace(`, ${part}`, '').replace(`${part}, `, '')
@@ -132,7 +132,7 @@ function valueAt({ curve, final }: RunResult, step: number, last: number, metric
   return point?.[metric] ?? null
 }
 
-/** Returns a mark at the last measurement of a run that ended early; an empty list for other runs. */
+/** Returns a chart label that says why a run ended early, at its last measurement. Empty if the run finished. */
 function markOf({ outcome, curve }: RunResult): { x: number; text: string }[] {
   const point = curve.at(-1)
   return outcome === 'done' || point === undefined ? [] : [{ x: point.step, text: outcome }]

@@ -86,7 +86,7 @@ export interface Measurement {
   readonly accuracy: number | null
   /** The lowest accuracy among the measured members. */
   readonly leastAccuracy: number | null
-  /** Largest L2 distance between two honest models after agreement. */
+  /** The largest L2 distance between two honest models at the end of the step. */
   readonly spread: number
 }
 
@@ -184,7 +184,7 @@ export async function appendToJournal(path: string, result: RunResult): Promise<
   await appendFile(path, `${formatJournalLine(result)}\n`, { flush: true })
 }
 
-/** Replaces the content of a journal by `lines`. */
+/** Replaces the content of a journal (a file with one run's result per line) by `lines`. */
 export async function writeJournal(path: string, lines: readonly string[]): Promise<void> {
   await writeFileAtomic(path, lines.map((line) => `${line}\n`).join(''))
 }

@@ -18,7 +18,7 @@ export interface Spread {
   readonly boxDiagonal: number
 }
 
-/** The spread of the honest members before and after one agreement. */
+/** How far apart the honest gradients or models of one step were, before and after members aggregated them. */
 export interface SpreadRecord {
   readonly step: Step
   readonly phase: 'gradient' | 'model'
@@ -27,8 +27,9 @@ export interface SpreadRecord {
 }
 
 /**
- * The spreads to measure. For h honest members with vectors of dimension d, `diameter` costs O(h^2 d) with fast
- * kernels, and `box` O(h d) in a plain loop.
+ * How to measure the differences between h honest vectors of dimension d:
+ * - `diameter`: the largest distance between two vectors. O(h^2 d), with fast kernels.
+ * - `box`: the diagonal of their bounding box. O(h d), in a plain loop.
  */
 export type SpreadMeasure = 'both' | 'diameter' | 'box' | 'nothing'
 
@@ -132,20 +133,20 @@ function bytesOf({ buffer, byteOffset, byteLength }: Float32Array): Buffer {
   return Buffer.from(buffer, byteOffset, byteLength)
 }
 
-/**
- * How much closer the honest members' vectors came in each agreement, that is, by being exchanged and aggregated.
- * "Spread" is the largest L2 distance between two honest vectors.
- */
+/** How much closer aggregation brought the honest members' gradients, or their models, during a run. */
 export interface MeasuredContraction {
-  /** The number of measured agreements. Agreements that began with almost no spread are not counted. */
+  /** The number of measured steps. Steps in which the honest vectors were already almost equal do not count. */
   readonly agreements: number
-  /** Number of measured agreements that did not bring the honest vectors closer together. */
+  /** The number of measured steps in which aggregation did not bring the honest vectors closer together. */
   readonly unshrunk: number
-  /** Mean contraction factor: the spread after an agreement divided by the spread before. Null if `agreements` is 0. */
+  /**
+   * The mean factor by which a step's aggregation changed the largest distance between two honest vectors: 0.5 means
+   * that it was halved. Null if `agreements` is 0.
+   */
   readonly factor: number | null
-  /** The spread before the last agreement. */
+  /** The largest L2 distance between two honest vectors in the last recorded step, before aggregation. */
   readonly before: number
-  /** The spread after the last agreement. */
+  /** The largest L2 distance between two honest vectors in the last recorded step, after aggregation. */
   readonly after: number
 }
 
@@ -156,7 +157,7 @@ export class ContractionTally {
   #factors = 0
 
   /**
-   * Records how far apart the honest vectors were before and after one agreement.
+   * Records how far apart the honest vectors of one step were, before and after aggregation.
    *
    * @param isSettled true if `before` is only float32 rounding noise, which cannot shrink
    */
@@ -168,7 +169,7 @@ export class ContractionTally {
     if (after >= before) this.#unshrunk += 1
   }
 
-  /** Returns the contraction over all added agreements, or null if no agreement was added. */
+  /** Summarises the distances passed to `add`. Returns null if `add` was never called. */
   total(): MeasuredContraction | null {
     if (this.#last === undefined) return null
     const agreements = this.#agreements

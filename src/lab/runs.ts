@@ -1,4 +1,6 @@
-/** The runs of a scenario, one for each arm and seed, and their results in a journal. */
+/**
+ * Lists the runs of a scenario, one for each arm and seed. Finds their results in the journal, the log of past runs.
+ */
 import { createHash } from 'node:crypto'
 import { canonicalJson, type Json } from '../util/digest.ts'
 import { scenarioError } from './errors.ts'
@@ -67,8 +69,8 @@ function plain(value: unknown, source: string): Json {
 }
 
 /**
- * The part of a journal that belongs to a scenario. A journal may also have runs of other seeds, of older versions
- * and of other scenarios.
+ * The results for one scenario that were found in the journal, the log of past runs. The journal may also hold runs of
+ * other scenarios and of older versions.
  */
 export interface JournalMatch {
   /**
@@ -76,12 +78,12 @@ export interface JournalMatch {
    * first, then any other recorded seeds.
    */
   readonly results: readonly RunResult[]
-  /** The lines of the journal that belong to no arm of the scenario. */
+  /** The recorded runs that are not in `results`, such as runs of other scenarios. */
   readonly unmatched: readonly JournalLine[]
 }
 
 /**
- * Finds the lines of a journal that belong to a scenario.
+ * Finds the results of a scenario in `journal`, the log of past runs.
  *
  * @param source the text of the scenario file, as for `selectRuns`
  */

@@ -1,6 +1,6 @@
 /**
- * The table of a scenario's settings, for one arm with one seed. Settings that also exist in swarm files have the same
- * meaning here. Checks, error messages and docs/SETTINGS.md are derived from this table.
+ * Defines the settings of one simulated run. Settings that also exist in swarm files have the same meaning here.
+ * Checks, error messages and docs/SETTINGS.md are derived from these definitions.
  */
 import { z } from 'zod'
 import type { AgreementRule } from '../agreement/rule.ts'

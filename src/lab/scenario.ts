@@ -1,6 +1,7 @@
 /**
- * Scenarios describe simulated swarms as data. If settings have lists of values, the scenario is a sweep over all
- * combinations of these values. `arms` lists combinations by hand. A list of seeds repeats every arm with each seed.
+ * Scenarios describe simulated swarms as data. A setting may be a list, such as `n: [7, 11]`. The scenario then has one
+ * arm for each combination of the listed values (a sweep). Arms can also be written one by one, under `arms`. Every arm
+ * runs once for each seed.
  */
 import type { AgreementRule } from '../agreement/rule.ts'
 import type { Attack } from '../attack/parse-attack.ts'
@@ -142,8 +143,8 @@ function parse(combination: Section, position: number, arm: Section): ArmSetting
 }
 
 /**
- * Whether the nested settings in `value` contain the path. A path that leads into a list or a plain value always
- * counts: `{ a: [1] }` contains `a.b`.
+ * Whether `value` sets the setting at a path, such as `['training', 'batch']`. Only sections are searched: on reaching
+ * a list or a plain value, the function ignores the rest of the path and returns true.
  */
 function hasPath(value: unknown, [first, ...rest]: readonly string[]): boolean {
   if (first === undefined || !isSection(value)) return true

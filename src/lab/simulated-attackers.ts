@@ -1,6 +1,6 @@
 /**
- * The attackers of a simulated swarm. Each runs the protocol behind a wrapped mesh or learner, or one script controls
- * all of them.
+ * The attackers of a simulated swarm. Usually an attacker runs the honest protocol code, and a wrapper around its mesh
+ * or learner forges the vectors. Alternatively, a script controls a group of attackers.
  */
 import type { AgreementRule } from '../agreement/rule.ts'
 import { type AttackContext, rankOf, SharedVectors } from '../attack/attack-context.ts'
@@ -21,8 +21,8 @@ export interface Adversary {
   readonly attackers: readonly number[]
   readonly script: Script
   /**
-   * Whether the attackers skip training and the protocol. This is faster, and enough for scripts that only forge
-   * vectors.
+   * True if only the script runs, and the attackers neither train nor run the protocol. This is faster, and enough for
+   * scripts that only forge vectors.
    */
   readonly idle?: boolean
 }
@@ -41,7 +41,10 @@ export interface SimulatedAttackerOptions {
 export interface SimulatedAttackers {
   /** The mesh that each member's protocol code uses, in the order of the member list. */
   readonly meshes: readonly Mesh[]
-  /** Returns the learner for a member's protocol code: `own`, or a wrapper that forges its gradients. */
+  /**
+   * Returns the learner that the member at index `position` must use. Wraps the member's `own` learner if an attack
+   * needs to observe it or to forge its gradients.
+   */
   readonly learner: (position: number, own: Learner) => Learner
   /** Resolves when all scripts have ended. Rejects if a script fails. */
   readonly done: Promise<void>

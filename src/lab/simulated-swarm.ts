@@ -51,9 +51,9 @@ export interface SimulatedSwarmOptions extends WorldOptions, Partial<ProfileOpti
   readonly protocol?: Protocol
   /** The learner of the member at a position; servers come first. */
   readonly learner: (position: number) => Learner
-  /** The attack of each attacker, by position. All attackers collude. */
+  /** Maps the member index of each attacker to its attack. All attackers collude. */
   readonly attacks?: ReadonlyMap<number, Attack>
-  /** More attackers, which collude with the attackers in `attacks`. */
+  /** A group of attackers that one script controls. They collude with the attackers in `attacks`. */
   readonly adversary?: Adversary
   /** Crashes of honest members. A new process can replace a crashed one only if the protocol has `canRejoin`. */
   readonly crashes?: readonly Crash[]

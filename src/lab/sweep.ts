@@ -5,7 +5,7 @@ import { isAttack, isRule } from './scenario-schema.ts'
 /** A mapping of settings, not yet checked. */
 export type Section = Readonly<Record<string, unknown>>
 
-/** Settings that take a list as one value, such as `data.classes: [cat, dog]`. The list may be empty. */
+/** Settings whose value is itself a list, such as `data.classes: [cat, dog]`. Only these lists may be empty. */
 const plainLists = new Set([
   'network.partitions',
   'slow',

@@ -1,8 +1,8 @@
 /**
  * Deadlines that follow the pace of the swarm (`synchrony.deadlineMs: auto`).
  *
- * While more than f members are missing from an exchange, at least one of them is honest, so nobody counts as late.
- * The clock starts once a quorum has answered and at most f are missing. Each of them then has two time budgets:
+ * Lateness is measured from the moment when a quorum has answered and at most f members are missing. (If more than f
+ * are missing, at least one of them is honest.) Each late member has two time budgets:
  *
  * - the *allowance*, granted afresh in every exchange: 100 ms, plus twice this peer's computing time, plus half of the
  *   time that this peer waited for the quorum. Both times are medians of the last three exchanges;

@@ -40,10 +40,10 @@ export class Attendance {
   }
 
   /**
-   * Records that an exchange did not wait for `peer`. This counts like a message that came in time, so a silent member
-   * eventually gets another chance.
+   * Records that an exchange did not wait for `peer`. This counts like a timely message, so that exchanges eventually
+   * wait for a silent member again.
    *
-   * Use this method only with adaptive deadlines. With a fixed deadline, each new chance could cost a full deadline.
+   * Use this method only with adaptive deadlines. With a fixed deadline, each such retry could waste the full deadline.
    */
   recordSkipped(peer: PeerId): void {
     this.recordReceived(peer)

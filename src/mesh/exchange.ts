@@ -2,25 +2,22 @@
  * The exchange: every member publishes a value and gathers the values of the others. Protocols are built from
  * exchanges.
  *
+ * An exchange needs valid values from a quorum of members, usually n - f, including this peer. The wait policy decides
+ * whether it waits for more:
+ * - `quorum`: no. Up to f honest values can be missing, and the aggregation rule must tolerate that.
+ * - `everyone`: it waits for all members, connected or not, until a deadline. Used to meet before step 1.
+ * - `synchronous`: like `everyone`, but skips members that are disconnected or have missed too many deadlines
+ *   (attendance.ts). The deadline is fixed, or adapts to the pace of the swarm (adaptive-deadline.ts).
+ *
  * Assumes: at most f of the n members attack or stay silent for good.
  *
  * Guarantees:
- * - An exchange ends if `quorum` members, usually n - f, send a value that decodes.
- * - Under the policy `synchronous`, the result contains the value of every honest member. This requires a deadline
- *   that covers computing a value, sending it, forwarding it once, and the gap between the members' start times.
+ * - An exchange ends if a quorum sends valid values.
+ * - Under `synchronous`, all honest values arrive if the deadline is long enough. It must cover the gap between the
+ *   members' start times, plus the time to compute a value, send it, and forward it once.
  *
- * How long an exchange waits under each policy:
- * - `quorum`: for the first `quorum` values, this peer's own included. The values of up to f honest members
- *   can be missing, so the aggregation rule must tolerate f late honest vectors.
- * - `everyone`: for all members, connected or not, until the deadline. After the deadline, it waits only for
- *   `quorum` values. Members use this policy to meet before step 1.
- * - `synchronous`: like `everyone`, but the exchange does not wait for members that are disconnected or have
- *   missed too many deadlines (attendance.ts). With `adaptive`, the deadline follows the pace of the swarm
- *   (adaptive-deadline.ts).
- *
- * Each member counts a fixed deadline from its own start, so members must not drift apart. An attacker could try to
- * make one member finish early, by sending its value only to that member. But the mesh forwards the value to the
- * others, so they fall behind only by the time that forwarding takes (docs/PROOFS.md 6).
+ * An attacker could try to widen that gap: it sends its value to only one member, which then starts the next exchange
+ * early. But the mesh forwards the value to the others, so they lag only by the forwarding time (docs/PROOFS.md 6).
  */
 import { abortable, withChildSignal } from '../util/signal.ts'
 import { AdaptiveDeadline, fixedDeadlineMs } from './adaptive-deadline.ts'
@@ -43,9 +40,10 @@ export interface SynchronousPolicy {
 }
 
 /**
- * Returns the waiting policy `synchronous` for the settings of the section `synchrony`. `deadlineMs: auto` gives
- * adaptive deadlines only if `canAdapt` is true. A short deadline can leave a member behind, so set `canAdapt` only if
- * the protocol lets such a member catch up.
+ * Creates the wait policy `synchronous` from the swarm file's section `synchrony`.
+ *
+ * Set `canAdapt` only if the protocol lets a slow member catch up, because an adaptive deadline can leave members
+ * behind. Without `canAdapt`, the deadline is fixed even with `deadlineMs: auto`.
  */
 export function synchronousWait(
   { deadlineMs, missLimit }: { readonly deadlineMs: Milliseconds | 'auto'; readonly missLimit: number },
@@ -128,8 +126,8 @@ export async function collect<T>(
   }
   const awaited = () => senders.filter(isAwaited)
   /**
-   * The number of leading entries of `senders` that are no longer awaited. Skipping them in later checks keeps an
-   * exchange at O(n) instead of O(n^2).
+   * The index in `senders` at which the search for an awaited member resumes. Searching from 0 after every message
+   * would cost O(n^2) per exchange.
    */
   let settled = 0
   const isEnough = () => {

@@ -6,7 +6,8 @@
  * 1. At most one payload is published per tag and recipient.
  * 2. A stored payload never changes: it is a copy, unless the caller promises not to change the original.
  * 3. Only the recipients of a published message can ask for it.
- * 4. Nobody can ask for a lossy message. The outbox stores only its tag and recipients.
+ * 4. Nobody can ask for a message that was sent only over a lossy channel, such as UDP. The outbox stores only its tag
+ *    and recipients.
  */
 
 import { abortable } from '../util/signal.ts'

@@ -19,7 +19,7 @@ import { writeTrainedModel } from './trained-model.ts'
  * Loads the backend, the data and the model, and returns the learner. Peers with the same seed start from the
  * same parameters, and divide the data in the same way.
  *
- * @param parsed `options.data.samples` with its defaults, if the caller has already parsed it
+ * @param parsed the parsed form of the settings `options.data.samples`, if the caller already has it
  * @throws MODEL_*, DATA_*
  */
 export async function createLearner(options: LearnerOptions, parsed?: DataSettings): Promise<LocalLearner> {

@@ -22,7 +22,7 @@ import { initialState, type Optimiser, type OptimiserState, takeStep } from './o
 import { learningRate, type Schedule } from './schedule.ts'
 
 export interface GraphLearnerOptions {
-  /** The model. Several learners can share a network, so `GraphLearner.close` does not close the network. */
+  /** The neural network to train. Several learners can share it, so `GraphLearner.close` leaves it open. */
   readonly network: GraphNetwork
   /** The training samples of this learner. */
   readonly train: Dataset

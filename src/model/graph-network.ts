@@ -155,8 +155,8 @@ export class GraphNetwork {
   }
 
   /**
-   * Returns the graph and the inputs for one gradient at the weights of the model file. Dropout is off, so that
-   * all engines compute the same gradient.
+   * Returns a benchmark for comparing engines: the graph and the inputs to compute one gradient of the initial model.
+   * Dropout is off, so that all engines compute the same gradient.
    */
   gradientTask(samples: Samples): GradientTask {
     const data = this.#inputsOf(samples)

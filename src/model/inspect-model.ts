@@ -96,8 +96,10 @@ function shapeOf({ name, shape = [] }: Signature, { batch, sizes }: InspectOptio
 }
 
 /**
- * Guesses the loss from the model's first output. A single number for the whole batch is the loss itself. One
- * number for each sample is a predicted quantity. Several numbers for each sample are scores of classes.
+ * Guesses the loss function from the shape of the model's first output:
+ * - a scalar: the model computes its own loss;
+ * - one number per sample: mean squared error;
+ * - several numbers per sample: cross-entropy.
  */
 function lossFor(output: Signature | undefined): Loss['kind'] {
   const shape = output?.shape

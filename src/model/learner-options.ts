@@ -43,9 +43,9 @@ export interface LocalData extends Partial<DataShare> {
    */
   readonly samples?: z.input<typeof dataSettings> | undefined
   /**
-   * Means, deviations, classes and categories of the data. They must be the same for all members. By default they are
-   * computed from this peer's own data. This default is correct only if `samples` lists the classes and normalises
-   * nothing.
+   * The statistics with which samples are encoded: means, deviations, classes and categories. All members must use the
+   * same values. In a swarm, omit them only if `samples` lists the classes and turns normalisation off.
+   * @default computed from this peer's own data
    */
   readonly facts?: Summary | undefined
   /**
@@ -90,8 +90,8 @@ export interface LearnerOptions {
   /** Number of samples in a batch. */
   readonly batch: number
   /**
-   * How the samples of a batch are drawn. With `balanced`, classes of which this learner has too few samples are left
-   * out of both the batches and the cross-entropy.
+   * How the samples of a batch are drawn. `balanced` makes each class equally likely. It skips classes with very few
+   * local samples, both in the batches and in the loss.
    * @default uniform
    */
   readonly batches?: DrawKind | undefined

@@ -38,8 +38,8 @@ export async function openNetwork(
 }
 
 /**
- * Like `openNetwork`, for a built-in model. These models are known not to crash the engines `cpu` and `wasm`, which are
- * therefore opened without a test run in a separate process. Without a graphics card, `auto` means `cpu`.
+ * Like `openNetwork`, for a built-in model. Skips the test run in a separate process for the engines `cpu` and `wasm`,
+ * because built-in models are known not to crash them. Without a graphics card, `auto` means `cpu`.
  *
  * @param readBatch reads a batch of the size that training uses
  * @throws MODEL_ENGINE_FAILED

@@ -13,7 +13,7 @@ import type { TensorFile } from './safetensors.ts'
 interface Entry {
   /** The name of the tensor in the graph. */
   readonly initializer: string
-  /** The name in the `state_dict`. If the file no longer contains the original name, the same as `initializer`. */
+  /** The tensor's name in PyTorch's `state_dict`. Falls back to `initializer` if the ONNX export lost that name. */
   readonly name: string
   /** The shape in the `state_dict`. */
   readonly shape: readonly number[]

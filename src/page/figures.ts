@@ -1,4 +1,4 @@
-/** Calculations on measured figures, for the server and the browser. */
+/** Merges, averages and formats measurements such as loss and accuracy, for the page and its server. */
 import type { TestResult } from '../daemon/status.ts'
 import type { CurvePoint, Figures } from './page-state.ts'
 

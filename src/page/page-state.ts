@@ -72,7 +72,7 @@ export interface RunContent {
   readonly points: readonly CurvePoint[]
 }
 
-/** The event `history`: all recorded runs, and the points of the current one. */
+/** The content of the server's event `history`: the list of recorded runs, and the curves of the current run. */
 export interface PageHistory {
   readonly runs: readonly RecordedRun[]
   /** Whether the page follows a running program. If not, the server shows only recorded runs. */

@@ -111,7 +111,7 @@ export class RunRecord implements Disposable {
       }))
   }
 
-  /** Returns the last state of a run, and its points by curve and step; undefined if there is no such run. */
+  /** Returns a run's last state and its curve points, sorted by curve and step. Undefined if there is no such run. */
   read(run: number): RunContent | undefined {
     const found = this.#database.prepare('SELECT state FROM states WHERE run = ?').get(run)
     if (found === undefined) return undefined

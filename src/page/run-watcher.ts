@@ -62,7 +62,10 @@ export class RunWatcher implements Disposable {
     }
   }
 
-  /** Records and sends the last state. A run that is not complete stays open, so that a restart continues it. */
+  /**
+   * Records the last state, and sends it to the browsers. Marks the run as ended only if it is complete, so that a
+   * restarted peer can continue an unfinished record.
+   */
   [Symbol.dispose](): void {
     clearInterval(this.#recordTimer)
     clearInterval(this.#updateTimer)

@@ -1,6 +1,6 @@
 /**
- * The answering side of admission. Every peer of a swarm runs an admission server, which sends the swarm
- * document to every peer that asks. The founder's server also fills the roster:
+ * Answers peers that want to join the swarm. Every peer runs an admission server, which sends the swarm's signed
+ * settings to anyone who asks. The founder's server also fills the roster:
  *
  * 1. The server admits the first peers that ask. If the founder has listed peers, the server admits only
  *    listed peers. It keeps places free for peers with a fixed role. A joiner keeps its place as long as its
@@ -91,7 +91,7 @@ type AdmissionRequest = Extract<JoinerRequest, { readonly ask: 'admission' }>
 export class AdmissionServer {
   readonly #options: AdmissionServerOptions
   readonly #swarmId: string
-  /** Joiners that have a place, in the order of admission. */
+  /** Joiners that have a place in the future roster, in the order of admission. */
   readonly #joiners = new Map<PeerId, Joiner>()
   readonly #complete = Promise.withResolvers<CompleteSwarm>()
   #swarm: CompleteSwarm | undefined
@@ -128,7 +128,7 @@ export class AdmissionServer {
     return this.#complete.promise
   }
 
-  /** Sets the complete swarm. Call this on a peer that already has the roster, from its disk or from another member. */
+  /** Gives the server an existing roster, loaded from disk or received from another member. Resolves `complete()`. */
   settle(swarm: CompleteSwarm): void {
     this.#isSealed = true
     this.#swarm = swarm
@@ -196,8 +196,8 @@ export class AdmissionServer {
   }
 
   /**
-   * Probes a joiner, and frees its place if it does not answer. The probe is needed because the connection to a joiner
-   * that lost power still looks open.
+   * Checks that a waiting joiner is still alive, and frees its place in the future roster if it does not answer. An
+   * open connection proves nothing: it still looks open after the joiner has lost power.
    */
   async #probe(peer: PeerId, joiner: Joiner): Promise<void> {
     try {
@@ -219,8 +219,8 @@ export class AdmissionServer {
   }
 
   /**
-   * Decides on a request for admission. Returns the answer to send now, or undefined if the joiner got a place and must
-   * wait.
+   * Decides on a request to join. Returns the answer to send now, or undefined if the joiner is admitted and must wait
+   * for the roster.
    */
   #admit(connection: Connection, request: AdmissionRequest, stream: Stream): AdmissionAnswer | undefined {
     const { listed, founderAddresses = [] } = this.#options
@@ -257,8 +257,8 @@ export class AdmissionServer {
   }
 
   /**
-   * Gives `peer` a place for as long as its stream is open. If the peer asks again, the new stream replaces the old
-   * stream.
+   * Holds a place in the future roster for `peer`, for as long as the stream of its request stays open. If the peer
+   * asks again, the new stream replaces the old one.
    */
   #givePlace(peer: PeerId, joiner: Joiner): void {
     // A closed stream emits no further `close` event, so its joiner would keep the place for ever.

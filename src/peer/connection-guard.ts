@@ -1,10 +1,10 @@
 /**
- * Limits the work that a connected peer can cause in libp2p. Without a limit, 24 received bytes can cost half a
- * millisecond: libp2p negotiates a protocol for every new stream, even one that is reset at once. Its stream
- * multiplexer, yamux, also answers every ping.
+ * Protects this peer from floods of small frames, which are cheap to send but costly for libp2p to handle. For example,
+ * opening and resetting a stream takes an attacker 24 bytes, but costs this peer half a millisecond. Each ping also
+ * costs an answer.
  *
- * `ConnectionGuard` reads the header of each frame before yamux does, and disconnects a peer that sends too many
- * frames. It also wraps the encryption layer, Noise, to learn which peer is at the other end.
+ * `ConnectionGuard` reads each frame's header before the stream multiplexer (yamux) does, and disconnects a peer that
+ * sends too many frames. It also wraps the encryption layer (Noise), to learn which peer is at the other end.
  */
 import { noise } from '@chainsafe/libp2p-noise'
 import { yamux } from '@chainsafe/libp2p-yamux'
@@ -205,8 +205,9 @@ const pingFrame = 2
 const synFlag = 1
 
 /**
- * Protects libp2p's own decoders from malformed frames. Identify and gossip streams are checked for their whole life.
- * Other streams are checked only while their protocol is negotiated.
+ * Checks incoming frames before libp2p decodes them, and aborts a stream whose frames are malformed. Most streams are
+ * checked only during protocol negotiation. Streams of libp2p's own protocols, `identify` and gossipsub, are checked
+ * until they close.
  */
 function checkStreams(muxer: Muxer): void {
   const { onRemoteStream, onCreateStream } = muxer

@@ -116,9 +116,11 @@ function textOf(keyId: Uint8Array): string {
 }
 
 /**
- * How an invitation ended. `agreed`: both members have the key. `declined`: the invited member cannot send datagrams to
- * this peer. `gone`: the invited member left, or has not opened its mesh yet. Any other value is a fault of the invited
- * member.
+ * The result of inviting a member to send datagrams to this peer.
+ * - `agreed`: both sides have the key.
+ * - `declined`: the member cannot send datagrams to this peer.
+ * - `gone`: the member left, or has not opened its mesh yet.
+ * - Any other value is a fault of the member.
  */
 export type InvitationOutcome = 'agreed' | 'declined' | 'gone' | FaultKind
 

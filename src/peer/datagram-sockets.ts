@@ -105,7 +105,7 @@ export class DatagramSockets {
 
 interface Route {
   readonly local: Endpoint
-  /** The only sender that the socket receives from. Undefined for a shared socket. */
+  /** The only sender that the socket receives from. Undefined if the socket receives from anybody. */
   readonly remote?: Endpoint
 }
 

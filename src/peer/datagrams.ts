@@ -106,7 +106,7 @@ export class Datagrams {
     this.#others = new Set(parts.members.map(({ peer }) => peer).filter((peer) => peer !== parts.host.self))
   }
 
-  /** Opens the sockets and starts to invite members. Rejects with PEER_CANNOT_LISTEN. */
+  /** Opens the UDP sockets, and starts to agree on encryption keys with members. Rejects with PEER_CANNOT_LISTEN. */
   async open(): Promise<void> {
     const { host, rosterDigest, wire, blame } = this.#parts
     const { node, gater, listen, meter } = host
@@ -179,7 +179,10 @@ export class Datagrams {
     this.#updateEndpoint(detail)
   }
 
-  /** Directs future datagrams for a member to the UDP address from the latest key agreement with that member. */
+  /**
+   * Updates the UDP address to which this peer sends a member's datagrams. Uses the address stored with the current
+   * key.
+   */
   #updateEndpoint({ remotePeer }: Connection): void {
     const peer: PeerId = remotePeer.toString()
     if (this.#others.has(peer)) this.#sockets?.setEndpoint(peer, this.#keys.sendingKey(peer)?.to)

@@ -25,7 +25,7 @@ export const processProtocol = {
 } as const
 
 export interface DuplicateKeyOptions {
-  /** Returns the current bound on attackers among all members. */
+  /** Returns how many of the current members may be attackers. */
   readonly maxAttackers: () => number
   /** Called when more than `maxAttackers()` members report an older process with this peer's key. */
   readonly onDuplicate: () => void

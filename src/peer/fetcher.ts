@@ -1,10 +1,9 @@
 /**
- * Fetches announced payloads. A server is a member that is asked for a payload: the sender, the relay of the
- * announcement, or any other member that has the payload.
+ * Downloads announced payloads in chunks. In this file, a server is any member that is asked for a payload.
  *
- * If a server fails, at most one chunk is lost, because the next server continues with that chunk. If a server is slow,
- * the next server is asked too, while the slow one continues. So slow attackers delay a payload only until an honest
- * server is asked. A server counts as slow only in comparison with the pulls from other members (pull-rates.ts).
+ * - If a server fails, the next one resumes the download. At most one chunk is lost.
+ * - If a server is slow compared with other members (pull-rates.ts), the next one is asked in parallel. So slow
+ *   attackers delay a payload only until an honest server is asked.
  */
 
 import { setMaxListeners } from 'node:events'
@@ -107,7 +106,10 @@ export class Fetcher {
     return pull(stream, transfer, { stallTimeoutMs, chunkTimeoutMs, onChunk, meter, signal })
   }
 
-  /** Connected members that may have the payload: the sender, then the relay, then all others in random order. */
+  /**
+   * Returns the connected members to ask for the payload: first its sender, then `relay`, which forwarded the
+   * announcement, then the others in random order. For a private message, only the sender is asked.
+   */
   #servers({ from, tag }: Envelope, relay: PeerId): readonly PeerId[] {
     const { self, presence, describe, random } = this.#options
     const { present } = presence
@@ -139,7 +141,7 @@ export interface FetchOptions {
   readonly limits: WireLimits
   /** The connected members that may have the payload, in the order in which to ask them. */
   readonly servers: () => readonly PeerId[]
-  /** Pulls the missing chunks from `server`. Never rejects. When `signal` aborts, the outcome is `nothing`. */
+  /** Pulls the missing chunks from `server`. Never rejects: an abort resolves with `end: 'nothing'`. */
   readonly pull: (
     server: PeerId,
     transfer: Transfer,

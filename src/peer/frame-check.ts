@@ -22,7 +22,7 @@ export class GreetingCheck {
     return !this.#isWrong && this.#received === greeting.byteLength
   }
 
-  /** Returns false if `data`, the next bytes of the socket, differ from the greeting. */
+  /** Checks the next bytes from the socket. Returns false if the connection does not begin with `greeting`. */
   accept(data: Uint8Array): boolean {
     const expected = greeting.subarray(this.#received, this.#received + data.byteLength)
     this.#received += expected.byteLength
@@ -44,8 +44,8 @@ export class FrameCheck {
   /** The number of frames that have begun. */
   frames = 0
   /**
-   * Whether to count protocol proposals. libp2p negotiates a stream's protocol with frames that end in a line break, so
-   * each such frame counts as one proposal. False on gossip streams.
+   * Whether to limit how often the sender proposes a protocol for this stream. libp2p ends each proposal with a line
+   * break, so every frame that ends in a line break is counted. False on gossip streams.
    */
   countsProposals = true
 

@@ -167,9 +167,9 @@ export class Gater implements ConnectionGater {
   /**
    * Closes one unfinished handshake to make room for a new one from `address`. Returns false if none may be closed.
    *
-   * It picks the oldest handshake of the address that has the most. So an attacker that holds many sockets open blocks
-   * only peers at its own address. If `address` itself has the most, connections that have already sent libp2p's
-   * opening bytes are spared.
+   * Finds the address with the most unfinished handshakes, and closes its oldest. So an attacker that holds many
+   * sockets open blocks only peers at its own address. A newcomer displaces a connection from its own address only if
+   * that connection has not yet sent libp2p's opening bytes.
    */
   #makeRoomFor(address: string): boolean {
     const byAddress = Map.groupBy(this.#pending.keys(), hostAddressOf)
@@ -181,8 +181,8 @@ export class Gater implements ConnectionGater {
   }
 
   /**
-   * Makes room for the connection of a stranger. If strangers already have `maxStrangers` connections, closes the
-   * oldest of these connections. Returns false if the oldest connection is younger than `strangerGraceMs`.
+   * Returns true if one more connection from a stranger may be accepted. At the limit of `maxStrangers`, makes room by
+   * closing the oldest such connection, provided that it has been open for at least `strangerGraceMs`.
    */
   #makeRoomForStranger(): boolean {
     const strangers = [...this.#inbound].flatMap(([peer, connections]) =>

@@ -15,8 +15,9 @@ export interface GossipTopicOptions {
   /** Handles an announcement from `relay`, and returns what gossipsub should do with it. */
   readonly handle: (announcement: Uint8Array, relay: PeerId) => Effects['gossip']
   /**
-   * Called when a peer subscribes to the topic. Gossipsub may start relaying to that peer only later. That causes a
-   * second call, because the peer may have missed messages in between.
+   * Called when a new subscriber may have missed messages:
+   * - when it subscribes to the topic;
+   * - again when gossipsub starts relaying to it, if that happens later.
    */
   readonly onSubscribed: (peer: PeerId) => void
 }

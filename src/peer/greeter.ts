@@ -32,8 +32,8 @@ export const helloSchema = z.strictObject({
    */
   completed: z.int().min(0).max(1_000_000_000).optional(),
   /**
-   * The latest announcement that the sender has from the receiver, in base64. It tells a restarted receiver in which
-   * step it has already published. The sender cannot forge it, because the receiver signed it.
+   * Reminds a restarted peer how far it has published. In a hello from A to B, this is the latest announcement that A
+   * has received from B, in base64. A cannot forge it, because B signed it.
    */
   shown: z.string().max(maxHelloBytes).optional(),
   /** Whether the receiver must send its stored announcements again. */
@@ -44,7 +44,7 @@ export const helloSchema = z.strictObject({
 export interface MemberState {
   /** The first step for which the member may still publish messages. */
   from: Step
-  /** The latest step for which the member has a message from this peer. */
+  /** The latest step in which this peer has published, as proven by an announcement that the member sent back. */
   shown: Step
   /** The latest step for which the member has signed a message. */
   reached: Step

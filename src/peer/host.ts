@@ -87,8 +87,8 @@ export interface Host {
   /** Sets the function that decides who is a member. Members may use every protocol and stay connected. */
   setMembers(isMember: (peer: PeerId) => boolean): void
   /**
-   * Reruns libp2p's identify protocol on connections to members, so that gossipsub discovers peers that connected
-   * before they became members. The gater hid those peers from gossipsub while they were strangers.
+   * Makes gossipsub discover new members, by running libp2p's identify protocol again. A peer that connected as a
+   * stranger is otherwise hidden from gossipsub.
    */
   identifyMembers(): Promise<void>
   /** The bytes that the sockets of this host have received and sent, encryption and framing included. */

@@ -105,8 +105,8 @@ export async function signDocumentBytes(
 }
 
 /**
- * Whether `signature` is `peer`'s signature of `document`, made for the kind `kind`. False if `peer` is not the id of
- * an Ed25519 key.
+ * Whether `signature` proves that `peer` signed `document` as this `kind` of document, for example as a roster. False
+ * if `peer` is not the id of an Ed25519 key.
  */
 export async function isSignedBy(
   peer: PeerId,

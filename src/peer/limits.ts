@@ -39,8 +39,10 @@ export interface WireLimits {
    */
   readonly chunkTimeoutMs: Milliseconds
   /**
-   * How long another peer may take for each of these: to send a complete request, to send the next frame of a direct
-   * stream, or to accept the next piece of data from this peer.
+   * The time limit for another peer to do any one of these:
+   * - send a complete request;
+   * - send the next frame on a stream of announcements;
+   * - accept the next piece of data from this peer.
    * @default 10,000 ms
    */
   readonly frameTimeoutMs: Milliseconds
@@ -85,7 +87,7 @@ export interface HostLimits {
    */
   readonly strangerGraceMs: Milliseconds
   /**
-   * If a connected member has no gossip stream after this time, gossipsub sets up its streams again.
+   * How long this peer waits for a gossip stream to a newly connected member, before it retries the setup.
    * @default 3,000 ms
    */
   readonly gossipTimeoutMs: Milliseconds
@@ -116,7 +118,7 @@ export const maxWorkCreditMs: Milliseconds = 2_000
  */
 export const maxReadCostMs: Milliseconds = 1_000
 
-/** The processor time added to every member's work budget whenever a new message arrives. */
+/** The processor time added to every member's budget for each new message, since any member may forward it. */
 export const workPerMessageMs: Milliseconds = 1
 
 /** The processor time that is added to a member's budget for each MiB of useful payload (work-budget.ts). */
@@ -181,8 +183,8 @@ export const maxConnectionsPerMember = 4
 export const maxConnections = 2 * maxMembers + maxStrangers
 
 /**
- * Maximum number of incoming connections whose handshake is still in progress. Above this limit, the gater closes one
- * of them, from the host with the most pending handshakes.
+ * Maximum number of incoming connections whose handshake is still in progress. To make room for another, this peer
+ * closes a connection of the host with the most pending handshakes.
  */
 export const maxPendingHandshakes = 64
 
@@ -192,7 +194,7 @@ export const maxPendingHandshakes = 64
  */
 export const maxConnectionsPerSecondPerHost = 64
 
-/** A limit on bursts and on the sustained rate (a leaky bucket). `atOnce` is the size of the largest burst. */
+/** A rate limit (leaky bucket): it allows bursts of up to `atOnce` units, and `perSecond` units in the long run. */
 export interface Allowance {
   readonly atOnce: number
   readonly perSecond: number
@@ -219,8 +221,8 @@ export const memberAllowance: PeerAllowance = {
 }
 
 /**
- * The rate limits for a stranger's connection. A real stranger needs only a few streams and a few kilobytes. The limits
- * are higher than that because this peer also treats members as strangers until it has received the roster.
+ * The rate limits for a stranger's connection. Asking to join takes only a few streams and kilobytes. The limits are
+ * more generous, because members also count as strangers until this peer has received the roster.
  */
 export const strangerAllowance: PeerAllowance = {
   streams: { atOnce: 256, perSecond: 4 },
@@ -235,8 +237,9 @@ export const strangerAllowance: PeerAllowance = {
 export const strangersTogether: Allowance = { atOnce: 512, perSecond: 64 }
 
 /**
- * Rate limit on verifying messages from outside the window, for each member that forwards them. This peer does not keep
- * such messages, and verifies them only to learn which step their sender has reached. Each check takes 100 us.
+ * Rate limit on signature checks for messages whose step is outside the window. Each forwarding member has its own
+ * limit. This peer discards such messages, but learns from them which step their sender has reached. A check takes 100
+ * microseconds.
  */
 export const outsideWindowAllowance: Allowance = { atOnce: 64, perSecond: 16 }
 
@@ -259,15 +262,14 @@ export const maxProposals = 16
 export const maxServedRequests = 64
 
 /**
- * The size in bytes of the pieces in which a payload is sent. A stream may send one piece before the other
- * side reads.
+ * A payload is written to a stream in pieces of this many bytes. Flow control lets a stream send this much without
+ * waiting for the receiver.
  */
 export const pieceBytes = 256 * 1024
 
 /**
- * Maximum number of pull requests that this peer has open at one member. `ask` requests have a separate limit of the
- * same size. The limit is lower than `maxServedRequests`, because the serving member also counts streams that are still
- * closing.
+ * Maximum number of unanswered pull requests from this peer to one member. `Mesh.ask` has a separate limit of the same
+ * size. Both stay well below the receiver's limit, because the receiver also counts streams that are still closing.
  */
 export const maxOpenRequests = maxServedRequests / 2
 
@@ -297,16 +299,17 @@ export const maxHelloBytes = 4 * 1024
 /** Maximum number of streams with published metrics on one connection. A member sends one after each measurement. */
 export const maxMetricsStreams = 2
 
-/** The size in bytes of the largest published measurement, which has ten numbers. */
+/** Maximum size in bytes of a message sent by `--publish-metrics`. Such a message has at most ten numbers. */
 export const maxMetricsBytes = 1024
 
 /** The time limit for sending or receiving a published measurement. */
 export const metricsTimeoutMs = 10_000
 
 /**
- * Maximum number of streams on one connection, counted over all protocols. The limit also applies before the handshake
- * ends, where libp2p's default is 10. A member that returns may need more than 10 streams at once to ask for missed
- * messages.
+ * Maximum number of streams on one connection, counted over all protocols.
+ *
+ * It also replaces libp2p's limit of 10 streams while a connection is being set up (`maxEarlyStreams`). A member that
+ * reconnects may need more than 10 at once, to ask for missed messages.
  */
 export const maxStreamsPerConnection = 256
 
@@ -317,9 +320,8 @@ if (
   throw new Error('maxStreamsPerConnection must allow for the streams of all protocols')
 
 /**
- * The size of the largest gossipsub frame in bytes. A frame can contain several messages that a member asked for, and
- * this size is enough for a hundred inline payloads. If a frame is larger, the stream is closed before the frame is
- * read.
+ * Maximum size of a gossipsub frame in bytes. One frame can bundle many messages, so there is room for a hundred
+ * payloads of 64 KiB. A larger frame is not read, and its stream is closed.
  */
 export const maxGossipRpcBytes = 8 << 20
 
@@ -360,35 +362,36 @@ export const maxCircuitsPerPair = 2
 export const circuitAllowance: Allowance = { atOnce: 8, perSecond: 1 }
 
 /**
- * The flow-control window of a relayed connection. The relay pauses the sender when this many bytes are queued for the
- * receiver. One more window of data may already be on its way. With a round trip of 50 ms, the window allows 20 MB/s.
+ * The flow-control window of a relayed connection, in bytes. It allows 20 MB/s at a round trip of 50 ms. The relay also
+ * pauses the sender when this many bytes are queued. Data still in flight can then double the queue.
  */
 export const circuitWindowBytes = 1 << 20
 
 /**
- * Rate limit on the relayed bytes that earn a member more of this peer's processor time (work-budget.ts). Relayed
- * traffic is encrypted, so without a limit a member could earn any amount of time with junk.
+ * Relayed traffic up to this rate, in bytes, adds to a member's budget of processor time (work-budget.ts). Traffic
+ * beyond it adds nothing. The cap is needed because relayed traffic is encrypted: this peer cannot tell it from junk.
  */
 export const relayedAllowance: Allowance = { atOnce: 64 << 20, perSecond: 8 << 20 }
 
 /** A relay stops forwarding to a member while more than this many bytes are queued for that member's socket. */
 export const maxRelayBacklogBytes = 8 << 20
 
-/** The size in bytes of the largest request or answer for a circuit, a hole punch or a dial-back. */
+/** Maximum size in bytes of a message that sets up a relayed connection, NAT hole punching or a reachability test. */
 export const maxControlMessageBytes = 1024
 
 /**
- * The rate limit for requests that make this peer dial out. For hole punching, each member has its own limit. For
- * reachability tests (dial-backs), all peers share one limit.
+ * The rate limit for requests that make this peer open a connection:
+ * - Requests to connect through a NAT (hole punching) are counted for each member separately.
+ * - Requests to test whether the requester is reachable (dial-back) are counted for all peers together.
  */
 export const dialRequestAllowance: Allowance = { atOnce: 8, perSecond: 0.5 }
 
-/** The size in bytes of the largest WebSocket message. It holds the largest message of Noise. */
+/** Maximum size of a WebSocket message in bytes: enough for the largest frame of the encryption layer, Noise. */
 export const maxWebSocketMessageBytes = 65 * 1024
 
 /**
- * Limits floods of WebSocket overhead, such as pings and empty frames. A connection is closed when it has received more
- * overhead than: bytes of real data + `maxWebSocketMessageBytes` + this margin.
+ * A margin for WebSocket bytes that carry no data, such as pings and empty frames. To stop floods, a connection is
+ * closed when: overhead bytes > data bytes + `maxWebSocketMessageBytes` + this margin.
  */
 export const webSocketOverheadBytes = 4 * 1024
 
@@ -398,15 +401,13 @@ export const firstJoinPauseMs: Milliseconds = 1_000
 /** The longest pause between two attempts to join a swarm. */
 export const lastJoinPauseMs: Milliseconds = 30_000
 
-/**
- * The size in bytes of the largest request for admission, which contains `maxAddresses` addresses.
- */
+/** Maximum size of a request for admission, in bytes. It has room for `maxAddresses` addresses. */
 export const maxAdmissionRequestBytes = 4 * 1024
 
-/** How long a stranger may take to send its request. */
+/** How long a stranger may take to send its request for admission. */
 export const admissionRequestTimeoutMs: Milliseconds = 10_000
 
-/** How long a stranger may keep its stream open after it received the last answer. */
+/** How long a stranger may keep its stream open after the final answer to its request for admission. */
 export const admissionCloseTimeoutMs: Milliseconds = 1_000
 
 /**
@@ -473,10 +474,13 @@ export const maxChangeBytes = 128 * 1024
 /** The longest pause between a peer's requests to join a running swarm, while the members vote on admitting it. */
 export const candidatePauseMs: Milliseconds = 4_000
 
-/** Maximum number of open streams on one connection, for each of the protocols `roster`, `file` and `process`. */
+/**
+ * Maximum number of open streams on one connection, for each of three kinds of request: roster changes, files, and
+ * checks for a duplicate key.
+ */
 export const maxCallStreams = 8
 
-/** The time limit for each frame of the protocols `roster`, `file` and `process`. */
+/** The time limit for each frame when members exchange roster changes or files, or check for a duplicate key. */
 export const callTimeoutMs: Milliseconds = 30_000
 
 /** The size of the frames in which a file is sent. Even at 20 kbit/s, a frame arrives within `callTimeoutMs`. */

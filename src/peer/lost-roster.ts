@@ -1,7 +1,7 @@
 /**
  * Recovers the roster for a founder that has lost its state directory but still has its key. Such a founder must not
- * sign a second roster. The members keep dialling the founder, so it asks them for the roster and checks its own
- * signature on their copy.
+ * sign a second roster. Instead, it waits until members reconnect and asks them for the original roster, which it
+ * recognises by its own signature.
  */
 import type { Connection, Libp2p } from '@libp2p/interface'
 import type { Milliseconds, PeerId } from '../mesh/mesh.ts'

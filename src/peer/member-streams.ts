@@ -1,7 +1,7 @@
 /**
- * Streams to members, and the direct protocol, which carries announcements to one member. The direct protocol is used
- * for messages that are addressed to specific recipients. It also brings members that have just connected, or were
- * away, the gossip that they missed.
+ * Opens streams to members, and sends announcements directly to one member, without gossip. Direct streams carry:
+ * - messages that are addressed to specific recipients;
+ * - gossip that a member missed because it was away or not yet connected.
  *
  * A direct stream is one-way: only the peer that opened it writes to it. Each frame is an announcement
  * (`gossip/announcement.ts`).
@@ -69,7 +69,7 @@ export interface DirectReceiverOptions {
   readonly blame: (fault: Fault) => void
 }
 
-/** Returns the handler of incoming direct streams. */
+/** Returns the stream handler that reads announcements sent directly to this peer, without gossip. */
 export function directReceiver({ limits, handle, blame }: DirectReceiverOptions) {
   const maxFrameBytes = maxAnnouncementBytes(limits.inlineLimit)
   return async (stream: Stream, { remotePeer }: Connection): Promise<void> => {

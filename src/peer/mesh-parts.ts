@@ -75,7 +75,7 @@ export interface MeshParts {
   readonly datagrams: Datagrams | undefined
 }
 
-/** The functions and values that the parts get from their mesh. */
+/** The callbacks and values that a mesh passes to its components (`MeshParts`). */
 export interface MeshHooks {
   readonly random: Random
   readonly blame: (fault: Fault) => void

@@ -17,7 +17,7 @@ import type { Content, Scratch, ScratchFile } from '../util/stored.ts'
 import { copyBytes } from '../util/typed-array.ts'
 
 export interface Payload {
-  /** The content of the payload, in a file or in memory that is aligned to 8 bytes. */
+  /** The content of the payload, in a file or in memory. Memory is aligned to 8 bytes. */
   readonly bytes: Content
   readonly hashes: ChunkHashes
   /** Whether the memory of `bytes` may have been reused for another payload. Absent if this memory is never reused. */
@@ -122,7 +122,7 @@ export class Transfer {
     return true
   }
 
-  /** Stores the chunk hashes from a server. Returns false if the hashes do not match the announced digest. */
+  /** Stores the chunk hashes that a peer has sent. Returns false if they do not match the announced digest. */
   acceptHashes(hashes: Uint8Array): boolean {
     const { byteLength, digest, tag } = this.envelope
     if (hashes.byteLength !== this.#chunkCount * sha256Bytes) return false

@@ -77,7 +77,7 @@ export class PublicationStore {
         for (const publication of publications) if (publication.readers === 'all') yield publication
   }
 
-  /** Forgets the publications of all steps before the window of `step`. */
+  /** Forgets the publications that are more than `window` steps older than `step`. */
   advance(step: Step): void {
     for (const old of this.#steps.keys()) if (old < step - this.#window) this.#steps.delete(old)
   }
@@ -119,10 +119,7 @@ export class Publisher {
     return published
   }
 
-  /**
-   * Prepares the signed reply to a member that asked for this peer's message under `tag`. The payload `answer` is
-   * copied if its bytes could still change.
-   */
+  /** Signs `answer` as the reply to a request for `tag`. Copies its bytes, unless they are known never to change. */
   async publishAnswer(tag: Tag, answer: Content): Promise<Publication> {
     const known = await this.#published.get(answer)
     // The same payload can be published under one tag and offered under another tag. In this case the offer needs its

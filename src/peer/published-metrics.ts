@@ -2,7 +2,8 @@
  * Published metrics: a member may tell the others how good the model is on its own test data. The figures are only
  * shown to people. Nobody can check them, so training never depends on them.
  *
- * A measurement is one frame of JSON on a stream of its own. Noise proves who sent it, and nobody forwards it.
+ * A measurement is one frame of JSON on a stream of its own. It needs no signature, because connections are
+ * authenticated and nobody forwards it.
  *
  *     {"step":12,"accuracy":0.93,"loss":0.21,"samples":400,"metrics":{"auc":0.98}}
  */

@@ -6,15 +6,15 @@
 import type { Milliseconds, PeerId } from '../mesh/mesh.ts'
 
 /**
- * A pull counts as fast enough if it reaches this fraction of the other members' median rate. The fraction is low,
- * because TCP does not divide bandwidth evenly among connections.
+ * A pull is fast enough at this fraction of the median download speed from other members. The fraction is low, because
+ * TCP does not divide bandwidth evenly among connections.
  */
 const minShare = 1 / 3
 
-/** A pull updates a member's measured speed only after this many bytes. Shorter transfers say nothing about speed. */
+/** The minimum number of bytes for measuring a member's speed. Shorter transfers say nothing about speed. */
 const minMeasuredBytes = 16 * 1024
 
-/** Measures one pull. */
+/** Measures the download speed of one pull. */
 export interface PullMeter {
   add(bytes: number): void
   stop(): void
@@ -23,10 +23,7 @@ export interface PullMeter {
 }
 
 export class PullRates {
-  /**
-   * For each serving peer, a function that returns the mean rate of its most recently active pull, in bytes per
-   * millisecond.
-   */
+  /** For each member, a function that returns the speed of the latest download from it, in bytes per millisecond. */
   readonly #rates = new Map<PeerId, () => number>()
   readonly #medianRank: number
   readonly #now: () => Milliseconds

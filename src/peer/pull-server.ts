@@ -1,4 +1,7 @@
-/** The server of the pull protocol (`gossip/pull-frames.ts`). It sends payloads and answers `ask` requests. */
+/**
+ * The server of the pull protocol (`gossip/pull-frames.ts`). Members can request an announced payload (`pull`), or this
+ * peer's message with a given tag (`ask`).
+ */
 import { setTimeout } from 'node:timers/promises'
 import type { Connection, Stream } from '@libp2p/interface'
 import { chunkAt, chunkCount } from '../gossip/chunks.ts'
@@ -136,8 +139,8 @@ export class PullServer {
   }
 
   /**
-   * Yields the pieces of an answer, and pauses whenever the connection has too many unsent bytes. The stream's flow
-   * control does not limit this backlog: the client chooses the window size, and can reset the stream while pieces are
+   * Yields the pieces of an answer, and pauses whenever the connection has too many unsent bytes. The stream's own flow
+   * control is not enough: a malicious client can grant a huge receive window, or reset the stream while pieces are
    * still queued.
    */
   async *#paced(payload: Payload, firstChunk: number, stream: Stream, connection: Connection) {
@@ -170,9 +173,9 @@ export class PullServer {
 }
 
 /**
- * Yields the answer to a pull in small pieces: first the hashes of all chunks, then the chunks. Pieces are copied on
- * demand, so a slow client ties up memory for only one piece, not a whole chunk. The answer ends early if this peer
- * discards the payload meanwhile, because its memory may then be reused.
+ * Yields the answer to a pull: first the hashes of the payload's chunks, then the chunks. Copies only one small piece
+ * at a time, so that a slow client ties up little memory. Stops early if this peer discards the payload, because the
+ * payload's memory may then be reused.
  */
 function* answerPieces(
   { bytes, hashes, isForgotten = () => false }: Payload,

@@ -16,8 +16,8 @@ const idsSchema = z.array(digestSchema).max(maxRosterChanges)
 
 const changeSchema = proposalSchema.extend({ after: idsSchema })
 /**
- * A proposal, bound to the version of the roster that it changes. `after` identifies that version by the ids of its
- * latest changes, as a git commit names its parents.
+ * A proposal that applies to one specific version of the roster. `after` lists the ids of the changes directly before
+ * this one, like the parents of a git commit.
  */
 export type RosterChange = z.infer<typeof changeSchema>
 
@@ -53,7 +53,10 @@ export const votesSchema = z
 /** One member's signature for a change of the current roster. */
 export type Vote = z.infer<typeof votesSchema>[number]
 
-/** The bytes of a change that members sign. They contain `run`, so a signature is not valid in another run. */
+/**
+ * Returns the bytes that members sign to vote for a change. They include the run's id, so that a signature cannot be
+ * replayed in another run.
+ */
 export function changeBytes(run: string, change: RosterChange): Uint8Array {
   const fields = { run, after: change.after, out: change.out ?? null, in: change.in ?? null }
   return Buffer.from(prefixes.change + canonicalJson(fields))

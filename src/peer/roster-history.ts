@@ -22,8 +22,8 @@ import {
 
 export interface RosterMember extends Member {
   /**
-   * The index of the member's share of the data; undefined for a server. After members have been added, it may exceed
-   * the size of the founder's roster.
+   * Which share of the data the member trains on, counted from 0; undefined for a server. For a member that joined
+   * later, this index can exceed the original number of members.
    */
   readonly share: number | undefined
   /** The member whose place this member took. */
@@ -133,8 +133,9 @@ export class RosterHistory {
   }
 
   /**
-   * Whether it is safe to remove proven attackers without a vote. Attackers can provoke their own removal to shrink the
-   * swarm. So after k of the f attackers are removed, the smaller swarm must still tolerate the other f - k.
+   * Whether it is safe to remove proven attackers without a vote: after any k of the f attackers are gone, the smaller
+   * swarm must still tolerate the other f - k. Otherwise some attackers could get themselves removed on purpose, to let
+   * the rest overpower the swarm.
    */
   #mayLoseAttackers({ members, f }: ChangedRoster): boolean {
     for (let gone = 1; gone < f; gone++)

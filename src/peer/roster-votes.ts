@@ -72,8 +72,8 @@ export class RosterVotes {
   }
 
   /**
-   * Replaces the stored votes of `peer`. Ignores votes that were signed for another version of the roster: `peer` signs
-   * its votes again whenever its roster changes.
+   * Replaces the stored votes of `peer`. Ignores votes for another version of the roster. No vote is lost this way,
+   * because members vote again after every roster change.
    */
   takeVotes(peer: PeerId, votes: readonly Vote[]): void {
     const { current } = this.history

@@ -115,7 +115,7 @@ export interface SwarmRoles {
   readonly trainer: string
   /** The number of members with the role `trainer`. */
   readonly trainers: number
-  /** The reserved roles, by peer id. */
+  /** The peers whose role is fixed in advance, each with its role. */
   readonly named: ReadonlyMap<PeerId, string>
 }
 
@@ -124,13 +124,14 @@ export function memberCount({ servers, trainers }: Pick<SwarmRoles, 'servers' | 
   return servers.length + trainers
 }
 
-/** The roles of all members: first the role of each server, then the role of each trainer. */
+/** Returns one role for each member, servers first. For example: `['server', 'worker', 'worker']`. */
 export function listRoles({ servers, trainer, trainers }: Omit<SwarmRoles, 'named'>): string[] {
   return [...servers, ...Array.from({ length: trainers }, () => trainer)]
 }
 
 /**
- * Returns `peers` as members with a role. Peers without a fixed role get the free roles in the order of `listRoles`.
+ * Gives each peer a role. Peers in `roles.named` get the role listed there. The others fill the remaining roles in
+ * order, server roles first.
  */
 export function assignRoles(peers: readonly PeerId[], roles: SwarmRoles): Member[] {
   const free = listRoles(roles)

@@ -65,8 +65,8 @@ export function endReading(stream: Stream, onMore: () => void = () => {}): void 
 }
 
 /**
- * Waits at most `sendTimeoutMs` until everything is sent, and closes this side of the stream. If the other side has not
- * closed its own side `closeTimeoutMs` later, the stream is aborted.
+ * Closes a stream gracefully, with two time limits. This side has `sendTimeoutMs` to send its remaining data. The other
+ * side then has `closeTimeoutMs` to close too, or the stream is aborted.
  */
 export async function closeWithin(
   stream: Stream,

@@ -38,7 +38,10 @@ export class SocketMeter {
     })
   }
 
-  /** Attributes a connection's traffic to `peer`. After the connection closes, only members keep their count. */
+  /**
+   * Counts a connection's traffic under `peer`. When the connection closes, the count is kept only if `peer` is a
+   * member.
+   */
   attribute(connection: MultiaddrConnection, peer: PeerId, isMember: () => boolean): void {
     const socket = socketOf(connection)
     if (socket === undefined || socket.destroyed) return

@@ -57,11 +57,13 @@ export class WorkAccount {
 
 interface AddressAccounts {
   readonly own: WorkAccount
-  /** A small budget that identifies IP addresses with little traffic. They get priority until it is overdrawn. */
+  /**
+   * A small budget of processor time. While the IP address stays within it, the address has priority over busier ones.
+   */
   readonly quiet: WorkAccount
 }
 
-/** The accounts that pay for the bytes of one sender. */
+/** The budgets that are charged for the processor time that this peer spends on one sender's traffic. */
 interface Payers {
   /** The sender must wait while any of these accounts is overdrawn. */
   readonly limiting: readonly WorkAccount[]
@@ -279,8 +281,8 @@ function threadTimeMs(): Milliseconds {
 }
 
 /**
- * The clock by which budgets refill: this thread's processor time plus its idle time. On a busy machine this clock runs
- * slower than real time, because it omits the time in which the thread waits for a processor.
+ * Returns the time that has been available to this thread: its processor time plus its idle time. Budgets refill by
+ * this clock, so they refill more slowly while other programs keep the thread from running.
  */
 function availableMs(): Milliseconds {
   return threadTimeMs() + performance.nodeTiming.idleTime

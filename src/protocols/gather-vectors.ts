@@ -1,7 +1,4 @@
-/**
- * Gathers vectors and combines them, as two separate calls. For protocols in which a member waits only for some
- * members.
- */
+/** Collects vectors from chosen members, such as the workers, and combines them with a rule in a separate call. */
 import { combineGathered, reportExchange } from '../agreement/combine-gathered.ts'
 import type { AgreementRule } from '../agreement/rule.ts'
 import { type AgreementReport, reportWaiting, reportWork } from '../agreement/step-report.ts'

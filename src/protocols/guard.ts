@@ -85,7 +85,7 @@ type DirectWait = Exclude<AgreementWait, { readonly policy: 'reliable' }>
 const synchronousOnly = 'synchronous'
 const notReliable = 'synchronous or quorum'
 
-/** For protocols that need a deadline: refuses every policy except `synchronous`. */
+/** Calls `assess` if the wait policy is `synchronous`, or else returns a refusal. For protocols that need deadlines. */
 export function assessIfSynchronous<P extends Pick<AgreementPlan, 'policy'>>(
   plan: P,
   assess: (plan: P) => Guarantee,

@@ -78,10 +78,10 @@ export interface ServerModel {
 }
 
 /**
- * Yields the server's newest model whenever the reader asks for one, and never the same model twice.
+ * Yields the server's models. If several arrive while the caller is busy, only the newest is yielded.
  *
- * The mesh's window moves forward as soon as a model arrives, even if the reader is still busy. Otherwise the mesh
- * would soon reject new models as too far ahead.
+ * Calls `mesh.advance` as soon as a model arrives. Otherwise a slow caller would hold back the mesh's window, and the
+ * mesh would reject new models as too far ahead.
  */
 export async function* receiveNewestModels(
   mesh: Mesh,

@@ -34,8 +34,8 @@ export interface ReturnOptions {
 }
 
 /**
- * Tells the daemon how an absent member rejoins the run, if the protocol's own code (not the daemon) fetches the
- * current model.
+ * Some protocols, such as local steps, fetch the current model themselves when a member returns after an absence. This
+ * interface gives the daemon what it needs to resume such a protocol.
  */
 export interface CatchUp {
   /**
@@ -63,11 +63,14 @@ export interface AttackedVectors {
   /**
    * Returns the mesh on which the attacker runs the protocol, with `attack` applied.
    *
-   * @param attack takes a mesh that carries plain float32 vectors (messages of kind `value`), and returns a mesh that
-   *   forges them
+   * @param attack wraps a mesh to forge the vectors sent through it. It sees them decoded, as float32 vectors in
+   *   messages of kind `value`
    */
   wrapMesh(attack: (mesh: Mesh) => Mesh): Mesh
-  /** Returns replacements for `learner.parameters` and `learner.load` that also record the attacker's current model. */
+  /**
+   * Lets this adapter track the attacker's current model. The caller must use the returned methods in place of the
+   * learner's own.
+   */
   observe(learner: Learner): Pick<Learner, 'parameters' | 'load'>
 }
 
@@ -147,16 +150,16 @@ export interface Protocol {
   /** Returns the total traffic of all members in `step`, if nobody attacks or is missing. */
   cost(plan: ProtocolPlan, step: Step): Traffic
   /**
-   * Returns a function from a step to the tag under which members exchange their models at the end of that step. A
-   * member that was absent collects n - f of these models, combines them, and resumes.
+   * Tells a returning member which messages contain the others' models. It combines n - f of them, and resumes.
    *
-   * Undefined if members exchange no models. A protocol with `catchUp` may skip the exchange in all steps but the last.
+   * The returned function gives the tag of the model exchange at the end of a step. It is undefined if members exchange
+   * no models. A protocol with `catchUp` needs this exchange only in the last step.
    */
   readonly models?: (plan: ProtocolPlan) => ((step: Step) => Tag) | undefined
   readonly catchUp?: CatchUp
   /**
-   * True if a returning member catches up by asking others for the current model. It asks the members whose role is
-   * `resultRole`. This is the alternative to `models`, and works only if a member needs nothing but a model to resume.
+   * True if a returning member requests the current model from the members with `resultRole`, instead of collecting it
+   * from an exchange (`models`). Set this only if a member needs nothing but the model to resume.
    */
   readonly handsOver?: boolean
   run(mesh: Mesh, learner: Learner, options: RunOptions): AsyncGenerator<StepReport, void, undefined>

@@ -6,8 +6,8 @@
  * Start: each member announces when its data and model are loaded. It begins as soon as one of these holds:
  * - All members have announced.
  * - n - f members have announced, and the timeout has passed since its own announcement.
- * - An honest member has certainly begun: among the members of one role, more have sent messages of step 1 than can be
- *   Byzantine. Without this case, a member that loaded slowly could still be waiting while the others train.
+ * - An honest member has certainly begun: messages of step 1 have come from more members than can be Byzantine. Each
+ *   role, such as the servers, is counted separately. This keeps a slow member from waiting while the others train.
  *
  * Finish: after its last step, a member stays to help slower members. It leaves as soon as one of these holds:
  * - n - f members have finished, including itself and all members that are connected to it.

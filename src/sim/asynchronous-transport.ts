@@ -1,8 +1,8 @@
 /**
  * Simulates asynchrony: delays have no known bound, and an adversary chooses which message arrives next.
  *
- * The adversary cannot hold a message back forever. Once the oldest message has waited for `patience` deliveries, it
- * arrives next. So a message with k older messages in flight waits for at most `patience` + k deliveries.
+ * The adversary cannot hold a message back forever. A message becomes overdue once `patience` other messages have been
+ * delivered since it was sent. Overdue messages arrive next, oldest first.
  */
 import type { Milliseconds, PeerId } from '../mesh/mesh.ts'
 import { parseTag } from '../mesh/tag.ts'
@@ -167,7 +167,7 @@ function randomPlaces(seed: number, senders: number): (exchange: number, receive
 
 interface Read {
   readonly exchange: number
-  /** If the message is about another message, as an ECHO vote is: the sender of the original. */
+  /** The member whose broadcast this message refers to, for example as a vote on it. Undefined for other messages. */
   readonly whose: PeerId | undefined
 }
 

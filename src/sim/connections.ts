@@ -80,7 +80,7 @@ export class Connections {
   }
 
   /**
-   * Throws if a member's position is out of range. Without this check, a lookup could silently return the entry for a
+   * Throws if a member's index is out of range. Without this check, a lookup could silently return the entry for a
    * different pair of members.
    */
   #assertPosition(member: number): void {
@@ -103,7 +103,7 @@ export class Connections {
 
 /**
  * A network partition: members on different sides cannot reach each other from `fromMs` until `untilMs`. Each side
- * lists its members by position.
+ * lists the indices of its members.
  */
 export interface Partition {
   readonly sides: readonly (readonly number[])[]

@@ -81,8 +81,8 @@ export type LinkOf = (from: number, to: number) => Link
 const defaultRetransmitMs = 200
 
 /**
- * The factor that packs a delay and a member's index into one sortable number: `delay * positions + index`. A delay
- * must not exceed 2^33 ticks.
+ * An upper bound on member indices. It lets one sortable number hold both a delay and a member's index, as `delay *
+ * positions + index`. The number is exact for delays below 2^33 clock ticks.
  */
 const positions = 2 ** 20
 

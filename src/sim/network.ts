@@ -49,10 +49,7 @@ export class Network {
   readonly #everyoneBut: (readonly number[])[] = []
   readonly #taps = new Set<(publication: Publication) => void>()
   #newestStep: Step = 0
-  /**
-   * The tag of the latest `ask`, and the random seed derived from it. Cached, because many members ask for the same
-   * tag.
-   */
+  /** Caches the random seed (`key`) for the most recently requested tag, because many members request the same tag. */
   #lastQuestion: { readonly tagText: string; readonly key: number } | undefined
 
   constructor({ members, seed, transport, trace, clock, window }: NetworkOptions) {
@@ -222,8 +219,8 @@ export class Network {
   }
 
   /**
-   * Handles a publication that was lost because the connection to the member `to` broke while it was in flight. If the
-   * publication is for all members, another member that can reach `to` forwards it.
+   * Finds another route for a message that a broken connection failed to deliver to the member `to`. Any member that is
+   * still connected to `to` may forward it. Only messages addressed to all are forwarded.
    */
   #rerouteAfterBreak(to: number, publication: Publication): void {
     publication.reached.delete(to)

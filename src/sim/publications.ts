@@ -1,9 +1,9 @@
 /**
- * Stores published payloads until their step is discarded. There is one record per sender, tag and distinct payload.
- * Receivers share the payload; it is never copied.
+ * Stores the simulator's messages until their step is discarded. There is one record per sender, tag and distinct
+ * payload. Receivers share the payload; it is never copied.
  *
- * Only the sender's mesh can create a record, so object identity stands in for a digest and a signature. Payloads are
- * compared only if a member publishes a second payload under the same tag.
+ * Messages need no signature, because only the sender's mesh can create a record. They need no hash either, because
+ * equal messages are the same object.
  */
 import type { Claim } from '../mesh/inbox.ts'
 import type { Delivery, PeerId, Step, Tag } from '../mesh/mesh.ts'
@@ -109,8 +109,8 @@ function areEqual(a: Uint8Array, b: Uint8Array): boolean {
 }
 
 /**
- * A set of members, each given by its index in the member list. Most messages reach all members at once, so the set of
- * all members needs no bitmap.
+ * A set of member indices, stored as a bitmap. `addAll` is fast and allocates nothing, because most messages reach all
+ * members at once.
  */
 export class MemberSet {
   readonly #members: number
@@ -152,7 +152,7 @@ export class MemberSet {
     this.#reached -= 1
   }
 
-  /** Yields the positions that are not in the set. Checks 32 positions at a time. */
+  /** Yields the indices of the members that are not in the set. */
   *missing(): Generator<number, void, undefined> {
     if (this.isComplete) return
     for (let first = 0; first < this.#members; first += 32) {

@@ -5,8 +5,8 @@ import type { Network } from './network.ts'
 import type { Publication } from './publications.ts'
 
 /**
- * Yields the non-private publications that match `pattern`: first the existing ones, then each new one as soon as it is
- * published. Ends when `signal` aborts.
+ * Lets an adversary overhear messages that are public or sent to all members. Yields those that match `pattern`: first
+ * the existing ones, then each new one as soon as it is published. Ends when `signal` aborts.
  */
 export function wiretap(
   network: Network,

@@ -22,7 +22,7 @@ import { type ProcessState, VirtualClock } from './virtual-clock.ts'
 export interface SimOptions {
   readonly n: number
   readonly seed: number
-  /** The role of each member, by position. @default `peer` for all */
+  /** The role of each member, in the order of the members. @default `peer` for all */
   readonly roles?: readonly string[] | undefined
   readonly describe: (member: number) => DescribeTag
   readonly limits?: InboxLimits
@@ -30,7 +30,7 @@ export interface SimOptions {
   readonly latency?: Latency
   /**
    * Link properties such as bandwidth and loss: one value for all links, or a function of the sender's and receiver's
-   * positions.
+   * indices.
    */
   readonly link?: Partial<Link> | ((from: number, to: number) => Partial<Link>)
   /**
@@ -67,8 +67,8 @@ export interface SimWorld {
   readonly meshes: readonly SimMesh[]
   readonly blames: readonly ReportedFault[]
   /**
-   * Ends the process of the member at a position. The process sends and receives nothing more, and none of its pending
-   * calls settle.
+   * Ends the process of the member with this index. The process sends and receives nothing more, and none of its
+   * pending calls settle.
    */
   crash(position: number): void
   /**
@@ -84,7 +84,7 @@ export const simLimits: InboxLimits = {
   maxPendingBytesPerPeer: Number.POSITIVE_INFINITY,
 }
 
-/** Returns the name of a simulated member: `p000`, `p001`, and so on. The names sort like the positions. */
+/** Returns the name of a simulated member: `p000`, `p001`, and so on. Zero padding makes the names sort by index. */
 export function memberName(position: number, n = 1000): PeerId {
   return `p${String(position).padStart(Math.max(3, String(n - 1).length), '0')}`
 }
@@ -160,7 +160,10 @@ function createTransport(options: SimOptions, clock: VirtualClock, peers: readon
   return new TimedTransport(clock, linkOf)
 }
 
-/** Returns a function that draws a member's computing times; undefined if computations take no time. */
+/**
+ * Returns a function that picks a random duration for a member's next computation; undefined if computations take no
+ * time.
+ */
 function workOf({ workMs, seed }: SimOptions, position: number): (() => Milliseconds) | undefined {
   if (workMs === undefined) return undefined
   const takes = workMs(position)

@@ -28,8 +28,10 @@ export function siblingModule(importMetaUrl: string, name: string): URL {
 }
 
 /**
- * The content of the file `name`, which the build has written next to the calling module in `dist`. The caller passes
- * its `import.meta.url`, and can itself be in `src` or `dist`. Undefined if the file does not exist.
+ * Reads a file that the build generates. For a caller in `src/x/` or `dist/x/`, this is `dist/x/<name>`. Returns
+ * undefined if the file does not exist.
+ *
+ * @param importMetaUrl the caller's `import.meta.url`
  */
 export function readBuilt(importMetaUrl: string, name: string): Uint8Array<ArrayBuffer> | undefined {
   const root = new URL('../../', import.meta.url)

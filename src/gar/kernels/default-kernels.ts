@@ -1,4 +1,4 @@
-/** Selects the kernels of this process. */
+/** Selects the kernels, which do the arithmetic of the rules: WebAssembly SIMD, or plain TypeScript (`reference`). */
 import type { SharedMemory } from '../../util/webassembly.ts'
 import { garError } from '../errors.ts'
 import type { Kernels } from './kernels.ts'

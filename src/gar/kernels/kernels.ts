@@ -6,8 +6,8 @@
 import type { Combination, Mix, Reduction } from '../gar.ts'
 
 /**
- * The number of coordinates in a block. Sums are always added in the same order: first within blocks, then within
- * stripes of blocks, then over all stripes. So the number of threads cannot change the result.
+ * Kernels sum the coordinates in blocks of this length. Consecutive blocks form a stripe (`stripeLength`), and the
+ * stripes' sums are added last. This fixed order makes the result independent of the number of threads.
  */
 export const blockLength = 1024
 /** Number of coordinates in a stripe, which one thread sums. A multiple of `blockLength`. */
@@ -22,8 +22,8 @@ export interface Rows {
    */
   readonly mixes: readonly Mix[]
   /**
-   * One bit mask for each vector, in which 1 means that a coordinate is present. The first coordinate has the lowest
-   * bit of the first byte. Only the combinations `*-of-valid` use the masks.
+   * Marks the coordinates that are present, for the rules `average-nan` and `median-nan`. Each vector has a bit mask,
+   * in which 1 means present. Coordinate 0 is the lowest bit of the first byte.
    */
   readonly valid?: readonly Uint8Array[] | undefined
   /** True if an earlier pass has checked that all values are finite. */
@@ -33,25 +33,25 @@ export interface Rows {
 export interface Kernels {
   readonly name: 'simd' | 'reference'
   /**
-   * Adds the contributions of the coordinates from..to-1 to `sums`. `from` must be a multiple of `blockLength`. For
-   * distances between pairs of rows i and j, only sums with i < j are written.
+   * Computes squared distances over the coordinates from..to-1, and adds them to `sums`. `from` must be a multiple of
+   * `blockLength`. For distances between pairs of rows i and j, only sums with i < j are written.
+   * Returns true on success. Returns false, and leaves `sums` invalid, if an input in the range is not finite.
    *
-   * Each block has four partial sums s0 to s3. Coordinate k, counted from the start of the block, is added to the
-   * partial sum with index k % 4. If the block's length is no multiple of 4, the last one to three coordinates are
-   * added to s0. The sum of the block is s0 + s1 + (s2 + s3). Differences and squares are float64.
-   *
-   * Returns false if an input has a value in that range that is not finite. `sums` is then invalid.
+   * To give the same bits, all implementations must sum each block as follows, in float64:
+   * - Take the squared differences in groups of four, and add them to the partial sums s0, s1, s2 and s3.
+   * - Add any leftover squared differences to s0.
+   * - The sum of the block is s0 + s1 + (s2 + s3).
    */
   reduce(reduction: Reduction, rows: Rows, from: number, to: number, sums: Float64Array): boolean
   /**
-   * Writes the coordinates from..to-1 of the combination to the same coordinates of `result`. `from` must be a multiple
-   * of `blockLength`.
+   * Computes the coordinates from..to-1 of a rule's `result`. `combination` says how, for example as a mean of certain
+   * rows. `from` must be a multiple of `blockLength`.
+   * Returns true on success. Returns false, and leaves `result` invalid, if an input in the range is not finite.
    *
-   * Sums start at +0 and add the rows (or ranks) in their order, in float64. A mean is the sum times 1/count, rounded
-   * once to float32. So a mean of zeros is +0, and a mean is -0 only if a negative value underflows. Sorting puts -0
-   * before 0.
-   *
-   * Returns false if an input has a value in that range that is not finite. `result` is then invalid.
+   * To give the same bits, all implementations must compute as follows:
+   * - Sums are float64 and start at +0. Values are added in row order, or in sorted order if the rule sorts them.
+   * - A mean is the sum times 1/count, rounded once to float32.
+   * - Sorting puts -0 before 0.
    */
   combine(combination: Combination, rows: Rows, from: number, to: number, result: Float32Array): boolean
 }

@@ -1,4 +1,4 @@
-/** The loops over coordinates of the reference kernels. */
+/** The inner loops of the reference kernels, which do the arithmetic of the rules in plain TypeScript. */
 
 const exponentBits = 0x7f800000
 const exponentUnit = 0x00800000
@@ -23,7 +23,7 @@ export function isFiniteVector(vector: Float32Array): boolean {
  * operations. The product can differ from the exact quotient in the last bit of float64. After rounding to
  * float32, the mean still lies between the smallest and the largest value.
  *
- * Keep all loops in this one function: V8 would inline smaller functions into callers that it optimizes less.
+ * Keep all loops in this one function: V8 would inline small helpers into their callers, where they run slower.
  */
 export function meanInto(
   mean: Float32Array | Float64Array,
@@ -152,9 +152,11 @@ export function nearestMeanInto(
 }
 
 /**
- * Writes for each coordinate the mean of the present values, or 0 if no value is present. `valid` has one bitmap for
- * each row. Bit k % 8 of byte k / 8 is 1 if coordinate k is present. `start` is the coordinate of the first value in
- * `rows`. Absent values can be any number or NaN.
+ * Writes the mean of each coordinate to `result`, skipping missing values. Writes 0 if all values are missing.
+ *
+ * @param rows slices of the vectors. The place of a missing value may hold any number, or NaN
+ * @param valid a bitmap for each whole vector: bit k % 8 of byte k / 8 is 1 if coordinate k is present
+ * @param start the coordinate at which the slices begin
  */
 export function meanOfValidInto(
   result: Float32Array,

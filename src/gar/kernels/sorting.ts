@@ -6,11 +6,11 @@
 import { blockLength } from './kernels.ts'
 
 /**
- * Returns Batcher's merge exchange (Knuth, The Art of Computer Programming 3, 5.2.2, Algorithm M) for n values, as flat
- * pairs [low, high, low, high, ...]. Each pair puts the smaller value at `low` and the larger at `high`.
+ * Returns the compare-and-swap steps that sort n values, as flat pairs of indices [low, high, low, high, ...]. Each
+ * step puts the smaller value at `low` and the larger at `high`. The result is cached: do not modify it.
  *
- * Only the ranks from..to-1 are guaranteed to be correct (all by default): pairs that do not affect these ranks are
- * left out. O(n log^2 n) pairs. Do not write to the result, which is cached.
+ * Only the steps needed for the sorted indices from..to-1 are included (all by default). The network is Batcher's merge
+ * exchange, with O(n log^2 n) steps (Knuth, The Art of Computer Programming 3, 5.2.2, Algorithm M).
  */
 export function sortingNetwork(n: number, from = 0, to = n): Int32Array {
   const index = cached.findIndex((one) => one.n === n && one.from === from && one.to === to)
@@ -73,8 +73,8 @@ export class BlockSorter {
   readonly #to: number
 
   /**
-   * Makes a sorter for n rows of at most `blockLength` coordinates. Only the ranks from..to-1 will be valid (all by
-   * default).
+   * Makes a sorter for n rows of at most `blockLength` coordinates. To save work, only the rows from..to-1 of the
+   * sorted result are correct (all by default). A median, for example, needs only the middle rows.
    */
   constructor(n: number, from = 0, to = n) {
     this.#network = sortingNetwork(n, from, to)
@@ -115,8 +115,8 @@ function toggleKeys(rows: readonly Int32Array[], length: number): void {
 }
 
 /**
- * Runs the network on every column. Both loops must stay in one function, because V8 would optimize a separate inner
- * function less (see `meanInto`).
+ * Sorts every column with the sorting network. Do not move the inner loop to its own function: V8 would generate slower
+ * code (see `meanInto`).
  */
 function sortColumns(rows: readonly Int32Array[], network: Int32Array, length: number): void {
   for (let c = 0; c < network.length; c += 2) {

@@ -13,24 +13,23 @@ export interface CafOptions {
    * - `exact` computes the eigenvector.
    * - `1` estimates it by one step of power iteration from a random vector, exactly as the library byzfl does.
    *
-   * The choice also affects outliers. Each round multiplies an input's weight by 1 - (its squared deviation / the
-   * largest squared deviation). With `exact`, an outlier stops counting as the largest once its weight is 0. With `1`
-   * it keeps counting, so one huge outlier leaves all other weights almost unchanged.
+   * With `1`, a huge outlier can hide smaller outliers. CAF judges each input relative to the worst outlier, even if
+   * that outlier already has weight 0. With `exact`, inputs of weight 0 are ignored.
    */
   readonly powerIters: 'exact' | '1'
 }
 
-/** Maximum number of rounds. The limit matters only if `powerIters` is `1`, because `exact` needs at most n rounds. */
+/** Maximum number of times that CAF updates the weights. With `powerIters=exact`, n updates always suffice. */
 const maxRounds = 1000
 
 /**
- * CAF.
+ * The rule CAF: a weighted mean that gives outliers little weight.
  *
- * - Formula: the widest direction is the direction of largest variance. Weights start at 1. Each round multiplies
- *   weight i by 1 - t_i / max t, where t_i is the squared deviation of input i in the widest direction. The rounds end
- *   when the weights sum to n-2f or less. The result is the weighted mean of the round with the smallest variance in
- *   its widest direction.
- * - Cost: O(n^2 d), then O(n^3) for each round.
+ * - Formula: all weights start at 1. Repeat until they sum to n-2f or less:
+ *   1. Find the direction in which the weighted inputs vary most, and note the variance along it.
+ *   2. Multiply weight i by 1 - t_i / max t, where t_i is the squared deviation of input i along that direction.
+ * - Result: the weighted mean, using the weights that gave the smallest variance in step 1.
+ * - Cost: O(n^2 d), then O(n^3) for each iteration.
  * - Bound: n >= 2f+1.
  * - Source: Allouah, Guerraoui, Stephan, "Towards Trustworthy Federated Learning with Untrusted Participants", ICML
  *   2025.
@@ -66,8 +65,8 @@ export function caf({ powerIters }: CafOptions): Rule {
 }
 
 /**
- * A direction, and the inputs' variance along it. The direction is stored as one coefficient per input: it is the sum
- * of direction[i] * (input i - weighted mean).
+ * A direction, and the inputs' variance along it. The array `direction` holds one coefficient for each input, not
+ * coordinates. It stands for the vector sum_i direction[i] * (input i - weighted mean).
  */
 interface Direction {
   readonly direction: Float64Array
@@ -75,8 +74,8 @@ interface Direction {
 }
 
 /**
- * Returns the direction of largest weighted variance. Computes it from the Gram matrix, after scaling each centred row
- * by the square root of its weight.
+ * Returns the direction in which the weighted inputs vary most. The first argument is the Gram matrix: the inner
+ * products of all pairs of inputs, after subtracting the weighted mean from each input.
  */
 function principalDirection({ n, values }: Matrix, weights: Float64Array): Direction {
   const roots = weights.map(Math.sqrt)

@@ -37,7 +37,7 @@ export function median(even: EvenMedian): Rule {
   return coordinateWise(({ n }) => ({ kind: 'rank-mean', ...middleRanks(n, even) }))
 }
 
-/** The ranks from..to-1 whose mean is the median of n values. */
+/** Locates the median among n sorted values: it is the mean of `sortedValues.slice(from, to)`. */
 export function middleRanks(n: number, even: EvenMedian): { readonly from: number; readonly to: number } {
   const half = Math.floor(n / 2)
   const lower = n % 2 === 0 ? half - 1 : half

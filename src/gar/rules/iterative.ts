@@ -14,7 +14,7 @@ export interface GeomedOptions {
   readonly nu: number
   /** Maximum number of iterations. */
   readonly T: number
-  /** The result is a weighted mean of the inputs. Iteration ends once no weight changes by more than this fraction. */
+  /** The tolerance for stopping early: iteration ends once no input's weight changes by more than this fraction. */
   readonly ftol: number
 }
 

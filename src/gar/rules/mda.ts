@@ -48,9 +48,8 @@ function conflictsBeyond(diameter: number, distances: Float64Array, n: number): 
 }
 
 /**
- * Returns the lexicographically first subset of n-f inputs in which no two inputs are too far apart. `conflicts` has an
- * edge for each pair that is too far apart. The search visits the inputs in order. It keeps an input if all conflicts
- * can then still be resolved by removing at most f inputs in total.
+ * Returns n-f inputs of which no two conflict, that is, lie too far apart. `conflicts` has an edge for each conflicting
+ * pair. If there are several solutions, returns the lexicographically first.
  */
 function firstSubset(conflicts: Graph, f: number): number[] {
   const chosen: number[] = []

@@ -5,10 +5,7 @@ export function allPositions(n: number): number[] {
   return Array.from({ length: n }, (_, position) => position)
 }
 
-/**
- * The positions of the `count` smallest keys, in ascending order of position. Of equal keys the lowest position wins.
- * No key may be NaN.
- */
+/** Returns the indices of the `count` smallest keys, sorted by index. Ties go to the lower index. No key may be NaN. */
 export function smallestPositions(keys: Float64Array, count: number): number[] {
   // The sort is stable, so equal keys stay in the order of their positions.
   const byKey = Array.from(keys, (_, position) => position)

@@ -32,7 +32,7 @@ export interface BucketingOptions {
  *
  * - Formula: new vector i is the mean of the i-th group of s inputs in a random permutation: [n][d] to [ceil(n/s)][d].
  * - Cost: O(n d).
- * - Bound: up to f of the ceil(n/s) groups are arbitrary, so the next stage must satisfy its bound with ceil(n/s) rows.
+ * - Bound: the next stage gets only ceil(n/s) vectors, and must still withstand f bad ones.
  *   Attackers must not know the permutation before they send. Therefore each peer of a swarm draws its own permutation
  *   after it has received the vectors.
  * - Source: Karimireddy, He, Jaggi, "Byzantine-Robust Learning on Heterogeneous Datasets via Bucketing", ICLR 2022.
@@ -62,7 +62,7 @@ export function clipping(c: number): PreAggregator {
 /**
  * Adaptive robust clipping (ARC).
  *
- * - Formula: the k = floor((2f/n)(n-f)) longest inputs are shortened to the length of the longest other input.
+ * - Formula: all inputs are clipped to the (k+1)-th largest norm, where k = floor((2f/n)(n-f)).
  * - Cost: O(n d).
  * - Bound: n >= 2f+1.
  * - Source: Allouah, Guerraoui, Gupta, Jellouli, Rizk, Stephan, "Adaptive Gradient Clipping for Robust Federated

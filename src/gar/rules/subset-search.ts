@@ -14,7 +14,7 @@ export interface SubsetCost {
    * work, it may return early with any lower bound that exceeds `limit`.
    */
   push(position: number, limit: number): number
-  /** Removes the position that was added last. */
+  /** Undoes the last `push`. */
   pop(): void
 }
 
@@ -55,8 +55,8 @@ export function cheapestSubset(n: number, size: number, cost: SubsetCost, atMost
 }
 
 /**
- * Returns, for each vector, the indices of the `size` vectors nearest to it. The best of these subsets is usually close
- * to the optimal one.
+ * Returns n first guesses for the subset search: for each vector, the indices of the `size` vectors nearest to it. The
+ * best guess is usually close to the optimal subset.
  */
 export function neighborhoodsOf(distances: Float64Array, n: number, size: number): number[][] {
   return Array.from({ length: n }, (_, i) => smallestPositions(distances.subarray(i * n, (i + 1) * n), size))
@@ -89,10 +89,7 @@ function binomial(n: number, k: number): number {
   return Math.round(product)
 }
 
-/**
- * Yields all subsets of 0..n-1 with `size` positions each. Positions are ascending, and subsets are in lexicographic
- * order.
- */
+/** Yields all ways to choose `size` indices from 0..n-1, in lexicographic order: [0, 1], [0, 2], [1, 2]. */
 export function* allSubsets(n: number, size: number): Generator<readonly number[]> {
   const subset = Array.from({ length: size }, (_, i) => i)
   for (;;) {

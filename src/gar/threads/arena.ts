@@ -157,7 +157,7 @@ interface Range {
   to: number
 }
 
-/** The free ranges of an address space. It allocates by first fit, and joins neighbouring free ranges at once. */
+/** Tracks free address ranges. Allocates from the first range that is large enough, and merges adjacent free ranges. */
 export class FreeList {
   /** The free ranges in ascending order. No two ranges touch. */
   readonly #ranges: Range[] = []

@@ -21,7 +21,10 @@ const copiedWindowBytes = 2 ** 23
  * faster, because each batch costs messages to the threads and a wait for the slowest thread.
  */
 const visitedWindowBytes = 2 ** 25
-/** Maximum memory in bytes for the partial sums of one job. Each stripe of 8,192 coordinates has its own sums. */
+/**
+ * The memory budget for a buffer of partial sums, in bytes. It limits how many coordinates the threads process at a
+ * time, because they store separate sums for every 8,192 coordinates.
+ */
 const maxSumsBytes = 2 ** 24
 /**
  * A batch of work should give each thread at least this many stripes (ranges of 8,192 coordinates). Smaller batches

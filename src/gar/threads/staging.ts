@@ -6,7 +6,7 @@ import type { Arena } from './arena.ts'
 
 /**
  * A slice of the vectors: the coordinates `from` to `to - 1`. Its length is a multiple of `stripeLength`, except for
- * the last slice. Two buffers (`slot`) allow one slice to be copied while the threads work on another.
+ * the last slice. `slot` says which of two buffers holds the slice: one is filled while the threads read the other.
  */
 export interface Window {
   readonly from: number

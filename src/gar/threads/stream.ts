@@ -21,7 +21,7 @@ export type StreamOptions = RuleOptions &
   }
 
 /**
- * Aggregates [n][d] to [d] with the same bits as `aggregate`. Only one block of each vector is in memory at a time.
+ * Like `aggregate`, and with exactly the same result, but keeps only one block of each vector in memory at a time.
  * Each block of the result is a new vector. Nothing is read before the first block is requested.
  *
  * Number of times that the source is read:
@@ -30,8 +30,8 @@ export type StreamOptions = RuleOptions &
  * - at most T + 1 times by geomed, where T is its limit on iterations;
  * - once more for each `nnm>`, `arc>` and `clipping>`.
  *
- * Bucketing draws its permutation from its parameter `seed`. Rules that need bitmaps (average-nan, median-nan) or
- * random directions (smea-power1) are rejected with GAR_NOT_GIVEN.
+ * Bucketing draws its permutation from its parameter `seed`. Rules for missing values (average-nan, median-nan) and
+ * rules that need random directions (smea-power1) are rejected with GAR_NOT_GIVEN.
  *
  * @throws what `aggregate` throws, and AGGREGATOR_BAD_STRIPES, GAR_NO_SIMD, AGGREGATOR_BAD_BLOCK,
  * AGGREGATOR_RAGGED_BLOCK, AGGREGATOR_WRONG_LENGTH; what the source throws
@@ -62,7 +62,8 @@ export async function* runStreamed(
 }
 
 /**
- * Returns the `keep`-th smallest L2 distance from `center` to `vectors`. The vectors may be on disk, and are read once.
+ * Returns the radius of the smallest ball around `center` that contains `keep` of the vectors (L2 distance). The
+ * vectors may be on disk, and are read once.
  */
 export async function streamedRadius(
   center: Float32Array,
@@ -139,8 +140,8 @@ class StreamPasses {
   }
 
   /**
-   * Converts a block to the input of the kernels. Leaves `checked` unset, so that every pass checks for NaN and
-   * infinity: the source may return different values each time it is read.
+   * Converts a block to the input of the kernels. The block is never marked as `checked`, because the source may return
+   * different values on each read. So the kernels look for NaN and infinity every time.
    */
   #rowsOf({ rows, from }: Block, { mixes, withStart }: ReductionPass | CombinationPass): Rows {
     const { start } = this.#options

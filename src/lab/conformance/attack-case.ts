@@ -51,8 +51,8 @@ export function alieTable({ rows = [] }: Case): readonly number[] {
 }
 
 /**
- * For each attack in the case files, a function that returns the attack in medoid's text form. If a parameter is
- * hard-coded in medoid, the case must use the same value.
+ * Translates a test case into medoid's notation for its attack, such as `ipm:tau=2`. The keys are the attacks' names in
+ * the case files. A function throws if the case sets a parameter to a value that medoid does not support.
  */
 const attackTexts: Readonly<Record<string, (one: Case) => string>> = {
   mimic: (one) => `mimic:target=${readParameter(one, 'epsilon', z.int())}`,
@@ -113,11 +113,10 @@ function rejectSearch(): never {
 }
 
 /**
- * Aggregates vectors [n][d] to one vector [d], for attacks that search for their most harmful vector. All arithmetic
- * is in float64, because the last steps of a search can be smaller than the precision of float32. The function stores
- * every row, so it is meant for small cases.
+ * Aggregates vectors [n][d] to one vector [d], entirely in float64. Some attacks search for their most harmful vector
+ * in steps that are too small for float32. Meant for small test cases: it keeps all intermediate vectors in memory.
  *
- * The function does not check the bound on n and f, because some cases attack plain averaging.
+ * Does not check the bound on n and f, because some cases attack plain averaging.
  */
 export function aggregateInFloat64(pipeline: Pipeline, vectors: readonly Vector[], f: number): Vector {
   const plan = pipeline.plan({ n: vectors.length, f })

@@ -57,7 +57,7 @@ export const largestDifference = 0.1
 /**
  * Compares the engines on the real model and a real batch, and opens the chosen engine in the calling thread.
  *
- * @throws MODEL_ENGINE_FAILED if the CPU cannot train this model, or if the engine that the user chose cannot
+ * @throws MODEL_ENGINE_FAILED if training fails on the CPU, or on the engine that the user chose
  * @throws MODEL_TRIAL_DIED if the model crashes the CPU engine. Never run such a model in the calling process
  */
 export async function chooseEngine(

@@ -4,9 +4,10 @@ import type { Engine } from './engine.ts'
 import { onnxruntimeEngine } from './onnxruntime.ts'
 
 /**
- * The engines by name, with their labels in logs and reports. `tensorflow` needs the package
- * `@tensorflow/tfjs-node-gpu`. `tfjs` runs TensorFlow.js in plain JavaScript. `check` lets TensorFlow.js differentiate
- * the model, to check the gradients of the other engines. `tfjs` and `check` are too slow for training.
+ * The engines (backends that compute gradients) by name, with their labels in logs and reports.
+ * - `tensorflow` needs the package `@tensorflow/tfjs-node-gpu`.
+ * - `tfjs` runs TensorFlow.js in plain JavaScript. Too slow for training.
+ * - `check` lets TensorFlow.js differentiate the model, to verify the other engines' gradients. Too slow for training.
  */
 export const engineLabels = {
   cpu: 'onnxruntime on cpu',

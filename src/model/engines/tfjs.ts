@@ -150,9 +150,7 @@ function interpret(
   return graph.outputs.map(({ name }) => tf.clone(values.get(name) ?? tf.scalar(Number.NaN)))
 }
 
-/**
- * Returns `node` with the type and shape of each input. Constant inputs of at most 4096 elements also get their values.
- */
+/** Describes `node` as a `Call`: adds each input's type and shape, and the values of constants up to 4096 elements. */
 function callOf({ initializers }: Graph, node: Node, tensors: readonly (tf.Tensor | undefined)[]): Call {
   const inputs = node.inputs.map((name, index): Value | undefined => {
     const constant = initializers.get(name)

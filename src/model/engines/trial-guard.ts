@@ -1,6 +1,6 @@
 /**
- * A thread that ends its process if the process uses too much memory, or if the parent process has ended. It is
- * a separate thread, because an engine blocks the main thread.
+ * A watchdog for the child process in which an engine is tried out. Kills the child if it uses too much memory or
+ * outlives its parent. The watchdog runs in its own thread, because an engine blocks the main thread.
  */
 import { workerData } from 'node:worker_threads'
 

@@ -16,11 +16,11 @@ import type { Value } from '../graph/shapes.ts'
 import { outputSizes, type Window, windowAttributes, windowOf } from '../graph/window.ts'
 
 /**
- * The images of a batch are merged into one wide image only if each has at most this many pixels. At 16 x 16 pixels,
- * merging saves a tenth of the time.
+ * The images of a batch are merged into one wide image only if each has at most this many pixels. The limit applies to
+ * the output of a Conv, and to the input of a ConvTranspose. At 16 x 16 pixels, merging saves a tenth of the time.
  */
 const maxPositions = 256
-/** The size limit for the temporary matrix of a widened ConvTranspose, in elements (4 MiB). */
+/** The images of a ConvTranspose are merged only if its temporary matrix stays within this many elements (4 MiB). */
 const maxProduct = 2 ** 20
 
 /**

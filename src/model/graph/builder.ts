@@ -176,8 +176,8 @@ export class Builder extends Recorder {
     this.one('Gather', [x, indices], { axis: { int: fromFront(axis, x.shape.length) } })
 
   /**
-   * Adds each element of `updates` into a new tensor of zeros. `indices` has the shape of `updates`, and contains the
-   * position of each element along `axis` of the result.
+   * Starts with a tensor of zeros, and adds each element of `updates` at the position that `indices` gives along
+   * `axis`. For a matrix and axis 0: `result[indices[i][j]][j] += updates[i][j]`.
    */
   scatterAdd(shape: readonly number[], indices: Value, updates: Value, axis: number): Value {
     const attributes = { axis: { int: axis }, reduction: { string: 'add' } }

@@ -87,7 +87,7 @@ function isParameter(name: string, { type, shape }: Tensor, uses: readonly Use[]
   return !isGeneratedName(name) || uses.some(isWeight)
 }
 
-/** Returns the names of all values that receive a gradient from the first output. */
+/** Returns the names of all tensors that backpropagation reaches, starting from the model's first output. */
 function reachedByGradient({ nodes, outputs }: Graph): ReadonlySet<string> {
   const reached = new Set(outputs.slice(0, 1).map(({ name }) => name))
   for (const { operation, inputs, outputs: made } of nodes.toReversed())
@@ -97,9 +97,9 @@ function reachedByGradient({ nodes, outputs }: Graph): ReadonlySet<string> {
 }
 
 /**
- * Returns the original name of a parameter. If an exporter renamed the weight of a linear layer, the name is derived
- * from the layer's bias: `fc.bias` gives `fc.weight`. If there is no bias, it is derived from the layer name of the
- * node that uses the weight.
+ * Recovers the PyTorch name of a linear layer's weight that the exporter renamed, for example to `onnx::MatMul_38`. The
+ * result is `fc.weight` if the layer's bias is named `fc.bias`, or else if the layer is named `fc`. Other parameters
+ * keep their names.
  */
 function originalOf(name: string, own: readonly Use[], uses: ReadonlyMap<string, readonly Use[]>) {
   const node = own.find(({ node }) => node.operation === 'MatMul')?.node
@@ -118,9 +118,9 @@ function matches(patterns: readonly string[], name: string): boolean {
 }
 
 /**
- * Undoes the exporter's merging of equal parameters: returns the model with a separate tensor for each affected layer.
- * Only tensors of all zeros or all ones are separated. Weights that layers share on purpose have other values, and
- * remain shared.
+ * Gives each layer its own copy of parameters that the exporter merged because their values were equal. Copies only
+ * tensors of all zeros or all ones, such as untrained biases and scales. Weights that layers share on purpose have
+ * other values, and remain shared.
  */
 export function separateMerged(model: Graph): Graph {
   const initializers = new Map(model.initializers)

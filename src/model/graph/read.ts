@@ -4,7 +4,7 @@
  * The file may come from a stranger. Every size is compared with the available bytes before memory is
  * allocated. Parts of ONNX that training does not need are refused: nested graphs, functions, operations
  * outside ONNX's standard, sparse tensors. Documentation, source lines and paths that exporters write into a
- * file are dropped. Notes of medoid are kept.
+ * file are dropped. The metadata entries that medoid itself wrote are kept.
  */
 
 import { graphError } from './errors.ts'
@@ -122,9 +122,10 @@ function readNode(node: Message): Node {
 }
 
 /**
- * Returns the layer that a node was exported from. PyTorch's old exporter writes the layer into the node's
- * name, such as `/blocks/0/attn/MatMul`. The new exporter writes a list into the node's metadata, such as `['',
- * 'blocks.0', 'blocks.0.attn', 'node_name']`. There the layer is the second-last entry.
+ * Returns the name of the PyTorch layer that a node belongs to, such as `blocks.0.attn`. The source of the name depends
+ * on the exporter:
+ * - Old exporter: the node's name, such as `/blocks/0/attn/MatMul`.
+ * - New exporter: a list in the node's metadata, such as `['', 'blocks.0', 'blocks.0.attn', 'node_name']`.
  */
 function layerOf(node: Message): string {
   const scopes = node.messages(9).find((entry) => entry.text(1) === 'pkg.torch.onnx.name_scopes')

@@ -242,8 +242,8 @@ export class Recorder {
 }
 
 /**
- * Returns the cache key of an operation: operations with equal keys have equal results. The key includes which inputs
- * are trained, because that decides which gradients are needed.
+ * Returns the cache key of an operation: operations with equal keys have equal results. The key also distinguishes
+ * inputs that need a gradient (`trained`) from those that do not.
  */
 function keyOf(
   operation: string,

@@ -36,8 +36,8 @@ export interface Call {
 }
 
 /**
- * Computes the types and shapes of an operation's outputs. The arguments after `call` are the required inputs. `call`
- * has all inputs, including optional ones.
+ * Computes the types and shapes of an operation's outputs. Declare one parameter for each required input, as in `(call,
+ * a, b) => ...`. Read optional inputs from `call.inputs`.
  */
 type ShapeRule = (call: Call, ...inputs: Value[]) => Kind | readonly Kind[]
 

@@ -105,9 +105,9 @@ export function predictionGraph(model: Graph, task: Task): Graph {
 }
 
 /**
- * Returns a graph that measures, for one batch, the mean and variance of each batch normalisation's input. Each output
- * is named `statistic/NAME`, after the layer's running mean or variance. The graph has no outputs if training
- * normalises with stored statistics.
+ * Returns a graph that computes fresh statistics for batch normalisation: each layer's mean and variance over one
+ * batch. The output `statistic/NAME` is the new value of the model's tensor NAME.
+ * Layers that use their stored statistics even in training have no output.
  */
 export function statisticsGraph(model: Graph, task: Task): Graph {
   // With a momentum of 0, the running statistics after a step are the statistics of its batch.

@@ -48,11 +48,11 @@ export const windowAttributes = ({
   ...(ceil ? { ceil_mode: { int: 1 } } : {}),
 })
 
-/** Returns the length of a window along each dimension, including the gaps that dilation adds. */
+/** Returns how many pixels a sliding window spans in each dimension. A kernel of 3 with dilation 2 spans 5 pixels. */
 export const extents = ({ kernel, dilations }: Window): number[] =>
   kernel.map((size, i) => (size - 1) * (dilations[i] ?? 1) + 1)
 
-/** Returns the number of windows along each dimension of an image with the given sizes. */
+/** Returns the output size of a convolution or pooling in each dimension, for an input image of the given sizes. */
 export function outputSizes(window: Window, sizes: readonly number[]): number[] {
   const { strides, before, after, ceil } = window
   return extents(window).map((extent, i) => {

@@ -1,4 +1,4 @@
-/** The learning curves of a run, one for each peer or arm, and those of another run for comparison. */
+/** Shows the learning curves of a run, one for each peer or arm. A second run can be overlaid for comparison. */
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { formatCsv, meanFigures } from '../figures.ts'
 import type { CurvePoint, RunContent } from '../page-state.ts'

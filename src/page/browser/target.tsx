@@ -11,8 +11,8 @@ const outerRadius = 140
 const maxLabels = 12
 
 /**
- * Converts a relative distance to a radius in the picture, on a log scale. Distances of at least 4 times the typical
- * distance lie on the rim.
+ * Converts a member's distance from the aggregate to a radius in the picture, on a log scale. `distance` is 1 for a
+ * typical member. Values of 4 or more lie on the rim.
  */
 const radiusOf = (distance: number) =>
   40 + (outerRadius - 40) * Math.min(1, Math.log1p(distance) / Math.log1p(4))
@@ -90,7 +90,7 @@ interface MarkProps {
   readonly member: Partial<Pick<MemberView, 'isMissing' | 'isIgnored' | 'hasFaults'>>
 }
 
-/** Draws the mark of a member within a line of text. */
+/** Draws the symbol for a member's state, such as a cross for faults, as an icon within a line of text. */
 export function InlineMark({ member }: MarkProps) {
   return (
     <svg class="mark" viewBox="-12 -12 24 24" aria-hidden="true">

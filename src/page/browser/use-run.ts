@@ -9,8 +9,8 @@ export interface LiveRun extends PageHistory {
 }
 
 /**
- * The interval at which the page reconnects. Reconnecting replaces the accumulated points with downsampled curves,
- * which keeps the page's memory bounded.
+ * The page reconnects at this interval to keep its memory bounded. On each connection, the server sends downsampled
+ * curves, which replace all the points that the page has collected.
  */
 const renewMs = 600_000
 

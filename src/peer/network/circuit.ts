@@ -18,8 +18,8 @@ const readBytes = 64 * 1024
 
 /**
  * Makes a relayed connection (a circuit) readable like a socket: each read is a separate event, and reading can be
- * paused. This lets the CPU time of each read count against the limit of the member that sent the data. Otherwise a
- * member that floods this peer would get the innocent relay throttled.
+ * paused. So this peer can measure the CPU time that a member's data cost, and throttle that member. Otherwise a flood
+ * would get the innocent relay throttled.
  */
 class CircuitInput extends EventEmitter<{ data: [Uint8ArrayList]; close: [] }> {
   destroyed = false
@@ -71,7 +71,7 @@ class CircuitInput extends EventEmitter<{ data: [Uint8ArrayList]; close: [] }> {
   }
 }
 
-/** A stream to a relay, on which libp2p runs Noise and yamux as on a socket. */
+/** This peer's end of a relayed connection. libp2p encrypts and multiplexes it like a TCP connection. */
 export class CircuitEnd extends AbstractMultiaddrConnection {
   readonly input: CircuitInput
   readonly #stream: Stream

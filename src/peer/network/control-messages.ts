@@ -1,5 +1,5 @@
 /**
- * The small protobuf messages that set up a connection: those of circuit relay v2, of DCUtR, and of the dial-back.
+ * Sends and reads the small protobuf messages for relaying, hole punching, and testing whether a peer can be dialled.
  * Each message starts with its length, as a varint.
  */
 import type { Stream } from '@libp2p/interface'

@@ -18,7 +18,7 @@ import { endpointOf, transportFor, withEndpoint } from './addresses.ts'
 import { abortOnError, bytesOf, receiveMessage, sendMessage } from './control-messages.ts'
 import { dialFirst } from './dial-first.ts'
 
-/** The time limit for a dial-back. It must be shorter than the time for which a non-member may stay connected. */
+/** The time limit for a dial-back. Members disconnect strangers after a while, and the dial-back must end sooner. */
 const timeoutMs: Milliseconds = 5_000
 
 export interface DialBack {
@@ -53,7 +53,10 @@ async function requestDialBack(connection: Connection, own: Multiaddr): Promise<
   })
 }
 
-/** Dials peers back that ask whether they are reachable. Pending dials are cancelled when `closing` aborts. */
+/**
+ * Starts to answer dial-back requests: dials each requesting peer, and tells it whether it was reachable. Pending dials
+ * are cancelled when `closing` aborts.
+ */
 export function answerDialBacks(node: Libp2p, closing: AbortSignal): Promise<void> {
   const usage = new Usage()
   const answer = async (stream: Stream, { remoteAddr, remotePeer }: Connection) => {

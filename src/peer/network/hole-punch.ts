@@ -26,7 +26,10 @@ import { directConnection } from './relay.ts'
 type Node = Libp2p<{ identify: Identify }>
 
 export const punchProtocol = '/libp2p/dcutr'
-/** The two types of hole-punch message. A message has its type in field 1 and the sender's address in field 2. */
+/**
+ * The type codes of the hole-punch messages CONNECT and SYNC. Protobuf field 1 holds the type, and field 2 the sender's
+ * address.
+ */
 const [connect, sync] = [100, 300]
 const punchTimeoutMs: Milliseconds = 8_000
 
@@ -53,7 +56,7 @@ export function punchHole(node: Node, circuit: Connection, parent: AbortSignal):
   })
 }
 
-/** Lets members punch holes to this peer. Attempts end when `closing` aborts. */
+/** Answers members that try to replace a relayed connection with a direct one. `closing` aborts these attempts. */
 export function answerPunches(node: Node, gater: Gater, closing: AbortSignal): Promise<void> {
   const usages = new Map<PeerId, Usage>()
   const answer = (stream: Stream, circuit: Connection) =>

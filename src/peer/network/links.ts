@@ -34,8 +34,8 @@ export interface Link {
 }
 
 /**
- * The interval between pings, which is also the timeout of each ping. Pings and their answers together must stay within
- * the rate limit `memberAllowance.pings`.
+ * The interval between pings, and the timeout of each ping. A much shorter interval would exceed the other peer's rate
+ * limit (`memberAllowance.pings`), which counts both pings and answers.
  */
 const probeIntervalMs: Milliseconds = 3_000
 const keptProbes = 20

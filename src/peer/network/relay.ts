@@ -29,8 +29,10 @@ import {
 import { componentsOf } from './internals.ts'
 
 /**
- * Wire constants of the two circuit relay protocols, hop and stop. Their messages differ only in the values of `type`
- * (field 1) and in the field number of `status`.
+ * Wire constants for requesting a relayed connection: the source asks the relay with `hop`, and the relay asks the
+ * target with `stop`.
+ * - `connect`, `status`: the message types of the request and of the answer.
+ * - `statusField`: the protobuf field that holds the answer's status code.
  */
 export const hop = { protocol: '/libp2p/circuit/relay/0.2.0/hop', connect: 1, status: 2, statusField: 5 }
 export const stop = { protocol: '/libp2p/circuit/relay/0.2.0/stop', connect: 0, status: 1, statusField: 4 }
@@ -38,8 +40,8 @@ type Leg = typeof hop
 
 const statusOk = 100
 /**
- * Each piece of relayed data counts as at least this many bytes when a member is granted processor time for it. Even a
- * tiny piece takes a fixed time to handle.
+ * A member's CPU budget grows with the relayed bytes that it sends. Small pieces of data are rounded up to this size,
+ * because even a tiny piece takes a fixed time to handle.
  */
 const minCountedBytes = 8 * 1024
 
@@ -109,8 +111,8 @@ export class Relay {
   }
 
   /**
-   * Lets `neighbour` use more of this peer's processor time, to cover `bytes` of relayed traffic. `relayedAllowance`
-   * caps the extra time, because this peer cannot tell whether the encrypted traffic is useful.
+   * Adds to the CPU time that this peer is willing to spend on `neighbour`, to cover `bytes` of relayed traffic.
+   * The traffic is encrypted and could be junk, so `relayedAllowance` caps the extra time.
    */
   #reward(neighbour: PeerId, bytes: number): void {
     const usage = this.#rewarded.get(neighbour) ?? new Usage()
@@ -120,7 +122,10 @@ export class Relay {
       this.#options.work.reward(neighbour, counted)
   }
 
-  /** Reads the request for a circuit, and returns the member at its far end. Throws if the request is refused. */
+  /**
+   * Reads and checks a request for a relayed connection. Throws if the request is refused.
+   * Returns the member named in the request: the target if this peer is the relay, otherwise the source.
+   */
   async #admit(stream: Stream, connection: Connection, leg: Leg, signal: AbortSignal): Promise<PeerId> {
     if (relayOf(connection) !== undefined) throw new Error('a circuit must not run inside another')
     const peer = requestedPeer(await receiveMessage(stream, signal), leg)
@@ -173,7 +178,7 @@ export async function requestCircuit(
   })
 }
 
-/** Answers a request for a circuit. All further bytes of `stream` belong to the circuit. */
+/** Accepts a request for a relayed connection. From then on, `stream` carries that connection's data. */
 export function confirmCircuit(stream: Stream, leg: Leg): void {
   sendMessage(stream, { 1: leg.status, [leg.statusField]: statusOk })
 }

@@ -133,16 +133,16 @@ function assessAggregathor(
 }
 
 /**
- * Returns the smallest number of workers for the rule. The rule must still work when s <= f workers are missing, that
- * is with n - s vectors and f - s attackers.
+ * Returns how many workers the rule needs, given that up to f of them may send nothing. Each silent worker counts as
+ * one of the f attackers.
  */
 function minWorkers(rule: AgreementRule, f: number): number {
   return Math.max(...Array.from({ length: f + 1 }, (_, s) => rule.minimum(f - s) + s))
 }
 
 /**
- * Returns whether the rule treats each coordinate separately. Returns an error if the rule cannot run with n vectors,
- * or needs the member's own vector, which a server does not have.
+ * Like `isCoordinateWise`, but returns the error instead of throwing it. An error means that the server cannot use the
+ * rule, for example because n is too small.
  */
 function tryCoordinateWise(rule: AgreementRule, n: number, f: number): boolean | CodedError {
   try {

@@ -1,10 +1,10 @@
 /**
- * Applies the swarm's rule to gradients of which parts may be lost. The rule runs separately on each slice: a range of
- * coordinates, with the values that are available for it.
+ * Aggregates gradients that arrive with gaps. The rule runs separately on each slice (a range of coordinates), using
+ * only the workers whose values for that slice have arrived.
  *
  * Assumes that attackers and missing workers together are at most f. If k workers are missing from a slice:
- * - k <= f: at most f - k attackers remain. The rule is set to tolerate as many attackers as it can, up to f. That is
- *   at least f - k, because each missing vector lowers a rule's tolerance by at most one.
+ * - k <= f: at most f - k attackers remain. The rule still tolerates that many, because each missing vector lowers its
+ *   tolerance by at most one. It runs with the highest tolerance possible, up to f.
  * - k > f: the slice is skipped, and the aggregate is 0 there.
  */
 import { combineGathered } from '../../agreement/combine-gathered.ts'

@@ -1,10 +1,9 @@
 /**
  * Sends gradients in chunks over a transport that may lose chunks, and gathers the chunks that arrive.
  *
- * The server cannot know whether a missing chunk is lost or late. So if a chunk is lost, the server waits until the
- * deadline, and then counts all missing chunks as lost. If fewer workers than the quorum have sent anything by then,
- * the server waits for another deadline and requests the first chunk from the silent workers. Requests and their
- * answers cannot get lost. So heavy losses delay the server, but do not stop it.
+ * The server waits for missing chunks until a deadline, and then treats them as lost. To go on, it needs at least one
+ * chunk each from `quorum` workers. If it has heard from too few, it extends the deadline and asks each silent worker
+ * for its first chunk, over a reliable connection. So heavy losses delay the server, but do not stop it.
  */
 import type { Attendance } from '../../mesh/attendance.ts'
 import { f32 } from '../../mesh/codec.ts'

@@ -89,8 +89,9 @@ export const chunkTag = (step: Step, part: number): Tag => ({ ...chunkTagPattern
 export const chunkTagPattern = (step: Step) => ({ step, phase: 'gradient', kind: 'chunk', round: 0 })
 
 /**
- * Describes the messages of AggregaThor.
- * Any member may read models and gradients. `chunking` is undefined if gradients travel whole.
+ * Returns a function that gives the size limit, encoding and audience of each AggregaThor message, by tag.
+ *
+ * @param chunking how gradients are split into chunks; undefined if they are sent whole
  */
 export function describeAggregathor(dimension: number, chunking: Chunking | undefined): DescribeTag {
   const model = describeVector(dimension, 'all')

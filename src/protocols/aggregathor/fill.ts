@@ -25,7 +25,7 @@ export interface LossyTransport {
   readonly chunkBytes: number
 }
 
-/** The vectors, complete or not, of all workers from which a chunk arrived, in the order of the member list. */
+/** The workers' vectors, which may have gaps, in member order. A worker is left out if none of its chunks arrived. */
 export type PartialVectors = readonly (readonly [PeerId, PartialVector])[]
 
 export interface VectorSlice extends Range {

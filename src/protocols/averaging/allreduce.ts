@@ -97,9 +97,9 @@ export async function* allreduce(
 
 /**
  * Ring all-reduce: each peer sends only to the next peer, and sends almost two vectors in total (Patarasuk, Yuan,
- * "Bandwidth optimal all-reduce algorithms for clusters of workstations", 2009). Positions and parts are mod n.
+ * "Bandwidth optimal all-reduce algorithms for clusters of workstations", 2009).
  *
- * How, for peer i of n:
+ * Each vector is cut into n parts. Peer i does the following, with all indices taken modulo n:
  *   1. reduce: in round h = 0..n-2, send part i-h of the sum so far to the next peer, receive part i-h-1 from the
  *      previous peer, and add my own part i-h-1 to it. After the last round, part i+1 of the sum is complete
  *   2. divide part i+1 by n

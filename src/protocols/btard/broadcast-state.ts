@@ -1,5 +1,7 @@
 /**
- * The state of an agreed broadcast at one member: the received messages, and the decisions that follow from them.
+ * One member's state in BTARD's broadcast, in which members agree on which payload each sender sent. Holds the received
+ * messages, and derives decisions from them.
+ *
  * agreed-broadcast.ts sends the messages, and docs/protocols/btard.md explains the steps and thresholds. The mesh
  * delivers only the first message of each member under a tag, so no member can vote twice.
  */
@@ -114,11 +116,11 @@ export class BroadcastState {
   }
 
   /**
-   * Returns this member's proposal: for each sender, the payload digest that at least n - 2f members reported in
-   * `round`, or else `absent`.
+   * Returns the payload digest that this member proposes for each sender. A digest needs reports from at least n - 2f
+   * members in `round`. A sender without such a digest is marked `absent`.
    *
-   * Why n - 2f: if any member has seen n - f reports of a digest, at least n - 2f of them are honest. These reports
-   * reach all honest members, which then propose the same digest.
+   * Why n - 2f: another member may have adopted a digest after seeing n - f reports. At least n - 2f of these reports
+   * are honest and reach everyone, so every honest member proposes that same digest.
    */
   proposeView(round: number): View {
     const { members, f } = this.#group
@@ -166,8 +168,8 @@ interface MostCommonDigest {
 }
 
 /**
- * Returns, for each sender, the payload digest that occurs most often in `views`. A tie goes to `absent`, or else to
- * the alphabetically first digest.
+ * Returns, for each sender, the payload digest that occurs most often in `views`. In a tie, the alphabetically first
+ * digest wins. `absent` (no payload) sorts before all digests.
  */
 function mostCommonDigests(views: readonly View[], senders: number): readonly MostCommonDigest[] {
   return Array.from({ length: senders }, (_, i) => {

@@ -75,8 +75,8 @@ function coordinateMedian(vectors: readonly Float32Array[]): Float64Array {
 }
 
 /**
- * The numbers that a peer publishes so that others can check the aggregation. There are two for each part of the
- * gradient (`computeColumnScalars`). All products come first, then all distances.
+ * The numbers that a peer publishes so that others can check the aggregation. For a gradient cut into c parts, the
+ * array holds c inner products, then c distances. `computeColumnScalars` defines both.
  */
 export type Scalars = Float64Array
 
@@ -91,8 +91,11 @@ export function drawDirections(
 }
 
 /**
- * Returns the numbers that a peer publishes so that others can check `columns`, the aggregated parts of the gradient.
- * @param parts the peer's own gradient, cut into c parts: [c][d/c], like `columns` and `directions`
+ * Returns the numbers that this peer publishes so that others can check the aggregation.
+ *
+ * @param parts this peer's gradient, cut into c parts: [c][d/c]
+ * @param columns the aggregate of each part over all peers: [c][d/c]
+ * @param directions a random direction for each part: [c][d/c]
  */
 export function computeScalars(
   parts: readonly Float32Array[],
@@ -129,8 +132,8 @@ export function computeColumnScalars(
 export interface ColumnLimits {
   readonly tau: number
   /**
-   * The allowance for numerical error in the check of an aggregate v with c inputs. The check adds up one `product`
-   * (`computeColumnScalars`) for each input. The sum must be within `tolerance * c * (tau + |v|)` of 0.
+   * The numerical error allowed when an aggregate v is checked. Each of c peers reports a number, and for a correct v
+   * these numbers sum to 0. The check accepts a sum within `tolerance * c * (tau + |v|)` of 0.
    */
   readonly tolerance: number
   /**

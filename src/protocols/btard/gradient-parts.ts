@@ -1,4 +1,7 @@
-/** Butterfly all-reduce: gradients are cut into parts, and each contributor gathers one part from all others. */
+/**
+ * Divides the work of aggregation among the members that compute gradients, the contributors. Each gradient is cut into
+ * parts, and contributor i gathers part i of every gradient (butterfly all-reduce).
+ */
 import type { StepTimer } from '../../agreement/step-timer.ts'
 import { f32 } from '../../mesh/codec.ts'
 import type { Delivery, Mesh, Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
@@ -79,8 +82,8 @@ export interface GatherPartsOptions {
 export interface GatheredParts {
   readonly parts: ReadonlyMap<PeerId, Float32Array>
   /**
-   * Contributors whose gradient part the aggregating peer had to recompute, because the part was missing, was
-   * malformed, or did not match the hash that the contributor had published.
+   * The members whose gradient this peer had to recompute. The part that they owed this peer was missing, was
+   * malformed, or did not match its published hash.
    */
   readonly recomputed: readonly PeerId[]
   /**
@@ -120,8 +123,8 @@ async function receiveParts(
   const codec = f32(partLength(dimension, contributors.length, column))
   const parts = new Map<PeerId, Float32Array>()
   /**
-   * Contributors whose gradient part this peer no longer waits for: either the part has arrived, or one of the two
-   * peers has complained about the other (a dispute, see membership.ts).
+   * The members for whose gradient part this peer does not need to wait. Either their part has arrived, or they are in
+   * a dispute with this peer (membership.ts).
    */
   const settled = new Set<PeerId>([
     mesh.self,

@@ -1,16 +1,16 @@
 /**
- * The messages of BTARD: their tags, encodings and sizes.
+ * The messages of BTARD: their tags, encodings and sizes. Decoders return undefined for a malformed payload.
  *
- *     part/part/0                    contributor -> owner     one part of a gradient
- *     PHASE/said/0                   sender -> all            the payload of an agreed broadcast (agreed-broadcast.ts)
- *     PHASE/view/r, PHASE/king/r     member -> all            digests of payloads, and a king's proposal, in round r
- *     PHASE/done/0                   member -> all            the hash of the final view
- *     PHASE/copy/0/o=SENDER          on request               the payload of SENDER
+ * Members split their gradients into parts. Each part goes to the member that aggregates it, as `part/part/0`.
  *
- * A contributor computes a gradient and splits it into parts. The owner of a part aggregates it. A view lists the
- * digests of the payloads that a member holds, and the king is the leader of a round.
+ * All other data is broadcast, and the members then agree on what each sender said (agreed-broadcast.ts). In these
+ * tags, PHASE is one of `broadcastPhases`:
  *
- * PHASE is one of `broadcastPhases`. Decoders return undefined for a malformed payload.
+ *     PHASE/said/0            the payload that a member broadcasts
+ *     PHASE/view/r            a member's view in round r: the digests of the payloads that it holds
+ *     PHASE/king/r            the proposal of the leader ("king") of round r
+ *     PHASE/done/0            the hash of a member's final view
+ *     PHASE/copy/0/o=SENDER   a copy of SENDER's payload, sent only on request
  */
 import { decodeMemberSet, encodeMemberSet, memberSetBytes } from '../../agreement/member-set.ts'
 import { bytes, f32, f64, fixedBytes } from '../../mesh/codec.ts'

@@ -40,8 +40,8 @@ export function createReport({ completed, f, ...result }: StepResult): BtardRepo
 }
 
 /**
- * Returns the report on a step's aggregation. No peer sees all gradients, but each sender publishes how far its
- * gradient is from the aggregate. The reported spread comes from these distances.
+ * Returns the report on a step's aggregation. No peer sees all gradients, so their spread cannot be measured directly.
+ * The report relies on the distance from the aggregate that each sender publishes for its own gradient.
  */
 function reportAggregate(
   { transcript, direction, gradient = direction }: CompletedStep,

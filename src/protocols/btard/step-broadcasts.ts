@@ -132,8 +132,8 @@ export interface BroadcastRequest {
  * Runs BTARD's broadcasts one after the other, and keeps the members' deadlines aligned.
  *
  * Each deadline counts from the end of the previous broadcast, which all honest members reach at almost the same time.
- * Counting from when a member is ready to send would be unsafe: an attacker could shift that member's deadline by
- * delaying it.
+ * Counting from when a member is ready to send would be unsafe: an attacker could keep one member waiting, and so
+ * make its deadline later than the others'.
  */
 export class BroadcastSchedule {
   readonly #mesh: Mesh

@@ -18,7 +18,7 @@ import type { Accusations, Commitment } from './messages.ts'
 export interface Transcript {
   readonly contributors: readonly PeerId[]
   readonly commitments: ReadonlyMap<PeerId, Commitment>
-  /** The aggregated parts of the gradient, one from each of the c contributors: [c][d/c]. */
+  /** The aggregated gradient, in consecutive parts. `contributors[j]` has computed part j. */
   readonly columns: readonly Float32Array[]
   readonly directions: readonly Float64Array[]
   readonly scalars: ReadonlyMap<PeerId, Scalars>
@@ -63,11 +63,11 @@ function findOffence(
 }
 
 /**
- * Returns the members to ban. Recomputes each accused member's gradient: if the member cheated, it is banned; otherwise
- * its accusers are.
+ * Returns the members to ban. Checks each accusation by recomputing the accused member's gradient. A true accusation
+ * bans the accused member, and a false one bans the accusers.
  *
- * If nobody is accused, checks the parts of the aggregate that look suspect, because an attacker may have computed
- * them.
+ * If nobody is accused, recomputes any suspicious parts of the aggregate instead. Each part was aggregated by a single
+ * member, which may have cheated.
  */
 export async function judge(
   transcript: Transcript,
@@ -90,9 +90,9 @@ export async function judge(
 }
 
 /**
- * Recomputes all gradients and the suspect columns (aggregated parts of the gradient). Returns a ban for each member
- * that published a wrong value. There may be none: an honest column can look suspect too, for example if CenteredClip
- * did not converge.
+ * Recomputes all gradients, and the parts of the aggregate whose indices are in `suspects`. Returns a ban for each
+ * member that published a wrong value. The result can be empty, because a correct part can look suspicious too, for
+ * example if CenteredClip did not converge.
  */
 async function recomputeColumns(
   transcript: Transcript,

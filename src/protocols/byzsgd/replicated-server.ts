@@ -1,6 +1,6 @@
 /**
- * The server of ByzSGD, GuanYu and LiuBei. byzsgd-worker.ts and liubei/liubei-worker.ts state assumptions and
- * guarantees. There are n_s servers, of which at most f_s attack.
+ * The server of the protocols ByzSGD, GuanYu and LiuBei. There are n_s servers, of which at most f_s attack. For
+ * assumptions and guarantees, see byzsgd-worker.ts and liubei/liubei-worker.ts.
  *
  * How, at each step t:
  *   1. hand out the model theta: publish it to the workers, or offer it to workers that ask

@@ -84,8 +84,8 @@ interface ResolvedParameters {
 }
 
 /**
- * Builds the graph of neighbours, and resolves the parameters that are `auto`. For `liars`, the number of attackers
- * among a peer's neighbours, `auto` means f.
+ * Builds the graph of neighbours, and replaces `auto` parameters by numbers. `liars` is the largest number of attackers
+ * among a peer's neighbours; `auto` sets it to f.
  */
 function resolveParameters(
   { n, f }: Pick<ProtocolPlan, 'n' | 'f'>,

@@ -69,9 +69,8 @@ export function clippedGossipRadius(neighbourhood: NeighbourDistances): number {
 }
 
 /**
- * Returns the clipping radius of CS+: the largest distance that remains after the farthest neighbours are left out. The
- * neighbours that are left out must together weigh at least 2 * `attackerWeight`. So attackers hold at most half of
- * their weight.
+ * Returns the clipping radius of the rule CS+. Sets aside the farthest neighbours until their total weight reaches 2 *
+ * `attackerWeight`, so that at least half of this weight is honest. The radius is the largest remaining distance.
  */
 export function csPlusRadius(neighbourhood: NeighbourDistances): number {
   const limit = totalWeight(neighbourhood) - 2 * neighbourhood.attackerWeight

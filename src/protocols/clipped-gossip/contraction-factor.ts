@@ -1,7 +1,8 @@
 /**
- * Upper bound on the factor by which one exchange changes the honest models' distance to their mean. The bound holds
- * whatever the attackers send, if they have at most their declared weight. It follows the papers' approach but was
- * derived here; docs/protocols/clipped-gossip.md has the proof.
+ * Computes how much closer one exchange is guaranteed to bring the honest models. Attackers may send anything, but
+ * their total weight in a peer's average must not exceed `WeightBounds.attackers`.
+ *
+ * The bound is medoid's own, modelled on published ones. docs/protocols/clipped-gossip.md has the proof.
  */
 import { largestEigenpair } from '../../gar/matrix.ts'
 import type { NodeWeights } from '../topology/metropolis-weights.ts'
@@ -15,7 +16,8 @@ export interface WeightBounds {
 }
 
 /**
- * Bounds the error that clipping and attackers cause in the model of a peer i. Returns the constant c in
+ * Bounds how far clipping and attackers can push peer i's new model from its ideal value. This error grows with the
+ * distances between the honest models. The function returns the factor c in
  *
  *     |error|^2 <= c * (sum of W_ij |x_i - x_j|^2 over the honest neighbours j)
  *
@@ -31,17 +33,16 @@ export const clippedGossipError: ErrorBound = ({ attackers, heaviest }) =>
   (1.25 * Math.sqrt(attackers) + Math.sqrt(attackers + heaviest)) ** 2
 
 /**
- * Returns an upper bound on the weight that a peer ignores needlessly, because it can ignore only whole neighbours. For
- * example, if attackers may weigh 0.3 and the farthest neighbours weigh 0.2 each, the peer ignores two of them: 0.1 too
- * much.
+ * A peer ignores its farthest neighbours until their weights add up to the weight that attackers may have. Returns the
+ * most by which this sum can overshoot. For example, reaching 0.3 with weights of 0.2 overshoots by 0.1.
  */
 function excessWeight({ heaviest, areEqual }: WeightBounds): number {
   return areEqual ? 0 : heaviest
 }
 
 /**
- * The smallest and largest eigenvalues of I - W, where W is the weight matrix. The eigenvalue that belongs to the
- * all-ones vector is excluded.
+ * Describes how fast averaging with neighbours converges. `min` and `max` are the extreme eigenvalues of I - W, where
+ * W_ij is the weight that peer i gives to peer j. The trivial eigenvalue 0 (of the all-ones vector) is left out.
  */
 export interface Spectrum {
   readonly min: number
@@ -83,9 +84,10 @@ function largestEigenvalue(
 }
 
 /**
- * Returns an upper bound on the honest models' spread after an exchange, divided by their spread before it. Both
- * spreads are root-mean-square distances from the honest mean before the exchange. A value of 1 or more guarantees
- * nothing.
+ * Returns the largest fraction of the honest models' spread that can remain after one exchange. With 0.5, the spread is
+ * at least halved. With 1 or more, nothing is guaranteed.
+ *
+ * The spread is the root-mean-square distance from a fixed point: the mean of the honest models before the exchange.
  */
 export function contractionFactor({ min, max }: Spectrum, weights: WeightBounds, error: ErrorBound): number {
   // Without the attackers, the smallest eigenvalue is lower by at most their weight.
@@ -98,7 +100,7 @@ export function contractionFactor({ min, max }: Spectrum, weights: WeightBounds,
 }
 
 /**
- * Values of the free parameter t in the proof (docs/protocols/clipped-gossip.md). Each value gives a bound, and the
- * smallest of these bounds is close to the optimum.
+ * The values of t that `contractionFactor` tries, from 1/64 to 64. Its formula gives a valid bound for every t > 0, so
+ * it keeps the smallest result (docs/protocols/clipped-gossip.md).
  */
 const candidates = Array.from({ length: 49 }, (_, k) => 2 ** ((k - 24) / 4))

@@ -66,8 +66,8 @@ export function addMultiple(target: ComplexVector, factor: Complex, vector: Comp
 
 /**
  * Returns the coefficients x, one for each column, that minimise |sum x_j column_j - target|. A column that is nearly a
- * combination of other columns gets the coefficient 0. "Nearly" means that the part of the column that is orthogonal to
- * the others is at most `cutoff` times as long as the longest column. O(rows * columns^2).
+ * combination of other columns gets the coefficient 0. "Nearly" means that its distance from their span is at most
+ * `cutoff` times the length of the longest column. O(rows * columns^2).
  *
  * Gram-Schmidt with column pivoting. Each column is orthogonalised twice, which is enough for orthogonality to working
  * precision (Giraud, Langou, Rozloznik, "On the round-off error analysis of the Gram-Schmidt algorithm with

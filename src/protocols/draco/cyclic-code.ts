@@ -26,7 +26,7 @@ export interface CyclicCode {
   readonly gain: number
   /** The worst-case factor by which decoding amplifies rounding errors (cyclic-locate.ts). */
   readonly separation: number
-  /** The total amplification of rounding errors, from encoding to decoding: gain * separation. */
+  /** The factor by which encoding and decoding together can amplify rounding errors: `gain` times `separation`. */
   readonly conditioning: number
 }
 

@@ -94,8 +94,8 @@ export interface DecodedMean {
 const maxRelativeNorm = 1e3
 
 /**
- * The number of random directions on which the workers' encoded gradients are projected to detect errors. One
- * projection misses an error of x times the tolerance with probability about 1/x, and two with about 1/x^2.
+ * The server looks for errors in this many random projections of the workers' encoded gradients. An error of 100 times
+ * the tolerance escapes one projection about once in 100 cases, and two projections about once in 10,000.
  */
 const projectionCount = 2
 
@@ -133,8 +133,9 @@ export function decodeRows(
 }
 
 /**
- * Returns one weight for each row, [n]. The weighted sum of the rows is n times the mean gradient, if all rows outside
- * `leftOut` are correct. Derivation: docs/protocols/draco.md#decoding.
+ * Returns the weights, [n], that decode the workers' encoded gradients: their weighted sum is n times the mean
+ * gradient. `leftOut` must list all workers with a wrong or missing answer; they get the weight 0.
+ * Derivation: docs/protocols/draco.md#decoding.
  */
 export function decodingWeights(code: CyclicCode, leftOut: ReadonlySet<number>): ComplexVector {
   const { n, s } = code

@@ -27,8 +27,9 @@ import {
 import type { CyclicCode } from './cyclic-code.ts'
 
 /**
- * The least-squares fit treats columns below this relative length as zero. Such columns are rounding noise, which
- * appears when there are fewer attackers than assumed.
+ * The threshold below which the least-squares fit in `fitRecurrence` ignores a matrix column, as a relative length. The
+ * matrix has one column for each possible attacker. If fewer workers attack, the surplus columns add only rounding
+ * noise.
  */
 const rankCutoff = 1e-9
 
@@ -39,7 +40,7 @@ const rankCutoff = 1e-9
 const toleratedRoundings = 256
 
 export interface LocatedErrors {
-  /** Positions of the workers whose encoded gradients must not be used: they are missing, oversized or suspect. */
+  /** The indices of the workers whose encoded gradients are missing, oversized or suspect, and must not be used. */
   readonly leftOut: ReadonlySet<number>
   /** The newly found attackers. Their errors are too large to be rounding errors. */
   readonly attackers: readonly number[]
@@ -75,11 +76,11 @@ export function locateErrors(
 }
 
 /**
- * Estimates the size of the error of each worker in `leftOut`. A large error reveals an attacker, while a tiny one may
- * be due to rounding.
+ * Estimates, for each worker in `leftOut`, how far its number in `word` is from the correct number. A large error
+ * reveals an attacker, while a tiny error may be due to rounding.
  *
- * @param word one number from each worker. An error is the distance from this number to the correct one, which is
- *   reconstructed from the other workers' numbers
+ * @param word one number for each worker: its encoded gradient, projected onto a random direction
+ * @param syndrome the parity-check values of `word`, computed with zeros for the workers in `leftOut`
  */
 function estimateErrors(
   code: CyclicCode,
@@ -130,9 +131,11 @@ function unexplainedNorm(code: CyclicCode, syndrome: ComplexVector, workers: Rea
 }
 
 /**
- * Returns the worker that most likely sent wrong data, among those not yet in `leftOut`. If worker t is wrong,
- * exp(2 pi i t/n) is a root of the error-locator polynomial (`fitRecurrence`). So the suspects are the workers for
- * which this polynomial is nearest to 0. The suspect with the largest estimated error is returned.
+ * Returns the worker that most likely sent wrong data, among the workers not yet in `leftOut`.
+ *
+ * 1. Fit a polynomial that is zero at exp(2 pi i t/n) for each faulty worker t (`fitRecurrence`).
+ * 2. Shortlist the workers at whose points the polynomial is nearest to zero.
+ * 3. Estimate the errors of the shortlisted workers, and return the worker with the largest error.
  */
 function mostSuspicious(
   code: CyclicCode,
@@ -157,8 +160,9 @@ function mostSuspicious(
 /**
  * Returns the coefficients of the error-locator polynomial, whose roots identify the workers that sent wrong data.
  *
- * Up to r = s - `leftOut.size` such workers remain to be found. With r errors, each parity-check value (syndrome) is
- * the same weighted sum of the r values before it. The coefficients are these weights, fitted by least squares.
+ * If r workers sent wrong data, the parity-check values (`syndromes`) follow a linear recurrence of order r. For r = 2,
+ * this is e[m+2] = a e[m] + b e[m+1], and the result is [a, b], fitted by least squares. The fit assumes the worst
+ * case, r = s - `leftOut.size`, where s is the maximum number of attackers.
  */
 function fitRecurrence(
   { n, s }: CyclicCode,
@@ -186,8 +190,8 @@ function fitRecurrence(
 }
 
 /**
- * Returns the sequence e[m+1] - u_k e[m], where e is `sequence` and u_k = exp(2 pi i k/n). The returned sequence has
- * one element less than e, and does not depend on the error of worker k.
+ * Cancels the effect of worker k's error on a sequence of parity-check values. The result is one element shorter:
+ * result[m] = sequence[m+1] - exp(2 pi i k/n) * sequence[m].
  */
 function removeError(sequence: ComplexVector, k: number, n: number): ComplexVector {
   const { re, im } = rootOfUnity(k, n)

@@ -4,16 +4,18 @@
  *
  * Assumes: the server is honest. At most f of n workers are attackers, with n and f as assess.ts requires. All workers
  *   hold the same data and compute bit-identical gradients from the same batch and model.
- * Guarantees: attackers do not change the model. With the repetition code the model is bit-identical to the model of a
- *   run without attackers; with the cyclic code it differs by rounding errors of float64. Gradients may have any
- *   distribution. With more than f attackers most steps are refused. But the server accepts a wrong answer if f+1
- *   attackers with the same batches send it.
+ * Codes: workers encode their gradients in one of two ways.
+ *   - Repetition code: a group of workers computes the same batches. Each worker sends a digest of its gradients' sum.
+ *     The server takes a vote on the digests, and fetches the sum from one worker of each group.
+ *   - Cyclic code: each worker sends a weighted sum of its gradients, with complex numbers as weights.
+ * Guarantees: the model is the same as in a run without attackers, however the gradients are distributed. It is
+ *   bit-identical with the repetition code, and equal up to float64 rounding with the cyclic code.
+ * With more than f attackers: the server refuses most steps. But it accepts a wrong answer from f+1 attackers that
+ *   have the same batches.
  * How, at each step:
  *   1. The server publishes the model.
  *   2. Each worker computes the gradients of its 2f+1 batches. Each batch is computed by 2f+1 workers.
- *   3. Each worker sends an encoding of its gradients. With the repetition code, the encoding is the digest of the
- *      gradients' sum, and the server later fetches the sum from one worker of each group. With the cyclic code, the
- *      encoding is a complex combination of the gradients.
+ *   3. Each worker encodes its gradients, and sends the result.
  *   4. The server recovers the mean gradient of the step's n batches.
  *   5. The server takes the step theta = theta - eta(t) mean. It leaves the model unchanged if the gradient could not
  *      be recovered.
@@ -120,8 +122,8 @@ function reportRecovered(recovered: RecoveredGradient): AgreementReport | undefi
 /**
  * Runs a worker.
  * A worker that is slower than the others skips outdated models.
- * @param learner must be identical at all workers: data, model, seed and member. Its gradient may only depend on the
- *   model and the batch number, so it must not apply momentum.
+ * @param learner must give the same gradient at every worker, for the same model and batch number. So all workers need
+ *   identical data and learner options, and must not use momentum.
  * @throws AGREEMENT_DRACO_*, AGREEMENT_DIVERGED
  */
 export async function* dracoWorker(

@@ -1,10 +1,11 @@
 /**
- * The messages of DRACO, its roles, and how the server gathers answers.
+ * The messages of DRACO, its roles, and how the server gathers answers. The server sends its model to all workers as
+ * `model/value`. Their answers depend on the error-correcting code in use:
  *
- *     model/value     server -> all         the model
- *     gradient/vote   worker -> server      repetition code: SHA-256 of the sum of its gradients
- *     gradient/sum    on request            repetition code: the sum itself
- *     gradient/row    worker -> server      cyclic code: real parts, then imaginary parts
+ *     code        tag             content
+ *     repetition  gradient/vote   the SHA-256 hash of the sum of the worker's gradients
+ *     repetition  gradient/sum    the sum itself, sent only on request
+ *     cyclic      gradient/row    the encoded gradient, a complex vector: real parts, then imaginary parts
  */
 import { f32, f64, fixedBytes } from '../../mesh/codec.ts'
 import type { DescribeTag, Mesh, Milliseconds, PeerId, Step, Tag, TagDescription } from '../../mesh/mesh.ts'
@@ -40,7 +41,7 @@ export function describeDraco(dimension: number, { code }: { readonly code: Drac
 
 export interface RoleAssignment {
   readonly server: PeerId
-  /** The workers, in the order of the member list. A worker's position determines its batches. */
+  /** The workers, in the order of the member list. A worker's index here decides which batches it trains on. */
   readonly workers: readonly PeerId[]
 }
 
@@ -54,7 +55,7 @@ export interface GatherAnswersOptions {
   readonly onAnswer: (worker: number, payload: Uint8Array) => void
   /**
    * Returns whether the server can stop waiting. Called after each answer, whenever a member connects or disconnects,
-   * and at the deadline. `silent` lists the positions of connected workers that have not answered.
+   * and at the deadline. `silent` lists the indices of connected workers that have not answered.
    */
   readonly isEnough: (silent: readonly number[], isLate: boolean) => boolean
   readonly onWaiting?: ((silent: readonly PeerId[], isLate: boolean) => void) | undefined

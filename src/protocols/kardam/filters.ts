@@ -10,9 +10,9 @@
  *    filter.
  * 2. A gradient that passes both filters changes at most as fast as the gradient of an honest worker. A gradient that
  *    the fallback accepts has at most the norm of an honest gradient of the same update.
- * 3. An update is complete at the latest when n - f workers have answered the current model. So f silent workers
- *    cannot stop the run. Of n - f workers the frequency filter rejects at most 2f; the other n - 3f are enough for
- *    an update.
+ * 3. An update is complete at the latest when n - f workers have sent a gradient for the current model. The
+ *    frequency filter rejects at most 2f of them, and the other n - 3f suffice. So f silent workers cannot stop the
+ *    run.
  */
 import type { PeerId, Step } from '../../mesh/mesh.ts'
 import { distance } from '../vectors.ts'
@@ -85,7 +85,7 @@ export class GradientFilters {
     this.#frequency = new FrequencyFilter(sizes.f)
   }
 
-  /** Whether the update is complete. */
+  /** Whether enough gradients have been accepted for the next update of the model. */
   get isFull(): boolean {
     return this.#count === this.#sizes.perUpdate
   }
@@ -143,8 +143,8 @@ export class GradientFilters {
   }
 
   /**
-   * Fills up the update if too few gradients have passed, and returns the added gradients. Takes gradients that failed
-   * only the Lipschitz filter, and clips them to the median norm. Does nothing until n - f workers have answered.
+   * Accepts rejected gradients after all, if n - f workers have answered and too few gradients have passed to update
+   * the model. Takes those that failed only the Lipschitz filter, clips them to the median norm, and returns them.
    */
   #fallBack(): AcceptedGradient[] {
     const { n, f } = this.#sizes
@@ -218,9 +218,9 @@ export class LipschitzEstimates {
   }
 
   /**
-   * Takes the largest stored coefficient of each worker, and returns the (f+1)-th largest of them. Even with f
-   * attackers, some honest worker has a coefficient at least this large. Undefined until f+1 workers have a
-   * coefficient.
+   * Returns the limit on how fast a gradient may change. Ranks the workers by their largest stored coefficient, skips
+   * the top f, and returns the next worker's value. So f attackers cannot raise the limit above all honest
+   * coefficients. Undefined until f+1 workers have a coefficient.
    */
   bound(f: number): number | undefined {
     const largest = Float64Array.from(this.#coefficients.values(), (ks) => Math.max(...ks)).sort()

@@ -66,7 +66,7 @@ export interface KardamOptions extends RunOptions, Dampening {
   readonly perUpdate: number
 }
 
-/** A gradient as it enters the update. */
+/** A gradient that the server accepted, with its weight in the update of the model. */
 export interface WeightedGradient extends Pick<AcceptedGradient, 'worker' | 'step' | 'isFallback'> {
   readonly weight: number
   /** The gradient, [d]. Read-only. */
@@ -80,7 +80,7 @@ export interface WeightedGradient extends Pick<AcceptedGradient, 'worker' | 'ste
 export interface KardamReport extends StepReport {
   /** The gradients of the update, in the order in which they were accepted. */
   readonly accepted: readonly WeightedGradient[]
-  /** All gradients that were judged during the update, in order of arrival. */
+  /** The filters' verdict on each gradient examined for this update, accepted or not, in order of arrival. */
   readonly judged: readonly { readonly worker: PeerId; readonly step: Step; readonly verdict: Verdict }[]
 }
 
@@ -163,8 +163,8 @@ async function collectUpdate(
 }
 
 /**
- * Yields the gradients that workers computed at one of `models`, in order of arrival. A gradient at an older model is
- * ignored. A gradient at a model that the server has not published yet is a fault.
+ * Yields the workers' gradients in order of arrival. Each must have been computed from one of the server's recent
+ * `models`. Ignores gradients of older models, and blames a worker that names a model that is not published yet.
  */
 async function* receiveGradients(
   mesh: Mesh,

@@ -21,7 +21,7 @@ export interface ServerQueryOptions {
 
 export interface Answer {
   readonly server: PeerId
-  /** The model that the server sent, [d]. Undefined if the model is invalid, which is a fault. */
+  /** The model that the server sent, [d]. Undefined if it is invalid; the server is then reported as faulty. */
   readonly theta: Float32Array | undefined
 }
 

@@ -76,10 +76,10 @@ export function lipschitzCoefficient(gradient: Float32Array, own: LocalStep): nu
 }
 
 /**
- * Limits how far a server's model may be from the worker's own prediction. Returns a factor: multiply it by
- * `LocalStep.reach` to get the distance.
+ * Returns how far a server's model may be from the model that the worker predicted. The unit is the length of one
+ * gradient step, `LocalStep.reach`.
  *
- * The factor grows with each step, and is reset every `gather` steps, when the servers exchange models. It is infinite
+ * The limit grows with each step, and is reset every `gather` steps, when the servers exchange models. It is infinite
  * for f = 0.
  */
 export function modelsFilterBound(
@@ -92,10 +92,7 @@ export function modelsFilterBound(
 
 export interface LipschitzFilterOptions {
   readonly servers: number
-  /**
-   * The largest number of Byzantine servers. If 1 of 5 servers may be Byzantine, the filter rejects about the most
-   * suspicious fifth of the models.
-   */
+  /** The largest number of Byzantine servers. With 1 of 5 servers, the filter rejects about 1 in 5 models. */
   readonly serverF: number
   /** Number of recently checked models with which the filter compares a new model. */
   readonly window: number
@@ -118,8 +115,8 @@ export class LipschitzFilter {
   }
 
   /**
-   * Returns whether the coefficient `k` of a received model is at most the bound. Any `k` passes until the filter has
-   * as many coefficients as there are servers.
+   * Returns whether a model with the Lipschitz coefficient `k` passes: k <= `bound`. At first every model passes, until
+   * the filter has seen as many models as there are servers.
    */
   accepts(k: number): boolean {
     return this.#coefficients.length < this.#options.servers || k <= this.bound

@@ -1,21 +1,24 @@
 /**
- * LiuBei: in most steps a worker takes the model of a single server, and checks itself whether this server is
- * Byzantine (El-Mhamdi, Guerraoui, Guirguis, "Fast machine learning with Byzantine workers and servers", 2019). This
- * is the worker; byzsgd/replicated-server.ts is the server.
+ * The worker of LiuBei, a protocol with several servers, some of which may be Byzantine. In most steps a worker fetches
+ * the model of only one server, and tests it with two plausibility filters (filters.ts). The server's code is in
+ * byzsgd/replicated-server.ts.
  *
- * Assumes: servers >= 3 f_s + 1, of which at most f_s are Byzantine, and n >= 2f + 1 workers, of which at most f are
- *   Byzantine. All start from the same model. The data of honest workers are alike. Messages arrive before the
- *   deadline. Servers exchange models after every T = 1/(3 l eta_1) steps, where eta_1 is the first learning rate and l
- *   the unknown Lipschitz constant of the gradient.
- * Guarantees: after every exchange among servers a worker's model lies within the range of the honest servers'
- *   models, coordinate by coordinate. In between, a Byzantine server can lead a worker astray as far as the models
- *   filter allows. The paper claims convergence. Medoid has no proof for the filters.
- * How, at each step t:
- *   1. send the gradient g_t to all servers, and compute the guess theta_t - eta(t) g_t
- *   2. set theta_(t+1) to a server's model that passes the filters (pull-model.ts). After an exchange among servers,
- *      and after the last step, combine the models of at least servers - f_s servers with the rule `contract` instead
- *   3. compute the gradient g_(t+1) at theta_(t+1), over the next batch
- * Why servers take turns: a Byzantine server can then mislead a given worker only in some steps.
+ * Assumes:
+ *   - At most f_s servers are Byzantine, out of at least 3 f_s + 1.
+ *   - At most f workers are Byzantine, out of at least 2f + 1.
+ *   - All start from the same model, honest workers have similar data, and messages arrive before the deadline.
+ *   - Servers exchange models every 1 / (3 * L * first learning rate) steps. L is the gradient's Lipschitz constant,
+ *     which is unknown in practice.
+ * Guarantees: after the servers exchange models, each coordinate of a worker's model lies within the range of the
+ *   honest servers' values. Between exchanges, only the filters limit how far a Byzantine server can mislead a worker.
+ *   The paper claims convergence, but medoid has no proof for the filters.
+ * How, at each step:
+ *   1. Send the gradient to all servers. Guess the next model by applying this gradient locally.
+ *   2. Adopt a server's model that passes the filters (pull-model.ts). Exception: after the servers exchange models,
+ *      and after the last step, wait for all but f_s servers and aggregate their models with the rule `contract`.
+ *   3. Compute the gradient of the new model on the next batch.
+ * Why a worker rotates among the servers: a Byzantine server can then mislead it only in some steps.
+ * Source: El-Mhamdi, Guerraoui, Guirguis, "Fast machine learning with Byzantine workers and servers", 2019.
  * Changes from the paper: docs/protocols/liubei.md.
  */
 import { agreementError } from '../../agreement/errors.ts'
@@ -35,7 +38,10 @@ import { type PulledModel, type PullOptions, pullModel } from './pull-model.ts'
 
 export interface LiubeiOptions extends Omit<ReplicatedOptions, 'wait'>, Pick<FilterOptions, 'filters'> {
   readonly wait: Extract<WaitPolicy, { readonly policy: 'synchronous' }>
-  /** Number of recent measurements (Lipschitz coefficients) against which `LipschitzFilter` judges a server's model. */
+  /**
+   * How many past measurements `LipschitzFilter` remembers. The filter rejects a server's model if the gradient changes
+   * unusually fast, compared with these measurements.
+   */
   readonly coefficients: number
   /**
    * Number of warm-up steps at the start of the run. In these steps the worker combines the models of all servers. The
@@ -47,7 +53,7 @@ export interface LiubeiOptions extends Omit<ReplicatedOptions, 'wait'>, Pick<Fil
 }
 
 export interface LiubeiReport extends StepReport, Pick<PulledModel, 'origin' | 'asked' | 'rejections'> {
-  /** Number of gradients that the worker computed to find its next model. */
+  /** The number of gradients computed in this step. Testing a server's model can cost an extra gradient. */
   readonly gradients: number
 }
 

@@ -34,7 +34,7 @@ export interface PullOptions extends FilterOptions, ServerQueryOptions, Replicat
 /**
  * Where a worker's next model comes from.
  * - `one`: a single server's model that passed the filters.
- * - `alike`: a model that the filters rejected, but that so many servers sent that one of them must be honest.
+ * - `alike`: a model that failed the filters, but came from `serverF` + 1 servers. At least one of them is honest.
  * - `all`: the aggregate of the servers' models.
  * - `own`: the worker's own estimate of the model.
  */
@@ -42,7 +42,7 @@ export type ModelOrigin = 'one' | 'alike' | 'all' | 'own'
 
 export interface PulledModel {
   readonly theta: Float32Array
-  /** The worker's gradient for the next step, at the model `theta`. Present if checking `theta` already computed it. */
+  /** The worker's gradient at the model `theta`, if the filters have computed it. The next step can reuse it. */
   readonly gradient?: Float32Array | undefined
   readonly origin: ModelOrigin
   /** Number of servers that were asked, one by one or all at once. 0 if the servers published their models. */

@@ -158,9 +158,9 @@ async function takeLocalSteps(
 }
 
 /**
- * Publishes this member's `update`, collects the other members' updates, and returns true. Once the deadline has
- * passed, the rule's minimum number of updates is enough. Gives up and returns false if more than f members reach `step
- * + 2` first.
+ * Publishes this member's `update`, and collects the other members' updates. After the deadline, waits only for as many
+ * updates as the rule needs.
+ * Returns true on success, and false if this member is left behind: more than f members have reached `step + 2`.
  */
 async function exchangeUpdates(
   mesh: Mesh,
@@ -184,9 +184,8 @@ async function exchangeUpdates(
 }
 
 /**
- * Waits until the rule can run: this member must know enough members' positions at the end of `step`. Returns true on
- * success. Once more than f members have reached a later step, waits at most another `catchUpMs`, and then returns
- * false.
+ * Waits until this member knows enough positions to run the rule for `step`, and returns true.
+ * Gives up and returns false if more than f members have been at a later step for `catchUpMs`.
  *
  * The limit is needed because the missing positions may never become known. Honest members may have skipped the step,
  * and an attacker may have sent an update that cannot be applied.

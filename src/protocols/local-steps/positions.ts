@@ -2,11 +2,10 @@
  * A member's published position is the model that it has announced so far: the initial model plus all quantised changes
  * that it has published.
  *
- * Each update carries the SHA-256 of its sender's position before and after the change. A receiver that missed an
- * update therefore finds a mismatch in the next one. It ignores the sender until the mesh has delivered the missing
- * update, and then applies all updates in order. After `updateWindow` steps the mesh no longer has the missing update.
- * The receiver then asks other members for the whole position, and checks the answer against the digests in the
- * sender's updates.
+ * Each update carries the SHA-256 of its sender's position before and after the change, so a receiver notices when it
+ * has missed an update. The receiver then ignores the sender until the gap is closed in one of two ways:
+ * - The missing update arrives within `updateWindow` steps. The receiver applies all updates in order.
+ * - The receiver fetches the whole position from other members, and checks it against the sender's digests.
  *
  * A process that has lost its position starts again from the initial model, which all members know.
  */
@@ -166,10 +165,12 @@ export class PublishedPositions {
   }
 
   /**
-   * Returns whether to request the whole position of `peer`, because some of its updates were missed.
-   * - If this member cannot continue without `peer`, it asks at most once per step.
-   * - Otherwise it waits until the missed updates can no longer arrive, and asks at most every `requestPauseSteps`
-   *   steps. This keeps an equivocating attacker from causing a request in every step.
+   * Returns true if this member has missed updates of `peer`, and should now request the whole position instead.
+   * If this member is blocked (`canContinue` is false), one request per step is allowed.
+   *
+   * Otherwise two limits keep an attacker from causing a request in every step:
+   * - The missed updates must be too old to arrive any more.
+   * - The last request must be at least `requestPauseSteps` steps old.
    */
   #needsPosition(peer: PeerId, step: Step, canContinue: boolean): boolean {
     const isDue = [...(this.#updates.get(peer)?.keys() ?? [])].some((published) => published <= step)

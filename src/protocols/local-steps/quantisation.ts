@@ -1,12 +1,12 @@
 /**
- * Quantised vectors: 8, 4 or 1 bits for each value, and one float32 scale for each block of 256 values.
+ * Compresses vectors to 8, 4 or 1 bits per value. Each block of 256 values shares one scale factor.
  *
- *     payload = scales, then values
- *     scale   = float32, little-endian
- *     value   = a whole number k of 8 or 4 bits in two's complement, or one bit: 1 for +, 0 for -
+ * - With 8 or 4 bits, a value is stored as an integer k in two's complement, and decodes to k * scale. The rounding
+ *   error is at most scale / 2.
+ * - With 1 bit, only the sign is stored: 1 decodes to +scale, and 0 to -scale.
  *
- * The first value of a byte is in its lowest bits. A value decodes to k * scale, or to +scale and -scale with one bit,
- * in float32. So all members decode the same bits. With 8 and 4 bits a value is at most half a scale from the original.
+ * A payload holds all scales (float32, little-endian), followed by all values. Each byte is filled from its lowest bit.
+ * Decoding gives exactly the same float32 numbers on every machine.
  */
 import type { Decoded } from '../../mesh/codec.ts'
 import { allFinite } from '../../util/typed-array.ts'
@@ -21,9 +21,11 @@ export function quantisedBytes(length: number, bits: Bits): number {
 }
 
 /**
- * Locates a part of a quantised vector: the `length` values from coordinate `from`, which is a multiple of 256. Returns
- * two byte ranges, one for the part's scales and one for its values. In each, `inWhole` is the offset in the whole
- * vector's payload, and `inPart` the offset in a payload that holds only this part.
+ * Tells which bytes to copy to cut a slice out of a quantised vector, or to put a slice into one. The slice has
+ * `length` coordinates and starts at `from`, which must be a multiple of 256.
+ *
+ * Returns two ranges of `size` bytes: first the slice's scale factors, then its values. A range starts at offset
+ * `inWhole` in the encoded vector, and at offset `inPart` in the encoded slice.
  */
 export function quantisedRanges(dimension: number, from: number, length: number, bits: Bits) {
   const scales = (values: number) => scaleBytes * countBlocks(values)
@@ -83,8 +85,8 @@ export function dequantise(payload: Uint8Array, length: number, bits: Bits): Dec
 const levelsByByte = { 1: listLevels(1), 4: listLevels(4), 8: listLevels(8) }
 
 /**
- * Returns a lookup table for decoding, [8 / bits][256]. A byte packs 8 / bits quantised values. Entry [i][b] is the
- * i-th value in the byte b, as a signed integer. The entry is NaN for the unused values -128 (8 bits) and -8 (4 bits).
+ * Returns a lookup table that unpacks a byte into its 8 / bits quantised values. Entry 256 * i + b is the i-th value of
+ * the byte b, as a signed integer. The invalid values -128 (8 bits) and -8 (4 bits) give NaN.
  */
 function listLevels(bits: Bits): Float64Array {
   return Float64Array.from({ length: (256 * 8) / bits }, (_, i) => {

@@ -22,8 +22,8 @@ import { add, subtract } from '../vectors.ts'
 import { type Bits, dequantise, quantise, quantisedBytes, quantisedRanges } from './quantisation.ts'
 
 /**
- * The change of a position, as a function that decodes one block of `readLength` coordinates. `from` is the block's
- * first coordinate, a multiple of `readLength`.
+ * Decodes one block of the vector that an update adds to a position. The block has up to `readLength` coordinates and
+ * starts at `from`, which must be a multiple of `readLength`.
  */
 type Change = (from: number) => Decoded<Float32Array>
 

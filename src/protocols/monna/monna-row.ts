@@ -61,9 +61,10 @@ export interface MonnaSizes {
 }
 
 /**
- * Returns the factor alpha for one exchange. Let V and V' be the mean squared distance of the honest models from their
- * mean, before and after the exchange. Then V' <= alpha V, and |shift of the mean|^2 <= alpha V. If alpha is 1 or more,
- * nothing is guaranteed.
+ * Returns the largest fraction of the honest models' variance that can remain after one exchange. With 0.5, the
+ * variance is at least halved. With 1 or more, nothing is guaranteed.
+ *
+ * The factor also limits how far the mean of the honest models moves: |shift|^2 <= factor * old variance.
  *
  * Proven in docs/protocols/monna.md.
  */
@@ -79,7 +80,7 @@ export function varianceFactor({ n, f, u }: MonnaSizes): number {
   return Math.max(...Array.from({ length: f + 1 }, (_, b) => factorFor(b)))
 }
 
-/** The number w in the proof of `varianceFactor`. Any positive w gives a bound. This value gives the best bound. */
+/** Chooses the tuning constant w for `varianceFactor`. Any w > 0 is valid, and this choice keeps the factor small. */
 function pairWeight(f: number, u: number): number {
   return f === 0 ? 4 / 3 : Math.max(4 / 3, Math.sqrt((8 * Math.min(u, f)) / f))
 }

@@ -26,7 +26,7 @@ export interface SamplingPlan {
   readonly attackers: number
   /** s: number of peers from which each peer pulls in a step. */
   readonly pulls: number
-  /** T: number of steps for which the bound of `effectiveAttackers` must hold. */
+  /** T: number of steps during which no honest peer should draw too many attackers (see `effectiveAttackers`). */
   readonly horizon: number
   /** The accepted probability that the bound of `effectiveAttackers` fails at least once in `horizon` steps. */
   readonly delta: number
@@ -52,8 +52,8 @@ export function effectiveAttackers({ n, attackers, pulls, horizon, delta }: Samp
 }
 
 /**
- * Returns the hypergeometric distribution, [s + 1]. An urn holds `size` balls, including `marked` marked ones, and `s`
- * balls are drawn without replacement. Entry k is the probability of drawing exactly k marked balls.
+ * Returns the hypergeometric distribution. `s` balls are drawn without replacement from an urn of `size` balls, of
+ * which `marked` are red. Entry k of the result, 0 <= k <= s, is the probability of drawing exactly k red balls.
  */
 export function hypergeometric(size: number, marked: number, s: number): Float64Array {
   const terms = new Float64Array(s + 1)

@@ -97,7 +97,7 @@ export async function checkRanges(
   return candidates.filter(({ worker }) => isInRange(worker)).map(({ peer }) => peer)
 }
 
-/** One worker's vector minus its random mask, which both servers know. `worker` is the worker's index. */
+/** One worker's vector minus its random mask. Both servers know this difference. `worker` is the worker's index. */
 export interface MaskedRow {
   readonly worker: number
   readonly opened: Words
@@ -159,10 +159,13 @@ export function computeDistanceShares(
 }
 
 /**
- * The inputs from which each server computes its share of the weighted sum z = p^T X, with weights p.
+ * The inputs from which a server computes its share of p^T X: the sum of the workers' vectors X with weights p.
  *
- * U masks the vectors X, and u masks the weights. Both servers know E = X - U and p - u. Therefore
- * z = (p - u)^T (E + U) + u^T E + u^T U.
+ * Both servers know:
+ * - `opened`: E = X - U, the vectors minus their random masks U;
+ * - `masked`: p - u, the weights minus their random masks u.
+ *
+ * The servers' shares add up to (p - u)^T (E + U) + u^T E + u^T U, which equals p^T X.
  */
 export interface WeightedSumInput {
   readonly opened: readonly Words[]

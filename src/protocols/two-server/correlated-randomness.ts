@@ -26,22 +26,30 @@ export interface Sizes {
   readonly proof: number
 }
 
-/** One server's shares of the random numbers that the dealer drew for a step. */
+/**
+ * One server's shares of the random masks for a step, and of their products. The two servers' shares of a value add up
+ * to the value.
+ */
 export interface ServerRandomness {
   /** Returns this server's share of the random mask that hides the vector of worker i, [d]. */
   row(i: number): Words
-  /** Returns this server's share of the random mask that hides the range proof of worker i, [`Sizes.proof`]. */
+  /**
+   * Returns this server's share of the random mask for worker i's range proof, [`Sizes.proof`]. A range proof shows
+   * that the norm of the worker's vector is small enough.
+   */
   mask(i: number): Words
   /** Like `mask`, but returns shares of the mask's element-wise squares. */
   squares(i: number): Words
   /** This server's share of a matrix, [n * n]. Entry i, j is the inner product of the masks of vectors i and j. */
   readonly gram: Words
-  /** This server's share of the sum over all workers i of `weightMask[i]` * (the mask of worker i's vector), [d]. */
+  /** This server's share of a weighted sum of the masks of all workers' vectors, [d]. The weights are `weightMask`. */
   readonly weighted: Words
 }
 
 export interface SecondServerRandomness extends ServerRandomness {
-  /** The random mask that hides from the first server which weight each worker's vector gets, [n]. */
+  /**
+   * The second server chooses a weight for each worker. This random mask hides the weights from the first server, [n].
+   */
   readonly weightMask: Words
 }
 
@@ -84,10 +92,7 @@ function expandWeightMask(ring: Ring, seed: Uint8Array, n: number): Words {
   return ring.expand(seed, 3 * n, n)
 }
 
-/**
- * Returns `randomness` with the results of `row` cached. A server needs each row three times, and generating it is
- * slow.
- */
+/** Adds a cache to `randomness.row`. Generating a mask is slow, and a server needs each mask three times. */
 export function cacheRows<R extends ServerRandomness>(randomness: R): R {
   const cache = new Map<number, Words>()
   const row = (i: number) => {
@@ -99,8 +104,8 @@ export function cacheRows<R extends ServerRandomness>(randomness: R): R {
 }
 
 /**
- * Returns the second server's shares of the products of the masks. Only the dealer can compute them, because this takes
- * both servers' seeds. O(n^2 d).
+ * Returns the shares that the second server cannot generate from its own seed: `gram`, `weighted` and `squares`,
+ * concatenated. This needs both servers' seeds, which only a third party (the dealer) knows. O(n^2 d).
  */
 export function computeCorrection(
   ring: Ring,

@@ -1,7 +1,7 @@
 /**
- * Decides which workers take part in a step: those whose shares have reached both servers. The second server confirms
- * each share to the first server, which alone applies the deadline. So only one server decides, and both servers have
- * the shares of every worker that takes part.
+ * Decides which workers take part in a step. Each worker splits its vector into two secret shares, one for each server,
+ * and takes part only if both arrive. The second server tells the first which shares it has received. The first server
+ * alone decides when to stop waiting, so the servers cannot disagree.
  */
 import type { Attendance } from '../../mesh/attendance.ts'
 import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
@@ -81,8 +81,8 @@ export async function gatherShares(
 }
 
 /**
- * Stores the shares that reach the second server.
- * Confirms each stored share to the first server, until `signal` aborts.
+ * Runs at the second server until `signal` aborts. Puts each worker's secret share into `stored`, and tells the first
+ * server that the share has arrived.
  */
 export async function storeShares(
   channel: StepChannel,

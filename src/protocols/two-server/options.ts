@@ -31,13 +31,15 @@ export interface TwoServerOptions
  */
 export interface TwoServerReport extends StepReport {
   /**
-   * The workers whose vectors were aggregated. In a worker's report, the list also includes the workers whose vectors
-   * failed the servers' check of the norm (range-check.ts). In the dealer's report, the list is empty.
+   * The workers that took part in the step. The list depends on who reports:
+   * - A server lists the workers whose vectors were aggregated.
+   * - A worker also lists those whose vectors the servers then refused as too large (range-check.ts).
+   * - The dealer, which only supplies random numbers, lists nobody.
    */
   readonly received: readonly PeerId[]
   readonly missing: readonly PeerId[]
   readonly refused: readonly PeerId[]
-  /** The weight of each worker in the rule's result. Only at the second server. */
+  /** The weight that the rule gave to each worker's vector. Present only in the second server's report. */
   readonly weights?: Float64Array
 }
 

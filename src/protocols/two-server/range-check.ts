@@ -1,12 +1,14 @@
 /**
- * Encodes vectors as integers modulo 2^64 (fixed point), and checks that the norm of a worker's vector is small enough.
- * Without this check, an attacker could add 2^63 to a coordinate unnoticed: modulo 2^64, no squared distance changes.
+ * The range check: two servers verify that a worker's vector has a small norm, without seeing the vector.
+ *
+ * Vectors are encoded as integers modulo 2^64 (fixed point). Without the check, an attacker could add 2^63 to a
+ * coordinate unnoticed, because squared distances would overflow and come out unchanged.
  *
  * Each worker adds up its coordinates 80 times with random signs, and proves that each sum lies in [-B, B).
  * `computeRange` chooses B. The servers check the proof on secret shares, and learn only whether it is correct.
  *
- * Assumes: both servers follow the protocol, and so does the dealer, which supplies their random masks. Workers learn
- *   the random signs only after they have shared their vectors.
+ * Assumes: both servers and the dealer follow the protocol. The dealer is a third party that gives the servers random
+ *   masks. Workers learn the random signs only after they have shared their vectors.
  * Guarantees: an accepted vector has an L2 norm of at most sqrt(32) B, except with probability 2^-40. Distances between
  *   accepted vectors do not overflow. An honest vector fails with probability below 1e-13.
  * Proofs: docs/protocols/two-server.md#the-range-check.
@@ -70,13 +72,13 @@ export interface VectorRange {
 }
 
 /**
- * The largest allowed `VectorRange.bits`. With more bits, a squared distance could overflow: it can reach
+ * The largest `VectorRange.bits` that rules out overflow. The squared distance between two accepted vectors can reach
  * 128 * 4^(bits-1), and must stay below 2^63.
  */
 const maxBits = 28
 /**
- * A safety margin, so that honest vectors pass: the range check allows sums up to at least `tailFactor` times the
- * largest honest norm.
+ * A safety margin, so that honest vectors pass the range check. The check adds up a vector's coordinates with random
+ * signs. The limit for such a sum is this factor times the largest honest norm, rounded up to a power of two.
  */
 const tailFactor = 6
 
@@ -98,9 +100,11 @@ export function proofLength(bits: number): number {
 }
 
 /**
- * Returns a worker's proof that the norm of `vector` is small, [80 * bits]. It adds up the coordinates 80 times, with
- * random signs. For each sum s, the proof holds the binary digits of s + 2^(bits-1), lowest first.
+ * Returns a worker's proof that the norm of `vector` is small. The worker adds up its coordinates with random signs, 80
+ * times, and shows that each sum fits into `bits` bits.
+ *
  * @param seed the seed of the random signs
+ * @returns for each sum s, the binary digits of s + 2^(bits-1), lowest first, [80 * bits]
  */
 export function proveRange(ring: Ring, vector: Words, seed: Uint8Array, bits: number): Words {
   const [sums = new Uint32Array()] = ring.project(seed, signedSumCount, [vector])
@@ -115,12 +119,14 @@ export function proveRange(ring: Ring, vector: Words, seed: Uint8Array, bits: nu
 }
 
 /**
- * The values with which one server checks a worker's proof from `proveRange`. All but `opened` are secret shares: the
- * true value is the sum of both servers' values.
- * - `sums`: the sums of the worker's coordinates with random signs, [80].
- * - `proof`: the bits b that the worker claims for these sums, [80 * bits].
- * - `mask`, `squares`: random numbers v that hide the bits, and their squares v^2, each [80 * bits].
- * - `opened`: b - v, which both servers know.
+ * One server's inputs for checking a worker's proof (`proveRange`).
+ * - `sums`: 80 sums of the worker's coordinates, each with different random signs.
+ * - `proof`: the binary digits of these sums, as the worker claims them, [80 * bits].
+ * - `mask`: a random number for each digit, to hide the digit.
+ * - `squares`: the square of each number in `mask`.
+ * - `opened`: `proof` minus `mask`.
+ *
+ * Both servers know `opened`. The other fields are secret shares: the true value is the sum of both servers' values.
  */
 export interface RangeProofShare {
   readonly sums: Words
@@ -150,8 +156,8 @@ export function rangeResidual(ring: Ring, share: RangeProofShare, bits: number, 
 }
 
 /**
- * Hashes this server's result of `rangeResidual`, so that the servers can compare hashes: equal hashes mean a correct
- * proof. The two results of a correct proof sum to zero, so the second server negates its result before hashing.
+ * Returns the hash that the two servers compare to verify a worker's proof. If the proof is correct, their results of
+ * `rangeResidual` are x and -x. The second server negates its result before hashing, so both hashes are equal.
  */
 export function hashResidual(ring: Ring, residual: Words, isFirst: boolean): Uint8Array {
   return sha256(bytesOf(isFirst ? residual : ring.subtract(zeros(lengthOf(residual)), residual)))

@@ -154,7 +154,10 @@ function distanceMatrix(
   )
 }
 
-/** Reads a worker's share. The payload can be missing only if the first server breaks the protocol. */
+/**
+ * Decodes this server's secret share of a worker's vector. Returns an empty array if the share is missing, which
+ * happens only if the first server breaks the protocol.
+ */
 function toWords(payload: Uint8Array | undefined): Words {
   if (payload === undefined) return new Uint32Array()
   return wordsOf(new BigUint64Array(payload.buffer, payload.byteOffset, payload.byteLength / 8))

@@ -16,8 +16,8 @@ import type { Random } from '../../util/prng.ts'
 import { twoServerError } from './errors.ts'
 
 /**
- * A rule that needs only the distances between vectors. The vectors themselves are secret, so the rule must expose a
- * plan (gar/plan.ts) that can be given just the distances.
+ * A rule that needs only the distances between vectors, such as Krum. The vectors are secret, so the server runs the
+ * rule through `plan` (gar/plan.ts), and supplies only distances.
  */
 export type DistanceRule = Pick<Pipeline, 'text' | 'minimum' | 'check' | 'plan'>
 

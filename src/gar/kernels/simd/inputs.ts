@@ -39,8 +39,8 @@ export class InputTable {
   readonly #gathered: { readonly from: number; readonly to: number } | undefined
 
   /**
-   * Makes a table for chunks of at most `length` coordinates. `places` has the place of each vector in the workspace's
-   * memory, or undefined for a vector outside this memory.
+   * @param places where each vector is in the WebAssembly memory; undefined for a vector that is stored elsewhere
+   * @param length the largest number of coordinates in a chunk
    */
   constructor(
     { kernel }: Binary,
@@ -121,8 +121,8 @@ export class OutputBuffer {
   }
 
   /**
-   * Lets the callback `write` fill the coordinates from..to-1 of the result, at the address `out`. Returns the
-   * callback's return value.
+   * Fills the coordinates from..to-1 of the result. The callback must write these coordinates to the address `out`.
+   * Returns the callback's return value.
    */
   write(from: number, to: number, write: (out: number) => boolean): boolean {
     if (this.#isInside && isUnpadded(to - from))

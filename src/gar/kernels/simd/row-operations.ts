@@ -6,8 +6,8 @@ import type { Binary } from './binary.ts'
 import { paddedBytes, Workspace } from './workspace.ts'
 
 /**
- * Applies a `Mix` to a chunk of `length` coordinates. Takes the address of the table of input rows, and returns the
- * address of the table of mixed rows.
+ * Scales or averages rows of `length` coordinates. `rows` is the address of an array of pointers to the input rows.
+ * Returns the address of such an array for the output rows.
  */
 export type Mixer = (rows: number, length: number) => number
 
@@ -39,8 +39,8 @@ function scalingMixer({ kernel }: Binary, space: Workspace, by: Float64Array, le
 }
 
 /**
- * Returns a function that computes new rows as means of old rows. A row can be part of many means, so the function
- * converts each row to float64 once, instead of once for each mean.
+ * Returns a function that averages rows: output row i is the mean of the input rows listed in `of[i]`. Each input row
+ * is converted to float64 only once, even if many means use it.
  */
 function meanMixer(
   { kernel }: Binary,

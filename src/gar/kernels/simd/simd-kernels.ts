@@ -12,8 +12,8 @@ import { VectorCache } from './vector-cache.ts'
 import { paddedBytes, type VectorPlace, Workspace } from './workspace.ts'
 
 /**
- * Maximum size in bytes of a chunk, all rows together. A chunk of this size stays in a second-level cache of 1 MiB or
- * more between copying, mixing and combining.
+ * Vectors are processed one range of coordinates (a chunk) at a time. This is a chunk's maximum size in bytes, over all
+ * vectors. It is small enough to stay in a second-level cache of 1 MiB.
  */
 const chunkBytes = 262_144
 const maxCoordinates = 8 * blockLength
@@ -65,8 +65,8 @@ class SimdKernels implements Kernels {
   readonly #binary: Binary
   readonly #space: Workspace
   /**
-   * Every buffer that the WebAssembly memory has had, to recognise vectors that lie in this memory. Growing the memory
-   * creates a new buffer object, but existing vectors still refer to an older one.
+   * The current and earlier buffers of the WebAssembly memory. A vector lies in this memory if its buffer is in the
+   * set. Growing the memory creates a new buffer object, but existing vectors keep the old one.
    */
   readonly #buffers = new WeakSet<ArrayBufferLike>()
   readonly #cache: VectorCache
@@ -181,7 +181,8 @@ class SimdKernels implements Kernels {
   }
 
   /**
-   * Returns a function that computes `point` for one chunk of coordinates, and stores it as float64 at address `out`.
+   * Returns a function that computes one chunk of `point`: the point to which a rule measures distances, such as the
+   * median. The function stores the coordinates as float64 at address `out`.
    */
   #pointer(point: Point, count: number, out: number): (rows: number, bytes: number) => void {
     const { kernel } = this.#binary
@@ -297,7 +298,7 @@ function countOf({ vectors, mixes }: Pick<Rows, 'vectors' | 'mixes'>): number {
   return last === undefined ? vectors.length : rowCount(last)
 }
 
-/** Returns the number of coordinates per chunk at which the inputs and pre-aggregated rows fit into `chunkBytes`. */
+/** Returns how many coordinates to process at a time, so that inputs and intermediate results fit into `chunkBytes`. */
 function chunkLengthOf({ vectors, mixes }: Rows): number {
   const rows = vectors.length + mixes.reduce((sum, mix) => sum + rowCount(mix) + 2 * vectors.length, 0)
   const fitting = Math.floor(chunkBytes / Float32Array.BYTES_PER_ELEMENT / rows / 64) * 64

@@ -12,8 +12,8 @@ const halfBytes = 2 ** 25
 /** Maximum size of a cached vector in bytes. */
 const maxVectorBytes = 2 ** 20
 /**
- * A vector is cached only after more than this many reads, a sign that several simulated members use it. A single
- * member already reads it three times: twice for the rule, and once to measure how far apart the vectors are.
+ * How often one simulated member reads a vector: twice for the rule, and once for statistics. Only vectors that are
+ * read more often are cached, because several members probably use them.
  */
 const passesOfOneMember = 3
 

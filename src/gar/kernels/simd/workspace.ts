@@ -38,9 +38,8 @@ export class Workspace {
   }
 
   /**
-   * Allocates `bytes` bytes and returns their address, a multiple of 64. They stay valid until `reset`. If the reserved
-   * range is too small, reserves a new one at least twice as large. This doubling keeps the total reserved memory
-   * within four times the peak usage.
+   * Allocates `bytes` bytes, which stay valid until `reset`. Returns their address, a multiple of 64.
+   * The workspace grows as needed, to at most about four times its peak usage.
    */
   take(bytes: number): number {
     const whole = Math.ceil(bytes / lineBytes) * lineBytes
@@ -51,7 +50,8 @@ export class Workspace {
   }
 
   /**
-   * Returns the stride for rows of `bytes` bytes. The stride is padded so that adjacent rows use different cache sets.
+   * Returns how many bytes apart to store rows of `bytes` bytes. The result is an odd number of cache lines, so that
+   * adjacent rows do not evict each other from the CPU cache.
    */
   static strideOf(bytes: number): number {
     const lines = Math.ceil(bytes / lineBytes)
@@ -82,8 +82,8 @@ export class Workspace {
   }
 
   /**
-   * Reserves a new range for `take`. This is safe while other threads grow the memory too, because each call gets its
-   * own new pages.
+   * Grows the memory, and makes `take` allocate from the new pages. Threads may do this at the same time: each call
+   * gets different pages.
    */
   #reserve(bytes: number): void {
     this.#start = this.keep(bytes)

@@ -18,10 +18,11 @@ export interface Backward extends Call {
 }
 
 /**
- * Returns the gradients of the inputs, in their order. An undefined or missing entry stands for 0.
+ * Returns the gradients of an operation's inputs, in their order. An undefined or missing entry stands for 0.
  *
- * The gradient of a broadcast input may have the shape of the output: `differentiate.ts` sums this gradient to the
- * shape of the input. `differentiate.ts` also drops the gradients of inputs that do not depend on a trained parameter.
+ * The function can leave two tasks to its caller, `differentiate.ts`:
+ * - summing the gradient of a broadcast input from the output's shape down to the input's shape;
+ * - dropping the gradients of inputs that do not depend on a trained parameter.
  */
 export type Gradient = (at: Backward, ...inputs: Value[]) => readonly (Value | undefined)[]
 

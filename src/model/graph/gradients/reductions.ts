@@ -16,8 +16,8 @@ interface Reduction {
 }
 
 /**
- * Builds the gradient function of a reduction, such as ReduceSum. In the output and output gradient passed to `rule`,
- * the reduced axes are always present with size 1, even if the operation removed them.
+ * Builds the gradient function of a reduction, such as ReduceSum, from the formula `rule`. The formula can ignore
+ * `keepdims`: it always sees the reduced axes as axes of size 1.
  */
 const reduction =
   (rule: (at: Reduction, x: Value) => Value): Gradient =>

@@ -1,4 +1,4 @@
-/** The types of the tables that translate operations of a model file to operations of the builder. */
+/** Shared types for translating the operations of an ONNX file into medoid's own computation graph. */
 import type { Builder } from '../builder.ts'
 import { graphError } from '../errors.ts'
 import type { Call, Value } from '../shapes.ts'

@@ -27,9 +27,11 @@ const lstmCell: Cell = (b, fromInput, fromHidden, [hidden, memory = hidden]) => 
 }
 
 /**
- * One step of a GRU. The gates z (update) and r (reset) are sigmoids. The candidate is n = tanh(xn + r * hn). Here xn
- * is the candidate's part of `fromInput`, and hn its part of `fromHidden`. The new output is (1 - z) * n + z * old
- * output.
+ * One step of a GRU. `fromInput` is split into xz, xr and xn, and `fromHidden` into hz, hr and hn.
+ *
+ *     update gate  z = sigmoid(xz + hz)
+ *     reset gate   r = sigmoid(xr + hr)
+ *     new output   (1 - z) * tanh(xn + r * hn) + z * old output
  */
 const gruCell: Cell = (b, fromInput, fromHidden, [hidden]) => {
   const [xz, xr, xn] = gates(b, fromInput, 3)

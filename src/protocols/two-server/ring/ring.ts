@@ -31,10 +31,11 @@ export interface Ring {
   /** Returns the sum of n rows of d elements, [d]. Row i is multiplied by element i of `weights`. O(n d). */
   weigh(weights: Words, rows: readonly Words[]): Words
   /**
-   * Returns `count` signed sums of each of the n rows, [n][count]. A signed sum adds all elements of a row, each
-   * multiplied by a random sign. A sign is 0 with probability 1/2, and 1 or -1 with probability 1/4 each. Sum j takes
-   * its signs from stream j of `seed`. Each sign uses two bits, starting with the lowest bits: 01 is 1, 10 is -1, and
-   * 00 and 11 are 0. O(n count d) for rows of d elements.
+   * Returns the inner products of each of the n rows with `count` random vectors, [n][count]. O(n count d) for rows of
+   * d elements.
+   *
+   * Random vector j comes from stream j of `seed` (see `expand`). Each of its elements takes two bits of the stream,
+   * lowest bits first: 01 means 1, 10 means -1, and 00 and 11 mean 0.
    */
   project(seed: Uint8Array, count: number, rows: readonly Words[]): Words[]
 }

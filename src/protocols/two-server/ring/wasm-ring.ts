@@ -1,6 +1,6 @@
 /**
- * The ring Z_2^64 in WebAssembly. Vectors are processed in stripes of consecutive elements, so the memory of the
- * WebAssembly module does not grow with the length of the vectors.
+ * Vector arithmetic modulo 2^64 in WebAssembly. Vectors are processed in pieces of fixed size (stripes), so the
+ * module's memory does not grow with their length.
  */
 import { readBuilt } from '../../../util/module-file.ts'
 import { compileModule, createMemory, instantiateModule, type WasmMemory } from '../../../util/webassembly.ts'
@@ -40,8 +40,8 @@ interface Binary {
 }
 
 /**
- * Rows are processed in pieces (stripes) of this many elements, 16 KiB each. Must be a multiple of 16, because signs
- * are packed 16 to a 32-bit word.
+ * Vectors are processed in pieces (stripes) of this many elements, 16 KiB each. Must be a multiple of 16, because
+ * `project` takes the random signs for 16 elements from one 32-bit word.
  */
 const stripeLength = 2048
 const stripeBytes = 8 * stripeLength

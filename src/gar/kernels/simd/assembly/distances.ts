@@ -1,7 +1,6 @@
 /**
- * Computes squared distances in float64, using four partial sums. Within a block, the squared difference at coordinate
- * k is added to sum k % 4. Coordinates left over after the last full group of four go to sum 0. One register holds sums
- * 0 and 1, and another holds sums 2 and 3.
+ * Computes squared distances in float64 with SIMD. Each distance has four partial sums, held in two registers.
+ * The order of the additions must be the one that `Kernels.reduce` specifies.
  */
 import { allFinite, greater, widenLower, widenUpper } from './lanes'
 
@@ -56,7 +55,10 @@ export function addSquaredDistances(wide: usize, count: i32, bytes: usize, strid
   }
 }
 
-/** Adds four squared distances: from rows `a` and `b` to row `c` and the row after `c`. Each row is loaded once. */
+/**
+ * Computes four squared distances at once, so that each row is loaded only once. Let d be the row after `c`.
+ * Adds |a - c|^2 and |a - d|^2 to the two sums at `toA`, and |b - c|^2 and |b - d|^2 to the two sums at `toB`.
+ */
 function addFourPairs(a: usize, b: usize, c: usize, bytes: usize, stride: usize, toA: usize, toB: usize): void {
   let ac01 = f64x2.splat(0), ac23 = ac01, ad01 = ac01, ad23 = ac01
   let bc01 = ac01, bc23 = ac01, bd01 = ac01, bd23 = ac01

@@ -14,7 +14,7 @@ export function widenUpper(x: v128): v128 {
   return f64x2.promote_low_f32x4(i64x2.shuffle(x, x, 1, 1))
 }
 
-/** Loads two float32 values as float64, without a shuffle. */
+/** Loads two consecutive float32 values, and converts them to float64. */
 // @ts-expect-error: decorator
 @inline
 export function loadWide(pointer: usize): v128 {
@@ -29,7 +29,8 @@ export function narrow(lower: v128, upper: v128): v128 {
 }
 
 /**
- * Writes four coordinates to `out`, as float64 if `wide`, else as float32. `k` is their byte offset in a float32 row.
+ * Stores the four float64 values of `lower` and `upper` in the array `out`, starting at index k / 4. `out` is an array
+ * of float64 if `wide` is true, and of float32 otherwise.
  */
 // @ts-expect-error: decorator
 @inline
@@ -60,7 +61,8 @@ export function allFinite(greatest: v128): bool {
 }
 
 /**
- * Returns the maximum of `greatest` and |x| in each lane. `greatest` and the result are encoded as by `withoutSign`.
+ * Updates `greatest`, a running maximum of absolute values in each lane, with `x`. The maximum is kept in the integer
+ * form that `withoutSign` returns.
  */
 // @ts-expect-error: decorator
 @inline

@@ -1,6 +1,7 @@
 /**
- * Sums of rows in float64, in the order of the rows. `rows` is a table of pointers. `bytes` is the size of a float32
- * row in bytes, a multiple of 64. All rows advance together, so that the prefetcher sees one stream for each row.
+ * Adds up vectors (rows) in float64, always from the first row to the last. `rows` is a table of pointers. `bytes` is
+ * the size of a float32 row in bytes, a multiple of 64. Each row is read sequentially, so the processor can prefetch
+ * it.
  */
 import { allFinite, greater, loadWide, narrow, put, widenLower, widenUpper } from './lanes'
 

@@ -4,8 +4,12 @@
  */
 
 /**
- * Writes keystream blocks of 64 bytes to `out`: `blocks` of them, rounded up to a multiple of four. `counter` is the
- * block counter of the first block. The 32 bytes of the key are at `key`, and the nonce is 0, 0, `stream`.
+ * Writes the ChaCha20 keystream to `out`.
+ *
+ * @param key the address of the 32-byte key
+ * @param stream the last 32-bit word of the nonce; the other two words are 0
+ * @param counter the block counter of the first block
+ * @param blocks the number of 64-byte blocks to write; rounded up to a multiple of four
  */
 export function expand(key: usize, stream: i32, counter: i32, blocks: i32, out: usize): void {
   const k0 = v128.load32_splat(key), k1 = v128.load32_splat(key, 4)

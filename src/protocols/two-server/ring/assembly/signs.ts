@@ -4,8 +4,8 @@
  */
 
 /**
- * Unpacks the signs in `words` 32-bit words, and writes each sign to `out` as a 16-bit number. A word has 16 signs.
- * Sign k is 1 if only bit 2k is set, -1 if only bit 2k+1 is set, and otherwise 0.
+ * Unpacks 2-bit signs to 16-bit integers: 01 becomes 1, 10 becomes -1, and 00 and 11 become 0. Reads from the address
+ * `signs`, lowest bits first, and writes to `out`. `words` is the length of the input in 32-bit words.
  */
 export function spread(signs: usize, words: i32, out: usize): void {
   const plusBits = i16x8(1, 1 << 2, 1 << 4, 1 << 6, 1 << 8, 1 << 10, 1 << 12, 1 << 14)
