@@ -118,6 +118,12 @@ export const maxWorkCreditMs: Milliseconds = 2_000
  */
 export const maxReadCostMs: Milliseconds = 1_000
 
+/**
+ * The least processor time that a sender is charged for each MiB. The measured time is too low for large reads, because
+ * it leaves out the work of the kernel and of the garbage collector.
+ */
+export const minCostPerMebibyteMs: Milliseconds = 8
+
 /** The processor time added to every member's budget for each new message, since any member may forward it. */
 export const workPerMessageMs: Milliseconds = 1
 

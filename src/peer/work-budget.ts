@@ -17,6 +17,7 @@ import type { Milliseconds, PeerId } from '../mesh/mesh.ts'
 import {
   maxReadCostMs,
   maxWorkCreditMs,
+  minCostPerMebibyteMs,
   quietAddressAllowance,
   workPerMebibyteMs,
   workPerMessageMs,
@@ -88,7 +89,7 @@ export interface Input {
   readonly destroyed: boolean
   pause(): void
   resume(): void
-  prependListener(event: 'data', listener: () => void): void
+  prependListener(event: 'data', listener: (data: { readonly byteLength: number }) => void): void
 }
 
 /**
@@ -173,7 +174,9 @@ export class WorkBudget {
         socket.resume()
       }
     }
-    socket.prependListener('data', () => this.#measure(charge))
+    socket.prependListener('data', ({ byteLength }) =>
+      this.#measure((costMs) => charge(Math.max(costMs, (byteLength / 2 ** 20) * minCostPerMebibyteMs))),
+    )
     // The first message of the handshake can have arrived already.
     this.#measure(charge)
   }

@@ -1,6 +1,6 @@
 /** The processor time and the memory that a peer can take without breaking a rule of medoid's own protocols. */
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
+import { EventEmitter, once } from 'node:events'
 import { type TestContext, test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { encode } from 'it-length-prefixed'
@@ -59,6 +59,17 @@ test('a new address is served although a flood from eight others has used up the
   const flood = Array.from({ length: 4_000 }, (_, i) => budget.admit(`address ${i % 8}`))
   assert.ok(flood.filter(Boolean).length < 2_100)
   for (let socket = 0; socket < 100; socket++) assert.ok(budget.admit('the address of a joiner'))
+})
+
+test('a sender pays for its bytes even if no time is measured for them', async (t) => {
+  const socket = Object.assign(new EventEmitter(), { destroyed: false, pause: t.mock.fn(), resume() {} })
+  new WorkBudget(noIncome.workPerSecondMs, () => true).watch(socket, () => 'member')
+  await setTimeout(1)
+  assert.equal(socket.pause.mock.callCount(), 0)
+  socket.emit('data', { byteLength: (limits.maxWorkCreditMs / limits.minCostPerMebibyteMs + 1) * 2 ** 20 })
+  await setTimeout(1)
+  socket.destroyed = true
+  assert.ok(socket.pause.mock.callCount() > 0)
 })
 
 test('when strangers have used up their time, their sockets are refused, but a member connects again', async (t) => {
