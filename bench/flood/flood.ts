@@ -76,7 +76,7 @@ function start(data: string, ...origin: readonly string[]): void {
 }
 
 async function reach(step: number) {
-  while (daemons.every(({ exitCode }) => exitCode === null)) {
+  while (daemons.every(({ exitCode, signalCode }) => exitCode === null && signalCode === null)) {
     const now = await status().catch(() => undefined)
     if (now !== undefined && now.step >= step) return now
     await setTimeout(200)

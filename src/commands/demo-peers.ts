@@ -101,7 +101,7 @@ export function startPeer({ peer, origin, colluders, backend }: StartOptions): D
 export async function firstStatus(peer: DemoProcess, signal: AbortSignal): Promise<DaemonStatus> {
   for (;;) {
     signal.throwIfAborted()
-    if (peer.child.exitCode !== null) throw await failureOf(peer)
+    if (peer.child.exitCode !== null || peer.child.signalCode !== null) throw await failureOf(peer)
     const status = await currentStatus(peer)
     if (status !== undefined && status.addresses.length > 0) return status
     await new Promise((resolve) => setTimeout(resolve, 50))
