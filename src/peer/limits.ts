@@ -139,6 +139,12 @@ export const fileAllowance: Allowance = { atOnce: 8, perSecond: 1 / 60 }
 /** The processor time allowed per second for decoding and answering mDNS packets. */
 export const mdnsWorkPerSecondMs: Milliseconds = 20
 
+/** Maximum size of a router's answer under UPnP. The longest answer, its description, has a few KiB. */
+export const maxRouterAnswerBytes = 128 * 1024
+
+/** Maximum number of descriptions that one search for a router fetches. Anybody in the local network can answer. */
+export const maxRouterCandidates = 16
+
 /** The processor time that is charged to an IP address for each socket accepted from it (work-budget.ts). */
 export const workPerSocketMs: Milliseconds = 1
 

@@ -1,12 +1,13 @@
 /** Asks the router to forward this peer's ports, by UPnP. Only `--upnp` loads this module. */
-import { type Gateway, upnpNat } from '@achingbrain/nat-port-mapper'
+import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Milliseconds } from '../../mesh/mesh.ts'
-import { printable } from '../../util/coded-error.ts'
+import { printable, reasonOf } from '../../util/coded-error.ts'
 import { peerError } from '../errors.ts'
 import type { Host } from '../host.ts'
 import { reachOf } from '../reach.ts'
 import { endpointOf, withEndpoint } from './addresses.ts'
 import { componentsOf } from './internals.ts'
+import { addMapping, deleteMapping, findRouter, leaseMs } from './upnp.ts'
 
 /** The time limit for finding the router, and for each request to it. */
 const timeoutMs: Milliseconds = 5_000
@@ -25,29 +26,36 @@ export async function mapPorts(host: Host): Promise<() => Promise<void>> {
     )
   const error = (reason: string) => peerError({ code: 'PEER_NO_PORT_MAPPING', reason: printable(reason) })
   if (own.length === 0) throw error('this peer listens on no IPv4 address of a network')
-  const router = await findRouter()
-  if (router === undefined) throw error('no router with UPnP IGD 2 answered')
-  const release = () => router.stop({ signal: AbortSignal.timeout(timeoutMs) })
-  let refusal = ''
-  for (const address of own)
-    try {
-      const { host: ip, port } = endpointOf(address)
-      const { externalHost, externalPort } = await router.map(port, ip, {
-        signal: AbortSignal.timeout(timeoutMs),
-      })
-      host.forwarded.add(withEndpoint(address, externalHost, externalPort).toString())
-    } catch (cause) {
-      // A router also refuses the addresses that this machine has in other networks.
-      refusal = String(cause)
-    }
-  if (host.forwarded.size > 0) return release
-  await release()
-  throw error(refusal)
+  const results = await Promise.allSettled(own.map((address) => keepMapped(host, address)))
+  const releases = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []))
+  const reasons = results.flatMap((result) => (result.status === 'rejected' ? [reasonOf(result.reason)] : []))
+  if (releases.length === 0) throw error([...new Set(reasons)].join('; '))
+  return async () => {
+    await Promise.allSettled(releases.map((release) => release()))
+  }
 }
 
-async function findRouter(): Promise<Gateway | undefined> {
-  const options = { signal: AbortSignal.timeout(timeoutMs), searchInterval: timeoutMs / 5 }
-  for await (const router of upnpNat({ description: 'medoid' }).findGateways(options))
-    if (router.family === 'IPv4') return router
-  return undefined
+/** Maps the port of `address`, and renews the mapping until the returned function is called. */
+async function keepMapped({ forwarded }: Host, address: Multiaddr): Promise<() => Promise<void>> {
+  const own = endpointOf(address)
+  // A router that has restarted may have another URL, so each renewal searches again.
+  const map = async (wantedPort: number) => {
+    const router = await findRouter(own.host, AbortSignal.timeout(timeoutMs))
+    if (router === undefined) throw new Error('no router with UPnP IGD 2 answered')
+    const { host, port } = await addMapping(router, own, wantedPort, AbortSignal.timeout(timeoutMs))
+    return { router, port, address: withEndpoint(address, host, port).toString() }
+  }
+  let mapping = await map(own.port)
+  forwarded.add(mapping.address)
+  const renew = async () => {
+    const renewed = await map(mapping.port).catch(() => mapping)
+    forwarded.delete(mapping.address)
+    forwarded.add(renewed.address)
+    mapping = renewed
+  }
+  const timer = setInterval(renew, leaseMs / 4).unref()
+  return () => {
+    clearInterval(timer)
+    return deleteMapping(mapping.router, mapping.port, AbortSignal.timeout(timeoutMs))
+  }
 }
