@@ -10,7 +10,7 @@
 import { randomBytes, timingSafeEqual } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import type { AddressInfo, Socket } from 'node:net'
 import { readBuilt } from '../util/module-file.ts'
 import { formatCsv } from './figures.ts'
 import { formatMetrics } from './metrics.ts'
@@ -52,7 +52,10 @@ const headers = {
 }
 
 /** Maximum number of open connections. Each open page uses one of them for its events. */
-const maxConnections = 32
+const maxConnections = 48
+
+/** Maximum number of connections without the token. A new one replaces the oldest, so they cannot block the page. */
+const maxUnprovenSockets = 16
 
 /**
  * Maximum number of bytes that may be queued for a page. A page that falls further behind is disconnected. It then
@@ -66,17 +69,33 @@ const closeMs = 1000
 export async function servePage({ watcher, before }: PageOptions): Promise<PageServer> {
   const token = before?.token ?? randomBytes(16).toString('hex')
   const unfinished = new Set<ServerResponse>()
+  /** The sockets that have not shown the token, the oldest first. */
+  const unproven = new Set<Socket>()
   const server = createServer((request, response) => {
+    for (const [name, value] of Object.entries(headers)) response.setHeader(name, value)
+    const [, given = '', ...path] =
+      URL.parse(request.url ?? '/', 'http://localhost')?.pathname.split(/\/+/) ?? []
+    if (!isLoopback(request.headers.host) || !isSame(given, token)) {
+      response.setHeader('connection', 'close')
+      return refuse(response, 403, 'Use the address that medoid printed, with its token.')
+    }
+    unproven.delete(request.socket)
     unfinished.add(response)
     response.on('close', () => unfinished.delete(response))
-    answer({ request, response, token, watcher }).catch((error: Error) => {
+    answer({ request, response, path, watcher }).catch((error: Error) => {
       if (response.writableEnded) return
       response.statusCode = 500
       response.end(error.message)
     })
   })
   server.maxConnections = maxConnections
+  server.on('connection', (socket) => {
+    unproven.add(socket.on('close', () => unproven.delete(socket)))
+    for (const old of [...unproven].slice(0, -maxUnprovenSockets)) old.destroy()
+  })
   await listen(server, before?.port ?? 0)
+  // `accept` fails when the process has no file descriptor left. This must not end the peer.
+  server.on('error', () => {})
   const { port } = server.address() as AddressInfo
   return {
     port,
@@ -107,15 +126,12 @@ async function listen(server: ReturnType<typeof createServer>, port: number): Pr
 interface Exchange {
   readonly request: IncomingMessage
   readonly response: ServerResponse
-  readonly token: string
+  /** The parts of the path after the token. */
+  readonly path: readonly string[]
   readonly watcher: RunWatcher
 }
 
-async function answer({ request, response, token, watcher }: Exchange): Promise<void> {
-  for (const [name, value] of Object.entries(headers)) response.setHeader(name, value)
-  const [, given = '', ...path] = new URL(request.url ?? '/', 'http://localhost').pathname.split(/\/+/)
-  if (!isLoopback(request.headers.host) || !isSame(given, token))
-    return refuse(response, 403, 'Use the address that medoid printed, with its token.')
+async function answer({ request, response, path, watcher }: Exchange): Promise<void> {
   if (request.method !== 'GET') return refuse(response, 405, 'only GET is answered')
   const [name = '', argument = ''] = path
   const type = files[name || 'index.html']

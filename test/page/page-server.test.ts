@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { get, type IncomingMessage } from 'node:http'
+import { get, type IncomingMessage, Server } from 'node:http'
+import { connect } from 'node:net'
 import { type TestContext, test } from 'node:test'
 import { servePage } from '../../src/page/page-server.ts'
 import { RunRecord } from '../../src/page/run-record.ts'
@@ -42,4 +43,23 @@ test('metrics have the names and the format of Prometheus', async (t) => {
   const text = await response.text()
   assert.match(text, /^# TYPE medoid_step gauge\nmedoid_step\{peer="12D3KooWSample1"\} 40$/m)
   assert.match(text, /^medoid_time_seconds_total\{peer="12D3KooWSample1",activity="compute"\} 5\.2$/m)
+})
+
+test('silent sockets do not block the page', async (t) => {
+  await using page = await serveSample(t)
+  for (let i = 0; i < 100; i++)
+    await once(
+      connect(page.port, '127.0.0.1')
+        .on('error', () => {})
+        .resume(),
+      'connect',
+    )
+  assert.equal(await statusOf(page.url), 200)
+})
+
+test('a connection that cannot be accepted does not end the process', async (t) => {
+  const { mock } = t.mock.method(Server.prototype, 'listen')
+  await using page = await serveSample(t)
+  assert.ok(mock.calls[0]?.result?.emit('error', new Error('accept EMFILE')))
+  assert.equal(await statusOf(page.url), 200)
 })
