@@ -30,7 +30,8 @@ export function lockFile(path: string): FileLock | undefined {
   const file = new (loadSqlite().DatabaseSync)(path)
   try {
     // With its journal in memory, SQLite creates no further files.
-    file.exec('PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE')
+    // EXCLUSIVE would also wait for readers, so two simultaneous attempts could both fail.
+    file.exec('PRAGMA journal_mode = MEMORY; BEGIN IMMEDIATE')
   } catch (error) {
     file.close()
     if (error instanceof Error && 'errcode' in error && error.errcode === busy) return undefined

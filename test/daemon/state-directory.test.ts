@@ -76,6 +76,26 @@ test('of several peers that start at the same moment, one gets the directory', a
   assert.deepEqual(outcomes.map(({ status }) => status).sort(), ['fulfilled', 'rejected', 'rejected'])
 })
 
+test('of two processes that find a stale lock at the same moment, only one gets the directory', async (t) => {
+  const program = `
+    import { takeLock } from '${new URL('../../src/daemon/state-directory.ts', import.meta.url)}'
+    const locks = []
+    process.on('message', (data) => takeLock(data).then((lock) => locks.push(lock) && 'locked', ({ code }) => code).then((text) => process.send(text)))`
+  const rivals = [1, 2].map(() =>
+    spawn(process.execPath, ['--input-type=module', '-e', program], {
+      stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+    }),
+  )
+  t.after(() => rivals.map((rival) => rival.kill()))
+  for (let round = 0; round < 20; round++) {
+    const data = await directory(`race-${round}`)
+    await writeFile(join(data, 'lock'), JSON.stringify({ pid: 4_194_000, host: hostname(), socket: '' }))
+    for (const rival of rivals) rival.send(data)
+    const answers = await Promise.all(rivals.map(async (rival) => (await once(rival, 'message'))[0]))
+    assert.deepEqual(answers.sort(), ['DAEMON_DATA_IN_USE', 'locked'])
+  }
+})
+
 test('the control socket is in the directory, or in a temporary one if the path is too long', async () => {
   const short = await directory('s')
   const lock = await takeLock(short)
