@@ -28,6 +28,7 @@ export function withMomentumAt(
  *
  * A member that restarts or was away loses its momentum, and resumes with m = g. Starting from 0 again would give
  * (1 - beta) * g, which is much shorter than the other members' vectors.
+ * For 1 / (1 - beta) steps after a return, m is the plain mean of the new gradients, which has the least variance.
  *
  * @param beta the momentum coefficient, 0 <= beta < 1. With 0, `gradient` returns plain gradients
  */
@@ -35,16 +36,18 @@ export function withMomentum(learner: Learner, beta: number): Learner {
   if (beta === 0) return learner
   const momentum = new Float32Array(learner.dimension)
   let hasMomentum = false
+  let gradientsSinceReturn = Number.POSITIVE_INFINITY
   return wrapLearner(learner, {
     async gradient(options) {
       const gradient = await learner.gradient(options)
       const isReturning = options.isReturning || (!hasMomentum && options.step > 1)
       hasMomentum = true
+      gradientsSinceReturn = isReturning ? 1 : gradientsSinceReturn + 1
       if (isReturning) {
         momentum.set(gradient)
         return gradient
       }
-      updateMomentum(momentum, beta, gradient)
+      updateMomentum(momentum, Math.min(beta, 1 - 1 / gradientsSinceReturn), gradient)
       // Write to the gradient's array. This avoids allocating another vector in each step.
       gradient.set(momentum)
       return gradient

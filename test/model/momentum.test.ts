@@ -52,3 +52,13 @@ test('a member that returns to a run starts its momentum with its first gradient
   assert.deepEqual(await learner.gradient({ step: 17 }), Float32Array.of(-8))
   assert.deepEqual(await learner.gradient({ step: 18 }), Float32Array.of(-8))
 })
+
+test('after a return, momentum is the mean of the new gradients until their weight has fallen to 1 - beta', async () => {
+  const learner = withMomentum(learnerAt(0), 0.75)
+  const sent: number[] = []
+  for (const [i, gradient] of [12, 0, 0, 0, 0].entries()) {
+    await learner.load(Float32Array.of(gradient))
+    sent.push(...(await learner.gradient({ step: 17 + i })))
+  }
+  assert.deepEqual(sent, [12, 6, 4, 3, 2.25])
+})

@@ -41,7 +41,7 @@ for (const attack of [undefined, 'alie'])
     assert.ok(Math.abs(disturbed.accuracy - calm.accuracy) <= 0.01)
   })
 
-test('25: with momentum 0.9, the tenth gradient after a return is less than twice as long as the longest of the others', async (t) => {
+test('25: with momentum 0.9, the tenth gradient after a return is on average within the range of the others', async (t) => {
   const { records, returns } = await runWithAbsences({
     n: 8,
     steps: shortOrFull(250, 2_000),
@@ -49,18 +49,16 @@ test('25: with momentum 0.9, the tenth gradient after a return is less than twic
     momentum: 0.9,
     attack: undefined,
   })
-  /** The mean length of the returned members' k-th gradients, in units of the longest other gradient. */
-  const ratioOf = (k: number) =>
-    mean(
-      returns.map(({ position, step }) => {
-        const gradients = new Map(records[step + k - 1]?.gradients)
-        const own = Math.hypot(...(gradients.get(position) ?? [Number.NaN]))
-        gradients.delete(position)
-        return own / Math.max(...gradients.values().map((vector) => Math.hypot(...vector)))
-      }),
-    )
-  t.diagnostic(
-    `${returns.length} returns: first ${ratioOf(1)}, tenth ${ratioOf(10)}, fifteenth ${ratioOf(15)}`,
-  )
-  assert.ok(ratioOf(10) > 0.5 && ratioOf(10) < 2)
+  const tenths = returns.map(({ position, step }) => {
+    const gradients = new Map(records[step + 9]?.gradients)
+    const own = Math.hypot(...(gradients.get(position) ?? [Number.NaN]))
+    gradients.delete(position)
+    const others = Array.from(gradients.values(), (vector) => Math.hypot(...vector))
+    return { ofShortest: own / Math.min(...others), ofLongest: own / Math.max(...others) }
+  })
+  const ofShortest = mean(tenths.map((tenth) => tenth.ofShortest))
+  const ofLongest = mean(tenths.map((tenth) => tenth.ofLongest))
+  const within = tenths.filter((tenth) => tenth.ofShortest >= 1 && tenth.ofLongest <= 1).length
+  t.diagnostic(JSON.stringify({ returns: returns.length, within, ofShortest, ofLongest }))
+  assert.ok(ofShortest >= 1 && ofLongest <= 1)
 })
