@@ -18,7 +18,7 @@ import { fetchLatestModel, startTimeoutMs } from './handover.ts'
 import type { ModelSource, StepModel } from './model-source.ts'
 import type { PeerContext } from './open-peer.ts'
 import { publishReserved } from './publish-reserved.ts'
-import { RecoveryRules, type SavedState } from './recovery-rules.ts'
+import { blockSteps, RecoveryRules, type SavedState } from './recovery-rules.ts'
 import { RequestedModels } from './requested-models.ts'
 import { floorUnder, mergeReservations } from './reservation.ts'
 import { checkpointPath, type Membership, readFloor, writeFloor, writeMembership } from './state-directory.ts'
@@ -96,8 +96,9 @@ export async function openRecovery(
   const { firstModel } = kept
   const checkpoint = kept.latest === undefined ? await readCheckpoint(data, shape, run) : undefined
   let saved = kept.latest ?? checkpoint
+  const isNew = saved === undefined && membership.changes !== undefined && !handsOver
   // The swarm may need a new member at once, and the first model would set the others back.
-  if (saved === undefined && membership.changes !== undefined && !handsOver) {
+  if (isNew) {
     tracker.enterPhase('loading', 'receiving the latest model')
     saved = await fetchLatestModel(swarm.plan.dimension, { mesh, fetchFile, f: settings.f, signal })
   }
@@ -112,8 +113,11 @@ export async function openRecovery(
   const modelStep = result === undefined ? latest.step : steps - 1
   let reserved = (await readFloor(data, run)) ?? (membership.hasBegun ? undefined : { floor: 0, changes: 0 })
   if (reserved === undefined) log.warn(...logLineOf(daemonError({ code: 'DAEMON_LOST_FLOOR', data })))
+  // A new member only listens in its first block, to take over a current model. With `catchUp`, the protocol gets it.
+  const listensUntil =
+    isNew && !catchUp && result === undefined ? blockSteps * Math.ceil((modelStep + 1) / blockSteps) : 0
   const rules = createRules(options, {
-    floor: reserved && floorUnder(reserved, changes, modelStep),
+    floor: reserved && Math.max(floorUnder(reserved, changes, modelStep), listensUntil),
     modelStep,
   })
   let { hasBegun } = membership

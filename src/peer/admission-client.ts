@@ -309,7 +309,7 @@ async function askAny<T>(
   try {
     return await ask(targets.find((target) => peerOf(target) === peer) as Multiaddr)
   } catch (error) {
-    // After PEER_KEY_IN_USE, a second request would take the place that the founder has refused to both processes.
+    // Only the founder answers PEER_KEY_IN_USE, and other members would redirect this peer to the founder.
     if (others.length === 0 || signal.aborted || isCodedError(error, 'PEER_KEY_IN_USE')) throw error
     return askAny(host, others, ask, signal).catch((later) => {
       const mayWait = isCodedError(error, 'PEER_NOT_A_MEMBER_YET')

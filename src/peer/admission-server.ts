@@ -235,12 +235,9 @@ export class AdmissionServer {
     // The stream ends without an answer, so the joiner asks again.
     if (this.#isSealed) throw new Error('the roster is not on disk yet')
     const earlier = this.#joiners.get(peer)
-    if (earlier !== undefined && earlier.process !== request.process) {
-      // Two processes use the same key. Nobody knows which one is right, so the founder refuses both.
-      this.#leave(peer, earlier)
-      void sendLast(earlier.stream, keyInUse)
-      return keyInUse
-    }
+    // Another process with this key has answered the probe, so it keeps its place.
+    if (earlier !== undefined && earlier.process !== request.process)
+      return { is: 'refused', code: 'PEER_KEY_IN_USE' }
     const addresses = dialableAddresses(peer, request.addresses, isOnThisMachine(remoteAddr))
     this.#givePlace(peer, { connection, stream, addresses, process: request.process })
     return undefined
@@ -306,8 +303,6 @@ export class AdmissionServer {
     return this.#joiners.size === memberCount(this.#options.roles) - 1
   }
 }
-
-const keyInUse: AdmissionAnswer = { is: 'refused', code: 'PEER_KEY_IN_USE' }
 
 /** The answer to `peer` when the swarm is complete. A removed member gets the roster too, as proof of its removal. */
 function answerFor(swarm: CompleteSwarm, peer: PeerId, changing?: ChangingRoster): AdmissionAnswer {

@@ -68,7 +68,7 @@ export const peerSentences: Sentences<PeerProblem> = {
   PEER_NOT_LISTED: ({ peer, self }) =>
     `The remaining places in the swarm of ${peer} are reserved for listed peers. Ask its founder to list ${self} and to start again.`,
   PEER_KEY_IN_USE: ({ peer, self }) =>
-    `Two processes with the key of ${self} asked ${peer} for admission, and both were refused. Stop the other one, and start this one again.`,
+    `Another process with the key of ${self} already waits for the swarm of ${peer}. Stop that process, or give this peer a new directory with --data.`,
   PEER_OTHER_SWARM: ({ peer }) =>
     `${peer} belongs to another swarm than the one requested. Join through a member of the right one.`,
   PEER_BAD_REQUEST: ({ peer, reason }) =>

@@ -391,18 +391,17 @@ test('a joiner whose connection breaks asks again, and gets its place back', asy
   assert.deepEqual(problems, ['PEER_ADMISSION_LOST'])
 })
 
-test('two processes with the same key are both refused: PEER_KEY_IN_USE', async () => {
+test('a second process with the same key gets PEER_KEY_IN_USE, and the first keeps its place', async () => {
   const { founder, document, server } = await foundSwarm(3)
   const twin = await node()
   const seated = Promise.withResolvers<void>()
   const joined = join(twin.host, joining(founder, document, 3, { onPresent: () => seated.resolve() }))
   await seated.promise
-  const [other] = await Promise.all([
-    ask(twin, founder, document, 'another process'),
-    assert.rejects(joined, { code: 'PEER_KEY_IN_USE' }),
-  ])
+  const other = await ask(twin, founder, document, 'another process')
   assert.match(Buffer.from((await once(other, 'message'))[0].data.subarray()).toString(), /PEER_KEY_IN_USE/)
-  assert.equal(server.isExpected(twin.identity.peer), false)
+  const last = join((await node()).host, joining(founder, document, 3))
+  await server.announce()
+  assert.deepEqual((await joined).signed, (await last).signed)
 })
 
 test('a joiner that sends more than its request loses its place', async () => {

@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { readMembership } from '../../src/daemon/state-directory.ts'
 import { founding, simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
+import { finishIfFull } from './length.ts'
 
 /** Adds a founder that does not run yet, and starts its joiners. */
 async function startJoiners(swarm: VirtualSwarm, count: number) {
@@ -28,7 +29,7 @@ test('18: joiners wait for a founder that starts a minute late, and is killed wh
 
 test('19: a founder signs one roster, even if it is killed before it hands it out, and later loses all but its key', () =>
   simulateDaemons(19, async (swarm) => {
-    const origin = founding({})
+    const origin = founding({ training: { steps: 64 } })
     const founder = await startJoiners(swarm, 3)
     const onlyKey = founder.disk.backUp()
     const runs = () =>
@@ -57,6 +58,8 @@ test('19: a founder signs one roster, even if it is killed before it hands it ou
     founder.start(origin)
     await setTimeout(20_000)
     assert.equal((await runs())[0], undefined, 'one member alone cannot bring a run back')
+    for (const machine of swarm.machines.slice(1, 3)) machine.start()
+    await finishIfFull(swarm)
   }))
 
 test('20: a second process with the key of a joiner is refused, unless the first one has lost its power', () =>
@@ -68,15 +71,40 @@ test('20: a second process with the key of a joiner is refused, unless the first
     founder.start(founding({ n: 3, f: 0, training: { steps: 2 } }))
     await swarm.until(isSeated)
     second.start(founder.invitation)
-    await swarm.until(() => first.life.outcome && second.life.outcome)
-    assert.equal(second.life.outcome, 'PEER_KEY_IN_USE')
+    await swarm.until(() => second.life.outcome)
+    await setTimeout(10_000)
+    assert.deepEqual(
+      [first.life.outcome, second.life.outcome, isSeated()],
+      [undefined, 'PEER_KEY_IN_USE', true],
+    )
 
-    first.start(founder.invitation)
-    await swarm.until(isSeated)
     first.cutPower()
     second.start(founder.invitation)
     await setTimeout(6_000)
     const last = await swarm.add()
     last.start(founder.invitation)
     await swarm.finish([founder, second, last])
+  }))
+
+test('a founder that loses power just after it has handed out the roster continues the same run', () =>
+  simulateDaemons(1, async (swarm) => {
+    const origin = founding({ n: 2, f: 0, training: { steps: 2 } })
+    const founder = await startJoiners(swarm, 1)
+    swarm.at(1).disk.beforeOperation = (_, name) =>
+      name.startsWith('swarm.json') && founder.lives.length === 1 && founder.isPowered && founder.cutPower()
+    founder.start(origin)
+    await swarm.until(() => founder.life.outcome)
+    assert.ok(await readMembership(founder.disk.directory), 'the roster was not on disk')
+    founder.start(origin)
+    await swarm.finish()
+  }))
+
+test('forty joiners that start at the same moment all get a place', () =>
+  simulateDaemons(1, async (swarm) => {
+    const founder = await swarm.add()
+    founder.start(founding({ n: 42 }))
+    await swarm.until(() => founder.status)
+    while (swarm.machines.length <= 40) await swarm.add()
+    for (const joiner of swarm.machines.slice(1)) joiner.start(founder.invitation)
+    await swarm.until(() => founder.status?.doing.includes('41 of 42'), 30_000)
   }))

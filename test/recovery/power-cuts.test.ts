@@ -6,7 +6,7 @@ import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
 import { crashInWrite } from '../virtual/schedule.ts'
 import { deadlineMs, simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 import { classifier, dimension } from './classifier.ts'
-import { shortOrFull } from './length.ts'
+import { finishIfFull, shortOrFull } from './length.ts'
 
 const { saveEverySteps, savedStep, cutStep, nextBlock, steps } = shortOrFull(
   { saveEverySteps: 4, savedStep: 4, cutStep: 7, nextBlock: 9, steps: 12 },
@@ -55,7 +55,7 @@ for (const attack of [undefined, 'sign-flip', 'equivocate', 'silent'])
 
 test('4, 5: two members wait and skip nothing, three go on, and the fourth returns later', () =>
   simulateDaemons(4, async (swarm) => {
-    await gather(swarm, 100_000)
+    await gather(swarm, 390)
     await killAll(swarm)
     const three = swarm.machines.slice(0, 3)
     for (const machine of three.slice(0, 2)) machine.start()
@@ -72,11 +72,12 @@ test('4, 5: two members wait and skip nothing, three go on, and the fourth retur
     await swarm.learnTogether(swarm.machines)
     assert.match(swarm.at(3).life.log, /DAEMON_RETURNED .* the model of the others/)
     assert.ok(swarm.at(3).step <= step + 16)
+    await finishIfFull(swarm)
   }))
 
 test('6, 23: with a silent attacker and floors in two blocks, the honest members meet within three deadlines', () =>
   simulateDaemons(23, async (swarm) => {
-    await swarm.gather({}, 'silent')
+    await swarm.gather({ training: { steps: 24 } }, 'silent')
     await swarm.until(() => swarm.at(0).step === 8)
     for (const machine of swarm.machines.slice(1)) machine.gradientMs = 1_000
     await swarm.until(() => swarm.at(0).step === 9)
@@ -87,6 +88,7 @@ test('6, 23: with a silent attacker and floors in two blocks, the honest members
     }
     await swarm.until(() => swarm.honest.every(({ step }) => step === 17), 3 * deadlineMs)
     await swarm.learnTogether(swarm.honest)
+    await finishIfFull(swarm)
   }))
 
 test('under local-steps, a power cut in the last round does not round the trained model to few bits', () =>

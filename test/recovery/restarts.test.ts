@@ -6,7 +6,7 @@ import { Libp2pMesh } from '../../src/peer/libp2p-mesh.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { systemError } from '../virtual/process.ts'
 import { deadlineMs, simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
-import { shortOrFull } from './length.ts'
+import { finishIfFull, shortOrFull } from './length.ts'
 
 /** Waits until `machine` logs its return and publishes. This may take two blocks from when it hears the others. */
 async function assertReturn(swarm: VirtualSwarm, machine: Machine): Promise<void> {
@@ -23,16 +23,16 @@ async function assertReturn(swarm: VirtualSwarm, machine: Machine): Promise<void
   await swarm.learnTogether(swarm.machines)
 }
 
-/** The steps of `machine` that took as long as a deadline. */
+/** The steps of `machine`, each once for every deadline that it lasted. */
 function slowSteps({ life: { gradients } }: Machine): number[] {
-  return gradients
-    .filter(({ atMs }, i) => (gradients[i + 1]?.atMs ?? 0) - atMs >= deadlineMs)
-    .map(({ step }) => step)
+  return gradients.flatMap(({ step, atMs }, i) =>
+    Array<number>(Math.floor(((gradients[i + 1]?.atMs ?? atMs) - atMs) / deadlineMs)).fill(step),
+  )
 }
 
 test('1: a member that is killed again and again returns each time, and nobody waits for a deadline', () =>
   simulateDaemons(1, async (swarm) => {
-    await swarm.learnTogether(await swarm.gather({ n: 5 }))
+    await swarm.learnTogether(await swarm.gather({ n: 5, training: { steps: 850 } }))
     for (const machine of swarm.machines) machine.gradientMs = 300
     for (let kills = shortOrFull(2, 50); kills > 0; kills--) {
       await setTimeout(2_400 * swarm.random.uniform())
@@ -41,28 +41,35 @@ test('1: a member that is killed again and again returns each time, and nobody w
       await assertReturn(swarm, swarm.at(4))
     }
     assert.deepEqual(swarm.machines.slice(0, 4).flatMap(slowSteps), [])
+    await finishIfFull(swarm)
   }))
 
 test('2, 25: a member that has slept returns, and starts its momentum anew', () =>
   simulateDaemons(2, async (swarm) => {
-    await swarm.learnTogether(await swarm.gather({ training: { momentum: 0.9 } }))
+    await swarm.learnTogether(await swarm.gather({ n: 5, training: { momentum: 0.9, steps: 700 } }))
     const { life } = swarm.at(3)
+    const sleptAt = swarm.at(0).step
     life.process.sleep()
     await setTimeout(shortOrFull(5_500, 60_000))
     const { step } = swarm.at(0)
     life.process.wake()
     await assertReturn(swarm, swarm.at(3))
-    assert.ok(slowSteps(swarm.at(0)).length <= 2, 'after two missed deadlines, nobody waits for the sleeper')
+    // A stopped process looks like a slow one. So the others wait for it in `missLimit` exchanges, and never again.
+    for (const other of swarm.machines.toSpliced(3, 1)) {
+      const waits = slowSteps(other)
+      assert.ok(waits.length === 2 && waits.every((slow) => slow <= sleptAt + 1), `waited in steps ${waits}`)
+    }
     const first = life.gradients.find((gradient) => gradient.step > step)
     const sent = life.signed.find((message) => message.step === first?.step)
     assert.ok(first && sent)
     const [m = 0] = new Float32Array(sent.payload.buffer)
     assert.ok(Math.abs(m - (Number(first.model[0]) - 1)) < 5 * swarm.noise, `${m} is not the plain gradient`)
+    await finishIfFull(swarm)
   }))
 
 test('13: a member whose directory was put back from a copy notices this, and takes part again', () =>
   simulateDaemons(13, async (swarm) => {
-    await swarm.gather({})
+    await swarm.gather({ training: { steps: 340 } })
     const machine = swarm.at(3)
     await swarm.until(() => machine.step >= shortOrFull(2, 100))
     const copy = machine.disk.backUp()
@@ -72,6 +79,23 @@ test('13: a member whose directory was put back from a copy notices this, and ta
     machine.start()
     await assertReturn(swarm, machine)
     assert.match(machine.life.log, /DAEMON_OLD_STATE/)
+    await finishIfFull(swarm)
+  }))
+
+test('14: a second process on a copy of a directory ends within two blocks, and the members go on', () =>
+  simulateDaemons(14, async (swarm) => {
+    const members = await swarm.gather({ training: { steps: 32 } })
+    await swarm.learnTogether(members)
+    for (const machine of members) machine.gradientMs = 1_000
+    const second = await swarm.add()
+    second.disk.restore(swarm.at(3).disk.backUp())
+    const { step } = swarm.at(0)
+    second.start()
+    await swarm.until(() => second.life.outcome)
+    assert.equal(second.life.outcome, 'DAEMON_KEY_IN_USE')
+    assert.ok(swarm.at(0).step <= step + 16)
+    await swarm.learnTogether(members)
+    await finishIfFull(swarm, members)
   }))
 
 const damages: Record<string, (content: Buffer) => Buffer | undefined> = {
@@ -86,7 +110,11 @@ const damages: Record<string, (content: Buffer) => Buffer | undefined> = {
 
 test('15: each damaged file is made up for, or named together with a command', () =>
   simulateDaemons(15, async (swarm) => {
-    await swarm.gather({ agreement: { protocol: 'local-steps:local=1' }, saveEverySteps: 1 })
+    await swarm.gather({
+      agreement: { protocol: 'local-steps:local=1' },
+      saveEverySteps: 1,
+      training: { steps: 40 },
+    })
     for (const machine of swarm.machines) machine.gradientMs = 1_500
     const machine = swarm.at(3)
     await swarm.until(() => machine.step >= 2)
@@ -116,11 +144,12 @@ test('15: each damaged file is made up for, or named together with a command', (
       assert.match(machine.life.log, /DAEMON_LOST_FLOOR .*floor\.json.* medoid members/)
       assert.ok(Number(machine.life.gradients[0]?.model[0]) > 0.1, 'it has the model of the others')
     }
+    await finishIfFull(swarm)
   }))
 
 test('16: a member that cannot reserve a block publishes nothing of it, and returns when there is room', () =>
   simulateDaemons(16, async (swarm) => {
-    await swarm.learnTogether(await swarm.gather({}))
+    await swarm.learnTogether(await swarm.gather({ training: { steps: 48 } }))
     const machine = swarm.at(3)
     machine.disk.beforeOperation = (operation, name) => {
       if (operation === 'write') throw systemError('ENOSPC', name)
@@ -130,6 +159,7 @@ test('16: a member that cannot reserve a block publishes nothing of it, and retu
     machine.disk.beforeOperation = () => {}
     machine.start()
     await assertReturn(swarm, machine)
+    await finishIfFull(swarm)
   }))
 
 test('22: an attacker that claims a far step moves nobody, and a restart skips at most two blocks', (t) =>
@@ -144,7 +174,7 @@ test('22: an attacker that claims a far step moves nobody, and a restart skips a
       return publish.call(this, tag, payload, options)
     }
     t.mock.method(Libp2pMesh.prototype, 'publish', lure)
-    await swarm.gather({}, 'sign-flip')
+    await swarm.gather({ training: { steps: 64 } }, 'sign-flip')
     await swarm.until(() => claims.mock.callCount() >= 2)
     assert.ok(swarm.honest.every(({ step }) => step <= 3))
     for (const machine of swarm.honest) {
@@ -154,6 +184,7 @@ test('22: an attacker that claims a far step moves nobody, and a restart skips a
       await swarm.learnTogether(swarm.honest)
       assert.ok(machine.step <= step + 16, `from step ${step} to ${machine.step}`)
     }
+    await finishIfFull(swarm)
   }))
 
 test('26: under btard, a restarted member is refused before it listens or dials', () =>

@@ -5,6 +5,7 @@ import { setTimeout } from 'node:timers/promises'
 import type { Machine } from '../virtual/machine.ts'
 import { replace, returningSwarms } from '../virtual/schedule.ts'
 import { deadlineMs, simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
+import { finishIfFull } from './length.ts'
 
 const digestsOf = (machines: readonly Machine[]) =>
   new Set(machines.map(({ status }) => status?.roster?.digest))
@@ -18,7 +19,7 @@ async function vote(machines: readonly Machine[], ...words: string[]): Promise<s
 
 /** Starts a swarm with slow steps, so that waiting costs little CPU. */
 async function gatherSlow(swarm: VirtualSwarm, n: number): Promise<Machine[]> {
-  const machines = await swarm.gather({ n })
+  const machines = await swarm.gather({ n, training: { steps: 32 } })
   await swarm.learnTogether(machines)
   for (const machine of machines) machine.gradientMs = 1_000
   return machines
@@ -38,14 +39,21 @@ test('7, 21: eight members lose their founder and another member, stall, and rep
     const lost = members.splice(0, 2)
     for (const machine of lost) machine.kill()
     await swarm.until(() => members.every(({ status }) => status?.stalled))
+    for (const { id } of lost) assert.match(swarm.at(2).life.log, new RegExp(`DAEMON_STALLED .*${id}`))
     for (const { id } of lost) {
       const successor = await startCandidate(swarm, swarm.at(2))
       assert.match(await vote(members.slice(0, 4), 'replace', id, successor.id), /4 of 5 members want this/)
       assert.match(await vote(members.slice(4, 5), 'replace', id, successor.id), /^decided/m)
+      const endOfBlock = 8 * Math.ceil(swarm.at(2).step / 8)
       members.push(successor)
       await swarm.learnTogether(members, members.length === 7 ? 3 * deadlineMs : undefined)
       assert.ok(Number(successor.life.gradients[0]?.model[0]) > 0.05, 'it does not bring the first model')
+      assert.ok(
+        successor.life.signed.every(({ step }) => step > endOfBlock),
+        'it is silent in its first block',
+      )
     }
+    await finishIfFull(swarm, members)
   }))
 
 test('8: neither half of a severed swarm learns, and afterwards both have the change that one of them decided', () =>
@@ -64,6 +72,7 @@ test('8: neither half of a severed swarm learns, and afterwards both have the ch
     heal()
     await swarm.learnTogether(staying, 2 * deadlineMs)
     assert.equal(digestsOf(staying).size, 1)
+    await finishIfFull(swarm, staying)
   }))
 
 test('9: two replacements of one member that are decided at once let both successors in', () =>
@@ -75,6 +84,22 @@ test('9: two replacements of one member that are decided at once let both succes
     await Promise.all(successors.map(({ id }, i) => vote([swarm.at(i)], 'replace', out, id)))
     await swarm.learnTogether([...members, ...successors])
     assert.equal(digestsOf([...members, ...successors]).size, 1)
+    await finishIfFull(swarm, [...members, ...successors])
+  }))
+
+test('10, 11: among eight, one operator removes an equivocator and f stays, but cannot remove an honest member', () =>
+  simulateDaemons(10, async (swarm) => {
+    await swarm.gather({ n: 8, training: { steps: 16 } }, 'equivocate')
+    for (const machine of swarm.machines) machine.gradientMs = 1_000
+    const findWitness = () => swarm.honest.find(({ status }) => status?.roster?.equivocators.length)
+    await swarm.until(findWitness)
+    assert.match(await swarm.at(0).members('remove', swarm.at(1).id), /1 of 5 members want this/)
+    assert.match(`${await findWitness()?.members('remove', swarm.at(7).id)}`, /^decided/m)
+    await swarm.until(() => swarm.at(7).life.outcome)
+    assert.equal(swarm.at(7).life.outcome, 'DAEMON_REMOVED')
+    await swarm.learnTogether(swarm.honest)
+    for (const { status } of swarm.honest) assert.deepEqual([status?.swarm.n, status?.swarm.f], [7, 1])
+    await finishIfFull(swarm)
   }))
 
 for (const protocol of ['learn', 'local-steps', 'local-steps-every'] as const) {

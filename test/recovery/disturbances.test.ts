@@ -1,0 +1,41 @@
+/** Disturbances that must not end a process or slow a swarm for long. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { setTimeout } from 'node:timers/promises'
+import { systemError } from '../virtual/process.ts'
+import { simulateDaemons } from '../virtual/swarm.ts'
+
+test('a member whose connections are reset for three seconds takes part again', (t) =>
+  simulateDaemons(1, async (swarm) => {
+    const { mock } = t.mock.method(swarm.network, 'connect')
+    await swarm.learnTogether(await swarm.gather({ synchrony: { deadlineMs: 'auto' } }))
+    for (const machine of swarm.machines) machine.gradientMs = 300
+    const victim = swarm.at(2)
+    for (let ms = 0; ms < 3_000; ms += await setTimeout(10, 10))
+      for (const { result: socket } of mock.calls)
+        if ([socket, socket?.other].some((end) => end?.remoteAddress === victim.ip))
+          socket?.fail('ECONNRESET')
+    assert.ok(swarm.at(0).step > victim.step + 4, 'the others are ahead by more than the window')
+    await swarm.learnTogether(swarm.machines, 10_000)
+  }))
+
+test('with the default deadline, an attacker that is always 9 s late does not cost 9 s in each step', () =>
+  simulateDaemons(1, async (swarm) => {
+    await swarm.gather({ synchrony: { deadlineMs: 'auto' } }, 'delay:ms=9000')
+    await swarm.until(() => swarm.at(0).step >= 10)
+    await swarm.until(() => swarm.at(0).step >= 30, 9_000)
+  }))
+
+test('a peer trains on while its disk has no room for the model, and saves the result when there is room', () =>
+  simulateDaemons(1, async (swarm) => {
+    await swarm.gather({ n: 1, f: 0, saveEverySteps: 5, training: { steps: 20 } })
+    const machine = swarm.at(0)
+    machine.disk.beforeOperation = (operation, name) => {
+      if (operation === 'write' && name.includes('.safetensors')) throw systemError('ENOSPC', name)
+    }
+    await setTimeout(60_000)
+    assert.deepEqual([machine.step, machine.life.outcome], [20, undefined])
+    assert.match(machine.life.log, /DAEMON_MODEL_NOT_SAVED/)
+    machine.disk.beforeOperation = () => {}
+    await swarm.finish()
+  }))
