@@ -2,6 +2,7 @@
  * Decides whether a peer keeps the members' vectors on disk. The choice does not affect the messages, so each peer
  * makes it independently.
  */
+import { modelTag } from '../protocols/tags.ts'
 import { formatBytes } from '../util/format-bytes.ts'
 import type { ResolvedSwarm } from './resolve-swarm.ts'
 
@@ -51,10 +52,19 @@ export function streamingWarning(
     ((window + 2) * protocol.cost(plan, Math.max(1, steps - 1)).bytes) / Math.max(1, plan.n - 1)
   // Beside the messages of ordinary steps: positions, the closing exchanges, and files that are not freed yet.
   const needed = inWindow + 3 * exchangeBytes(swarm)
-  // Attackers can fill their share of the window in both directions, and keep old positions by asking for them.
-  const filled = plan.f * (2 * window + 1) * protocol.maxTraffic(plan, steps).bytes
-  const pinned = plan.f > 0 && protocol.catchUp ? (window + 1) * exchangeBytes(swarm) : 0
-  const underAttack = needed + filled + pinned
+  const underAttack = needed + plan.f * attackerBytes(swarm)
   if (freeDisk >= underAttack) return undefined
   return `the vectors of members need about ${formatBytes(needed)} of disk, or ${formatBytes(underAttack)} under attack, and ${formatBytes(freeDisk)} are free. Make room`
+}
+
+/** The disk space that one attacker can take in addition to the space of an honest member. */
+function attackerBytes(swarm: ResolvedSwarm): number {
+  const { protocol, plan, window, settings } = swarm
+  const { steps } = settings.training
+  const { bytes } = protocol.maxTraffic(plan, steps)
+  const prefetched = protocol.describe(plan, [])(modelTag(steps))?.maxPrefetched
+  if (prefetched === undefined) return window * bytes
+  const earlyUpdates = (window * protocol.cost(plan, 1).bytes) / Math.max(1, plan.n * (plan.n - 1))
+  // Models that nobody needs, as many that the agreements use, and one old position of each member.
+  return earlyUpdates + 2 * prefetched * 4 * plan.dimension + exchangeBytes(swarm)
 }

@@ -158,6 +158,12 @@ export interface TagDescription {
    * @default false
    */
   readonly isPublic?: boolean
+  /**
+   * How many payloads of one member a mesh with `scratch` fetches before the protocol listens for their step. All tags
+   * with such a limit count together.
+   * @default no limit
+   */
+  readonly maxPrefetched?: number
 }
 
 export type DescribeTag = (tag: Tag) => TagDescription | undefined

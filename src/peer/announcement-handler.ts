@@ -158,7 +158,7 @@ export class AnnouncementHandler {
     if (isForAll) publications.add(publication)
     if (inline !== undefined && hashes !== undefined)
       this.#deliver(publication, { bytes: copyBytes(inline), hashes })
-    else this.#deliverWhenFetched(publication, fetcher.fetch(envelope, relay))
+    else this.#deliverWhenFetched(publication, fetcher.fetchAnnounced(envelope, relay))
     if (isForAll && via !== 'gossip') this.#options.relay(publication)
   }
 

@@ -16,6 +16,7 @@ import type { Scratch } from '../util/stored.ts'
 import { firstPauseMs, lastPauseMs, maxOpenRequests, type WireLimits } from './limits.ts'
 import type { MemberStreams } from './member-streams.ts'
 import { type Payload, type StepMemory, Transfer } from './payload.ts'
+import { PrefetchLimit } from './prefetch-limit.ts'
 import type { Presence } from './presence.ts'
 import { pull, RequestLimiter, type RequestOutcome } from './pull-client.ts'
 import type { PullMeter, PullRates } from './pull-rates.ts'
@@ -40,6 +41,7 @@ export interface FetcherOptions {
 }
 
 export class Fetcher {
+  readonly prefetchLimit = new PrefetchLimit()
   readonly #options: FetcherOptions
   readonly #limiter = new RequestLimiter(maxOpenRequests)
   readonly #steps = new Map<Step, AbortController>()
@@ -74,6 +76,14 @@ export class Fetcher {
     })
   }
 
+  /** Like `fetch`, for a payload that this peer has not asked for. It may have to wait (prefetch-limit.ts). */
+  async fetchAnnounced(envelope: Envelope, relay: PeerId): Promise<Payload> {
+    const { from, tag } = envelope
+    const limit = this.#options.scratch && this.#options.describe(tag)?.maxPrefetched
+    if (limit !== undefined) await this.prefetchLimit.waitForRoom(from, tag, limit, this.#signalOf(tag.step))
+    return this.fetch(envelope, relay)
+  }
+
   /** Stops fetching payloads for steps before `step`, and releases the memory of these steps. */
   forgetBefore(step: Step): void {
     for (const [old, controller] of this.#steps) {
@@ -81,6 +91,7 @@ export class Fetcher {
       this.#steps.delete(old)
       controller.abort(new Error('the step is over'))
     }
+    this.prefetchLimit.forgetBefore(step)
     this.#options.memory.forgetBefore(step)
   }
 

@@ -179,6 +179,7 @@ export class Libp2pMesh implements Mesh {
   }
 
   listen(pattern: TagPattern, options: { readonly signal: AbortSignal }): AsyncIterable<Delivery> {
+    if (this.scratch !== undefined) this.#parts.fetcher.prefetchLimit.want(pattern)
     return this.#parts.inbox.listen(pattern, options)
   }
 
@@ -310,7 +311,8 @@ export class Libp2pMesh implements Mesh {
       return isInWindow() ? publisher.publishAnswer(tag, answer) : undefined
     })
     if (publication === undefined) return undefined
-    allowReading(publication, asker)
+    if (answer instanceof Uint8Array) allowReading(publication, asker)
+    else this.#parts.publications.replaceAnswer(publication, asker)
     return announcementOf(publication, this.#wire.inlineLimit)
   }
 

@@ -20,7 +20,7 @@ export interface Payload {
   /** The content of the payload, in a file or in memory. Memory is aligned to 8 bytes. */
   readonly bytes: Content
   readonly hashes: ChunkHashes
-  /** Whether the memory of `bytes` may have been reused for another payload. Absent if this memory is never reused. */
+  /** Whether this peer has discarded the payload. Its memory may then hold another payload. */
   readonly isForgotten?: () => boolean
 }
 

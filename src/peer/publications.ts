@@ -70,6 +70,27 @@ export class PublicationStore {
     return publications.find(({ envelope }) => sameBytes(envelope.digest, digest))
   }
 
+  /**
+   * Lets `asker` read `answer` instead of earlier answers whose tags differ only in the step. An answer without readers
+   * is forgotten. Otherwise a member could keep a file for each step of the window on disk, just by asking.
+   */
+  replaceAnswer(answer: Publication, asker: PeerId): void {
+    if (answer.readers === 'all') return
+    const { from, tag, digest } = answer.envelope
+    for (const [step, ofStep] of this.#steps) {
+      const key = keyOf(from, { ...tag, step })
+      const earlier = ofStep.get(key) ?? []
+      for (const { readers } of earlier) if (readers !== 'all') readers.delete(asker)
+      ofStep.set(
+        key,
+        earlier.filter(({ readers }) => readers === 'all' || readers.size > 0),
+      )
+    }
+    const known = this.find(from, tag, digest)
+    allowReading(known ?? answer, asker)
+    if (known === undefined) this.add(answer)
+  }
+
   /** The publications that all members may read, grouped by step. The steps are not sorted. */
   *forAll(): Generator<Publication, void> {
     for (const ofStep of this.#steps.values())
@@ -138,11 +159,14 @@ export class Publisher {
     const known = publications.find(self, tag, digest)
     if (known !== undefined) return known
     const envelope = { rosterDigest, from: self, tag, digest, byteLength: bytes.byteLength }
+    // A slow pull must not keep the file of a forgotten publication on disk.
+    const isForgotten = () =>
+      !(bytes instanceof Uint8Array) && publications.find(self, tag, digest) === undefined
     const publication: Publication = {
       envelope,
       signed: signEnvelope(envelope, sign),
       readers: describe(tag)?.audience === 'all' ? 'all' : new Set<PeerId>(),
-      payload: { bytes, hashes },
+      payload: { bytes, hashes, isForgotten },
     }
     publications.add(publication)
     return publication

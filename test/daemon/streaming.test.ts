@@ -12,8 +12,8 @@ test('large models stream by default, and a peer warns if they cannot', () => {
   assert.equal(isStreaming(swarmOf(4e6), {}), true)
   assert.equal(isStreaming(swarmOf(3e6), {}), false)
   assert.equal(isStreaming(swarmOf(4e6), { stream: false }), false)
-  assert.equal(streamingWarning(swarmOf(1e8), {}, 1e11), undefined)
-  assert.match(`${streamingWarning(swarmOf(1e8), {}, 3e10)}`, /under attack.*Make room/)
+  assert.equal(streamingWarning(swarmOf(1e8), {}, 3e10), undefined)
+  assert.match(`${streamingWarning(swarmOf(1e8), {}, 15e9)}`, /under attack.*Make room/)
   assert.match(`${streamingWarning(swarmOf(1e8, 'monna'), {}, 1e11)}`, /monna.* cannot stream/)
 })
 

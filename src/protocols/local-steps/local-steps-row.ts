@@ -46,7 +46,7 @@ export const localStepsRow = protocolRow(
         assessUnlessReliable(plan, () =>
           assessLocalSteps(plan, halvings, { every, exchanges: exchangesOf(plan) }),
         ),
-      describe: (plan) => describeLocalSteps(plan, bits, exchangesOf(plan)),
+      describe: (plan) => describeLocalSteps(plan, bits, exchangesOf(plan), every),
       maxTraffic: (plan) => ({
         messages: 1 + exchangesOf(plan),
         bytes: updateBytes(plan.dimension, bits) + 4 * plan.dimension * exchangesOf(plan),
@@ -92,12 +92,19 @@ function assessLocalSteps(
   return { standing: 'proven', sentence, phases }
 }
 
-function describeLocalSteps({ dimension }: ProtocolPlan, bits: Bits, exchanges: number): DescribeTag {
+function describeLocalSteps(
+  { dimension }: ProtocolPlan,
+  bits: Bits,
+  exchanges: number,
+  every: number,
+): DescribeTag {
   const length = updateBytes(dimension, bits)
   const update: TagDescription = { maxBytes: length, codec: fixedBytes(length), audience: 'all' }
   const vector = { maxBytes: 4 * dimension, codec: f32(dimension) }
-  const position: TagDescription = { ...vector, audience: 'recipients', isPublic: true }
-  const model: TagDescription = { ...vector, audience: 'all' }
+  const position: TagDescription = { ...vector, audience: 'recipients', isPublic: true, maxPrefetched: 0 }
+  // The closing agreement counts twice, because members repeat it in a later step after an interruption.
+  const agreementsInWindow = 2 + (every > 0 ? Math.ceil((2 * updateWindow + 1) / every) : 0)
+  const model: TagDescription = { ...vector, audience: 'all', maxPrefetched: agreementsInWindow * exchanges }
   const modelOrEmpty: TagDescription = { ...model, codec: bytes }
   return (tag) => {
     const { phase, kind, round, origin, part } = tag
