@@ -1,4 +1,4 @@
-/** Data files: NumPy, IDX, CSV and Parquet, also compressed, and the vectors of `medoid aggregate`. */
+/** Data files: NumPy, IDX, CSV and Parquet, also compressed, pictures, and the vectors of `medoid aggregate`. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -6,6 +6,7 @@ import { Readable } from 'node:stream'
 import { readVectors } from '../../../src/commands/vector-input.ts'
 import { openArrays } from '../../../src/data/array-file.ts'
 import { openTable } from '../../../src/data/open-table.ts'
+import { decodePicture } from '../../../src/data/pictures.ts'
 import { oneOf, refusing } from '../target.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'medoid-fuzz-'))
@@ -38,4 +39,5 @@ export const fuzz = oneOf(
   refusing(readArrays),
   refusing(readTable),
   refusing((bytes) => readVectors({ name: 'input', chunks: Readable.from([bytes]) })),
+  refusing((bytes) => decodePicture(asFile(bytes), { height: 2, width: 2, channels: 3 })),
 )

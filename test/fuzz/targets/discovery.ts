@@ -1,8 +1,9 @@
-/** Packets of mDNS, and the binary addresses of hole punching and dial-backs. Nothing is sent beyond loopback. */
+/** Packets of mDNS, answers of UPnP, and the binary addresses of hole punching and dial-backs. Nothing is sent beyond loopback. */
 import assert from 'node:assert/strict'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { dialableAddresses } from '../../../src/peer/admission-frames.ts'
 import { endpointOf, transportFor, withEndpoint } from '../../../src/peer/network/addresses.ts'
+import { decodeDescription, decodeMapping, decodeSearchAnswer } from '../../../src/peer/network/upnp.ts'
 import { loopbackMdns } from '../../peer/network/loopback-mdns.ts'
 import { oneOf } from '../target.ts'
 
@@ -23,9 +24,30 @@ function dialBack(bytes: Buffer): boolean {
   return true
 }
 
-export const fuzz = oneOf((bytes) => {
-  const found = mdns.receive(bytes)
-  return (
-    found !== undefined && dialableAddresses(`${found.id}`, found.multiaddrs.map(String), false).length > 0
-  )
-}, dialBack)
+const router = new URL('http://127.0.0.9:5000/description.xml')
+
+/** Whatever a device answers, requests go only to this device. */
+function isAtRouter(url: URL | undefined): boolean {
+  assert.match((url ?? router).origin, /^http:\/\/127\.0\.0\.9(?::\d+)?$/)
+  return url !== undefined
+}
+
+/** An accepted mapping must be a valid address. */
+function mapping(bytes: Buffer): boolean {
+  const mapped = decodeMapping(bytes.toString('latin1'))
+  if (mapped !== undefined) multiaddr(`/ip4/${mapped.host}/tcp/${mapped.port}`)
+  return mapped !== undefined
+}
+
+export const fuzz = oneOf(
+  (bytes) => {
+    const found = mdns.receive(bytes)
+    return (
+      found !== undefined && dialableAddresses(`${found.id}`, found.multiaddrs.map(String), false).length > 0
+    )
+  },
+  dialBack,
+  (bytes) => isAtRouter(decodeSearchAnswer(bytes.toString('latin1'), router.hostname)),
+  (bytes) => isAtRouter(decodeDescription(bytes.toString('latin1'), router)),
+  mapping,
+)

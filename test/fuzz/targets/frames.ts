@@ -1,6 +1,7 @@
 /** The binary frames of members and strangers. An accepted frame must have only one encoding. */
 import assert from 'node:assert/strict'
 import { createSecretKey } from 'node:crypto'
+import { decodeModel } from '../../../src/daemon/handover.ts'
 import {
   decodeAnnouncement,
   encodeAnnouncement,
@@ -71,4 +72,6 @@ export const fuzz = oneOf(
   inPieces(FrameCheck),
   (bytes) => new FrameUsage().add(bytes, strangerAllowance, 0) === undefined,
   controlMessage,
+  (bytes) => datagram.decodeDatagramKey(bytes) !== undefined,
+  (bytes) => decodeModel(Uint8Array.from(bytes), 2) !== undefined,
 )
