@@ -129,7 +129,8 @@ test('a sweep whose reader exits after one line ends with all its processes, and
 })
 
 test('a result of more than 64 KiB reaches a slow reader completely', async () => {
-  const vector = Array.from({ length: 20_000 }, (_, i) => i + 0.5)
+  // The pipes of Node.js are sockets, which buffer about 200 KiB.
+  const vector = Array.from({ length: 200_000 }, (_, i) => i + 0.5)
   const child = spawn(process.execPath, [cli, 'aggregate', '--rule', 'median', '--f', '0'], {
     stdio: ['pipe', 'pipe', 'inherit'],
   })

@@ -59,7 +59,7 @@ test('a swarm in which too few answer says so, and goes on by itself when they r
   await asleep(peers[2], () => asleep(peers[3], () => waitForStatus(first, ({ stalled }) => stalled)))
   for (const peer of peers) await peer.succeeds()
   const stalls = peers[0]?.errors.match(
-    /DAEMON_STALLED Step \d+ is stalled: fewer than 3 members answer\. Missing: .*/g,
+    /DAEMON_STALLED Step \d+ is stalled: fewer than 3 members answer\. Missing: 12D3.*/g,
   )
   assert.equal(stalls?.length, 1, peers[0]?.errors)
   assert.equal((await readReport(first)).step, steps)
