@@ -34,6 +34,9 @@ function readOptions() {
 const options = readOptions()
 const protocolOf = (seed: number) => options.protocol ?? swarmNames[seed % swarmNames.length] ?? 'learn'
 
+/** A schedule takes seconds. After this much real time, it is in an endless loop. */
+const maxScheduleMs = 600_000
+
 /** A child process that plays one schedule after another. If it crashes, its schedule counts as violated. */
 function startPlayer() {
   const child = fork(import.meta.filename, process.argv.slice(2))
@@ -43,7 +46,11 @@ function startPlayer() {
   return {
     play: (seed: number) =>
       new Promise<Outcome>((resolve) => {
-        settle = resolve
+        const limit = setTimeout(() => child.kill('SIGKILL'), maxScheduleMs)
+        settle = (outcome) => {
+          clearTimeout(limit)
+          resolve(outcome)
+        }
         child.send(seed)
       }),
     stop: () => child.connected && child.disconnect(),

@@ -31,6 +31,7 @@ import { answerPunches } from './network/hole-punch.ts'
 import { Links } from './network/links.ts'
 import { Relay } from './network/relay.ts'
 import { webSockets } from './network/websocket-transport.ts'
+import { averagePingsMonotonically } from './ping-timeout.ts'
 import { ownAddresses } from './reach.ts'
 import { type Bytes, SocketMeter } from './traffic.ts'
 import { gatherWrites, quietLogging, skipProtocolRecords } from './tuning.ts'
@@ -202,6 +203,7 @@ async function createNode(
     },
   })
   skipProtocolRecords(node)
+  averagePingsMonotonically(node)
   node.addEventListener('connection:open', ({ detail }) => gatherWrites(detail))
   return node
 }

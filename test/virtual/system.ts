@@ -91,7 +91,7 @@ function replaceTime(replace: Replace): void {
   replace(process, 'threadCpuUsage', () => ({ user: 0, system: 0 }))
   for (const kind of ['Timeout', 'Interval', 'Immediate']) {
     replace(globalThis, `set${kind}`, (process, run: (...args: unknown[]) => void, ...args: unknown[]) => {
-      const ms = kind === 'Immediate' ? 0.01 : Math.max(1, Number(args.shift() ?? 0))
+      const ms = kind === 'Immediate' ? 0.01 : Math.max(1, Number(args.shift()) || 0)
       return new VirtualTimer(process, ms, () => run(...args), kind === 'Interval')
     })
     replace(globalThis, `clear${kind}`, (_, timer?: VirtualTimer) => timer?.close?.())
@@ -102,6 +102,7 @@ function replaceTime(replace: Replace): void {
   })
   const timedOut = new DOMException('The operation was aborted due to timeout', 'TimeoutError')
   replace(AbortSignal, 'timeout', (process, ms: number) => {
+    if (!Number.isInteger(ms) || ms < 0) throw systemError('ERR_OUT_OF_RANGE', `delay ${ms}`)
     const controller = new AbortController()
     process.after(ms, () => controller.abort(timedOut))
     return controller.signal
