@@ -40,7 +40,7 @@ const screen = new Screen(process.stdout)
 const print = (line: string) => screen.print(line)
 
 const interrupt = new AbortController()
-/** The exit code of a command that did not fail. */
+/** The exit code to use if the command does not throw. `doctor` and `conformance` set it to report their result. */
 let outcome: ExitCode = exitCodes.ok
 
 const program = new Command('medoid')
@@ -550,12 +550,12 @@ function wholeNumber(value: string): number {
 let graceMs = 5_000
 /** Whether a failed write to standard output ends the command. It is false for `medoid up`, which keeps training. */
 let needsOutput = true
-/** The exit code to use because writing the output failed; undefined if no write has failed. */
+/** Set when writing the output fails. It overrides the command's own exit code. */
 let outputFailure: ExitCode | undefined
 
 /**
- * Handles a request to stop. After the first request, the command has `graceMs` to finish its work. A second request ends
- * the process immediately.
+ * Handles a request to stop. After the first request, the command has `graceMs` to finish its work. A second request
+ * ends the process immediately.
  */
 function onInterrupt(): void {
   if (interrupt.signal.aborted) process.exit(exitCodes.interrupted)

@@ -1,7 +1,10 @@
 /**
  * `medoid`: run a peer from a program, and aggregate vectors by robust rules.
  *
- * Two more entry points: `medoid/protocol` to write a protocol, a rule or an attack, `medoid/lab` to simulate whole swarms.
+ * There are two more entry points:
+ * - `medoid/protocol`, to write a protocol, a rule or an attack;
+ * - `medoid/lab`, to simulate whole swarms.
+ *
  * Names that no entry point exports may change without notice.
  */
 

@@ -53,8 +53,8 @@ export interface AgreementOptions {
   readonly timer?: StepTimer
   readonly onProgress?: OnProgress
   /**
-   * Under the wait policy `reliable`, this peer keeps voting in the broadcasts after `averagingAgreement` has returned,
-   * because slower peers need its votes. The peer stops when this signal aborts.
+   * Stops the background work that outlasts `averagingAgreement` under the wait policy `reliable`. This peer keeps
+   * confirming the others' broadcasts, so that slower peers can finish.
    * @default signal
    */
   readonly helpSignal?: AbortSignal
@@ -62,7 +62,7 @@ export interface AgreementOptions {
 }
 
 /**
- * Agrees on a vector with the other members. The result is the field `after` of the report, [d].
+ * Brings this peer's vector closer to those of the other members. Returns a report, with the new vector in `after`.
  *
  * @param vector this peer's own vector, [d]
  * @throws AGREEMENT_DIVERGED if `vector` or a result of the rule is not finite
@@ -145,8 +145,10 @@ function exchangeVectors(
 }
 
 /**
- * Returns how much closer one exchange is proven to bring the honest vectors. Assumes the worst case: every missing
- * member is honest and late, unless it sent an invalid vector. Under reliable broadcast, no member counts as late.
+ * Returns how many honest members may have been late in an exchange, and the trimmed mean's contraction factor for that
+ * number (contraction.ts).
+ *
+ * Every member that sent nothing counts as honest and late. Under reliable broadcast, nobody counts as late.
  */
 function assessExchange(
   n: number,

@@ -17,7 +17,7 @@ export type Policy = 'synchronous' | 'quorum' | 'reliable'
 /** The assumptions of a swarm about faults and delays. */
 export interface FaultModel {
   readonly n: number
-  /** Declared bound on Byzantine members. */
+  /** The maximum number of attackers that the swarm assumes. */
   readonly f: number
   /** The largest number of late honest vectors that a peer may miss in one exchange (u in the proofs). */
   readonly late: number
@@ -47,7 +47,10 @@ export function effectiveLate({ f, late, policy }: FaultModel): number {
   return policy === 'quorum' ? Math.max(f, late) : late
 }
 
-/** Returns the contraction factor of the trimmed mean if `u` honest vectors are late (docs/PROOFS.md 2). */
+/**
+ * Returns the largest fraction of the honest vectors' range that remains after one exchange with the trimmed mean. `u`
+ * is the number of late honest vectors (docs/PROOFS.md 2).
+ */
 export function trimmedMeanFactor(n: number, f: number, u: number): number {
   return ratioUpToOne(f + u, n - 2 * f - u)
 }

@@ -41,7 +41,7 @@ export interface PhaseGuarantee {
   /** The smallest n that satisfies `bound`; Infinity if no n does. */
   readonly needed: number
   readonly contraction: Contraction | undefined
-  /** Number of exchanges at a step. */
+  /** Returns how many exchanges this phase has in the given step. */
   readonly rounds: (step: number) => number
   readonly standing: 'proven' | 'runnable' | 'refused'
   readonly sentence: string

@@ -12,7 +12,7 @@ export function encodeMemberSet(set: ReadonlySet<PeerId>, members: readonly Peer
   return bitmap
 }
 
-/** Returns members in the order of `members`. Bits beyond the last member are ignored. */
+/** Returns the members whose bit is set, in the order of `members`. Bits beyond the last member are ignored. */
 export function decodeMemberSet(bitmap: Uint8Array, members: readonly PeerId[]): readonly PeerId[] {
   return members.filter((_, i) => ((bitmap[i >> 3] ?? 0) & (1 << (i & 7))) !== 0)
 }

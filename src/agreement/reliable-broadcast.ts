@@ -1,6 +1,7 @@
 /**
- * Reliable broadcast: every member sends one payload to all, and all honest members deliver the same payload of each
- * origin (Bracha, "Asynchronous Byzantine agreement protocols", Information and Computation 1987).
+ * Reliable broadcast: every member sends one payload to all, and all honest members deliver (accept) the same
+ * payload from each sender. The sender of a payload is called its origin.
+ * Source: Bracha, "Asynchronous Byzantine agreement protocols", Information and Computation 1987.
  *
  * Assumes: n >= 3f+1 members, of which at most f are Byzantine. No assumption about timing.
  * Guarantees, for each origin:
@@ -35,7 +36,7 @@ export interface Delivered<T> {
 export interface ReliableBroadcastOptions<T> {
   readonly codec: Codec<T>
   readonly f: number
-  /** Called once for each origin whose payload is delivered and valid. */
+  /** Called with each member's value once its broadcast is complete. Not called for an invalid payload. */
   readonly onDelivered: (delivered: Delivered<T>) => void
   /**
    * Ends this member's participation. Abort only after slower members have finished too, because they still need this
@@ -208,7 +209,10 @@ export class BroadcastInstance {
 
 const nextHolderAfterMs: Milliseconds = 500
 
-/** Offers a copy of the payload of `tag.origin` to members that lack it. Replaces an earlier offer under this tag. */
+/**
+ * Lets other members fetch the payload that the member `tag.origin` broadcast, in case they missed it. Replaces an
+ * earlier offer under this tag.
+ */
 export function offerCopy(mesh: Mesh, tag: Tag, payload: Uint8Array): void {
   // The mesh copies offered bytes, but not the results of a function. Payloads never change, so a copy would waste
   // memory.
@@ -219,15 +223,15 @@ export interface CopyRequest {
   /** Members that claim to have the payload. They are asked first. */
   readonly holders: ReadonlySet<PeerId>
   readonly isWanted: (payload: Uint8Array) => boolean
-  /** Whether to send the first request at once. False if the payload may still arrive from its origin. */
+  /** Whether to send the first request at once. False if the payload may still arrive from its original sender. */
   readonly isUrgent: boolean
   readonly signal: AbortSignal
 }
 
 /**
  * Fetches a missing payload from other members. Asks one more member every 500 ms, starting with those that claim to
- * have it (`holders`). A member that returns the wrong payload is not blamed, because a Byzantine origin may have
- * deceived that member.
+ * have it (`holders`). A wrong answer is not a fault: the original sender may be an attacker that gave different
+ * payloads to different members.
  */
 export async function fetchCopy(
   mesh: Mesh,

@@ -6,7 +6,7 @@ export interface StepReport {
   readonly gradient: AgreementReport | undefined
   readonly model: AgreementReport | undefined
   readonly times: StepTimes
-  /** The members whose vectors arrived. If the step has an `AgreementReport`, that report lists them instead. */
+  /** The members whose vectors arrived. Used when there is no `gradient` or `model` report to list them. */
   readonly received?: readonly PeerId[]
   readonly missing?: readonly PeerId[]
   /** Why the model was left unchanged; absent if the step was taken. */
@@ -31,7 +31,7 @@ export interface AgreementReport {
   /** This peer's vector before the agreement, [d]. Read-only, like `after`. */
   readonly before: Float32Array
   readonly after: Float32Array
-  /** The output of the rule, [d]. If absent, `after` is the output of the rule. */
+  /** The vector that the rule returned. Most protocols omit it, because it equals `after`. */
   readonly aggregate?: Float32Array
   /**
    * How far apart the vectors of the first exchange were: all but f of them lie within this L2 distance of the result.
@@ -40,7 +40,7 @@ export interface AgreementReport {
    * in memory.
    */
   readonly spreadBefore: number
-  /** Spread of the vectors received in the last exchange; undefined if there was only one exchange. */
+  /** Like `spreadBefore`, for the vectors of the last exchange. Undefined if there was only one exchange. */
   readonly spreadAfter: number | undefined
   /**
    * Whether the members' vectors came closer together between the first and the last exchange, or differ only by
@@ -60,8 +60,8 @@ export interface AgreementReport {
 /** The proven guarantee of one exchange, which depends on how many vectors were missing. */
 export interface ExchangeReport {
   /**
-   * The number of missing members that may be honest: u_i in docs/PROOFS.md. Members that sent an invalid vector do not
-   * count.
+   * The number of members from which no vector arrived in time (u_i in docs/PROOFS.md). Members that sent an invalid
+   * vector are faulty, not late.
    */
   readonly late: number
   /**

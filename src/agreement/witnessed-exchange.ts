@@ -7,12 +7,12 @@
  *   senders, and never have different values of one sender.
  * How:
  *   1. broadcast this member's value reliably, and take part in all other broadcasts (reliable-broadcast.ts)
- *   2. once the values of n - f senders are delivered, send all members a report that lists these senders
- *   3. a member counts as a witness once all senders in its report are delivered here too
- *   4. once there are n - f witnesses, return all delivered values
- * Why n - f witnesses suffice: two sets of n - f witnesses share n - 2f >= f+1 members, so at least one honest member.
- *   Both results contain the n - f values that this common witness reported. The exchange ends because the broadcasts
- *   and reports of n - f honest members reach everybody.
+ *   2. once the values of n - f senders have arrived, send all members a report that lists these senders
+ *   3. call a report's author a witness once this member also has the values of all senders in that report
+ *   4. once there are n - f witnesses, return all values that have arrived
+ * Why n - f witnesses suffice: any two members have at least n - 2f >= f+1 witnesses in common, so one of these is
+ *   honest. It sent both members the same report, so both have the n - f values listed there.
+ * Why the exchange ends: the broadcasts and reports of n - f honest members reach everybody.
  *
  * A member that is done keeps taking part in the broadcasts until all are delivered or `helpSignal` aborts, because
  * slower members need its votes.
@@ -31,8 +31,8 @@ export interface WitnessedOptions<T> {
   /** Reports the missing members. `stalled` is always false, because this exchange has no deadline. */
   readonly onWaiting?: ExchangeOptions<T>['onWaiting']
   /**
-   * After the exchange returns, this member keeps voting in the broadcasts to help slower members. Aborting this signal
-   * stops the voting.
+   * Stops the background work that outlasts the exchange: this member keeps confirming the others' broadcasts, so that
+   * slower members can finish.
    */
   readonly helpSignal: AbortSignal
   readonly signal: AbortSignal

@@ -23,8 +23,8 @@ export interface AttackConditions {
    */
   readonly knowsHonestVectors: boolean
   /**
-   * For how many steps the attacker's mesh refuses to send a message a second time. An attack that resends messages
-   * must use older ones.
+   * The length of the mesh's window, in steps. A replay attack needs messages that are older than this, because the
+   * attacker's own mesh refuses to resend newer ones.
    */
   readonly window: number
 }

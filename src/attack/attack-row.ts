@@ -21,7 +21,7 @@ export interface AttackRow {
    * neither protocol nor model.
    */
   readonly isForgedOnce: boolean
-  /** Creates the attack with `values`, which has a value for each of `parameters`. */
+  /** Creates the attack from the values of all its parameters, such as `{ tau: 0.5 }`. */
   make(values: Readonly<Record<string, unknown>>): ConfiguredAttack
 }
 
@@ -34,7 +34,10 @@ export interface ConfiguredAttack {
   readonly forge?: () => VectorAttack
   /** Like `forge`, for protocols in which a vector has a single recipient. @default `forge` */
   readonly forgeForOne?: () => VectorAttack
-  /** Tells whether the attack would have no effect under a protocol, and why. @default it always has an effect */
+  /**
+   * Returns why the attack has no effect under a given protocol, or undefined if it has an effect. Omit this function
+   * for an attack that works under every protocol.
+   */
   readonly idleReason?: IdleReason
   /** Returns the mesh that the attacker's protocol code gets. @default the honest mesh */
   readonly wrapMesh?: (mesh: Mesh, context: AttackContext) => Mesh

@@ -23,7 +23,7 @@ export interface ForgingOptions {
  * Returns a script in which every attacker sends the same forged vector. Messages that do not match `options.pattern`
  * are sent unchanged.
  *
- * The attackers need not train. Attacks that normally alter the attacker's own vector alter the first honest one.
+ * The attackers need not train. If an attack needs the attacker's own vector, the first honest vector stands in.
  */
 export function forgingScript(options: ForgingOptions): Script {
   const { pattern = { kind: 'value' } } = options

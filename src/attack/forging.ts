@@ -26,8 +26,8 @@ export function forgingMesh(mesh: Mesh, make: () => VectorAttack, context: Attac
 }
 
 /**
- * Returns a mesh that forges a different vector for each recipient, from the recipient's own vector. A member whose
- * vector the attacker has not received gets nothing.
+ * Returns a mesh that tailors a forged vector to each recipient, based on the vector that this recipient sent. Skips
+ * recipients whose vectors the attacker has not received.
  */
 export function perRecipientForgingMesh(
   mesh: Mesh,

@@ -39,8 +39,10 @@ function differences(honest: readonly Float32Array[]): Float64Array[] {
 }
 
 /**
- * Returns the result of one step of power iteration: the covariance times `direction`, normalised; `direction` itself
- * if the product is 0.
+ * Improves `direction`, an estimate of the direction in which the honest vectors vary most, by one step of power
+ * iteration. Returns a unit vector, or `direction` unchanged if the vectors do not vary along it.
+ *
+ * @param apart each honest vector minus the mean of all honest vectors
  */
 function powerStep(apart: readonly Float64Array[], direction: Float64Array): Float64Array {
   const next = new Float64Array(direction.length)

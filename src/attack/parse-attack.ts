@@ -28,8 +28,8 @@ export interface Attack {
    */
   readonly forge?: () => VectorAttack
   /**
-   * Creates the function that forges a gradient as soon as it is computed (`Protocol.forgesAtLearner`). Usually the
-   * same as `forge`.
+   * Used instead of `forge` if gradients must be forged before the protocol encodes them (`Protocol.forgesAtLearner`).
+   * For most attacks, the two are the same function.
    */
   readonly forgeForOne?: () => VectorAttack
   /**
@@ -141,8 +141,8 @@ function attackOnSchedule(
 }
 
 /**
- * Splits a list of attacks: `ipm:tau=2,from=10,alie` gives `ipm:tau=2,from=10` and `alie`. Commas between parameters do
- * not split. A script's path counts as a new attack if it begins with a dot or a slash.
+ * Splits a comma-separated list of attacks, keeping each attack's parameters together: `ipm:tau=2,from=10,alie` gives
+ * `ipm:tau=2,from=10` and `alie`. Paths of attack scripts are recognised by a leading dot or slash.
  */
 export function splitAttacks(text: string): string[] {
   return text.split(/,(?=\s*(?:[a-z-]+\s*(?:[:,]|$)|[./]))/)

@@ -23,9 +23,9 @@ export const antiCge: VectorAttack = ({ honest, attackers }) => {
 }
 
 /**
- * An attack on rules that count signs (SignGuard). The attack sends noise. The noise has as many positive, negative and
- * zero coordinates as the honest mean, but in other places. The absolute value of each coordinate is uniform in [0,
- * scale). Blades has this attack with scale 1.
+ * An attack on rules that count signs, such as SignGuard. Shuffles the signs of the honest mean's coordinates, so their
+ * counts look honest. Each sign gets a magnitude drawn uniformly from 0 to `scale`. The Blades library has this attack
+ * with scale 1.
  */
 export function signNoise(scale: number): VectorAttack {
   return ({ honest, random }) => {
@@ -79,8 +79,8 @@ export function antiClustering(length: number): VectorAttack {
 }
 
 /**
- * Splits the vectors into two clusters by single linkage, and returns the larger cluster. It builds a minimum spanning
- * tree with Prim's algorithm, and cuts the longest edge. The vectors added before that edge form one cluster.
+ * Splits unit vectors into two clusters by their angles, and returns the larger cluster. Uses single linkage: builds a
+ * minimum spanning tree with Prim's algorithm, and cuts its longest edge.
  */
 function largerGroup(rays: readonly Float64Array[]): readonly Float64Array[] {
   const reached: Float64Array[] = []

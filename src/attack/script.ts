@@ -111,7 +111,10 @@ export interface ScriptOptions {
 }
 
 export interface RunningScript {
-  /** The meshes on which the attackers' protocol code must run, in the order of the given meshes. */
+  /**
+   * A wrapper for each mesh passed to `runScript`, in the same order. Run each attacker's protocol on its wrapper,
+   * which hands outgoing messages to the script.
+   */
   readonly meshes: readonly Mesh[]
   /** Rejects if the script fails. */
   readonly done: Promise<void>
@@ -144,8 +147,8 @@ export function runScript(
 interface AttackerState {
   isPresent: boolean
   /**
-   * Whether protocol code keeps this attacker's mesh at the current step, by calling `mesh.advance`. Until the first
-   * such call, `Attacker.publish` advances the mesh instead.
+   * True once the protocol has called `mesh.advance` for this attacker. While false, `Attacker.publish` moves the
+   * mesh's window itself, so that a script also works without a running protocol.
    */
   hasProtocol: boolean
 }

@@ -52,10 +52,13 @@ export const epflLittle: VectorAttack = (view) =>
 export type Coordinate = number | 'last' | 'all'
 
 /**
- * Sends the honest mean plus `size` at one coordinate. If `size` is undefined, searches for the most harmful size
- * (El-Mhamdi, Guerraoui, Rouault, "The hidden vulnerability of distributed learning in Byzantium", ICML 2018). Honest
- * vectors of d coordinates are about sqrt(d) standard deviations apart. So a rule that compares whole vectors tolerates
- * an error of sqrt(d) standard deviations in a single coordinate.
+ * An attack that sends the honest mean, with `size` added to one coordinate. If `size` is undefined, searches for the
+ * most harmful size.
+ *
+ * Why it works: in d dimensions, honest vectors are already about sqrt(d) standard deviations apart. A rule that only
+ * compares distances accepts a forged vector equally far away, even if the whole difference is in one coordinate.
+ *
+ * Source: El-Mhamdi, Guerraoui, Rouault, "The hidden vulnerability of distributed learning in Byzantium", ICML 2018.
  */
 export function oneCoordinate(coordinate: Coordinate, size: number | undefined): VectorAttack {
   return (view) => {
@@ -115,11 +118,11 @@ export interface LineSearch {
   readonly evaluations: number
   /** The first factor that the search tries. */
   readonly start: number
-  /** The difference between the first two attack strengths that the search tries. */
+  /** The initial step size: the second factor that the search tries is `start + step`. */
   readonly step: number
 }
 
-/** Factor that shortens the step when the harm has not grown. */
+/** Once the attack's harm stops growing, the search refines its result with steps that shrink by this ratio. */
 const stepRatio = 0.8
 
 interface Best {
@@ -175,7 +178,7 @@ function better(best: Best, factor: number, harm: (factor: number) => number): B
   return found > best.harm ? { factor, harm: found } : best
 }
 
-/** Returns probe - step. Halves `step` as often as necessary to keep the result at 0 or above. */
+/** Steps down from `probe` without going below 0. If `step` is too large, it is halved until it fits. */
 function below(probe: number, step: number): number {
   let lower = probe - step
   while (lower < 0) lower = (lower + probe) / 2

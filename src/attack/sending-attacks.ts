@@ -1,4 +1,7 @@
-/** Attacks on how messages are sent. Each function returns a mesh for the honest protocol code of an attacker. */
+/**
+ * Attacks on how messages are sent, such as delaying or replaying them. Each function wraps the attacker's mesh, so the
+ * protocol code runs unchanged.
+ */
 import type { Mesh, Milliseconds, PeerId, Step, Tag } from '../mesh/mesh.ts'
 import { formatTag } from '../mesh/tag.ts'
 import { isCodedError } from '../util/coded-error.ts'
@@ -11,7 +14,7 @@ import {
   interceptMessagesLater,
 } from './intercept.ts'
 
-/** Returns a mesh that sends none of the attacked messages. */
+/** Returns a mesh that drops the outgoing messages that `isAttacked` selects. */
 export function silentMesh(mesh: Mesh, { isAttacked }: AttackedTags): Mesh {
   return interceptMessages(mesh, async () => {}, isAttacked)
 }
@@ -20,9 +23,9 @@ export function silentMesh(mesh: Mesh, { isAttacked }: AttackedTags): Mesh {
 const rememberedSteps = 1000
 
 /**
- * Sends the attacker's vector only to the first `count` recipients of a step. The aim is to put honest members out of
- * sync: these recipients move on to the next exchange, while the others still wait for the attacker. Members defend
- * against this by forwarding messages (docs/PROOFS.md 6).
+ * In each step, sends the attacker's vector to only `count` members. This puts honest members out of sync: some move
+ * on, while the others still wait for the attacker. Members defend against this by forwarding messages (docs/PROOFS.md,
+ * section 6).
  */
 export function withholdingMesh(mesh: Mesh, count: number, { isAttacked }: AttackedTags = {}): Mesh {
   const chosenByStep = new Map<Step, Set<PeerId>>()
@@ -71,8 +74,8 @@ async function messageOfAnother(mesh: Mesh, tag: Tag): Promise<void> {
 }
 
 /**
- * Replaces each attacked payload with an old one: the newest that is at least `age` steps old. The tag stays current.
- * Sends the honest payload until one is old enough.
+ * Returns a mesh that sends old payloads under current tags. For example, with `age` 3 it sends the gradient of step 7
+ * in step 10. Until it has a payload that is at least `age` steps old, it sends the current payload.
  */
 export function replayingMesh(mesh: Mesh, age: number, { isAttacked }: AttackedTags): Mesh {
   const history = new SentPayloads(age)
@@ -87,9 +90,10 @@ export function replayingMesh(mesh: Mesh, age: number, { isAttacked }: AttackedT
 }
 
 /**
- * Follows each honest message with an outdated one, which honest members drop. The outdated message is the newest that
- * is at least `age` steps old, and keeps its original tag. `age` must exceed the window, or the attacker's own mesh
- * refuses the duplicate.
+ * Returns a mesh that sends each message normally, and then resends its counterpart from at least `age` steps ago, with
+ * the old tag. Honest members drop the outdated message.
+ *
+ * @param age must exceed the window, because a mesh refuses to send the same tag twice within its window
  */
 export function staleMesh(mesh: Mesh, age: number, { isAttacked }: AttackedTags): Mesh {
   const history = new SentPayloads(age)
@@ -144,7 +148,7 @@ function keyWithoutStep({ tag, means, recipients }: InterceptedMessage): string 
 const lastRound = 9999
 /** `floodingMesh` multiplies the current step by this factor to get step numbers far in the future. */
 const stepFactor = 10_000
-/** The payload of flood messages for steps far ahead. Empty to save memory: honest members drop these messages. */
+/** The payload that `floodingMesh` sends for far-future steps. It can be empty, because receivers drop it anyway. */
 const emptyPayload = new Uint8Array()
 
 /**

@@ -35,10 +35,10 @@ export function fromAttackersVectors(attack: VectorAttack): VectorAttack {
  * Dissensus (He, Karimireddy, Jaggi, "Byzantine-robust decentralized learning via ClippedGossip", 2022) keeps honest
  * members from converging. A recipient whose own vector is x gets:
  *
- *     x - (epsilon / attackers) * (sum of v - x over all honest vectors v)
+ *     x - (epsilon / attackers) * (sum of (v - x) over all honest vectors v)
  *
  * Under plain averaging, epsilon = 1 leaves the recipient at x, and a larger epsilon drives members apart. The formula
- * assumes that all members are neighbours of equal weight.
+ * assumes that each member averages all members' vectors with equal weights.
  */
 export function dissensus(epsilon: number): PerRecipientAttack {
   return ({ honest, attackers }, recipient) =>

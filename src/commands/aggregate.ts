@@ -59,7 +59,9 @@ export async function aggregateVectors(
 }
 
 /**
- * Aggregates by a rule from the user's file. @throws COMMAND_CONFLICT for options that work only with built-in rules
+ * Aggregates with a rule from the user's own file, and prints the result.
+ *
+ * @throws COMMAND_CONFLICT if an option works only with built-in rules
  */
 async function printOwn(
   { rule }: RuleFile,
@@ -176,7 +178,7 @@ function asJson({ flags, given, options, result, explanation }: Answer): string 
   })
 }
 
-/** Returns the explanation as plain JSON data, without the aggregate, which the answer already contains. */
+/** Converts the explanation to plain JSON data. Leaves out `result`, which is printed separately. */
 function plain({ result: _, weights, scores, measured, ...rest }: Explanation) {
   return {
     ...rest,

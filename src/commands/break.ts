@@ -52,7 +52,7 @@ const following = 'drop:share=0'
 
 /**
  * Prints each attack with its most harmful parameters, the most harmful attack first. Also prints the smallest
- * parameter value with which the attack breaks the rule.
+ * parameter value at which the harm reaches `brokenHarm`, so that the rule counts as broken.
  *
  * @throws SCENARIO_*, COMMAND_BAD_OPTION, GAR_FILE_*; AGREEMENT_IMPOSSIBLE if the rule cannot run
  */
@@ -87,7 +87,7 @@ export async function breakRule(
   return report
 }
 
-/** The rules for gradients and for models. Each is a text, or a rule loaded from a file. */
+/** The rules that aggregate gradients and models. Each is a text such as `nnm>trmean`, or was loaded from a file. */
 interface Rules {
   readonly rule: string | ReadyRule
   readonly modelRule: string | ReadyRule

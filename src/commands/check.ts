@@ -17,9 +17,10 @@ export interface CheckFlags {
 }
 
 /**
- * Prints what is proven for the swarm. If `medoid up` would refuse the swarm, `check` then throws the same error.
+ * Prints what is proven for the swarm.
  *
- * @throws AGREEMENT_*; SWARM_*, GAR_* and MODEL_*, before it prints anything, if the file or its model is invalid
+ * @throws AGREEMENT_* after printing, if `medoid up` would refuse the swarm
+ * @throws SWARM_*, GAR_*, MODEL_* before printing, if the swarm file or its model is invalid
  */
 export async function check(
   { file, outsideProof, json }: CheckFlags,
@@ -71,7 +72,7 @@ interface PhaseReport {
   readonly factor: number | null
   /** The quantity that shrinks by `factor`: `coordinate range` or `diameter`. Null if nothing is proven. */
   readonly of: string | null
-  /** The source of the proof; null if no contraction is proven. */
+  /** Where to find the proof of `factor`; null if nothing is proven. */
   readonly source: string | null
   /** The number of rounds of the agreement in the first and in the last step. */
   readonly rounds: { readonly first: number; readonly last: number }

@@ -13,7 +13,7 @@ import { commandError } from './errors.ts'
 /**
  * Picks a state directory and reserves it, so that peers which start together get different ones. A founder tries
  * `founder`, `founder-2` and so on; a joiner tries `peer-1`, `peer-2` and so on. Skips directories that are in use or
- * belong to another swarm. For `resume`, simply returns `founder`.
+ * belong to another swarm. A peer that resumes a run always gets `founder`, without a reservation.
  */
 export async function chooseData(origin: Origin): Promise<string> {
   if (origin.kind === 'resume') return founderDirectory

@@ -130,9 +130,7 @@ function cellText(cell: ComparisonCell | undefined): string {
   return cell.loss === null ? 'lost' : `loss ${brief(cell.loss)}`
 }
 
-/**
- * Describes runs that did not finish. `steps` is the number of completed steps, so the run ended in step `steps + 1`.
- */
+/** Returns the table cell for runs that ended early: "diverged at 12" (the step), or "2 of 3 diverged". */
 function lostText({ outcome, lost, runs, steps }: Extract<ComparisonCell, { kind: 'lost' }>): string {
   return runs === 1 ? `${outcome} at ${steps + 1}` : `${lost} of ${runs} ${outcome}`
 }
@@ -156,8 +154,8 @@ function costsOf({ steps, cost }: ComparedSystem): string[] {
 /**
  * Returns the footnotes of the table. A row gets a footnote if:
  *
- * - some of its steps were refused, and so left the model unchanged; or
- * - its traffic and time were not measured in the usual run, which is normally the run without an attack.
+ * - its protocol skipped the model update in some steps; or
+ * - its traffic and time come from runs under another attack than `referenceAttack`, which is normally `none`.
  */
 function notesOf({ attacks, systems }: ComparisonPoint): string[] {
   return systems.flatMap(({ system, cells, cost, steps }) => {
@@ -180,7 +178,7 @@ function underAttack(attack: string | undefined): string {
   return attack === 'none' ? 'nobody attacking' : `under ${attack}`
 }
 
-/** Returns the reasons why systems did not start, one line for each reason. */
+/** Returns a line for each reason why medoid refused to run one of the compared configurations. */
 function refusalsOf({ systems }: ComparisonPoint): string[] {
   return systems.flatMap(({ system, cells }) => {
     const sentences = cells.flatMap((cell) => (cell?.kind === 'refused' ? [cell.sentence] : []))

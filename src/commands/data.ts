@@ -19,7 +19,7 @@ export interface DataFlags {
 }
 
 /**
- * Prints the report. Rejects if training on the data is impossible.
+ * Checks the data at `path` and prints a report. Then rejects if the data are unfit for training.
  *
  * @throws DAEMON_UNFIT_DATA, COMMAND_BAD_OPTION, DATA_UNREADABLE, SWARM_*
  */

@@ -127,10 +127,7 @@ export function describeReach(addresses: readonly ReachableAddress[], say: Say):
   else say('warning', 'only from this machine. Listen on another address with --listen.')
 }
 
-/**
- * The approximate number of model-sized vectors that a peer still holds in memory when it keeps other members' vectors
- * on disk. Used to estimate its memory needs.
- */
+/** The number of model-sized vectors that the memory estimate assumes if received vectors are stored on disk. */
 const ownCopies = 10
 
 /** @throws DAEMON_TOO_LITTLE_MEMORY */

@@ -16,7 +16,12 @@ export interface MembersFlags {
   readonly json: boolean
 }
 
-/** @param words nothing, `add NEW`, `remove OLD`, `replace OLD NEW` or `withdraw ID` */
+/**
+ * Lists the members, votes for a change of the roster, or withdraws a vote.
+ *
+ * @param words the command's arguments: `add NEW`, `remove OLD`, `replace OLD NEW` or `withdraw ID`. Empty to list the
+ *   members
+ */
 export async function members(
   words: readonly string[],
   flags: MembersFlags,

@@ -1,4 +1,4 @@
-/** Opens a trained model and the format of its samples, for `medoid evaluate` and `medoid predict`. */
+/** Loads a trained model for `medoid evaluate` and `medoid predict`, and determines how to encode data for it. */
 import { existsSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
@@ -47,7 +47,9 @@ async function openBuiltIn(directory: string): Promise<Graph | undefined> {
 }
 
 /**
- * @param hasTargets whether the data contain what the model predicts
+ * Loads a trained model, and determines how data must be encoded for it.
+ *
+ * @param hasTargets true if the data include the correct answers (labels)
  * @throws COMMAND_BAD_OPTION, MODEL_*, DATA_*
  */
 export async function openTrained({ model, data, set }: TrainedFlags, hasTargets: boolean): Promise<Trained> {

@@ -126,8 +126,9 @@ function readerOf({ settings, facts }: SampleFormat): (outputs: Float32Array) =>
 }
 
 /**
- * Returns the most likely class, by name or else by index. A single output is the logit of class 1 against class 0.
- * Outputs beyond the number of `classes` are ignored, as in training.
+ * Returns the most likely class: its name, or its index if it has no name. A model with one output is a binary
+ * classifier, where a positive output means class 1. Outputs beyond the number of `classes` are ignored, as in
+ * training.
  */
 function classOf(outputs: Float32Array, classes: readonly string[]): Prediction {
   const logits =

@@ -11,7 +11,7 @@ export interface PoolOptions {
   /** The scenario file. Each process reads this file, because a user's functions cannot be sent to a process. */
   readonly path: string
   readonly jobs: number
-  /** The file for the trace. Only a single run can have a trace. */
+  /** The file that gets a line for each delivered message (`--trace`). Allowed only if there is exactly one run. */
   readonly trace?: string | undefined
   readonly onStart: (run: Run) => void
   readonly onStep: (run: Run, step: number) => void

@@ -16,8 +16,8 @@ const parentCheckMs = 1_000
  * - when the npm process that started this one ends.
  * Returns a function that stops listening.
  *
- * SIGHUP is ignored if no standard stream is a terminal. This keeps the process running under `nohup`, whose own
- * setting to ignore SIGHUP is reset by Node.js.
+ * SIGHUP is ignored if no standard stream is a terminal. Otherwise `nohup` would not work, because Node.js resets
+ * the handling of signals at startup.
  */
 export function onStopRequest(stop: () => void): () => void {
   const hasTerminal = [0, 1, 2].some((descriptor) => isatty(descriptor))

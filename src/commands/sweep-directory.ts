@@ -138,7 +138,7 @@ export async function sortJournal(
   return matched
 }
 
-/** Writes tables and pictures, and removes the stale files. Returns the names of all files in the directory. */
+/** Writes tables and pictures, and removes stale files. Returns the names of the written files and `runs.jsonl`. */
 export async function writeResults(directory: string, { files, stale }: ResultFiles): Promise<string[]> {
   const gone = stale.filter((name) => !files.some((file) => file.name === name))
   await Promise.all(gone.map((name) => rm(join(directory, name), { force: true })))

@@ -133,8 +133,8 @@ function seedsOf({ accuracy, loss, runs }: ArmSummary): string {
 }
 
 /**
- * Formats how much closer agreements brought the honest vectors. `40 %, 2 of 50 not shrunk` means that on average 40 %
- * of their distance remained, and that 2 of 50 agreements did not reduce it.
+ * Formats how much aggregation reduced the distance between honest vectors. `40 %, 2 of 50 not shrunk` means that the
+ * distance fell to 40 % on average, and did not fall at all in 2 of 50 steps.
  */
 function describeContraction(contraction: MeasuredContraction | null): string {
   if (contraction === null || contraction.factor === null) return ''

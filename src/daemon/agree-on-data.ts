@@ -1,6 +1,6 @@
 /**
  * Before the first step, members agree on facts about their data: means and deviations, categories, classes and
- * vocabulary. Members whose lists differ by one category would train different models without noticing.
+ * vocabulary. Members whose lists of categories differ would train different models without noticing.
  *
  * Assumes: n >= 4f+1 members, at most f of them attackers. Messages between honest members arrive within a
  * deadline.
@@ -11,8 +11,9 @@
  *   2. Each member combines the summaries (shared-facts.ts): it takes the median of each number, and keeps the
  *      categories that more than f members list. The result is the same for all members, bit for bit.
  *
- * With n = 4f, an attacker that also controls the order of messages can make honest members end with different
- * facts. No agreement is needed if the swarm's settings list the classes and the data have no other categories.
+ * Why 4f+1: with n = 4f, an attacker that controls the order of messages can leave honest members with different facts.
+ *
+ * No agreement is needed if the swarm's settings list the classes and the data have no other categories.
  */
 import { decodeSummary } from '../data/decode-facts.ts'
 import { combineSummaries, encodeSummary, maxSummaryBytes, type Summary } from '../data/shared-facts.ts'
@@ -31,7 +32,7 @@ const phase = 'data'
 const meetingTag: Tag = { step: 0, phase, kind: 'word', round: 0 }
 
 export interface MeetingOptions {
-  /** The largest number of attackers among all members. */
+  /** How many members may be attackers, counted over all roles. */
   readonly f: number
   readonly timeoutMs: Milliseconds
   readonly onWaiting: (missing: readonly PeerId[]) => void

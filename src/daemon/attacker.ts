@@ -1,7 +1,7 @@
 /**
  * Turns a member into an attacker. The member still runs the normal protocol, and attacks in one of three ways:
  * - Usually, its mesh changes the outgoing messages.
- * - If the protocol encodes or secret-shares gradients, its learner forges the gradients beforehand.
+ * - If the protocol encodes or secret-shares gradients, the member forges them earlier, as it computes them.
  * - If the attack is a script, the script controls the mesh.
  */
 

@@ -57,8 +57,9 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
 }
 
 /**
- * Creates the initial model file if this peer founds the swarm. Returns `options.origin`, with the file's digest added
- * to the swarm's settings. Changes nothing if the caller provides the learner, or if the model needs no file.
+ * At the founder, creates the initial model file, and returns `options.origin` with the file's digest in its settings.
+ *
+ * Changes nothing at other peers, with a custom learner, or if the model needs no file.
  */
 async function settleModel({ options, data, signal }: PeerContext): Promise<Origin> {
   const { origin, dataset, backend, learner } = options

@@ -70,8 +70,8 @@ export function categoryCounts(settings: DataSettings, { terms }: Summary, hasRo
 }
 
 /**
- * Returns the facts with exactly `counts[i]` categories in column `i`. Excess categories are dropped, and their values
- * count as unknown. A list that is too short is padded with placeholders that do not occur in the data.
+ * Cuts or pads each column's list of categories to the length that the model expects: `counts[i]` for column i. A
+ * category that is cut counts as unknown. The padding consists of placeholders that do not occur in the data.
  */
 export function fitFacts(facts: Summary, { categories }: DataSettings, counts: readonly number[]): Summary {
   const terms = new Map(facts.terms)
@@ -137,8 +137,7 @@ function agreeOrFetch(mesh: Mesh, options: FactsOptions): Promise<Summary> {
  * Returns the statistics with which all members encode their data: means, deviations, categories and vocabulary. Reads
  * them from disk if they are stored. Otherwise agrees on them with the other members, and stores them.
  *
- * @throws DAEMON_UNFIT_DATA if most members lack one of the founder's input columns, or have another type of value in
- *   it
+ * @throws DAEMON_UNFIT_DATA if, in most members' data, one of the founder's input columns is absent or of another type
  */
 export async function shareFacts(mesh: Mesh, options: FactsOptions): Promise<Summary> {
   const { swarm, samples, source, path, signal } = options
@@ -162,8 +161,8 @@ export async function shareFacts(mesh: Mesh, options: FactsOptions): Promise<Sum
 }
 
 /**
- * Returns the path of the file in which this member keeps its sent messages until the members have agreed on the facts
- * about the data. Each roster has its own agreement, and so its own file.
+ * Returns the file that stores this member's sent messages while the members agree on the statistics of their data.
+ * Each roster has its own file.
  */
 function sentPath(factsPath: string, { members }: Mesh): string {
   const roster = toHex(sha256(...members.map(({ peer }) => peer)))

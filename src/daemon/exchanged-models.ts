@@ -12,8 +12,8 @@ export interface ExchangedModelsOptions {
   /** Returns the tag under which members exchange the models of `step`. */
   readonly models: (step: Step) => Tag
   /**
-   * Set if the protocol itself brings a returning member up to date, as local steps do. Undefined if members exchange
-   * models in every step.
+   * The protocol's own way to bring a returning member up to date. Local steps have one. Undefined for protocols whose
+   * members exchange models in every step.
    */
   readonly catchUp: CatchUp | undefined
   /** The number of the last step, as the settings say. */
@@ -32,8 +32,8 @@ type Arrivals = Map<Step, Set<PeerId>>
 /**
  * Gives a returning member a current model: the aggregate of n - f models that the other members broadcast.
  *
- * Some protocols, such as local steps, have their own way to catch up (option `catchUp`). With them, only a member that
- * missed the end of the run needs this aggregate.
+ * Some protocols, such as local steps, have their own way to catch up (option `catchUp`). Under those protocols, the
+ * aggregate is needed only if the run ended while the member was away.
  */
 export class ExchangedModels implements ModelSource {
   readonly #options: ExchangedModelsOptions
@@ -84,8 +84,9 @@ export class ExchangedModels implements ModelSource {
   }
 
   /**
-   * Returns how many members must have sent their message before a step counts as complete. Whole models need `quorum`.
-   * Updates under local steps need at most 2f + 1, because the swarm can go on with only that many members.
+   * Returns how many members' messages show that the swarm has completed a step:
+   * - if the messages are models: `quorum`;
+   * - if they are updates of local steps: 2f + 1, capped at `quorum`. That protocol can go on with 2f + 1 members.
    */
   #quorumOf(arrivals: Arrivals): number {
     const { f, quorum } = this.#options

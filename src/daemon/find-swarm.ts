@@ -1,6 +1,6 @@
 /**
- * Determines a peer's swarm. A founder has a swarm file, a joiner has a member's address, and a returning peer
- * has the description from its last run.
+ * Finds the settings of a peer's swarm. A founder takes them from its swarm file, a joining peer requests them from a
+ * member, and a restarted peer reads them from its state directory.
  */
 
 import { join } from 'node:path'
@@ -30,7 +30,7 @@ export type Origin =
    * have this id. With `swarmId` and the option `mdns`, `address` may be empty.
    */
   | { readonly kind: 'join'; readonly address: string; readonly swarmId?: string }
-  /** Continues the swarm whose description is in the state directory. */
+  /** Continues the swarm whose settings are saved in the state directory. */
   | { readonly kind: 'resume' }
 
 export interface KnownSwarm extends ResolvedSwarm {
@@ -53,7 +53,8 @@ export interface FindSwarmOptions {
 /**
  * Returns the swarm of this peer.
  *
- * @throws DAEMON_ALREADY_BEGAN, before any connection is opened
+ * @throws DAEMON_ALREADY_BEGAN if this peer was restarted, but its protocol does not let members return. This is
+ *   checked before any connection is opened
  * @throws DAEMON_NOTHING_TO_RUN, DAEMON_ANOTHER_SWARM, DAEMON_BAD_STATE
  * @throws SWARM_* if a received description is invalid, and the errors of `fetchDocument`
  */

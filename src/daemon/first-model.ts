@@ -47,8 +47,9 @@ export interface MakeOptions extends FirstModelOptions {
 }
 
 /**
- * Writes the initial model to the founder's state directory, and computes one gradient with it. Returns the swarm, with
- * settings completed from the model and from the founder's data. If the swarm has no model file, returns it unchanged.
+ * Creates the founder's initial model as an ONNX file in the state directory, and tests it by computing one gradient.
+ * Returns `swarm` with further settings filled in, such as the file's digest and the classes of the data. Does nothing
+ * unless `swarm.modelKind` is `file`.
  *
  * @throws MODEL_* if the model cannot be trained on the founder's data
  * @throws DATA_*, DAEMON_NO_DATASET
@@ -207,12 +208,11 @@ export interface FetchOptions {
 }
 
 /**
- * Fetches the model file. Asks the founder first, and also asks the next member whenever one is slow or sends a wrong
- * file. Members answer as soon as they have the file themselves. Returns the first file that matches the signed digest,
- * and blames each member that sends a different one.
+ * Downloads the initial model, and returns the first file that matches the signed digest. Asks the members one by one,
+ * starting with the founder. A slow request keeps running while the next member is asked. Members that send a wrong
+ * file are blamed.
  *
- * @throws DAEMON_MODEL_WITHHELD if the file does not arrive within `startTimeoutMs` plus the time needed to send it to
- *   each member in turn
+ * @throws DAEMON_MODEL_WITHHELD on timeout. The timeout is `startTimeoutMs` plus one download time per member
  */
 export async function fetchFirstModel(
   mesh: Mesh,

@@ -14,9 +14,7 @@ import type { StepModel } from './model-source.ts'
 import { dataFactsPath, firstModelPath } from './state-directory.ts'
 import type { SwarmSettings } from './swarm-schema.ts'
 
-/**
- * The size in bytes of the step number, a little-endian u32, that precedes the parameters in the file `latest-model`.
- */
+/** The size of the header of the file `latest-model`. The header is the step number, as a little-endian u32. */
 const stepBytes = 4
 
 /** The size of the file `latest-model`. */
@@ -119,8 +117,8 @@ export async function fetchLatestModel(
 }
 
 /**
- * Fetches a file from all other members in parallel, and passes each copy to `take`. Resolves to the first result of
- * `take` that is not undefined.
+ * Fetches a file from all other members in parallel, and calls `take` with each copy as it arrives. `take` returns
+ * undefined to wait for more copies, or a value to resolve the promise with.
  */
 function fetchFromAll<T>(
   file: Omit<FileRequest, 'signal'>,

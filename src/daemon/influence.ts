@@ -36,7 +36,8 @@ export class InfluenceObserver {
    * Runs an aggregation, and records how much each vector influenced the result.
    *
    * @param prepare the rule's `prepare` method
-   * @param compute runs the rule. It must use the `prepare` passed to it, which also records the vectors' weights
+   * @param compute runs the rule. It receives a wrapper of `prepare` that records the vectors' weights, and must call
+   *   this wrapper instead of the original
    */
   async observe(
     prepare: Prepare,

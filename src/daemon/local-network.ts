@@ -1,4 +1,7 @@
-/** UPnP and mDNS. Both send to the whole local network, so a daemon uses and loads them only on request. */
+/**
+ * Port forwarding (UPnP) and discovery of nearby members (mDNS). Both send to the whole local network, so they run only
+ * if the user enables them.
+ */
 import type { Host } from '../peer/host.ts'
 import { isCodedError } from '../util/coded-error.ts'
 import { logLineOf } from '../util/log.ts'

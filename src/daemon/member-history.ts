@@ -5,7 +5,7 @@ import type { DaemonStatus } from './status.ts'
 
 type History = NonNullable<DaemonStatus['members'][number]['history']>
 
-/** How many of the latest steps a member's history lists one by one. */
+/** For this many recent steps, the history shows whether a member's vector was counted, ignored or missing. */
 const recentSteps = 30
 
 /**
@@ -31,7 +31,7 @@ export class MemberHistories {
     if (influences.size > 0) for (const peer of missing) this.#add(peer, 'm')
   }
 
-  /** Records the members that are connected after `step`. */
+  /** Records which members are connected now, and counts reconnections. `step` is the last completed step. */
   setPresent(present: ReadonlySet<PeerId>, step: Step): void {
     for (const peer of new Set([...this.#isPresent.keys(), ...present])) {
       if (step > 0 && present.has(peer) && this.#isPresent.get(peer) === false) {

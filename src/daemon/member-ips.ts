@@ -1,7 +1,8 @@
 /**
- * Stores in a file the IP address from which each member last connected. While non-members flood this peer, it accepts
- * new sockets only from these addresses (`peer/work-budget.ts`). Without the file, a restart during a flood would lock
- * out the members that this peer cannot dial itself.
+ * Saves the IP address from which each member last connected, so that members can reconnect after this peer restarts.
+ *
+ * During a flood of connections, this peer may refuse unknown addresses (`peer/work-budget.ts`). Without the saved
+ * addresses, it would refuse its members too.
  */
 import type { WorkBudget } from '../peer/work-budget.ts'
 import { readMemberIps, writeMemberIps } from './state-directory.ts'
@@ -13,8 +14,10 @@ import { readMemberIps, writeMemberIps } from './state-directory.ts'
 const saveIntervalMs = 5_000
 
 /**
- * Tells `work` the members' IP addresses from the state directory `data`, and periodically saves any changes. Returns a
- * function that stops the periodic saving, after one last save.
+ * Loads the members' saved IP addresses into `work`, and from then on saves changes periodically. Returns a function
+ * that saves once more and stops.
+ *
+ * @param data the state directory
  */
 export async function keepMemberIps(data: string, work: WorkBudget): Promise<() => Promise<void>> {
   const stored = await readMemberIps(data)

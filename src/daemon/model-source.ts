@@ -1,4 +1,7 @@
-/** Where a returning member gets the model of the others: `exchanged-models.ts` or `requested-models.ts`. */
+/**
+ * The interface through which a member gets the current model after an absence. `exchanged-models.ts` and
+ * `requested-models.ts` implement it.
+ */
 import type { Step } from '../mesh/mesh.ts'
 
 /** The model after a complete step. */
@@ -8,10 +11,7 @@ export interface StepModel {
 }
 
 export interface ModelSource {
-  /**
-   * Calls `onNews` whenever a protocol message or the end of a wait may change the result of `latest`, until `signal`
-   * aborts.
-   */
+  /** Calls `onNews` to tell the caller that it should check `latest` again. Stops when `signal` aborts. */
   watch?(onNews: () => void, signal: AbortSignal): Promise<void>
   /**
    * Returns the latest step whose model this member can adopt from the others, or 0 if there is none.

@@ -29,7 +29,8 @@ export interface OpenLearnerOptions {
   readonly members: readonly Member[]
   readonly self: PeerId
   /**
-   * Which part of the data this member trains on: part `index` of `members` parts. Given if the roster has changed.
+   * Overrides this member's share of the data after a roster change. The data are split into `members` parts, and this
+   * member trains on part `index`.
    * @default one part for each member that trains, in the order of the member list
    */
   readonly share?: { readonly members: number; readonly index: number } | undefined
@@ -52,7 +53,7 @@ export interface FileModel {
   /** The path of this member's own data. */
   readonly source: string
   readonly samples: DataSettings
-  /** The statistics of the data on which the members have agreed, such as the means and categories of columns. */
+  /** The statistics that all members use to encode their data, such as the means and categories of columns. */
   readonly facts: Summary
 }
 
@@ -191,8 +192,8 @@ export function dataSource({ settings }: ResolvedSwarm, dataset: string | undefi
 }
 
 /**
- * Like `dataSource`, but `samples` is always set, by default to the MNIST settings. Used for models that members
- * receive as a file.
+ * Returns the location of this member's data, and the settings that the samples must match. Unlike `dataSource`, it
+ * also returns settings for the built-in MNIST data.
  *
  * @throws DAEMON_NO_DATASET
  */

@@ -27,8 +27,8 @@ import type { StatusTracker } from './status-tracker.ts'
 /** The parts that a peer needs to return to its run after an interruption. */
 export interface Recovery {
   /**
-   * A mesh that records a step as used, on disk, before it publishes any message of that step. This keeps a restarted
-   * peer from signing conflicting messages for the same step.
+   * The mesh to train on. Before publishing in a step, it records on disk that the step is used. This keeps the peer
+   * from signing conflicting messages for the same step after a restart.
    */
   readonly mesh: Mesh
   readonly greeter: Greeter

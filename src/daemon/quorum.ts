@@ -1,8 +1,8 @@
 /**
- * Monitors whether enough members are connected for the guarantee to hold.
+ * Monitors whether enough members are connected for the swarm's guarantee against attackers to hold.
  *
- * The guard checks only the roster, not who is connected. An absent member counts like an attacker. So each role, such
- * as worker or server, may have only as many absent members as it tolerates attackers.
+ * An absent member counts like an attacker, and each role is counted separately. For example, a swarm that tolerates
+ * two attacking workers loses its quorum when three workers are absent.
  */
 import type { Member, PeerId } from '../mesh/mesh.ts'
 import { type Log, logLineOf } from '../util/log.ts'

@@ -25,7 +25,7 @@ export interface RecoveryOptions {
   /** Whether a member that returns after an absence requests the current model from others (`Protocol.handsOver`). */
   readonly handsOver: boolean
   readonly role: 'peer' | 'server' | 'worker'
-  /** The last step that the learner's loaded model has completed. */
+  /** The step after which the model that is loaded in `learner` was saved. */
   readonly savedStep: Step
   /** The total number of steps in the run, from the settings. */
   readonly steps: Step
@@ -41,8 +41,8 @@ export interface RecoveryOptions {
   readonly onModel: (model: StepModel) => void
   readonly onWait: (from: Step, why: WaitReason) => void
   /**
-   * Called when this peer starts or resumes training at `step`. While a peer waits, it keeps up by adopting the other
-   * members' models. `missed` is the number of models adopted during this wait.
+   * Called when this peer starts or resumes training at `step`. `missed` says how often, during the preceding wait, it
+   * adopted the other members' model instead of training.
    */
   readonly onLearn: (step: Step, missed: number) => void
   /**
@@ -56,7 +56,7 @@ export interface RecoveryOptions {
 export interface RunFrom {
   readonly firstStep: Step
   readonly lastStep: Step
-  /** Whether the other members completed step `firstStep` - 1 without this member, which then needs their model. */
+  /** True if this member missed the step before `firstStep`, and so needs the other members' model. */
   readonly isBehind: boolean
   readonly onProgress: (progress: Progress) => void
   readonly signal: AbortSignal
@@ -223,8 +223,8 @@ class Recovery {
   /**
    * Records the model of a completed step.
    *
-   * Under some protocols (`handsOver`), a returning member requests a model from the others, so it must know how far
-   * they are. Members other than workers therefore send a hello with their completed step:
+   * If `handsOver` is set, returning members can request this model. To let them know, this peer sends a hello with the
+   * completed step. Workers never do so. Other members do:
    * - every `blockSteps` steps, and after the last step;
    * - when another member is waiting to rejoin at the next step.
    */
@@ -241,8 +241,10 @@ class Recovery {
   }
 
   /**
-   * Waits until a majority of the members is connected. Some protocols need no quorum, so without this wait an isolated
-   * member could finish the run alone. On reconnecting, it would make the others skip to the end of the run.
+   * Waits until a majority of the members is connected.
+   *
+   * Under some protocols, an isolated member could otherwise train to the last step alone. When it reconnects, the
+   * others would believe that they are behind, and skip the rest of their training.
    */
   async #waitForMajority(signal: AbortSignal): Promise<void> {
     const { mesh, rules, onMissing, steps } = this.#options
@@ -281,8 +283,8 @@ class Recovery {
   }
 
   /**
-   * Advances the window of steps for which the mesh accepts messages. If the window moves by more than one step, asks
-   * the other members to resend their messages, which the mesh may have dropped as too early.
+   * Moves the mesh's window forward to `step`. After a jump of more than one step, asks the other members to resend
+   * their messages, because the mesh may have dropped some that lay beyond the old window.
    */
   #moveWindow(step: Step): void {
     const { rules, mesh, greeter } = this.#options
@@ -310,8 +312,11 @@ class Recovery {
   }
 
   /**
-   * Calls `onMissing` with the members that have sent no hello. Reports a stall if there is still no quorum after a
-   * wait of `stallMs`. Returns when to check again: at the end of that wait, or Infinity if the wait is over.
+   * Tells `onMissing` which members have sent no hello, and whether the swarm is stalled. It is stalled if this peer
+   * has waited for `stallMs` and still lacks a quorum.
+   *
+   * Returns the time at which `stallMs` runs out, so that the caller can check again. Returns Infinity once that time
+   * has passed.
    */
   #reportMissing(now: Milliseconds): Milliseconds {
     const { greeter, onMissing, rules } = this.#options
@@ -360,5 +365,5 @@ class Recovery {
   }
 }
 
-/** How long a waiting peer sleeps before it checks its situation again, if it has no deadline and nothing happens. */
+/** During a wait without a deadline, this peer wakes up at least this often to decide what to do next. */
 const longestPauseMs: Milliseconds = 60_000

@@ -1,6 +1,6 @@
 /**
- * Lets a returning member request the current model from the others. This is needed when it cannot overhear enough
- * models: some protocols send them only to neighbours, only on request, or rarely, or keep them at servers.
+ * Lets a member that returns after an absence request the current model from the others. This is for protocols in which
+ * members do not regularly broadcast their models, such as protocols with servers.
  */
 import type { Mesh, Milliseconds, PeerId, Step } from '../mesh/mesh.ts'
 import type { Greeter } from '../peer/greeter.ts'
@@ -17,17 +17,20 @@ export interface RequestedModelsOptions {
   readonly holders: readonly PeerId[]
   /** The bound on attackers among `holders`. */
   readonly f: number
-  /** The number of the last step, as the settings say. */
+  /** The number of the run's last step (`training.steps`). */
   readonly steps: Step
-  /** The deadline of an exchange. */
+  /** How long members wait for each other's messages during training (`synchrony.deadlineMs`). */
   readonly deadlineMs: Milliseconds
-  /** Called if the final model is the median of only 2f final models and an older one. */
+  /**
+   * Warns that this member, returning at the end of the run, received only 2f fully trained models. The median needs 2f
+   * + 1 models, so an outdated model fills the gap.
+   */
   readonly onFewFinalModels: (received: number) => void
 }
 
 /**
- * The longest wait for one more member to finish, and between two requests for the final model. Finished members leave
- * after half of `limits.lingerMs`, by default 15 s.
+ * The longest pause before this member requests the fully trained model. It must be short, because members that have
+ * finished training soon leave: by default after 15 s (half of `limits.lingerMs`).
  */
 const maxPauseMs: Milliseconds = 5_000
 
@@ -38,12 +41,12 @@ const maxPauseMs: Milliseconds = 5_000
  */
 export class RequestedModels implements ModelSource {
   readonly #options: RequestedModelsOptions
-  /** The number of final models without which this member does not finish. */
+  /** How many fully trained models this member must receive if it returns at the end of the run. */
   readonly #minFinal: number
-  /** The number of finished members when the last pause began. A pause ends early if more finish. */
+  /** How many members had finished training at the last call of `#pause`. */
   #finishedBefore = 0
   #isPausing = false
-  /** Undefined until `watch` is called. */
+  /** The arguments of `watch`, once it has been called. */
   #watcher: { readonly onNews: () => void; readonly signal: AbortSignal } | undefined
 
   constructor(options: RequestedModelsOptions) {
@@ -69,7 +72,10 @@ export class RequestedModels implements ModelSource {
     return mayAsk ? vouched : Math.min(vouched, steps - 1)
   }
 
-  /** Postpones the next request for the final model. */
+  /**
+   * Delays the next request for the fully trained model, to give more members time to finish training.
+   * @param finished how many members have finished so far
+   */
   async #pause(finished: number): Promise<void> {
     const { mesh, deadlineMs } = this.#options
     this.#finishedBefore = Math.max(this.#finishedBefore, finished)
@@ -106,8 +112,8 @@ export class RequestedModels implements ModelSource {
   }
 
   /**
-   * Requests the other members' model if it is newer than `own`. A worker in a protocol with servers keeps `own`,
-   * because the servers send it the model anyway.
+   * Returns the median of the members' latest models if it is newer than `own`, and otherwise `own`. In a protocol with
+   * servers, a worker always keeps `own`, because the servers will send it the model anyway.
    */
   async refresh(own: StepModel, signal: AbortSignal): Promise<StepModel> {
     const { mesh, holders } = this.#options
@@ -122,8 +128,10 @@ export class RequestedModels implements ModelSource {
   }
 
   /**
-   * Returns the 2f + 1 newest models that arrive in time, including `own`. Waits for slow members while one of these
-   * models is from before the step `wanted`.
+   * Asks the members for their latest models, and returns the 2f + 1 newest, or fewer if too few answer in time. `own`
+   * is a candidate too, if this member is one of the `holders`.
+   *
+   * @param wanted models from before this step are a last resort: the request waits longer in order to replace them
    */
   async #request(own: StepModel, wanted: Step, parent: AbortSignal): Promise<StepModel[]> {
     const { mesh, greeter, fetchFile, holders, f, deadlineMs } = this.#options

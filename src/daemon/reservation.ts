@@ -6,8 +6,10 @@
 import type { Step } from '../mesh/mesh.ts'
 
 /**
- * A record of how far a member may have published, so that it never signs conflicting messages after a restart. Neither
- * field ever decreases, even if the member loses a stored roster change and falls back to an earlier roster.
+ * The highest step and the newest roster for which a member may have signed messages. The member saves both, so that it
+ * never signs conflicting messages after a restart.
+ *
+ * Neither field ever decreases, even if the member restarts with an older roster.
  */
 export interface Reservation {
   /** The last step for which the member may have published messages, under any roster. */

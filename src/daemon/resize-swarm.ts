@@ -1,4 +1,4 @@
-/** Derives a swarm's n, f and plan after a change of its roster. */
+/** Recomputes n, f and the settings that depend on them after a roster change. */
 import type { PeerId } from '../mesh/mesh.ts'
 import type { CompleteSwarm } from '../peer/admission-frames.ts'
 import { peerError } from '../peer/errors.ts'
@@ -19,8 +19,8 @@ export function canChangeRoster(swarm: ResolvedSwarm): boolean {
 }
 
 /**
- * Returns `swarm` resized to n members. Fewer members may tolerate fewer attackers, so f is lowered until the guard's
- * verdict is `proven` or the same as before the resize. f stops at 0.
+ * Returns `swarm` resized to n members, with a lower f if n members cannot tolerate the old one. The new f is the
+ * largest for which the guard says `proven` or repeats its verdict on the old swarm. If there is none, f is 0.
  */
 export function resizeSwarm<Swarm extends ResolvedSwarm>(swarm: Swarm, n: number): Swarm {
   if (n === swarm.settings.n) return swarm

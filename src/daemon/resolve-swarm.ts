@@ -70,7 +70,7 @@ export function resolveUnknown(value: unknown): ResolvedSwarm {
 }
 
 /**
- * Checks the reserved roles against the founder's id and the membership policy.
+ * Checks that the swarm can admit both the founder and all peers for which `membership.roles` reserves a role.
  *
  * @throws SWARM_BAD_ROLES if no role is left for the founder, or if a role is reserved for a peer that is not allowed
  *   to join

@@ -30,7 +30,7 @@ export class ScratchFiles implements Scratch {
   #added = { bytes: 0, files: 0 }
   #isClosed = false
 
-  /** @param onFailure called with DAEMON_CANNOT_STREAM, before the call that failed throws this error */
+  /** @param onFailure receives DAEMON_CANNOT_STREAM when a file operation fails. The operation also throws it */
   constructor(directory: string, onFailure: (error: Error) => void) {
     this.#directory = directory
     this.#onFailure = onFailure

@@ -53,7 +53,7 @@ const membershipSchema = z.strictObject({
   addresses: z.record(peerIdSchema, z.array(z.string())),
   /** The changes of the roster before this peer's admission. */
   changes: provenChangesSchema.optional(),
-  /** Whether training has started. Written before the first message of a step is published. */
+  /** Whether training has started. Saved before this peer publishes its first training message. */
   hasBegun: z.boolean(),
 })
 /** The data that a member needs to return to its swarm. */
@@ -84,7 +84,7 @@ export async function makeStateDirectory(data: string): Promise<void> {
   await makeDirectory(data, { mode: 0o700 })
 }
 
-/** Locks on the state directories of peers that are about to start, by path. `takeLock` hands each to its peer. */
+/** The locks that `reserveDirectory` took in advance, by path. A starting peer claims its lock with `takeLock`. */
 const reserved = new Map<string, FileLock>()
 
 /**
@@ -185,8 +185,8 @@ const storedChangesSchema = z.strictObject({
 export type StoredChanges = z.infer<typeof storedChangesSchema>
 
 /**
- * Reads `changes.json` without checking its proofs. A file that is missing, damaged or from another run counts as
- * empty, because the other members send the changes again.
+ * Reads the roster changes in `changes.json`, without checking their signatures. A file that is missing, damaged or
+ * from another run counts as empty, because the other members send the changes again.
  */
 export async function readChanges(data: string, run: string): Promise<StoredChanges> {
   const { data: stored } = storedChangesSchema.safeParse(
@@ -202,7 +202,7 @@ export async function writeChanges(data: string, changes: StoredChanges): Promis
 const memberIpsSchema = z.record(peerIdSchema, z.string())
 type MemberIps = z.infer<typeof memberIpsSchema>
 
-/** Reads `member-ips.json`. A file that is missing or damaged counts as empty. */
+/** Reads the IP address from which each member last connected. A missing or damaged file counts as empty. */
 export async function readMemberIps(data: string): Promise<MemberIps> {
   const text = await readFile(memberIpsPath(data), 'utf8').catch(() => '')
   return memberIpsSchema.safeParse(parseJson(text)).data ?? {}

@@ -229,8 +229,8 @@ export class StatusTracker {
   }
 
   /**
-   * Returns the influence of each member's vector in the last agreement on gradients. If the protocol does not
-   * agree on gradients, uses the last agreement on models.
+   * Returns how much each member influenced the last step's aggregated gradient. If that step aggregated only models,
+   * uses the aggregated model.
    */
   #influencesByPeer(): ReadonlyMap<PeerId, Influence> {
     const { received = [], after, aggregate = after } = this.#last?.gradient ?? this.#last?.model ?? {}

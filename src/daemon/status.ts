@@ -14,7 +14,10 @@ const agreement = z.object({
   /** Like `before`, for the vectors received in the last round. Absent if there was only one round. */
   after: z.number().optional(),
   rounds: z.number(),
-  /** Whether `after` is smaller than `before`. Absent if there was only one round. */
+  /**
+   * True if the vectors came closer together (`after` < `before`), or were already equal up to rounding. Absent if
+   * there was only one round.
+   */
   shrunk: z.boolean().optional(),
   /**
    * One entry for each round:
@@ -172,9 +175,9 @@ export const statusSchema = z.object({
   roster: z
     .object({
       digest: z.string(),
-      /** The number of votes that decide a change. */
+      /** The number of votes needed to change the roster. */
       needed: z.number(),
-      /** The decided changes. */
+      /** The changes of the roster that have been approved. */
       changes: z.array(change),
       /** The undecided changes, each with the members that vote for it. */
       proposals: z.array(change.extend({ signers: z.array(z.string()) })),
@@ -202,8 +205,8 @@ export const statusSchema = z.object({
   /** The number of steps that left the model unchanged. */
   refusedSteps: z.number(),
   /**
-   * How many times this peer checked whether repeated rounds of aggregation brought the members' vectors closer
-   * together. An agreement of a single round cannot be checked.
+   * How many times this peer measured whether the members' vectors came closer together over several rounds of
+   * aggregation. Stays 0 if the protocol always aggregates in a single round.
    */
   measuredAgreements: z.number(),
   /** In how many of the `measuredAgreements` the members' vectors did not come closer together. */

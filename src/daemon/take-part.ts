@@ -144,8 +144,8 @@ async function openTerm(run: Run, cleanup: Cleanup): Promise<Term> {
 }
 
 /**
- * Wraps `mesh` so that `hasBegun` is saved to disk before the first training message is published. After a restart,
- * this flag keeps the peer from beginning again at step 1.
+ * Wraps `mesh` so that this peer notes on disk that training has begun, before it publishes its first training message.
+ * The note keeps a restarted peer from beginning again at step 1.
  */
 function recordStart({ data, fail }: PeerContext, membership: Membership, mesh: Mesh): Mesh {
   return recordStartBeforePublishing(mesh, async () => {
@@ -188,8 +188,8 @@ function watchPresence(
 }
 
 /**
- * Each roster has its own mesh. This function returns a proxy that always listens on the current one. When the roster
- * changes, a running `listen` throws, and the caller can call `listen` again.
+ * Returns a proxy for the current mesh, which is replaced at each roster change. A change makes a running `listen`
+ * throw. Call `listen` again to continue on the new mesh.
  */
 function currentMesh(run: Run, first: Term): Pick<Mesh, 'self' | 'listen'> {
   return {
@@ -203,8 +203,8 @@ function currentMesh(run: Run, first: Term): Pick<Mesh, 'self' | 'listen'> {
 }
 
 /**
- * Returns which part of a split data set this member trains on after a roster change. The data stay split into the
- * swarm's original n parts. Undefined if the roster never changed, or if the member has no part.
+ * Returns this member's shard of the data set after a roster change, as number `index` of `members` shards. The number
+ * of shards stays the swarm's original n. Undefined if the roster never changed, or if this member has no shard.
  */
 function shareIn({ members, latest }: ChangedRoster, { peer, swarm }: Run) {
   const own = members.find((member) => member.peer === peer.identity.peer)

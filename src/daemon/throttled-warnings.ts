@@ -33,8 +33,8 @@ export interface FaultCount {
 export const faultPauseMs = 10_000
 
 /**
- * Faults of non-members are counted separately for at most this many pairs of peer and fault code. Faults of further
- * pairs are counted under the name `other peers`.
+ * The maximum number of separate fault counters for strangers. Each combination of peer and fault code takes one
+ * counter. Beyond the limit, new combinations are counted under the name `other peers`.
  */
 export const maxStrangerEntries = 4096
 
@@ -122,7 +122,7 @@ export class UnprovenRoundLog {
     this.#now = now
   }
 
-  /** Logs a throttled warning if any round of this agreement missed too many vectors for the proof to hold. */
+  /** Logs a throttled warning if the report has unproven rounds: rounds in which too many vectors were missing. */
   add(step: Step, phase: string, { unprovenRounds, exchanges }: AgreementReport): void {
     if (unprovenRounds === 0) return
     this.#unlogged += unprovenRounds

@@ -2,8 +2,8 @@
  * Training. A member waits for the others, takes all steps, evaluates and saves the model, and stays until the others
  * have finished.
  *
- * The protocol's `resultRole` says whose model is the result, for example the server's. Members with this role also
- * evaluate and save during training. Other members that train do so only at the end.
+ * Members whose model is the run's result (`Protocol.resultRole`, for example the server) also evaluate and save during
+ * training.
  */
 
 import type { AgreementWait } from '../agreement/averaging-agreement.ts'
@@ -122,11 +122,11 @@ async function runPhases(options: TrainOptions): Promise<CodedError | undefined>
 }
 
 /**
- * Takes the training steps.
+ * Runs the training steps.
  *
- * A roster change can make a peer train again after it has finished. Such a peer takes steps only to help slower
- * members, and restores its finished model afterwards. It gives up if training no longer progresses, which it checks
- * every `lingerMs`.
+ * After a roster change, this function may be called although this peer has already finished. In that case the peer
+ * trains only to help slower members, and restores its finished model afterwards. It checks every `lingerMs` whether
+ * training still progresses, and stops helping if not.
  */
 async function takeStepsIfNeeded(options: TrainOptions): Promise<undefined> {
   const { mesh, learner, tracker, swarm, recovery } = options

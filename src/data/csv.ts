@@ -1,4 +1,4 @@
-/** Tables as text, with values separated by commas, semicolons or tabs. */
+/** Reads tables from text files whose values are separated by commas, semicolons, tabs or `|`. */
 import { Readable } from 'node:stream'
 import { parse } from 'csv-parse'
 import { type ByteSource, chunksOf, partOf } from './byte-source.ts'

@@ -12,7 +12,7 @@ export interface PartSurvey {
   readonly classes: ReadonlyMap<string, number>
   /** A note on each surveyed column of a table; empty for other kinds of data. */
   readonly columns: readonly ColumnNote[]
-  /** The brightest pixel in a sample of the picture files, from 0 to 255. Absent for other data. */
+  /** The highest pixel value (0 to 255) found in a spot check of the pictures. Absent for other kinds of data. */
   readonly brightest?: number
   /** Files that cannot be read, with the reason. */
   readonly unreadable: readonly { readonly file: string; readonly reason: string }[]

@@ -32,9 +32,7 @@ export interface PartitionOptions {
   readonly seed: number
   /** Number of shares. */
   readonly members: number
-  /**
-   * Minimum number of samples in a share, set to the batch size. Smaller shares are topped up from the largest share.
-   */
+  /** Minimum number of samples in a share, usually one batch. Smaller shares are topped up from the largest share. */
   readonly atLeast: number
 }
 

@@ -152,7 +152,7 @@ async function brightestPixel(source: PictureSource): Promise<number> {
   return brightest
 }
 
-/** Makes the training or test data from arrays of bytes. */
+/** Makes the training or test data from pixel arrays and their labels, such as MNIST's files. */
 async function partOfArrays(
   { inputs, target }: LabelledArrays,
   size: PictureSize,

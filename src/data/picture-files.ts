@@ -100,8 +100,10 @@ function placesOf(root: string, files: readonly string[]): ReadonlyMap<string, s
 }
 
 /**
- * Reads file names and classes from a table. The classes are in the column `target`. The column of file names is
- * guessed from the first rows: it is the column with the most matches in `places`.
+ * Reads file names and classes from a table. The classes are in the column `target`. The file names are taken from the
+ * column whose first rows name the most existing pictures.
+ *
+ * @param places the path of each existing picture, by name
  */
 async function byTable(
   table: TableReader,

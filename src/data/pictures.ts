@@ -120,7 +120,7 @@ export function decodedPictures(
   }
 }
 
-/** Runs `work` for each of `count` positions. Several calls of `work` run at the same time. */
+/** Calls `work` for each index from 0 to `count` - 1, with up to `decodedAtOnce` calls running concurrently. */
 export async function forEachPicture(
   count: number,
   work: (position: number) => Promise<void>,

@@ -37,12 +37,12 @@ function flipTargets(tensor: Tensor, { classes, cardinalities }: TargetSpec): Te
   return { ...tensor, data: tensor.data.map((value) => last - value) }
 }
 
-/** The label that the model must learn for samples with the trigger. */
+/** The class that a backdoored model predicts for any input with the attacker's mark (the trigger). */
 export const backdoorTarget = 0
 
 /**
- * Side length of the trigger in pixels. The trigger is a bright square in the upper left corner, where MNIST's images
- * are black.
+ * The backdoor attack marks pictures with a bright square, the trigger. This is its side length in pixels. The square
+ * lies in the upper left corner, where MNIST's images are black.
  */
 const triggerSide = 5
 
@@ -80,7 +80,10 @@ interface Fill {
   readonly rowLength?: number
 }
 
-/** Overwrites `count` numbers in each sample whose index is even. */
+/**
+ * Sets `count` consecutive numbers to `value` in each poisoned sample of a batch. A sample is poisoned if its index in
+ * the data set, given by `indices`, is even.
+ */
 function fillRows(tensor: Tensor, { indices, start = 0, count, value, rowLength = count }: Fill): void {
   for (let row = 0; row < indices.length; row++) {
     if (Number(indices[row]) % 2 === 1) continue

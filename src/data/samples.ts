@@ -23,7 +23,7 @@ export interface TensorSpec {
 }
 
 export interface TargetSpec extends TensorSpec {
-  /** The names of the classes, where the target is a class number: class k is `classes[k]`. */
+  /** For classification: the names of the classes. A target of k means the class `classes[k]`. */
   readonly classes?: readonly string[]
   /** The normalisation of a numeric target, if any: original value = stored value * `deviation` + `mean`. */
   readonly scale?: { readonly mean: number; readonly deviation: number }
@@ -41,7 +41,10 @@ export interface Samples {
   readonly size: number
   /** The input tensors, in the order of `Dataset.inputs`. */
   readonly inputs: readonly Tensor[]
-  /** The values that the model should predict. Absent if the data set has none: the model must output its own loss. */
+  /**
+   * The values that the model should predict. Absent for unlabelled data, on which only a model that computes its own
+   * loss can train.
+   */
   readonly target?: Tensor
 }
 

@@ -86,7 +86,7 @@ export function inOrder(terms: readonly string[]): string[] {
   return terms.toSorted((a, b) => (areNumbers && Number(a) - Number(b)) || (a < b ? -1 : 1))
 }
 
-/** The largest encoded summary that members send and accept. */
+/** Size limit for the summary of its data (means, categories, words) that a member sends to the others. */
 export const maxSummaryBytes = 2 ** 20
 
 /** Maximum length of a category's name. A text column with a longer value counts as free text, not as categories. */

@@ -132,7 +132,7 @@ function packedDataset(
   const inputs = [numbersSpec, ...(isOneHot ? [] : [categoriesSpec])].filter(({ shape }) => shape[0] !== 0)
   const targets = target && targetTensor(target, values)
 
-  /** Converts packed rows to the input tensors. */
+  /** Converts `size` stored rows to the model's input tensors. A row holds its numbers, then its category indices. */
   const unpack = (packed: Float32Array, size: number): Tensor[] => {
     const floatWidth = numbers.length + oneHotWidth
     const floats = new Float32Array(size * floatWidth)

@@ -63,8 +63,8 @@ export async function surveyTable(
 }
 
 /**
- * A column with at most this many distinct texts is never mistaken for a column of ids. Above this number, a column
- * whose texts are mostly unique is assumed to hold ids, not categories.
+ * A text column is assumed to hold ids, not categories, if its number of distinct values exceeds both this number and
+ * half of its filled cells.
  */
 const minIdentifiers = 10
 

@@ -12,9 +12,10 @@ export interface Tokenizer {
 }
 
 /**
- * Returns the tokenizer for the settings and the facts that all members share. All members get the same tokenizer.
+ * Builds the tokenizer that the setting `tokens` selects. Its vocabulary comes from the word or character frequencies
+ * on which the members have agreed, so all members get the same tokenizer.
  *
- * @throws DATA_BAD_TARGET if members have no character in common
+ * @throws DATA_BAD_TARGET if the members' texts have no character in common
  */
 export function tokenizerOf({ tokens, vocabulary }: DataSettings, { words }: Summary): Tokenizer {
   if (tokens === 'bytes') return bytePairs([])
@@ -97,9 +98,9 @@ export function wordsOf(text: string): string[] {
 }
 
 /**
- * Learns at most `count` merges. Each merge joins the pair of tokens that is the most frequent at that point (Sennrich,
- * Haddow, Birch, "Neural machine translation of rare words with subword units", 2016). If several pairs are equally
- * frequent, the pair with the smaller tokens is joined.
+ * Trains byte-pair encoding: merges the most frequent pair of adjacent tokens into a new token, up to `count` times.
+ * Ties go to the pair with the lower token ids.
+ * Source: Sennrich, Haddow, Birch, "Neural machine translation of rare words with subword units", 2016.
  */
 export function learnMerges(words: ReadonlyMap<string, number>, count: number): Merge[] {
   const texts = Array.from(words, ([word, share]) => ({

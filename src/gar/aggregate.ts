@@ -44,9 +44,9 @@ export type RuleOptions = { [Name in RuleName]: OptionsOf<Name> }[RuleName] | Te
 /** Inputs that some rules need besides the vectors. */
 export interface CallOptions extends Omit<ExtraInputs, 'random'> {
   /**
-   * Seed of the random numbers for bucketing, smea-power1 and caf:powerIters=1. The same seed gives the same
-   * result.
-   * @default the parameter `seed` of bucketing; the other two rules require a seed
+   * The seed for rules that use random numbers. The same seed gives the same result.
+   * - `smea-power1` and `caf:powerIters=1` require it.
+   * - `bucketing` falls back to its own parameter `seed`.
    */
   readonly seed?: number | undefined
 }

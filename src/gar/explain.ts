@@ -11,9 +11,10 @@ export interface Explanation {
   readonly bound: string
   readonly result: Float32Array
   /**
-   * The weight of each input in the result, [n]. Absent if the weights differ between coordinates (median, trimmed
-   * mean, Bulyan). They sum to less than 1 if inputs were clipped, or if an iterative rule's starting point is part of
-   * the result.
+   * How much each input vector contributes to the result: 1/n each for a plain mean. Absent for rules that choose
+   * different inputs in each coordinate (median, trimmed mean, Bulyan).
+   *
+   * The sum can be below 1 if inputs were clipped, or if an iterative rule's start vector contributes too.
    */
   readonly weights?: Float64Array
   /** Positions of the inputs whose weight is not 0, ascending. */
@@ -105,7 +106,10 @@ function distanceKind(reduction: ReductionPass['reduction']): MeasuredDistances[
   return names[reduction.point.kind]
 }
 
-/** The weights of the n inputs in the result; undefined if they differ between coordinates. */
+/**
+ * Returns how much each of the n input vectors contributes to the result: 1/n each for a plain mean. Undefined for
+ * rules such as the median, which choose different inputs in each coordinate.
+ */
 function weightsOf({ combination, mixes, withStart }: CombinationPass, n: number): Float64Array | undefined {
   const last = rowWeights(combination)
   if (last === undefined) return undefined

@@ -1,9 +1,11 @@
 /**
  * The types of gradient aggregation rules (GARs). A rule computes one vector from n vectors of length d, of which at
- * most f are arbitrary. `rule-table.ts` lists the rules by name.
+ * most f come from attackers. `rule-table.ts` lists the rules by name.
  *
- * A rule is a generator that never reads coordinates. It yields a `Reduction`, for example a request for all pairwise
- * distances, and gets the sums back. At the end it returns a `Decision`: how each coordinate of the result is computed.
+ * A rule never reads the vectors itself. It is a generator that tells its caller what to compute:
+ * - It yields requests (`Reduction`), such as "all pairwise squared distances", and gets the answers back.
+ * - It returns a recipe for the result (`Decision`), such as "average vectors 0, 2 and 3".
+ *
  * So the same rule runs on arrays, on several threads, and on vectors that do not fit into memory.
  */
 import type { Random } from '../util/prng.ts'
@@ -30,8 +32,8 @@ export type AggregateFunction = (
   f: number,
   given?: ExtraInputs,
   /**
-   * The vector [d] that receives the result and is returned. Pass one to save time: allocating a new vector takes as
-   * long as reading the inputs.
+   * An existing vector [d] to fill with the result and return. Reusing a vector is faster, because allocating one takes
+   * as long as reading the inputs.
    */
   into?: Float32Array,
 ) => Float32Array
@@ -41,8 +43,8 @@ export interface ExtraInputs extends Pick<StageContext, 'own' | 'random'> {
   /** The starting point of centeredclipping: [d]. */
   readonly start?: Float32Array | undefined
   /**
-   * One bitmap for each vector, for average-nan and median-nan. Bit k % 8 of byte k / 8 is 1 if coordinate k is
-   * present.
+   * For each vector, a bitmap of the coordinates that are present. Coordinate k is present if bit k % 8 of byte floor(k
+   * / 8) is set. Used by the rules `average-nan` and `median-nan`.
    */
   readonly valid?: readonly Uint8Array[] | undefined
 }
@@ -53,7 +55,7 @@ export interface StageContext {
   readonly n: number
   /** The largest number of rows that may be Byzantine. */
   readonly f: number
-  /** Position of the caller's own vector, for rules that trust it (monna). */
+  /** The index of this member's own vector. Some rules, such as `monna`, use that vector as a trusted reference. */
   readonly own?: number | undefined
   /** True if an extra row follows the n vectors: the point from which centeredclipping starts to iterate. */
   readonly hasStart?: boolean
@@ -63,13 +65,13 @@ export interface StageContext {
    */
   readonly random?: Random | undefined
   /**
-   * Draws a standard normal direction [d] from `random` and projects the inputs on it. Only `smea-power1` and
-   * `caf:powerIters=1` use projections, to reproduce published runs.
+   * Draws a random direction [d], with standard normal coordinates from `random`, and returns its dot product with each
+   * input. Only the rules `smea-power1` and `caf:powerIters=1` need this function, to reproduce published runs.
    */
   readonly drawProjection?: (() => Projection) | undefined
 }
 
-/** The projections of the inputs on a direction r. */
+/** The input vectors, each reduced to one number by projecting it onto the same direction. */
 export interface Projection {
   /** The dot product of each input with the direction of the projection: [n]. */
   readonly products: Float64Array
@@ -98,18 +100,18 @@ export type Point =
 /** How a pre-aggregator computes new rows from old rows, coordinate by coordinate. Each value is rounded to float32. */
 export type Mix =
   /**
-   * New row i is the mean of the old rows at the positions `of[i]`, summed in this order in float64.
+   * New row i is the mean of the old rows whose indices `of[i]` lists, summed in that order in float64.
    *
-   * `regroups` is true if the new rows stand for groups of members, as in bucketing. No row then counts as the caller's
-   * own vector.
+   * `regroups` is true if row i no longer belongs to member i, as in bucketing. Later stages then cannot identify the
+   * caller's own vector.
    */
   | { readonly kind: 'means'; readonly of: readonly (readonly number[])[]; readonly regroups?: true }
   /** New row i is old row i times `by[i]`. */
   | { readonly kind: 'scales'; readonly by: Float64Array }
 
 /**
- * How each coordinate of the result is computed from the rows' values at that coordinate. Sums are float64, the result
- * is float32.
+ * A rule's return value: a recipe for combining the vectors, such as "average rows 0, 2 and 3". The recipe is applied
+ * to each coordinate separately. Sums are float64, and the result is float32.
  */
 export type Decision = Combination & {
   /**

@@ -11,11 +11,13 @@ export interface Matrix {
 }
 
 /**
- * The Gram matrix of the centred rows: (x_i - mu).(x_j - mu) for all pairs of rows x_i and x_j. mu is the weighted mean
- * of the rows. The weights must sum to more than 0.
+ * Computes the dot products of n centred vectors (their Gram matrix) from their squared distances alone. Entry i, j is
+ * (x_i - mu).(x_j - mu), where mu is the weighted mean of the vectors. The weights must sum to more than 0.
  *
- * `distances` is the matrix D of squared distances. Entry i, j of the result is -(D_ij - m_i - m_j + m) / 2, where m_i
- * is the weighted mean of row i of D and m is the weighted mean of the m_i.
+ * The formula is -(D_ij - m_i - m_j + m) / 2, where:
+ * - D is `distances`;
+ * - m_i is the weighted mean of row i of D;
+ * - m is the weighted mean of all m_i.
  */
 export function centeredGram(distances: Matrix, weights: Float64Array): Matrix {
   const { n, values } = distances
@@ -68,7 +70,7 @@ export interface Eigenpair {
   readonly vector: Float64Array
 }
 
-/** Upper limit on the sweeps of Jacobi's method. It converges quadratically, usually in about eight sweeps. */
+/** The most passes over the matrix that `largestEigenpair` makes. It usually converges in about eight. */
 const maxSweeps = 40
 
 /**

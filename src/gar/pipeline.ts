@@ -42,7 +42,7 @@ export interface ReadyRule {
   /** The smallest n that the rule accepts for f; Infinity if there is none. */
   minimum(f: number): number
   /**
-   * Aggregates [n][d] to [d], synchronously on the calling thread. Never writes to the inputs.
+   * Combines n vectors into one, synchronously on the calling thread. Never writes to the inputs.
    *
    * @throws GAR_NOT_FINITE, and what `Pipeline.prepare` throws
    */
@@ -90,15 +90,15 @@ export interface Pipeline extends ReadyRule {
     extra?: Pick<ExtraInputs, 'own' | 'start'>,
   ): { readonly plan: Plan; readonly start: Float32Array | undefined }
   /**
-   * Like `prepareStreamed`, for vectors that can be read at any time, such as vectors in files. Unlike
-   * `prepareStreamed`, it supports rules that need random projections, such as `caf:powerIters=1`.
+   * Sets up an aggregation of vectors that may be stored in files, without running it. It takes the vectors themselves,
+   * whereas `prepareStreamed` takes only their lengths. So it supports more rules, such as `caf:powerIters=1`.
    */
   prepareStored(
     vectors: readonly Vector[],
     f: number,
     extra: ExtraInputs,
   ): ReturnType<Pipeline['prepareStreamed']>
-  /** Returns `aggregate` with `kernels` instead of the default kernels. The result has the same bits. */
+  /** Returns a version of `aggregate` that computes with the given `kernels`. Its results are bit-identical. */
   withKernels(kernels: Kernels): AggregateFunction
 }
 
@@ -204,7 +204,7 @@ class StagedPipeline implements Pipeline {
 
   readonly aggregate: AggregateFunction = this.withKernels()
 
-  /** Checks sizes, and returns the extra inputs that the rule uses. */
+  /** Validates the arguments. Returns the extra inputs, without `start` or `valid` if the rule does not use them. */
   #usedInputs(vectors: readonly Sized[], f: number, { start, valid, ...rest }: ExtraInputs): ExtraInputs {
     this.check(vectors, f)
     const used = {
@@ -248,7 +248,10 @@ function boundOf(preAggregators: readonly ConfiguredPreAggregator[], rule: Confi
   )
 }
 
-/** Returns the weakest `sameForAll` of the stages. From weak to strong: `never`, `without-attackers`, `always`. */
+/**
+ * Tells whether a pipeline gives the same result to all members that have the same vectors. The stage with the weakest
+ * guarantee decides: `always` and `never` together give `never`.
+ */
 function leastSame(stages: readonly { readonly sameForAll: SameForAll }[]): SameForAll {
   const found = new Set(stages.map(({ sameForAll }) => sameForAll))
   if (found.has('never')) return 'never'

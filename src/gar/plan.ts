@@ -8,17 +8,14 @@ import type { Combination, Mix, PreAggregator, Reduction, Rule, StageContext } f
 interface Pass {
   /** The pre-aggregation steps, such as `nnm`, that the pass applies to the input vectors first. */
   readonly mixes: readonly Mix[]
-  /**
-   * True if an extra vector follows the inputs: the starting point of an iterative rule. Always false in the passes of
-   * pre-aggregators.
-   */
+  /** True if the pass reads one more vector after the inputs: the starting point of an iterative rule. */
   readonly withStart: boolean
 }
 
 /** A pass that computes squared distances: between all pairs of vectors, or from each vector to one point. */
 export interface ReductionPass extends Pass {
   readonly reduction: Reduction
-  /** The number of vectors that remain after pre-aggregation (`mixes`). */
+  /** The number of vectors to measure: those left after pre-aggregation, plus the starting point if `withStart`. */
   readonly rows: number
 }
 
@@ -31,8 +28,9 @@ export interface CombinationPass extends Pass {
 export type Plan = Generator<ReductionPass, CombinationPass, Float64Array>
 
 /**
- * Runs the pre-aggregators and then the rule, each on the output of the previous one. Yields a pass whenever one of
- * them needs distances. Returns the last pass, which computes the aggregate.
+ * Plans an aggregation as a series of passes over the input vectors, which the caller executes.
+ * - Each yielded pass computes distances that a pre-aggregator or the rule needs. Hand them back with `next`.
+ * - The returned pass computes the aggregate.
  */
 export function* planPasses(
   preAggregators: readonly PreAggregator[],
@@ -58,10 +56,7 @@ export function* planPasses(
   return scores === undefined ? pass : { ...pass, scores }
 }
 
-/**
- * Updates the context after the pre-aggregation step `mix`: sets n to the new number of vectors, and clears the fields
- * that are valid only for the earlier vectors.
- */
+/** Returns the context for the rule or pre-aggregator that receives the output vectors of `mix`. */
 function contextAfter(mix: Mix, { own, ...current }: StageContext): StageContext {
   const isRegrouped = mix.kind === 'means' && mix.regroups === true
   return {
@@ -73,8 +68,8 @@ function contextAfter(mix: Mix, { own, ...current }: StageContext): StageContext
 }
 
 /**
- * Runs a rule or pre-aggregator, and returns its result. Whenever it asks for distances, yields the pass that computes
- * them.
+ * Runs `stage`, a rule or pre-aggregator, and returns its result. Forwards the stage's requests for distances to the
+ * caller, by yielding them together with `input`.
  */
 function* runStage<Decision>(
   input: Omit<ReductionPass, 'reduction'>,

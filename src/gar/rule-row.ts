@@ -61,7 +61,7 @@ type PreAggregatorRow<P extends ParameterSet = ParameterSet> = Row<
 
 export type RuleRow = Row<'rule', ParameterSet, ConfiguredRule> | PreAggregatorRow
 
-/** Makes a rule's row for `rule-table.ts`. `make` gets the parsed values of `parameters`. */
+/** Defines a rule for `rule-table.ts`. `make` builds the rule from the parsed values of `parameters`. */
 export function rule<P extends ParameterSet>(
   parameters: P,
   make: (values: ParameterValues<P>) => ConfiguredRule,
@@ -69,7 +69,7 @@ export function rule<P extends ParameterSet>(
   return { kind: 'rule', parameters, make }
 }
 
-/** Makes a pre-aggregator's row for `rule-table.ts`. `make` gets the parsed values of `parameters`. */
+/** Defines a pre-aggregator for `rule-table.ts`. `make` builds it from the parsed values of `parameters`. */
 export function preAggregator<P extends ParameterSet>(
   parameters: P,
   make: (values: ParameterValues<P>) => ConfiguredPreAggregator,

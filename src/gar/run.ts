@@ -47,7 +47,7 @@ export function runPreAggregator(
   )
 }
 
-/** Expresses each output row of a pre-aggregator's `mix` as a mean or a weighted sum of the inputs. */
+/** Returns how to compute each output vector of a pre-aggregator: as a mean or a weighted sum of the inputs. */
 function combinationsOf(mix: Mix): Combination[] {
   if (mix.kind === 'means') return mix.of.map((positions) => ({ kind: 'mean', positions }))
   return Array.from(mix.by, (_, i) => ({

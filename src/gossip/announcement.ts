@@ -43,7 +43,7 @@ export interface Announcement {
   readonly envelope: Envelope
   /** The signed part, copied from the received bytes. This peer keeps the signed part as evidence, and relays it. */
   readonly signed: Uint8Array
-  /** The payload, if it follows the signed part: a view of the received bytes. */
+  /** The payload, if it was sent inside the announcement. A view of the received bytes, not a copy. */
   readonly inline?: Uint8Array
 }
 

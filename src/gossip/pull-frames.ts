@@ -54,7 +54,7 @@ export interface Answer {
 /** The size of the largest request in bytes. */
 export const maxRequestBytes = 1 + 1 + maxPeerIdLength + 1 + maxTagLength + sha256Bytes + 4
 
-/** The maximum size of an answer frame in bytes: a status byte and all chunk hashes, which fit in `chunkBytes`. */
+/** The maximum size of an answer frame in bytes: one status byte, plus at most `chunkBytes` of content. */
 export const maxAnswerBytes = 1 + chunkBytes
 
 const statuses: readonly Status[] = ['here', 'absent', 'busy']

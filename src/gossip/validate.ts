@@ -157,7 +157,7 @@ export function validateDatagram(
   return verdict === 'accept' ? { verdict, content } : notAccepted(verdict, from, tag)
 }
 
-/** Returns the inbox's record of a datagram. Unlike the record of an announcement, it has no signature. */
+/** Describes a datagram for the inbox: its sender, tag, payload hash and size. Datagrams are not signed. */
 export function unsignedClaim(from: PeerId, { tag, payload }: DatagramContent): Claim {
   const { byteLength } = payload
   const identity = toHex(payloadDigest(hashPayload(payload), byteLength))
@@ -181,7 +181,11 @@ export interface Effects {
   readonly dropped?: Fault
 }
 
-/** The effects of the validation result of a message that arrived from `relay`. */
+/**
+ * Decides whether gossip forwards a checked message, and which fault to record.
+ *
+ * @param relay the peer that delivered the message
+ */
 export function effectsOf(result: ValidationResult, relay: PeerId): Effects {
   if (result.verdict === 'accept') return { gossip: 'accept' }
   const { kind, culprit, tag } = result

@@ -24,11 +24,9 @@ export interface ModelScore {
 export interface ArmLearners {
   /** One learner for each member, in member order. Servers come first, and have no data. */
   readonly learners: readonly Learner[]
-  /**
-   * Replaces the learner of the member at a position by a new learner with the initial model. Returns the new learner.
-   */
+  /** Replaces `learners[position]` with a new learner that has the initial model. Returns the new learner. */
   recreate(position: number): Learner
-  /** Evaluates the model of the member at a position, on at most `samples` test samples. */
+  /** Evaluates the model of `learners[position]` on at most `samples` test samples. */
   measure(position: number, samples?: number): Promise<ModelScore>
 }
 

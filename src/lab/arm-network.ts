@@ -56,7 +56,7 @@ function orderOf(
   })
 }
 
-/** Returns the simulator's `workMs` option: how long each member's computations take. `{}` if they are instant. */
+/** Returns the simulator option that sets how long each member computes. Empty if computing takes no time. */
 export function workOptions({ workMs, slow }: ArmSettings): Pick<SimOptions, 'workMs'> {
   const own = new Map(slow.flatMap(({ members, workMs }) => members.map((position) => [position, workMs])))
   if (workMs === 0 && own.size === 0) return {}

@@ -15,7 +15,8 @@ export interface BreakingPoint {
   readonly attack: string
   readonly harm: number
   /**
-   * The smallest parameter value that breaks the rule, such as `tau=0.8`. Absent if the search found no such threshold.
+   * The weakest setting at which the attack stops all progress in training, such as `tau=0.8`. Absent if the search
+   * found no such threshold.
    */
   readonly from?: string
 }
@@ -133,8 +134,8 @@ class Search {
   }
 
   /**
-   * Returns the smallest parameter value that breaks the rule, such as `tau=0.8`; undefined if there is no such
-   * threshold.
+   * Returns the weakest setting at which the attack still breaks the rule, such as `tau=0.8`. Returns undefined if no
+   * numeric parameter increased the harm, or if even the weakest setting in the range breaks the rule.
    */
   async #breaking(): Promise<string | undefined> {
     if (this.#last === undefined) return undefined
@@ -191,11 +192,10 @@ const bisections = 8
 const golden = (Math.sqrt(5) - 1) / 2
 
 /**
- * Returns the value with the greatest harm between `from` and `to`, rounded to three digits.
+ * Returns the most harmful parameter value found between `from` and `to`, rounded to three digits.
  *
- * Harm can have plateaus and several peaks, because rules accept small forgeries and cut off large ones. So the search
- * first tries coarse points on a log scale. Golden section then searches between the neighbours of the most harmful
- * point.
+ * Harm can have plateaus and several peaks, because rules accept small forgeries and cut off large ones. So the
+ * function first tries a coarse, log-spaced grid. It then runs a golden-section search around the most harmful point.
  */
 export async function findWorstValue(harm: HarmAt, { from, to }: Bounds): Promise<WorstValue> {
   const exponents = coarseExponents({ from, to })

@@ -48,8 +48,8 @@ function checkModel({ model, task, training: { optimiser } }: ArmSettings): void
 }
 
 /**
- * Throws if a setting is the path of a script rather than the script itself. Paths are resolved only when a scenario is
- * read from a file. A program that builds its own scenario must import the script.
+ * Throws if `value` is the path of a script. Such paths work only when the scenario is read from a file. A scenario
+ * that is built in code must import the script instead.
  */
 function refusePath(field: string, value: unknown, instead: string): void {
   if (!isScriptPath(value)) return
@@ -58,7 +58,8 @@ function refusePath(field: string, value: unknown, instead: string): void {
 }
 
 /**
- * Checks that the settings fit `network.order`. Every order except `timely` allows unbounded delays, which rules out:
+ * Checks that the settings fit `network.order`, the order in which the simulator delivers messages. Unless it is
+ * `timely`, messages can be delayed without limit, which rules out:
  * - a protocol that needs timely messages;
  * - the policy `synchronous`, which has deadlines;
  * - packet loss and bandwidth limits, which would have no effect.
@@ -124,8 +125,8 @@ function attackingServerCount(
 }
 
 /**
- * Maps the position of each attacker in the member list to its attack. The list has the servers first, then the members
- * that train. In each of these two groups, the attackers are at the end.
+ * Returns each attacker's attack, by its index in the member list. That list has the servers first, then the members
+ * that train. The attackers are the last members of each group.
  */
 export function attacksByPosition(settings: ArmSettings): ReadonlyMap<number, Attack> {
   const { n, attack } = settings

@@ -48,7 +48,8 @@ export type ComparedStanding = 'proven' | 'outside-proof' | 'refused'
 
 export interface ComparedSystem {
   /**
-   * The name of the row: the arms' label, or else protocol and rule. Further settings are appended to make it unique.
+   * The unique name of this system in the table: the setting `label`, or by default the protocol and rule. If two
+   * systems would have the same name, the settings in which they differ are appended.
    */
   readonly system: string
   /** Number of members that train. */
@@ -76,7 +77,7 @@ export interface ComparedSystem {
   readonly cost: { readonly attack: string; readonly summary: ArmSummary } | undefined
 }
 
-/** The results of all arms with the same f. */
+/** One comparison table: the results of all systems under all attacks, for one value of f. */
 export interface ComparisonPoint {
   readonly f: number
   readonly attacks: readonly string[]
@@ -180,7 +181,7 @@ function mean(range: Range | null): number | null {
 }
 
 export interface SystemRow {
-  /** Unique among the rows. */
+  /** The name of this row in the comparison table. No other row has the same name. */
   readonly system: string
   readonly settings: ArmSettings
   /** At most one arm for each attack. */
@@ -190,7 +191,7 @@ export interface SystemRow {
 /** The settings that never create a new row in a comparison: `attack` selects the column, and `f` the table. */
 const axisSettings = new Set(['attack', 'f'])
 
-/** Settings that the name of a row leaves out. */
+/** Table rows with the same name are told apart by appending their settings. These settings are never appended. */
 const unnamedSettings = new Set([...axisSettings, 'label'])
 
 /** Groups arms with the same f into rows. The arms of a row differ only in their attack. */
@@ -209,7 +210,7 @@ function sameness({ seeds, settings }: Arm): string {
   return JSON.stringify([seeds, ...paths.map((path) => settingAt(settings, path))])
 }
 
-/** Puts `arms` into one row of the comparison table, or into several if some arms have the same attack. */
+/** Arranges `arms` in table rows. A row has one cell per attack, so arms with the same attack get separate rows. */
 function split(arms: readonly Arm[]): Omit<SystemRow, 'system'>[] {
   const byAttack = [...Map.groupBy(arms, attackOf).values()]
   const [first = []] = byAttack.toSorted((a, b) => b.length - a.length)

@@ -4,8 +4,8 @@
  * A crash loses everything: received messages, model and momentum. The member restarts with the initial model, so it
  * can do as much harm as an attacker until it has agreed on a model with the others.
  *
- * It resumes at a step that no honest member has reached, so that it cannot contradict messages that it signed before
- * the crash. The simulator supplies this step, whereas a real process has to find it out.
+ * A restarted member skips ahead to a step that no honest member has reached. Repeating a step could contradict the
+ * messages that it signed before the crash. The simulator picks the step; a real process has to work it out.
  */
 import type { Mesh, Milliseconds, Step } from '../mesh/mesh.ts'
 import type { SimWorld } from '../sim/world.ts'
@@ -28,7 +28,7 @@ export interface Incarnation {
 
 export interface RunWithCrashesOptions {
   readonly world: Pick<SimWorld, 'clock' | 'crash' | 'restart'>
-  /** Positions of the honest members. */
+  /** The roster indices of the honest members. */
   readonly honest: readonly number[]
   readonly crashes: readonly Crash[]
   /** Returns the highest step that at least one honest member has completed, or 0 if there is none. */
@@ -37,7 +37,7 @@ export interface RunWithCrashesOptions {
   readonly run: (life: Incarnation) => Promise<number>
 }
 
-/** Returns the positions of the honest members that never crash. */
+/** Returns the roster indices of the honest members that never crash. */
 export function excludeCrashing(honest: readonly number[], crashes: readonly Crash[] = []): number[] {
   const crashing = new Set(crashes.flatMap(({ members }) => members))
   return honest.filter((position) => !crashing.has(position))
@@ -75,8 +75,8 @@ export function findInvalidCrash(crashes: readonly Crash[], { honest, keepers, m
 }
 
 /**
- * Runs the honest members with their crashes. Resolves when every process has finished or crashed. The result has the
- * positions of the members that completed the last step.
+ * Runs the honest members, and crashes and restarts them as scheduled. Resolves when every process has finished or
+ * crashed, with the roster indices of the members that completed the last step.
  */
 export function runWithCrashes(options: RunWithCrashesOptions): Promise<ReadonlySet<number>> {
   const { world, honest, crashes, newestStep, run: live } = options

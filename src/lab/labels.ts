@@ -5,10 +5,10 @@ import { type ArmSettings, scenarioRows } from './scenario-schema.ts'
 /** Settings that labels show without a name: `median`, not `rule=median`. */
 const obvious = new Set(['agreement.rule', 'attack', 'model', 'task.split', 'agreement.protocol'])
 
-/** Settings that labels name first. The other settings follow in the order of the settings table. */
+/** Settings that come first in an arm's label. The others follow in the order of the settings table. */
 const first = ['agreement.protocol', 'agreement.rule', 'agreement.modelRule', 'attack']
 
-/** Settings that labels never name. */
+/** Settings that are left out when an arm's label is generated. */
 const silent = new Set(['seed', 'label', 'outsideProof'])
 
 /**
@@ -52,7 +52,7 @@ export function differingPaths(arms: readonly ArmSettings[], hidden: ReadonlySet
     .filter((path) => new Set(arms.map((arm) => settingAt(arm, path))).size > 1)
 }
 
-/** Formats one setting of an arm for its label: `modelRule=median`, or just `median` if `path` is in `obvious`. */
+/** Formats one setting for an arm's label, such as `n=7`. Self-explanatory values stand alone, such as `median`. */
 export function formatLabelPart(arm: ArmSettings, path: string): string {
   const value = settingAt(arm, path)
   return obvious.has(path) ? value : `${path.split('.').at(-1)}=${value}`

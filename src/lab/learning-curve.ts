@@ -8,7 +8,7 @@ import type { CurvePoint, Measurement } from './results.ts'
 
 export interface LearningCurveOptions {
   readonly swarm: Pick<ArmLearners, 'learners' | 'measure'>
-  /** The indices of the members to measure: the honest members that hold the trained model and never crash. */
+  /** The indices of the members to measure. They are honest and never crash. */
   readonly honest: readonly number[]
   /** Number of steps from one measurement to the next; 0 for no measurements before the last step. */
   readonly everySteps: number

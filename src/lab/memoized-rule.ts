@@ -1,15 +1,14 @@
 /**
  * Memoizes a rule, so that a simulation aggregates only once for all honest members that received the same vectors.
  *
- * Two lists of vectors count as equal if they refer to the same memory. This is safe because members share received
- * vectors and never write to them. For any other list the aggregate is computed anew, for example if an equivocator
- * sent different vectors. The results have the same bits as without memoization.
+ * The cache compares vectors by their place in memory, not by their values. This works because simulated members share
+ * received vectors and never write to them. The results have the same bits as without the cache.
  */
 import type { AgreementRule } from '../agreement/rule.ts'
 
 /**
- * Number of cached results. A few suffice: concurrent members are at most one phase apart, and equivocation produces
- * only a few different lists of input vectors.
+ * Number of cached results. A few suffice, because members work on nearly the same step and mostly receive the same
+ * vectors.
  */
 const remembered = 8
 

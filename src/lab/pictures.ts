@@ -34,10 +34,7 @@ export async function drawSweep(scenario: Scenario, results: readonly RunResult[
 
 type Metric = 'accuracy' | 'loss' | 'spread'
 
-/**
- * Draws a metric with one panel for each attack. Panels with more than `maxSeries` arms are left out; the tables show
- * the results of these arms.
- */
+/** Draws a metric over the steps, with one panel for each attack. Omits panels with more than `maxSeries` curves. */
 async function drawMetric(
   scenario: Scenario,
   results: readonly RunResult[],
@@ -65,8 +62,8 @@ async function drawMetric(
 }
 
 /**
- * Removes the attack's name (`part`) from an arm's label: `median, alie` becomes `median`. Each attack has its own
- * chart, and this gives a rule the same label and colour in all of them.
+ * Removes the attack's name (`part`) from an arm's label: `median, alie` becomes `median`. So a rule has the same label
+ * and colour in the charts of all attacks.
  */
 function withoutPart(label: string, part: string): string {
   const name = label.replace(`, ${part}`, '').replace(`${part}, `, '')
@@ -113,8 +110,8 @@ async function drawWorstCases(
 }
 
 /**
- * Returns the measurements of one arm; undefined if there are none. The last point is the final measurement, on all
- * test samples.
+ * Returns one arm's curves of `metric` over the steps, one for each seed. Undefined if nothing was measured. A curve
+ * ends with the final evaluation, which uses all test samples.
  */
 function seriesOf(arm: Arm, name: string, results: readonly RunResult[], metric: Metric): Series | undefined {
   const own = results.filter((result) => result.arm === arm.number && result.outcome !== 'refused')
@@ -132,7 +129,10 @@ function valueAt({ curve, final }: RunResult, step: number, last: number, metric
   return point?.[metric] ?? null
 }
 
-/** Returns a chart label that says why a run ended early, at its last measurement. Empty if the run finished. */
+/**
+ * Returns a chart label that says why a run ended early, placed at the end of the run's curve. Empty if the run
+ * finished.
+ */
 function markOf({ outcome, curve }: RunResult): { x: number; text: string }[] {
   const point = curve.at(-1)
   return outcome === 'done' || point === undefined ? [] : [{ x: point.step, text: outcome }]

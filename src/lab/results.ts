@@ -2,8 +2,8 @@
  * The result of a run, and the journal of a sweep: a file with one result per line, as JSON.
  *
  * Each run appends its line when it ends. After the sweep the lines are sorted in the order of the scenario, so the
- * bytes do not depend on which run ended first. A line is removed only if another line is for the same run. All other
- * lines stay, because other scenarios may need them.
+ * bytes do not depend on which run ended first. Sorting removes only duplicate lines of the same run. Results of
+ * other scenarios stay in the file.
  */
 import { appendFile, open, readFile } from 'node:fs/promises'
 import { z } from 'zod'
@@ -34,36 +34,33 @@ export interface RunResult {
   /** Whether a proof covers the settings. `impossible`: no run with these settings can start. */
   readonly standing: 'proven' | 'outside-proof' | 'impossible'
   /**
-   * The final measurement, on all test samples. It covers the honest members that completed the last step and hold the
-   * trained model. Null if the run ended early.
+   * The quality of the trained models on all test samples. Leaves out attackers, and members that did not complete the
+   * last step. Null if the run ended early.
    */
   readonly final: Measurement | null
   /** The measurements before the last step, in the order of the steps. */
   readonly curve: readonly CurvePoint[]
   /**
-   * The number of steps that the slowest honest member completed. Ignores members that crash, and roles that do not
-   * hold the trained model, such as the workers of an honest server.
+   * The number of steps that the slowest member completed. A member counts only if it is honest, never crashes, and its
+   * model is the run's result (for example, a server rather than its workers).
    */
   readonly steps: number
   /**
    * The number of exchanges in which too many vectors were missing for the proof to hold. Summed over the honest
-   * members that hold the trained model and never crash.
+   * members that count for `steps`.
    */
   readonly unprovenRounds: number
   /**
    * The number of exchanges in which trimmed mean replaced the rule because too few vectors arrived. Summed over the
-   * honest members that hold the trained model and never crash.
+   * honest members that count for `steps`.
    */
   readonly fallbackRounds: number
-  /**
-   * The number of steps that left the model unchanged. Summed over the honest members that hold the trained model and
-   * never crash.
-   */
+  /** How often a step left the model unchanged. Summed over the honest members that count for `steps`. */
   readonly refusedSteps: number
   /**
-   * How much the differences between honest members shrank when they exchanged and aggregated vectors. There is one
-   * entry for gradients and one for models. Only members that hold the trained model and never crash are measured. An
-   * entry is null if the run ended early, or if fewer than two of these members contribute vectors.
+   * How much aggregation shrank the differences between honest members' gradients, and between their models. Covers the
+   * same members as `steps`. An entry is null if the run ended early, or if fewer than two of these members contribute
+   * vectors.
    */
   readonly contraction: Readonly<Record<'gradient' | 'model', MeasuredContraction | null>>
   /**

@@ -138,8 +138,9 @@ function learnerAt(learners: readonly Learner[], position: number): Learner {
 }
 
 /**
- * Returns the simulator's options for an arm's attackers. Normally each attacker runs the protocol. As a shortcut, a
- * single script replaces all attackers if they broadcast the same forged vector.
+ * Tells the simulator how to run an arm's attackers. Returns one of:
+ * - `attacks`, the normal case: each attacker runs the protocol with its own attack;
+ * - `adversary`, a shortcut if all attackers broadcast the same vector: one script forges it for all of them.
  */
 export function attackerOptions(settings: ArmSettings): Pick<SimulatedSwarmOptions, 'attacks' | 'adversary'> {
   const attacks = attacksByPosition(settings)

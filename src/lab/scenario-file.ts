@@ -15,8 +15,10 @@ export interface ScenarioFile {
 }
 
 /**
+ * Reads and checks a scenario, from a YAML file or from a TypeScript or JavaScript module.
+ *
  * @throws SCENARIO_UNREADABLE, SCENARIO_NOT_YAML, SCENARIO_NONE_IN_MODULE, the errors of `checkScenario` and
- *   `readScriptFile`, and those of the module
+ *   `readScriptFile`, and any error that importing the module throws
  */
 export async function readScenarioFile(path: string): Promise<ScenarioFile> {
   const source = await readFile(path, 'utf8').catch((cause: Error) => {

@@ -143,8 +143,8 @@ function parse(combination: Section, position: number, arm: Section): ArmSetting
 }
 
 /**
- * Whether `value` sets the setting at a path, such as `['training', 'batch']`. Only sections are searched: on reaching
- * a list or a plain value, the function ignores the rest of the path and returns true.
+ * Whether the nested object `value` contains a path, such as `['training', 'batch']`. Also true if the path runs into a
+ * list or a plain value early, as in `{ training: 5 }`.
  */
 function hasPath(value: unknown, [first, ...rest]: readonly string[]): boolean {
   if (first === undefined || !isSection(value)) return true

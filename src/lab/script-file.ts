@@ -96,7 +96,7 @@ function isReadyRule(value: unknown): value is ReadyRule {
 
 export interface WithScripts {
   readonly scenario: unknown
-  /** Texts of the scripts. */
+  /** The source code of each attack or rule module that the scenario refers to. */
   readonly sources: readonly string[]
 }
 

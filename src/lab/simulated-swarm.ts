@@ -49,7 +49,7 @@ export interface SimulatedSwarmOptions extends WorldOptions, Partial<ProfileOpti
   readonly missLimit?: number
   /** @default LEARN */
   readonly protocol?: Protocol
-  /** The learner of the member at a position; servers come first. */
+  /** Returns the learner of the member with this index. Servers have the lowest indices. */
   readonly learner: (position: number) => Learner
   /** Maps the member index of each attacker to its attack. All attackers collude. */
   readonly attacks?: ReadonlyMap<number, Attack>
@@ -58,8 +58,8 @@ export interface SimulatedSwarmOptions extends WorldOptions, Partial<ProfileOpti
   /** Crashes of honest members. A new process can replace a crashed one only if the protocol has `canRejoin`. */
   readonly crashes?: readonly Crash[]
   /**
-   * Returns the learner for a member that restarts after a crash. It starts from the initial model.
-   * @default the option `learner`
+   * Creates the learner for a member that restarts after a crash. The new learner starts from the initial model.
+   * @default the function given as `learner`
    */
   readonly restartedLearner?: (position: number) => Learner
   /** How to measure the distance between honest members' vectors. Members that crash are left out. @default both */

@@ -38,8 +38,8 @@ export interface ArmSummary {
    */
   readonly contraction: Readonly<Record<(typeof phases)[number], MeasuredContraction | null>>
   /**
-   * The gradients computed and the messages and bytes sent, averaged over all runs, even those that ended early. Null
-   * if a run was refused.
+   * The mean cost of a run in gradients, messages and bytes. Runs that ended early count too. Null if any run was not
+   * allowed to start.
    */
   readonly work: Work | null
   /** Mean virtual time over all runs, including runs that ended early; null if a run was refused. */
@@ -107,9 +107,7 @@ function workOf(results: readonly RunResult[]): Work | null {
   return { gradients, messages, bytes, mostMessages: mostMessages ?? 0, mostBytes: mostBytes ?? 0 }
 }
 
-/**
- * Returns the range of the values. Null if a value is missing, because the mean would then cover only the other runs.
- */
+/** Returns the mean, minimum and maximum of `values`. Null if the list is empty or any value is null. */
 function rangeOf(values: readonly (number | null)[]): Range | null {
   const present = values.filter((value) => value !== null)
   if (present.length === 0 || present.length < values.length) return null

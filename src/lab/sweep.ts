@@ -5,7 +5,10 @@ import { isAttack, isRule } from './scenario-schema.ts'
 /** A mapping of settings, not yet checked. */
 export type Section = Readonly<Record<string, unknown>>
 
-/** Settings whose value is itself a list, such as `data.classes: [cat, dog]`. Only these lists may be empty. */
+/**
+ * Settings for which a list is a single value, such as `data.classes: [cat, dog]`, rather than alternatives to try. An
+ * empty list is valid only for these settings.
+ */
 const plainLists = new Set([
   'network.partitions',
   'slow',

@@ -1,8 +1,8 @@
 /**
  * Deadlines that follow the pace of the swarm (`synchrony.deadlineMs: auto`).
  *
- * Lateness is measured from the moment when a quorum has answered and at most f members are missing. (If more than f
- * are missing, at least one of them is honest.) Each late member has two time budgets:
+ * Lateness is measured from the moment when a quorum has answered and at most f members are missing. While more are
+ * missing, attackers alone cannot be the cause of the delay. Each late member has two time budgets:
  *
  * - the *allowance*, granted afresh in every exchange: 100 ms, plus twice this peer's computing time, plus half of the
  *   time that this peer waited for the quorum. Both times are medians of the last three exchanges;
@@ -14,8 +14,8 @@
 import type { Milliseconds, PeerId } from './mesh.ts'
 
 /**
- * The most extra time that a member can save up for exchanges in which it is late. Code that needs a fixed deadline
- * also uses this value if `synchrony.deadlineMs` is `auto`.
+ * Each member's full time budget for occasional long delays. Being late drains the budget, and being punctual refills
+ * it. Also replaces `synchrony.deadlineMs: auto` in code that needs a fixed deadline.
  */
 export const reserveMs: Milliseconds = 10_000
 
@@ -109,8 +109,8 @@ export class AdaptiveDeadline {
   }
 
   /**
-   * Returns the time at which the exchange stops waiting for the members in `awaited`. Once there is a quorum, call
-   * this after every change to `awaited`.
+   * Returns the deadline for `awaited`, the members that have not answered yet. Call this method when a quorum has
+   * answered, and again whenever `awaited` changes.
    */
   endsAt(awaited: readonly PeerId[], now: Milliseconds): Milliseconds {
     if (this.#quorumAt === undefined) this.#pace.waiting.add(now - this.#beganAt)

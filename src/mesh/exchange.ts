@@ -126,8 +126,8 @@ export async function collect<T>(
   }
   const awaited = () => senders.filter(isAwaited)
   /**
-   * The index in `senders` at which the search for an awaited member resumes. Searching from 0 after every message
-   * would cost O(n^2) per exchange.
+   * The exchange no longer waits for the `senders` before this index. Checking them again after every message would
+   * cost O(n^2) per exchange.
    */
   let settled = 0
   const isEnough = () => {
@@ -228,7 +228,7 @@ export async function collect<T>(
   }
 }
 
-/** Returns a function that sets the time at which `onTime` is called. Only the time that was set last counts. */
+/** Creates a timer that calls `onTime`. The returned function sets the timer, replacing any earlier setting. */
 function movableTimer(clock: Clock, signal: AbortSignal, onTime: () => void) {
   let current: Milliseconds | undefined
   return async (time: Milliseconds): Promise<void> => {

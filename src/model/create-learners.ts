@@ -24,8 +24,8 @@ export interface SwarmLearnerOptions extends Omit<LearnerOptions, 'data'> {
    */
   readonly servers?: number
   /**
-   * Returns how the member at `position` alters its own training samples; undefined if the member does not alter
-   * its samples.
+   * Returns how a member poisons its training data, for example by flipping labels; undefined if it does not.
+   * `position` is the member's index, not counting servers.
    */
   readonly poison?: (position: number) => Poison | undefined
 }

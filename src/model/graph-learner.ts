@@ -35,7 +35,7 @@ export interface GraphLearnerOptions {
   readonly member: number
   /** Number of samples in a batch. */
   readonly batch: number
-  /** @default uniform */
+  /** How the samples of a batch are drawn. @default uniform */
   readonly batches?: DrawKind | undefined
   readonly optimiser: Optimiser
   readonly schedule: Schedule
@@ -181,8 +181,8 @@ function sampleOf(data: Dataset, size: number): Dataset {
 interface LossClasses {
   readonly positions: OwnClasses
   /**
-   * For each class, a number to add to its logit: 0 if this learner trains on samples of the class. Otherwise the large
-   * negative number `excluded`, which removes the class from the softmax.
+   * A mask that is added to the logits, so that the softmax ignores classes on which this learner does not train. It
+   * holds a large negative number for those classes, and 0 for the others.
    */
   readonly offsets: Float32Array
 }

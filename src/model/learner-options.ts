@@ -44,8 +44,9 @@ export interface LocalData extends Partial<DataShare> {
   readonly samples?: z.input<typeof dataSettings> | undefined
   /**
    * The statistics with which samples are encoded: means, deviations, classes and categories. All members must use the
-   * same values. In a swarm, omit them only if `samples` lists the classes and turns normalisation off.
-   * @default computed from this peer's own data
+   * same values.
+   * @default computed from this peer's own data. Members could then encode samples differently, unless `samples` lists
+   *   the classes and turns normalisation off
    */
   readonly facts?: Summary | undefined
   /**
@@ -60,9 +61,9 @@ export interface LocalData extends Partial<DataShare> {
 /**
  * Where momentum is applied.
  *
- * - `worker`: each member sends a running mean of its gradients.
- * - `step`: members send plain gradients, and each step follows a running mean of the aggregates. Protocols in
- *   which members recompute or compare each other's gradients need this.
+ * - `worker`: before aggregation. Each member sends a running mean of its gradients.
+ * - `step`: after aggregation. Members send plain gradients, and update the model with a running mean of the
+ *   aggregates. Required if members recompute or compare each other's gradients.
  */
 export type MomentumPlacement = 'worker' | 'step'
 
@@ -118,7 +119,7 @@ export interface LearnerSummary {
    * to this number.
    */
   readonly dimension: number
-  /** The positions of the trained parameters in the flat vector. */
+  /** Where each trained tensor starts and ends in the vector of all trained parameters. */
   readonly layout: Layout
   /** The engine with its device, such as `onnxruntime on cpu`. */
   readonly backend: string

@@ -19,9 +19,10 @@ export interface ModelShape {
 }
 
 /**
- * Returns the tensor layout of a built-in model. If `model` is a number, the layout has one tensor of this length.
+ * Returns the tensor layout of a model.
  *
- * @param outputs the number of classes. The default comes from the model's example task: 10 for `mlp` and `cnn`
+ * @param model a built-in model such as `mlp`, or a number of parameters, which gives a single flat tensor
+ * @param outputs the number of classes. Each model has its own default: 10 for `mlp` and `cnn`
  * @throws MODEL_UNKNOWN, MODEL_BAD_PARAMETER, MODEL_BAD_VALUE
  */
 export function modelShape(model: string | number, outputs?: number): ModelShape {

@@ -10,8 +10,9 @@ import { wrapLearner } from './learner.ts'
 import type { MomentumPlacement } from './learner-options.ts'
 
 /**
- * Adds momentum to `learner`: to its gradients if `place` is `worker`, or to its parameter updates if `place` is
- * `step`. A server computes no gradients, so with `worker` its learner is returned unchanged.
+ * Adds momentum to `learner`. `place` says where:
+ * - `worker`: to the gradients that it computes. A server computes none, so its learner is returned unchanged.
+ * - `step`: to the updates that it applies to its parameters.
  */
 export function withMomentumAt(
   place: MomentumPlacement,

@@ -23,10 +23,10 @@ export interface OpenedSamples {
 }
 
 /**
- * Opens the data sets.
+ * Opens the training and test data.
  *
- * @param parsed the result of `parseDataSettings(samples)`. Passing it saves 7 MB of memory, because this thread
- *   need not load the parser
+ * @param parsed the data settings (`samples`), if the caller has already parsed them. This thread then need not load
+ *   the parser, which takes 7 MB of memory
  * @throws DATA_*
  */
 export async function openSamples(

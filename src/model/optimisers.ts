@@ -6,8 +6,8 @@
  *
  * - `sgd` without momentum: an error in the aggregate changes the parameters by the error times the learning rate. The
  *   proofs of the rules assume this optimiser.
- * - `sgd` with momentum: the momentum keeps the influence that attackers had on earlier aggregates. Momentum at each
- *   member (momentum.ts) is better, because the rule then compares vectors with less variance.
+ * - `sgd` with momentum: an error in one aggregate also affects later steps. It is better to apply momentum before
+ *   aggregation (momentum.ts), because the rule then compares vectors with less variance.
  * - `adam`, `adamw`: every coordinate changes by about the learning rate, even if its gradient is small. So attackers
  *   have most influence on coordinates whose honest gradients are close to 0. A larger `epsilon` limits this influence.
  *   No proof covers these optimisers.

@@ -1,4 +1,4 @@
-/** A learner in a worker thread, so that training does not block the network. */
+/** Trains the model in a worker thread, so that the main thread stays free for networking. */
 
 import { Worker } from 'node:worker_threads'
 import { parseDataSettings } from '../data/data-settings.ts'
@@ -167,7 +167,7 @@ export class WorkerConnection<Summary> {
     this.#fail(modelError({ code: 'MODEL_WORKER_DIED', reason }))
   }
 
-  /** Rejects all calls with the first error. Ignores later errors, which only report that the thread has exited. */
+  /** Makes all pending and future calls reject with `error`. Does nothing if the connection has already failed. */
   #fail(error: Error): void {
     if (this.#ended) return
     this.#ended = error

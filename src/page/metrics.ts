@@ -7,7 +7,7 @@ interface Metric {
   /** By convention, the name of a counter ends in `_total`. */
   readonly name: string
   readonly help: string
-  /** Names of further labels. Every metric has the label `peer`. */
+  /** The names of this metric's Prometheus labels, apart from `peer`, which every metric has. */
   readonly labels?: readonly string[]
   readonly values: (
     status: DaemonStatus,

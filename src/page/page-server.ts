@@ -58,8 +58,8 @@ const maxConnections = 48
 const maxUnprovenSockets = 16
 
 /**
- * Maximum number of bytes that may be queued for a page. A page that falls further behind is disconnected. It then
- * reconnects and receives the history.
+ * The most bytes of events that may be queued for one browser tab. The server disconnects a tab that falls further
+ * behind. The tab then reconnects, and receives the run's history again.
  */
 const maxUnreadBytes = 32 * 2 ** 20
 

@@ -8,7 +8,7 @@ import type { RunSample, RunSource } from './run-watcher.ts'
 export class SwarmSource implements RunSource {
   readonly #read: () => readonly WatchedPeer[]
   readonly #describe: (swarm: DaemonStatus['swarm']) => string
-  /** The step of the last added point, by kind of point and curve. Prevents adding the same point twice. */
+  /** The step of each curve's latest point, so that no point is added twice. The key is "<kind> <curve>". */
   readonly #lastSteps = new Map<string, number>()
   readonly #points: CurvePoint[] = []
 

@@ -1,7 +1,7 @@
 /**
- * The joining side of admission: gets the swarm document from any member, and then the roster from the founder. The
- * joiner checks everything it receives: Noise proves who answers, and the founder's signatures prove that the document
- * and the roster are authentic.
+ * Joins a swarm: gets the swarm's signed description (the swarm document) from any member, and then the roster from the
+ * founder. The Noise handshake proves who answers. The founder's signatures prove that the document and the roster are
+ * authentic.
  */
 
 import { randomUUID } from 'node:crypto'
@@ -127,8 +127,8 @@ export async function join(host: Libp2p, options: JoinOptions): Promise<Complete
 }
 
 /**
- * Returns `book` plus `invited`, the addresses that the user gave for joining. `book` alone is not enough: it comes
- * from a single member, which could hide all other members by leaving out their addresses.
+ * Returns the address book with the user's join addresses (`invited`) added. The book came from a single member, which
+ * could otherwise isolate this peer by leaving out everyone else.
  */
 function withInvited(book: AddressBook, invited: readonly Multiaddr[]): AddressBook {
   const merged = { ...book }

@@ -37,7 +37,7 @@ export type AddressBook = Readonly<Record<PeerId, readonly string[]>>
 export interface CompleteSwarm {
   readonly signed: SignedRoster
   readonly addresses: AddressBook
-  /** The changes of the roster so far. Admission does not check their proofs. */
+  /** The changes of the roster so far. Their signatures are not verified during admission. */
   readonly changes?: readonly ProvenChange[] | undefined
 }
 
@@ -123,8 +123,9 @@ export function dialableAddresses(peer: PeerId, texts: readonly string[], isSame
 }
 
 /**
- * Matches the host names that this peer may dial. The last label must start with a letter, because resolvers could
- * otherwise read the name as an IP address. The length limit ensures that the whole multiaddr fits into a frame.
+ * Matches the host names that this peer may dial. The last part, such as `org`, must start with a letter, because a
+ * resolver could read a name like `127.1` as an IP address. The length limit ensures that the whole multiaddr fits into
+ * a frame.
  */
 const hostName = /^(?=.{1,170}$)(?:[\w-]+\.)*[a-z][\w-]*\.?$/i
 
@@ -150,7 +151,7 @@ export class BadFrameError extends Error {
   override readonly name = 'BadFrameError'
 }
 
-/** Throws if the stream is closed. */
+/** Sends one frame as JSON. Throws if the stream is closed. */
 export function sendJson(stream: Stream, frame: JoinerRequest | AdmissionAnswer): void {
   sendFrame(stream, Buffer.from(JSON.stringify(frame)))
 }

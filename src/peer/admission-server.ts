@@ -64,8 +64,8 @@ export interface AdmissionServerOptions {
 const heartbeatMs: Milliseconds = 20_000
 
 /**
- * How long a waiting joiner has to answer a probe. The server sends the probe when a second process asks for admission
- * with the same key. If no answer arrives in time, the second process takes the joiner's place.
+ * How long a waiting joiner has to show that it is still alive. The server checks this when a second process asks to
+ * join with the same identity. If the first process does not answer in time, the second takes its place.
  */
 const probeTimeoutMs: Milliseconds = 5_000
 

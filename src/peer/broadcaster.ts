@@ -11,8 +11,8 @@ import type { Presence } from './presence.ts'
 import { announcementOf, type Publication, type PublicationStore, type Publisher } from './publications.ts'
 
 /**
- * The largest payload that is included when an announcement is resent. For such small payloads, receiving duplicates is
- * cheaper than pulling them.
+ * A resent announcement includes its payload only up to this size in bytes. The receiver may have the payload already,
+ * but so few wasted bytes cost less than a pull.
  */
 const tinyPayloadBytes = 256
 

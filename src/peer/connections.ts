@@ -18,8 +18,8 @@ import { systemClock } from './system.ts'
 
 export interface DialSettings {
   /**
-   * How long the member with the greater peer id waits for the other member to dial. This wait keeps two members from
-   * dialling each other at the same time.
+   * Of two members, the one with the greater peer id waits this long before dialling, so that they do not dial each
+   * other at the same time.
    * @default 2,000 ms
    */
   readonly tieBreakMs: Milliseconds
@@ -179,8 +179,8 @@ class MemberDialer {
    * Tries to replace a relayed connection by a better one. Calls `attempt` repeatedly while the connection is relayed
    * and `isNeeded` returns true.
    *
-   * The pause doubles after each attempt. If the member's own network is the problem, frequent switching would only
-   * interrupt transfers.
+   * The pause doubles after each attempt, because there may be no better connection, and each switch interrupts
+   * transfers.
    */
   async #improve(
     isNeeded: (circuit: Connection) => boolean,
@@ -206,7 +206,7 @@ class MemberDialer {
     }
   }
 
-  /** Returns the current connection to the member. If it is relayed, marks the relay as just tried. */
+  /** Returns the current connection to the member. As a side effect, records whether and when a relay was in use. */
   #connection(): Connection | undefined {
     const connection = this.#host.links.connection(this.#peer)
     if (connection === undefined) return undefined
@@ -230,8 +230,8 @@ class MemberDialer {
   }
 
   /**
-   * Tries to reach the member through a relay. The candidates are the directly connected members, least recently tried
-   * first.
+   * Tries to reach the member through a relay. Any directly connected member can be the relay. The least recently tried
+   * ones are asked first.
    */
   async #dialThroughRelay(): Promise<void> {
     const { node, gater, relay: relays } = this.#host

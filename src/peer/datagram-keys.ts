@@ -23,7 +23,7 @@ import { transportFor } from './network/addresses.ts'
 import { isPunched } from './network/hole-punch.ts'
 import { IdleTimer, isInvalidFrame, receiveFrames, sendFrame } from './stream-io.ts'
 
-/** The key with which a member encrypts datagrams to this peer. */
+/** The key that decrypts the datagrams from one member. */
 export interface ReceivingKey {
   /** The key id, as Latin-1 text. */
   readonly id: string
@@ -39,7 +39,7 @@ export interface SendingKey {
   readonly keyId: Uint8Array
   readonly key: KeyObject
   readonly to: Endpoint
-  /** The counter of the next datagram. */
+  /** The sequence number of the next datagram. It is part of the encryption's nonce, so it must never repeat. */
   counter: number
 }
 
@@ -50,8 +50,8 @@ export class DatagramKeys {
   readonly #sending = new Map<PeerId, Map<Connection, SendingKey>>()
 
   /**
-   * Adds the key `bytes` for datagrams from the member at the other end of `connection`. Replaces the connection's
-   * earlier key.
+   * Stores the key that decrypts datagrams from the member at the other end of `connection`. Replaces the connection's
+   * earlier key. `bytes` is the raw key.
    */
   addReceivingKey(connection: Connection, keyId: Uint8Array, bytes: Uint8Array): void {
     // `forget` deletes a key when its connection closes. If the connection is closed already, the key would stay for

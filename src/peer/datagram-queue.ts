@@ -1,7 +1,7 @@
 /**
  * The datagrams that wait to be sent to one member. The queue sends them at an even rate, because a burst would
- * overflow the receiver's socket. It has room for all messages that one member may send to another within the window of
- * steps. An honest protocol never needs more room.
+ * overflow the receiver's socket. It holds as many messages as an inbox accepts from one sender, which is enough for
+ * any honest protocol.
  */
 import type { DatagramContent } from '../gossip/datagram.ts'
 import type { InboxLimits } from '../mesh/inbox.ts'
@@ -28,7 +28,7 @@ export class DatagramQueue {
     this.#options = options
   }
 
-  /** Adds a datagram, whose payload must not change. Returns false if the queue is full. */
+  /** Queues a datagram, or returns false if the queue is full. The caller must not change a queued payload. */
   push(datagram: DatagramContent): boolean {
     const { maxPendingPerPeer, maxPendingBytesPerPeer } = this.#options.limits
     const { byteLength } = datagram.payload

@@ -179,18 +179,15 @@ export class Datagrams {
     this.#updateEndpoint(detail)
   }
 
-  /**
-   * Updates the UDP address to which this peer sends a member's datagrams. Uses the address stored with the current
-   * key.
-   */
+  /** Directs the datagrams for a member to the UDP address that belongs to its current encryption key. */
   #updateEndpoint({ remotePeer }: Connection): void {
     const peer: PeerId = remotePeer.toString()
     if (this.#others.has(peer)) this.#sockets?.setEndpoint(peer, this.#keys.sendingKey(peer)?.to)
   }
 
   /**
-   * Invites the member at the other end of `connection` to send datagrams. Tries again until the member answers or the
-   * connection closes, because the member may not have opened its mesh yet.
+   * Invites the member at the other end of `connection` to send datagrams. The member may not have opened its mesh yet,
+   * so the invitation is repeated until the member answers or the connection closes.
    */
   async #keepInviting(connection: Connection): Promise<void> {
     const { presence, signal } = this.#parts

@@ -1,6 +1,6 @@
 /**
- * Errors that concern this peer's key, its network, and joining a swarm. Protocol violations by members are faults
- * (mesh/fault.ts).
+ * Errors about this peer's key, its network, and joining a swarm. For protocol violations by other members, see
+ * mesh/fault.ts.
  */
 import type { Verdict } from '../mesh/fault.ts'
 import { createErrorFactory, type Sentences } from '../util/coded-error.ts'

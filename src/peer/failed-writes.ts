@@ -7,8 +7,8 @@ interface Muxer {
 }
 
 /**
- * Makes a write to a closed connection abort the streams of `muxer`, instead of throwing. yamux writes from microtasks,
- * where nobody can catch an exception.
+ * Patches `muxer` so that a failed write aborts its streams instead of throwing. An exception would end the process,
+ * because yamux writes from microtasks, where no caller can catch it.
  */
 export function abortOnFailedWrite(muxer: Muxer): void {
   const { send } = muxer

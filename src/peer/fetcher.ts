@@ -52,8 +52,10 @@ export class Fetcher {
   }
 
   /**
-   * Fetches the payload of an announcement that arrived from `relay`. Rejects if `forgetBefore` drops the payload's
-   * step, the mesh closes, or `signal` aborts.
+   * Downloads an announced payload. Rejects if its step becomes too old (`forgetBefore`), the mesh closes, or `signal`
+   * aborts.
+   *
+   * @param relay the peer that delivered the announcement
    */
   async fetch(envelope: Envelope, relay: PeerId, signal?: AbortSignal): Promise<Payload> {
     const ofStep = this.#signalOf(envelope.tag.step)

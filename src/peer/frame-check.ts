@@ -33,7 +33,7 @@ export class GreetingCheck {
 
 const newline = 0x0a
 
-/** Checks the frames of a stream. Each frame starts with its length, as a varint. */
+/** Detects abuse on a stream of length-prefixed frames: overlong prefixes, and endless protocol negotiation. */
 export class FrameCheck {
   /** How many bytes of the current frame's length prefix have been read so far. */
   #lengthBytes = 0
@@ -44,8 +44,8 @@ export class FrameCheck {
   /** The number of frames that have begun. */
   frames = 0
   /**
-   * Whether to limit how often the sender proposes a protocol for this stream. libp2p ends each proposal with a line
-   * break, so every frame that ends in a line break is counted. False on gossip streams.
+   * Whether to limit the sender's attempts to negotiate a protocol for this stream (proposals). Any frame that ends in
+   * a line break counts as a proposal, because libp2p's proposals end that way. False on gossip streams.
    */
   countsProposals = true
 

@@ -70,7 +70,10 @@ export class Gater implements ConnectionGater {
     return this.#isMember?.(peer) === true
   }
 
-  /** libp2p calls this before the handshake. */
+  /**
+   * Returns true to refuse an incoming connection because too many handshakes are in progress. libp2p calls this hook
+   * before the handshake.
+   */
   readonly denyInboundConnection = (connection: MultiaddrConnection): boolean => {
     this.#meter.watch(connection)
     const address = hostAddressOf(connection)
@@ -86,13 +89,16 @@ export class Gater implements ConnectionGater {
     return false
   }
 
-  /** libp2p calls this before the handshake with a peer that this peer has dialled. */
+  /** Never denies an outgoing connection. Uses this libp2p hook only to start checking the first bytes that arrive. */
   readonly denyOutboundConnection = (_: Libp2pPeerId, connection: MultiaddrConnection): boolean => {
     checkGreeting(connection)
     return false
   }
 
-  /** libp2p calls this when the handshake has proved the peer id. */
+  /**
+   * Returns true to refuse a stranger because too many strangers are connected. libp2p calls this hook once the
+   * handshake has proved the peer id.
+   */
   readonly denyInboundEncryptedConnection = (id: Libp2pPeerId, connection: MultiaddrConnection): boolean => {
     this.#pending.delete(connection)
     const peer: PeerId = id.toString()
@@ -167,9 +173,9 @@ export class Gater implements ConnectionGater {
   /**
    * Closes one unfinished handshake to make room for a new one from `address`. Returns false if none may be closed.
    *
-   * Finds the address with the most unfinished handshakes, and closes its oldest. So an attacker that holds many
-   * sockets open blocks only peers at its own address. A newcomer displaces a connection from its own address only if
-   * that connection has not yet sent libp2p's opening bytes.
+   * Closes the oldest handshake of the address that has the most. So an attacker that holds many sockets open blocks
+   * only peers at its own address. If `address` itself has the most, spares the connections that have already sent
+   * libp2p's opening bytes.
    */
   #makeRoomFor(address: string): boolean {
     const byAddress = Map.groupBy(this.#pending.keys(), hostAddressOf)

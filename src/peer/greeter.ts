@@ -44,7 +44,10 @@ export const helloSchema = z.strictObject({
 export interface MemberState {
   /** The first step for which the member may still publish messages. */
   from: Step
-  /** The latest step in which this peer has published, as proven by an announcement that the member sent back. */
+  /**
+   * The step of the latest announcement that the member has received from this peer. The member sends that announcement
+   * back in its hello, so that this peer knows after a restart how far it had published.
+   */
   shown: Step
   /** The latest step for which the member has signed a message. */
   reached: Step
@@ -103,7 +106,7 @@ export class Greeter {
     )
   }
 
-  /** Marks members as not greeted when they disconnect. Ends when the mesh closes. */
+  /** Resets a member's `isGreeted` when it disconnects. Runs until the mesh closes. */
   async watchPresence(): Promise<void> {
     const { presence, signal } = this.#options
     for await (const present of presence.watch(signal)) {
@@ -206,7 +209,10 @@ export class Greeter {
     this.#resent.delete(peer)
   }
 
-  /** Returns the step of an announcement, given in base64. Returns 0 unless this peer itself signed it. */
+  /**
+   * Returns the step of one of this peer's own announcements, which a member has sent back in base64. Returns 0 if the
+   * announcement is malformed, belongs to another roster, or lacks this peer's signature.
+   */
   #ownStep(text: string): Step {
     const { self, rosterDigest, verify } = this.#options
     const announcement = decodeAnnouncement(Buffer.from(text, 'base64'))

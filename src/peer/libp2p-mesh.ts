@@ -235,7 +235,7 @@ export class Libp2pMesh implements Mesh {
     return this.#faults.counts()
   }
 
-  /** The first proven equivocation of each member. */
+  /** Returns proofs that members signed two different messages under one tag: the first proof for each offender. */
   evidence(): readonly Evidence[] {
     return this.#parts.inbox.evidence
   }
@@ -252,8 +252,8 @@ export class Libp2pMesh implements Mesh {
   }
 
   /**
-   * Sends a message that may get lost: by UDP datagram where possible, otherwise over a stream. A mesh that uses
-   * datagrams skips disconnected recipients.
+   * Sends a message that may get lost: by UDP datagram where possible, otherwise over a stream. If datagrams are
+   * enabled, recipients that are not connected get nothing.
    */
   async #publishLossy(tag: Tag, payload: Uint8Array, recipients: readonly PeerId[]): Promise<void> {
     const { outbox, broadcaster, presence, datagrams } = this.#parts

@@ -21,8 +21,8 @@ export interface WireLimits {
    * How long this peer waits for a payload from one member before it also asks the next. The wait doubles after each
    * slow member, to avoid many parallel downloads of one payload.
    *
-   * The deadline of a round must allow for these waits. For example, three slow attackers in a row cost 1 + 2 + 4 times
-   * this setting, and k attackers 2^k - 1 times.
+   * The deadline of a round must allow for these waits. By default, three slow attackers in a row delay a payload by
+   * 250 + 500 + 1,000 ms. In general, k attackers delay it by (2^k - 1) * `headStartMs`.
    * @default 250 ms
    */
   readonly headStartMs: Milliseconds
@@ -92,8 +92,9 @@ export interface HostLimits {
    */
   readonly gossipTimeoutMs: Milliseconds
   /**
-   * The processor time per second that this peer spends on one member's traffic. Useful traffic earns the member more
-   * time. All non-members share one budget of the same size (work-budget.ts). @default 100 ms
+   * The processor time per second that this peer is willing to spend on one member's traffic. Useful traffic earns the
+   * member extra time. All strangers share one budget of the same size (work-budget.ts).
+   * @default 100 ms
    */
   readonly workPerSecondMs: Milliseconds
 }
@@ -107,8 +108,8 @@ export const defaultHostLimits: HostLimits = {
 }
 
 /**
- * The most unused processor time that another peer can accumulate in its budget (work-budget.ts). It is enough for a
- * burst of about a hundred handshakes.
+ * This peer gives each other peer a budget of processor time (work-budget.ts). Unused time accumulates up to this cap,
+ * which is enough for a burst of about a hundred handshakes.
  */
 export const maxWorkCreditMs: Milliseconds = 2_000
 
@@ -119,12 +120,15 @@ export const maxWorkCreditMs: Milliseconds = 2_000
 export const maxReadCostMs: Milliseconds = 1_000
 
 /**
- * The least processor time that a sender is charged for each MiB. The measured time is too low for large reads, because
- * it leaves out the work of the kernel and of the garbage collector.
+ * Each MiB received costs the sender at least this much of its budget of processor time (work-budget.ts). Measuring
+ * alone would undercharge large reads, because it misses work of the operating system and the garbage collector.
  */
 export const minCostPerMebibyteMs: Milliseconds = 8
 
-/** The processor time added to every member's budget for each new message, since any member may forward it. */
+/**
+ * Each new message adds this much to every member's budget of processor time (work-budget.ts). The addition covers the
+ * cost of receiving the message again, because any member may forward it.
+ */
 export const workPerMessageMs: Milliseconds = 1
 
 /** The processor time that is added to a member's budget for each MiB of useful payload (work-budget.ts). */
@@ -149,8 +153,8 @@ export const maxRouterCandidates = 16
 export const workPerSocketMs: Milliseconds = 1
 
 /**
- * Strangers at an IP address get priority while that address stays within this allowance of processor time, in
- * milliseconds. So a new peer can join while other addresses flood this peer.
+ * The processor time, in milliseconds, that an IP address may use and still count as quiet. Strangers at quiet
+ * addresses are served before other strangers, so a new peer can join during a flood from other addresses.
  */
 export const quietAddressAllowance: Allowance = { atOnce: 200, perSecond: 0.25 }
 
@@ -161,9 +165,11 @@ export const quietAddressAllowance: Allowance = { atOnce: 200, perSecond: 0.25 }
 export const maxYamuxFrameBytes = 16 << 20
 
 /**
- * The flow-control window of a stream: how many bytes may be in flight to this peer. It is small because pings and
- * announcements queue behind these bytes, and a ping that takes 15 s ends the connection. With a round trip of 50 ms,
- * the window allows 20 MB/s.
+ * The flow-control window of a stream: how many bytes may be in flight to this peer. It allows 20 MB/s at a round trip
+ * of 50 ms.
+ *
+ * A larger window would delay the pings and announcements that queue behind these bytes. A ping that takes 15 s ends
+ * the connection.
  */
 export const maxStreamWindowBytes = 1 << 20
 
@@ -233,8 +239,8 @@ export const memberAllowance: PeerAllowance = {
 }
 
 /**
- * The rate limits for a stranger's connection. Asking to join takes only a few streams and kilobytes. The limits are
- * more generous, because members also count as strangers until this peer has received the roster.
+ * The rate limits for a stranger's connection. They allow much more than a request to join needs, because members also
+ * count as strangers until this peer has received the roster.
  */
 export const strangerAllowance: PeerAllowance = {
   streams: { atOnce: 256, perSecond: 4 },
@@ -249,9 +255,10 @@ export const strangerAllowance: PeerAllowance = {
 export const strangersTogether: Allowance = { atOnce: 512, perSecond: 64 }
 
 /**
- * Rate limit on signature checks for messages whose step is outside the window. Each forwarding member has its own
- * limit. This peer discards such messages, but learns from them which step their sender has reached. A check takes 100
- * microseconds.
+ * Rate limit on signature checks for messages outside the window of steps, for each member that forwards them.
+ *
+ * Such messages are discarded, but are still worth checking: they show which step their author has reached. A check
+ * takes 100 microseconds.
  */
 export const outsideWindowAllowance: Allowance = { atOnce: 64, perSecond: 16 }
 
@@ -280,8 +287,10 @@ export const maxServedRequests = 64
 export const pieceBytes = 256 * 1024
 
 /**
- * Maximum number of unanswered pull requests from this peer to one member. `Mesh.ask` has a separate limit of the same
- * size. Both stay well below the receiver's limit, because the receiver also counts streams that are still closing.
+ * Maximum number of unanswered pull requests from this peer to one member. It is only half of what the member accepts,
+ * because the member also counts answered requests whose streams are still closing.
+ *
+ * Requests from `Mesh.ask` have a separate limit of the same size.
  */
 export const maxOpenRequests = maxServedRequests / 2
 
@@ -314,7 +323,7 @@ export const maxMetricsStreams = 2
 /** Maximum size in bytes of a message sent by `--publish-metrics`. Such a message has at most ten numbers. */
 export const maxMetricsBytes = 1024
 
-/** The time limit for sending or receiving a published measurement. */
+/** The time limit for sending or receiving one message of `--publish-metrics`. */
 export const metricsTimeoutMs = 10_000
 
 /**
@@ -374,14 +383,16 @@ export const maxCircuitsPerPair = 2
 export const circuitAllowance: Allowance = { atOnce: 8, perSecond: 1 }
 
 /**
- * The flow-control window of a relayed connection, in bytes. It allows 20 MB/s at a round trip of 50 ms. The relay also
- * pauses the sender when this many bytes are queued. Data still in flight can then double the queue.
+ * The flow-control window of a relayed connection, in bytes. It allows 20 MB/s at a round trip of 50 ms.
+ *
+ * A relay also pauses the sender once this many bytes are queued. A full window may still be in flight, so the queue
+ * can reach twice this size.
  */
 export const circuitWindowBytes = 1 << 20
 
 /**
- * Relayed traffic up to this rate, in bytes, adds to a member's budget of processor time (work-budget.ts). Traffic
- * beyond it adds nothing. The cap is needed because relayed traffic is encrypted: this peer cannot tell it from junk.
+ * How many bytes of a member's relayed traffic count as useful. Useful traffic raises the processor time that this peer
+ * will spend on the member (work-budget.ts). Relayed traffic is encrypted and could be junk, so only this much counts.
  */
 export const relayedAllowance: Allowance = { atOnce: 64 << 20, perSecond: 8 << 20 }
 
@@ -459,7 +470,7 @@ export const datagramBufferBytes = 4 << 20
  */
 export const maxDatagramBacklogBytes = 1 << 20
 
-/** The number of faulty datagrams after which this peer revokes their encryption key. Honest members send none. */
+/** This peer revokes a sender's datagram key after this many faulty datagrams. Honest members send no faulty ones. */
 export const maxDatagramFaults = 64
 
 /** The rate limit, in bytes, for useless datagrams on one UDP socket: those that are invalid, repeated or out of date. */

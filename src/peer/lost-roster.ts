@@ -21,9 +21,8 @@ export interface LostRosterOptions extends Pick<JoinOptions, 'document' | 'roles
 }
 
 /**
- * Asks the connected peers, one by one, for the roster that this founder signed. Accepts a roster only when f + 1 of
- * the members listed in it have sent it. Fewer senders could all be attackers that replay the roster of an old run.
- * Rejects when `signal` aborts.
+ * Asks the connected peers, one by one, for the roster that this founder signed. A roster is accepted once f + 1 of its
+ * own members have sent it. So f attackers cannot pass off the roster of an old run. Rejects when `signal` aborts.
  */
 export async function findLostRoster(host: Libp2p, options: LostRosterOptions): Promise<CompleteSwarm> {
   const asked = new WeakSet<Connection>()

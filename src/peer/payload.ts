@@ -17,7 +17,7 @@ import type { Content, Scratch, ScratchFile } from '../util/stored.ts'
 import { copyBytes } from '../util/typed-array.ts'
 
 export interface Payload {
-  /** The content of the payload, in a file or in memory. Memory is aligned to 8 bytes. */
+  /** The content of the payload, in a file or in memory. In memory, it is aligned to 8 bytes. */
   readonly bytes: Content
   readonly hashes: ChunkHashes
   /** Whether this peer has discarded the payload. Its memory may then hold another payload. */

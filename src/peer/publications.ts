@@ -140,7 +140,7 @@ export class Publisher {
     return published
   }
 
-  /** Signs `answer` as the reply to a request for `tag`. Copies its bytes, unless they are known never to change. */
+  /** Signs `answer` as the reply to a request for `tag`. If `answer` is mutable, the publication holds a copy. */
   async publishAnswer(tag: Tag, answer: Content): Promise<Publication> {
     const known = await this.#published.get(answer)
     // The same payload can be published under one tag and offered under another tag. In this case the offer needs its

@@ -28,8 +28,8 @@ export type RequestOutcome<T> =
    */
   | { readonly end: 'nothing' }
   /**
-   * The server sent data, but a chunk took longer than `chunkTimeoutMs`. Nobody is to blame, but other servers may be
-   * faster.
+   * The other peer sent data, but a chunk took longer than `chunkTimeoutMs`. This is not a fault, but pulling from a
+   * different peer may be faster.
    */
   | { readonly end: 'slow' }
   /** The server sent nothing for `stallTimeoutMs`. */
@@ -42,8 +42,8 @@ export interface PullOptions {
   /** Called with the size in bytes of each valid chunk. */
   readonly onChunk: (bytes: number) => void
   /**
-   * Compares the speed of this pull with pulls from other members. `chunkTimeoutMs` is not enforced while this pull
-   * reaches at least a third of their median speed.
+   * Exempts a pull from `chunkTimeoutMs` when all pulls are slow. To be exempt, this pull must reach a third of the
+   * median speed of the pulls from other members.
    */
   readonly meter?: PullMeter
   readonly signal: AbortSignal
@@ -93,8 +93,8 @@ export async function pull(
 }
 
 /**
- * Asks a server for a message. On success, the outcome holds the message's encoded announcement. There is no time limit
- * for the answer.
+ * Asks the peer at the other end of `stream` for a message, and waits without a time limit. On success, the outcome
+ * holds the message's encoded announcement.
  */
 export async function ask(
   stream: Stream,

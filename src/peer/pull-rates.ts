@@ -6,8 +6,8 @@
 import type { Milliseconds, PeerId } from '../mesh/mesh.ts'
 
 /**
- * A pull is fast enough at this fraction of the median download speed from other members. The fraction is low, because
- * TCP does not divide bandwidth evenly among connections.
+ * A download counts as slow if its speed is below this fraction of the median speed from other members. The fraction is
+ * low, because TCP does not divide bandwidth evenly among connections.
  */
 const minShare = 1 / 3
 

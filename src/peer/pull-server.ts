@@ -1,6 +1,7 @@
 /**
- * The server of the pull protocol (`gossip/pull-frames.ts`). Members can request an announced payload (`pull`), or this
- * peer's message with a given tag (`ask`).
+ * Answers the two kinds of requests of the pull protocol (`gossip/pull-frames.ts`):
+ * - `pull` downloads a payload that has been announced;
+ * - `ask` requests this peer's own message with a given tag.
  */
 import { setTimeout } from 'node:timers/promises'
 import type { Connection, Stream } from '@libp2p/interface'
@@ -51,9 +52,9 @@ export interface PullServerOptions {
   readonly source: PayloadSource
   readonly work: WorkBudget
   readonly blame: (fault: Fault) => void
-  /** Called for each request that is answered with `busy`. */
+  /** Called when a request is refused because its sender has too many requests open. */
   readonly onBusy: (refused: Fault) => void
-  /** Measures how long a transfer takes, and returns the result of the transfer. */
+  /** Wraps a transfer to record its duration. Passes its result through. */
   readonly time: <T>(transfer: Promise<T>) => Promise<T>
 }
 
@@ -93,8 +94,8 @@ export class PullServer {
   }
 
   /**
-   * Reads the request. If no valid request arrives in time, aborts the stream and returns undefined. Only an invalid
-   * request is a fault: a request that takes long can be due to a busy machine.
+   * Reads the request. If it is invalid or late, aborts the stream and returns undefined. Blames `peer` for an invalid
+   * request, but not for a late one: its machine may just be busy.
    */
   async #receive(stream: Stream, peer: PeerId): Promise<Request | undefined> {
     const timer = new IdleTimer(this.#options.frameTimeoutMs, () =>

@@ -44,10 +44,7 @@ export function widestFirst(addresses: readonly string[]): string[] {
   return ranges.flatMap((range) => addresses.filter((text) => reachOf([text], {})[0]?.range === range))
 }
 
-/**
- * Describes how far each advertised address is reachable, and on which network interface. `addresses` come from
- * `Host.addresses`.
- */
+/** Classifies each multiaddr as public, private or loopback, and finds its network interface. */
 export function reachOf(
   addresses: readonly string[],
   interfaces: ReturnType<typeof networkInterfaces> = networkInterfaces(),

@@ -55,7 +55,7 @@ export interface HistoryOptions {
   readonly first: Roster
   /** The role of members that join later. */
   readonly role: string
-  /** Returns the bound on attackers among n members. All peers must compute the same bound. */
+  /** Returns f, the number of attackers that n members tolerate. All peers must compute the same f. */
   readonly maxAttackers: (n: number) => number
   /** Whether an honest member sends the same message to all members under `tag`. */
   readonly isForAll: (tag: Tag, roster: ChangedRoster) => boolean
@@ -84,7 +84,7 @@ export class RosterHistory {
     return this.#current
   }
 
-  /** All changes, in an order in which `add` accepts them. */
+  /** All roster changes. Each comes after the changes on which it builds, so `add` accepts them in this order. */
   get changes(): ProvenChange[] {
     return Array.from(this.#entries.values(), ({ proven }) => proven)
   }

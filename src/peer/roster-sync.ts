@@ -3,6 +3,8 @@
  * connects. Removed members get the changes too, so that they learn of their removal. While there are no changes and no
  * votes, nothing is sent.
  *
+ * A request (->) is empty, or carries an approved change, or carries votes. All get the same kind of answer (<-):
+ *
  *     -> {}  or  {"proven":{"change":{...},"signatures":[...]}}  or  {"votes":[...]}
  *     <- {"roster":"<the digest of the receiver's roster>"}
  */

@@ -17,13 +17,13 @@ export interface VotesOptions {
   readonly self: PeerId
   readonly history: RosterHistory
   readonly sign: Sign
-  /** Returns the proposals that this member votes for. Called for each new roster, and by `renew`. */
+  /** Returns the roster changes that this member votes for. Called for each new roster, and by `renew`. */
   readonly supported: () => readonly Proposal[]
   /** Called when the roster or this member's votes may have changed. */
   readonly onChange: () => void
 }
 
-/** A proposal that is not decided yet. */
+/** A proposed roster change that has no majority yet, with the signatures of its supporters. */
 export interface OpenProposal {
   readonly proposal: Proposal
   readonly signatures: Map<PeerId, string>

@@ -113,7 +113,7 @@ export interface SwarmRoles {
   readonly servers: readonly string[]
   /** The role of all members that are not servers. */
   readonly trainer: string
-  /** The number of members with the role `trainer`. */
+  /** The number of members that are not servers. */
   readonly trainers: number
   /** The peers whose role is fixed in advance, each with its role. */
   readonly named: ReadonlyMap<PeerId, string>
@@ -142,7 +142,7 @@ export function assignRoles(peers: readonly PeerId[], roles: SwarmRoles): Member
   return peers.map((peer) => ({ peer, role: roles.named.get(peer) ?? free.shift() ?? roles.trainer }))
 }
 
-/** The reason why the members do not fill the roles, for an error message. Undefined if they fill the roles. */
+/** Checks that the members have the roles that the swarm requires. Describes the first mismatch, if any. */
 function roleMismatch(members: readonly Member[], roles: SwarmRoles): string | undefined {
   const needed = listRoles(roles)
   if (members.length !== needed.length)

@@ -32,8 +32,8 @@ export function* framePieces(frame: Uint8Array, pieceBytes: number): Generator<U
 }
 
 /**
- * The frames in `source`. If a frame is longer than `maxBytes`, throws before it reads the frame. `isInvalidFrame`
- * recognises this error.
+ * Splits `source` into length-prefixed frames. Throws as soon as a prefix announces more than `maxBytes`. Use
+ * `isInvalidFrame` to recognise that error.
  */
 export function receiveFrames(
   source: AsyncIterable<Bytes>,

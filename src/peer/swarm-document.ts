@@ -14,7 +14,7 @@ export interface SwarmDocument {
   /** The settings of the swarm, as canonical JSON. */
   readonly description: string
   readonly founder: PeerId
-  /** The founder's signature of the description, in base64. */
+  /** The founder's signature over the field `description`, in base64. */
   readonly signature: string
 }
 

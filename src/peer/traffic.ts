@@ -17,7 +17,7 @@ export function socketOf(connection: MessageStream): Socket | undefined {
 /** Counts the bytes on all sockets of one host, including handshakes, framing and datagrams. */
 export class SocketMeter {
   readonly #openSockets = new Set<Socket>()
-  /** The bytes received in datagrams and on sockets that have since closed. */
+  /** The bytes received, except on sockets that are still open. Includes datagrams. */
   #bytesIn = 0
   /** The bytes sent in datagrams, and on sockets that have since closed. */
   #bytesOut = 0
@@ -39,8 +39,8 @@ export class SocketMeter {
   }
 
   /**
-   * Counts a connection's traffic under `peer`. When the connection closes, the count is kept only if `peer` is a
-   * member.
+   * Attributes a connection's bytes to `peer` in `bytesByPeer`. A stranger's bytes are listed there only until the
+   * connection closes.
    */
   attribute(connection: MultiaddrConnection, peer: PeerId, isMember: () => boolean): void {
     const socket = socketOf(connection)

@@ -18,12 +18,12 @@ type Cipher = (
   to?: Uint8Array,
 ) => Bytes
 
-/** Noise encrypts messages of at least this size with `node:crypto`, and smaller messages with WebAssembly. */
+/** libp2p's encryption (Noise) uses `node:crypto` for messages of at least this size, otherwise WebAssembly. */
 const nodeCipherBytes = 1_200
 
 /**
- * Makes Noise pass its keys to `node:crypto` as cached `KeyObject`s. If a key is passed as plain bytes, Node.js 24 runs
- * a slow type check for every message.
+ * Speeds up libp2p's encryption (Noise) by caching its keys as `KeyObject`s. If a key is passed to `node:crypto` as
+ * plain bytes, Node.js 24 runs a slow type check for every message.
  */
 export function reuseKeyObjects(noise: ConnectionEncrypter): void {
   const crypto: Record<'encrypt' | 'decrypt', Cipher> = Reflect.get(noise, 'crypto')

@@ -1,4 +1,4 @@
-/** Tracks how much of an allowance has been used, as a leaky bucket: the used amount drains at the allowance's rate. */
+/** A leaky-bucket rate limiter. An `Allowance` gives the size of the bucket and the rate at which it drains. */
 import type { Milliseconds } from '../mesh/mesh.ts'
 import type { Allowance } from './limits.ts'
 

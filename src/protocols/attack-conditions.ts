@@ -1,6 +1,6 @@
 /**
- * Derives what an attacker can receive, know and send under a protocol. With these conditions,
- * attack/attack-conditions.ts refuses attacks that would have no effect.
+ * Describes what an attacker can receive, know and send under a protocol. This lets medoid refuse attacks that would
+ * have no effect.
  */
 import { defaultWindow } from '../mesh/mesh.ts'
 import type { Protocol, ProtocolPlan } from './protocol.ts'

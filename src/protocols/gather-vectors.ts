@@ -1,4 +1,4 @@
-/** Collects vectors from chosen members, such as the workers, and combines them with a rule in a separate call. */
+/** Two helpers for protocols: one collects vectors from chosen members, and the other applies a rule to them. */
 import { combineGathered, reportExchange } from '../agreement/combine-gathered.ts'
 import type { AgreementRule } from '../agreement/rule.ts'
 import { type AgreementReport, reportWaiting, reportWork } from '../agreement/step-report.ts'

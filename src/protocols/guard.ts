@@ -26,7 +26,7 @@ export interface BoundsToAssess {
   readonly policy: string
   readonly bounds: readonly Bound[]
   readonly promise: string
-  /** Whether the guarantee is proven for swarms that satisfy all `bounds`. @default true */
+  /** False if no proof covers these settings, even when the swarm satisfies all `bounds`. @default true */
   readonly isProven?: boolean
 }
 

@@ -68,10 +68,10 @@ export function exchangeTraffic(dimension: number, broadcasts = 0): Traffic {
 }
 
 /**
- * Describes LEARN's tags for a model with `dimension` parameters.
+ * Describes the messages that LEARN accepts, for a model with `dimension` parameters.
  *
- * @param origins members whose reliable broadcasts are allowed: all members under the policy `reliable`, and otherwise
- *   no members. Without this list an attacker could open broadcasts in the name of peers that are not members.
+ * @param origins the peers that may start a reliable broadcast. Pass all members under the wait policy `reliable`;
+ *   otherwise omit it. The list keeps attackers from starting broadcasts in the name of strangers.
  */
 export function describeLearn(dimension: number, origins: readonly PeerId[] = []): DescribeTag {
   const vector: TagDescription = { maxBytes: 4 * dimension, codec: f32(dimension), audience: 'all' }

@@ -16,7 +16,10 @@ import { describeRendezvous } from './rendezvous.ts'
 import { onlyPeerWithRole } from './roles.ts'
 import { gradientTag, modelTag } from './tags.ts'
 
-/** Describes the messages of a protocol with one server. Gradients go only to the server, but they are not secret. */
+/**
+ * Describes the messages of a protocol with one server: models go to everyone, and gradients only to the server.
+ * Gradients are not secret, so simulated attackers may read them.
+ */
 export function describeOneServer(dimension: number): DescribeTag {
   const model: TagDescription = { maxBytes: 4 * dimension, codec: f32(dimension), audience: 'all' }
   const gradient: TagDescription = { ...model, audience: 'recipients', isPublic: true }

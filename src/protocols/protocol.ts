@@ -63,8 +63,8 @@ export interface AttackedVectors {
   /**
    * Returns the mesh on which the attacker runs the protocol, with `attack` applied.
    *
-   * @param attack wraps a mesh to forge the vectors sent through it. It sees them decoded, as float32 vectors in
-   *   messages of kind `value`
+   * @param attack wraps a mesh so that outgoing vectors are forged. The attack need not know the protocol's encoding:
+   *   it gets plain float32 vectors, in messages of kind `value`
    */
   wrapMesh(attack: (mesh: Mesh) => Mesh): Mesh
   /**
@@ -80,7 +80,7 @@ export interface Protocol {
   readonly text: string
 
   readonly trainer: 'worker' | 'peer'
-  /** One role for each server. The first members in the member list get these roles, in the same order. */
+  /** The role of each server; empty if the protocol has no servers. */
   readonly servers: readonly string[]
   /** Declared bound on Byzantine servers; 0 if the servers must be trusted. */
   readonly serverF: number
@@ -150,10 +150,10 @@ export interface Protocol {
   /** Returns the total traffic of all members in `step`, if nobody attacks or is missing. */
   cost(plan: ProtocolPlan, step: Step): Traffic
   /**
-   * Tells a returning member which messages contain the others' models. It combines n - f of them, and resumes.
+   * Says where a member finds the others' models after an absence. The member combines n - f of them, and resumes.
    *
-   * The returned function gives the tag of the model exchange at the end of a step. It is undefined if members exchange
-   * no models. A protocol with `catchUp` needs this exchange only in the last step.
+   * `models(plan)(step)` is the tag under which members publish their models at the end of `step`. `models(plan)` is
+   * undefined if they publish none. A protocol with `catchUp` has to publish models only in the last step.
    */
   readonly models?: (plan: ProtocolPlan) => ((step: Step) => Tag) | undefined
   readonly catchUp?: CatchUp

@@ -6,8 +6,8 @@
  * Start: each member announces when its data and model are loaded. It begins as soon as one of these holds:
  * - All members have announced.
  * - n - f members have announced, and the timeout has passed since its own announcement.
- * - An honest member has certainly begun: messages of step 1 have come from more members than can be Byzantine. Each
- *   role, such as the servers, is counted separately. This keeps a slow member from waiting while the others train.
+ * - An honest member has certainly begun: more members of one role (such as the servers) have sent messages of step 1
+ *   than that role can have attackers. This keeps a slow member from waiting while the others train.
  *
  * Finish: after its last step, a member stays to help slower members. It leaves as soon as one of these holds:
  * - n - f members have finished, including itself and all members that are connected to it.
@@ -29,16 +29,16 @@ export interface RendezvousOptions {
 }
 
 /**
- * Maximum time to wait for connections to the members that have announced that they are ready. Without this wait, the
- * first exchange would ignore those that are not connected yet.
+ * How long a peer waits, before the first step, to be connected to all members that are ready. Without this wait, the
+ * first exchange would leave out members that are still connecting.
  */
 const connectingMs: Milliseconds = 5_000
 
 export const maxRendezvousBytes = 8
 
 /**
- * Describes the messages by which members wait for each other.
- * The tags are `0/ready/word` before the first step, and `T/done/word` after the last step T.
+ * Tells the mesh what to accept under the tags `0/ready/word` ("I am ready to start") and `T/done/word` ("I have
+ * finished the last step, T"). Returns undefined for other kinds of messages.
  */
 export function describeRendezvous({ phase, kind, round, origin, part }: Tag): TagDescription | undefined {
   if (kind !== 'word' || round !== 0 || origin !== undefined || part !== undefined) return undefined

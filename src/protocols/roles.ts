@@ -33,8 +33,9 @@ export function listRoles({ servers, trainer }: Pick<Protocol, 'servers' | 'trai
 }
 
 /**
- * Returns the indices of the members whose models are the result of the run: the honest members with `resultRole`. If
- * there are none (for example, the only server attacks), returns the honest members that train.
+ * Returns the indices of the members whose final models count as the result of the run. These are the honest members
+ * with the role `resultRole`, such as the servers. If no member with that role is honest, returns the honest members
+ * that train.
  */
 export function resultHolders(
   { resultRole, trainer }: Pick<Protocol, 'resultRole' | 'trainer'>,

@@ -20,8 +20,10 @@ export const serverless = {
 } satisfies Partial<Protocol>
 
 /**
- * Describes the messages of a protocol that exchanges only models.
- * `audience` is `recipients` if members send their models only to neighbours.
+ * Returns a function that gives the size limit, encoding and audience of each message, for a protocol that exchanges
+ * only models.
+ *
+ * @param audience `all` if models are broadcast; `recipients` if members send them only to their neighbours
  */
 export function describeModels(dimension: number, audience: TagDescription['audience']): DescribeTag {
   const model: TagDescription = {

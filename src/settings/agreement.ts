@@ -89,7 +89,7 @@ export function synchronySchema({ maxMembers, late, deadlineMs }: SynchronyDefau
 
 type RuleSetting = string | AgreementRule
 
-/** The settings of a swarm file or a scenario from which `resolvePlan` derives a plan. */
+/** The settings of a swarm file or a scenario that say how members exchange and aggregate vectors. */
 export interface PlanSettings {
   /** Number of members that train. */
   readonly n: number

@@ -28,8 +28,8 @@ export interface AsynchronousTransportOptions {
   readonly peers: readonly PeerId[]
   readonly schedule: Schedule
   /**
-   * Limits how long the adversary can hold a message back. Once this many deliveries have happened since the oldest
-   * message was sent, that message arrives next. @default 1000
+   * How long the adversary can hold a message back, counted in deliveries of other messages. Overdue messages arrive
+   * next, oldest first. @default 1000
    */
   readonly patience?: number
   /**
@@ -102,11 +102,11 @@ export function randomOrder(seed: number): Schedule {
 export interface AdversarialOrderOptions {
   readonly honest: readonly PeerId[]
   readonly attackers: ReadonlySet<PeerId>
-  /** How many honest vectors the adversary delivers last to each member, so that the member goes on without them. */
+  /** How many honest vectors each member should miss in an exchange. The adversary delivers these vectors last. */
   readonly f: number
   /**
-   * A seed for choosing at random whose vectors arrive too late, anew for each receiver and exchange. Without a seed, a
-   * receiver misses the same senders in every exchange.
+   * With a seed, the delayed senders are drawn at random for each receiver and exchange. Without a seed, a receiver
+   * misses the same senders in every exchange.
    */
   readonly seed?: number | undefined
 }

@@ -81,8 +81,8 @@ export type LinkOf = (from: number, to: number) => Link
 const defaultRetransmitMs = 200
 
 /**
- * An upper bound on member indices. It lets one sortable number hold both a delay and a member's index, as `delay *
- * positions + index`. The number is exact for delays below 2^33 clock ticks.
+ * The factor that packs a delay and a member's index into one sortable number: `delay * positions + index`. Indices
+ * must be below this factor. The packed number is exact for delays below 2^33 clock ticks.
  */
 const positions = 2 ** 20
 

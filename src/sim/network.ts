@@ -1,10 +1,9 @@
 /**
- * The network between simulated members: it delivers publications, handles `ask` requests, and breaks and restores
- * connections.
+ * The network between simulated members: it delivers published messages, handles `ask` requests, and breaks and
+ * restores connections.
  *
- * A publication addressed to all must reach every connected member (mesh/mesh.ts), so members forward it. In the
- * simulator they forward it only to members that would otherwise miss it. If the sender itself reaches all members,
- * nothing is forwarded.
+ * A broadcast must reach every connected member (mesh/mesh.ts). If the sender cannot reach a member directly, another
+ * member forwards the message. Nothing else is forwarded.
  */
 import type { Member, Mesh, PeerId, Step, Tag } from '../mesh/mesh.ts'
 import { formatTag } from '../mesh/tag.ts'
@@ -39,7 +38,7 @@ export class Network {
   readonly #seed: number
   readonly #transport: Transport
   readonly #clock: NetworkOptions['clock']
-  /** Publications that arrived at this instant, by receiver. */
+  /** Messages that have arrived at the current virtual time and await delivery, by the receiver's index. */
   readonly #arrived = new Map<number, Publication[]>()
   readonly #window: Step
   readonly #positions: ReadonlyMap<PeerId, number>
@@ -49,7 +48,7 @@ export class Network {
   readonly #everyoneBut: (readonly number[])[] = []
   readonly #taps = new Set<(publication: Publication) => void>()
   #newestStep: Step = 0
-  /** Caches the random seed (`key`) for the most recently requested tag, because many members request the same tag. */
+  /** The tag of the latest `ask`, and the random seed derived from it. Cached because many members ask for one tag. */
   #lastQuestion: { readonly tagText: string; readonly key: number } | undefined
 
   constructor({ members, seed, transport, trace, clock, window }: NetworkOptions) {
@@ -95,7 +94,7 @@ export class Network {
     this.#everyoneBut.length = 0
   }
 
-  /** Calls `observer` at the instant of each publication, until the returned function is called. */
+  /** Calls `observer` whenever a member publishes a message. Returns a function that unsubscribes. */
   tap(observer: (publication: Publication) => void): () => void {
     this.#taps.add(observer)
     return () => this.#taps.delete(observer)
@@ -244,8 +243,8 @@ export class Network {
   }
 
   /**
-   * Sends a question or an answer. If the connection breaks while the packet is in flight, the sender repeats the
-   * packet, because no other member can forward it. Never settles if the sender has crashed.
+   * Sends an `ask` request or its answer. Sends the packet again if the connection breaks while it is in flight,
+   * because no other member can forward it. Never settles if the sender has crashed.
    */
   async #sendReliably(
     sender: Endpoint,

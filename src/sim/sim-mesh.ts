@@ -137,7 +137,7 @@ export class SimMesh implements Mesh, Endpoint {
     return this.#publication(tag, loadBytes(payload))
   }
 
-  /** Yields the publications that `peer` may have missed while it was disconnected. */
+  /** Yields the messages that `peer` may have missed while disconnected: forwarded ones, then this member's own. */
   *heldFor(peer: PeerId): Generator<Publication> {
     for (const publication of this.#inbox.delivered()) if (this.forwards(publication)) yield publication
     for (const { tag, payload } of this.#outbox.publishedTo(peer)) {

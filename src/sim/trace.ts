@@ -88,7 +88,10 @@ export class Trace {
   }
 }
 
-/** The part of a trace line that is the same for all deliveries of a message. `words` is the 64-bit hash of `text`. */
+/**
+ * A message as it appears in the trace: a line without the time and `sender>receiver`. `words` is the 64-bit hash of
+ * `text`.
+ */
 export interface TraceEntry {
   readonly text: string
   readonly words: readonly [number, number]
@@ -144,8 +147,8 @@ const prime2 = 0x85ebca77 | 0
  * Returns a payload's hash as 16 hexadecimal digits. The hash need not be cryptographic, because nobody can forge
  * payloads in a simulator.
  *
- * It uses the four lanes of XXH32 (Collet, BSD 2-Clause), which a processor computes in parallel: hashing the gradient
- * of an MLP (318 KB) takes 0.05 ms. Integer arithmetic gives the same digits on every engine.
+ * The algorithm is based on XXH32 (Collet, BSD 2-Clause), which is fast: hashing the gradient
+ * of an MLP (318 KB) takes 0.05 ms. Integer arithmetic gives the same digits on every JavaScript engine.
  */
 export function digestPayload(payload: Uint8Array): string {
   const { buffer, byteOffset, byteLength } = alignToWord(payload)

@@ -85,7 +85,7 @@ export function wordOr<const W extends readonly string[], T, Input extends strin
   }
 }
 
-/** The reason why a text was refused. */
+/** Why a parameter list, such as `tau=2,dev=std`, is invalid. */
 export type ParameterProblem =
   | {
       readonly kind: 'unknown' | 'repeated'

@@ -4,7 +4,7 @@
  */
 import { z } from 'zod'
 
-/** For every schema that is not a section: its allowed values in words, such as `a whole number from 1 to 256`. */
+/** Maps the schema of a setting to a description of its allowed values, such as `a whole number from 1 to 256`. */
 const allowedTexts = z.registry<{ readonly allowed: string }>()
 
 /** The meaning of every setting and section, in one or two sentences. */
@@ -30,7 +30,7 @@ export const oneOf = <const V extends readonly [string, ...string[]]>(...values:
   allow(values.join(' or '), z.enum(values))
 export const text = (allowed: string, pattern: RegExp) => allow(allowed, z.string().regex(pattern))
 
-/** A row of a table: a setting or a section. */
+/** The documentation of one setting, or of a section (a group of settings). */
 export interface SettingRow {
   /** The names of the sections and of the setting, joined by dots, such as `synchrony.deadlineMs`. */
   readonly path: string
@@ -41,7 +41,7 @@ export interface SettingRow {
   readonly fallback?: unknown
 }
 
-/** The rows of the table `schema`, in the order of the table. Each path starts with `prefix`. */
+/** Lists all settings and sections of `schema`, including nested ones, in order. Prepends `prefix` to each path. */
 export function rowsOf(schema: z.ZodObject, prefix = ''): SettingRow[] {
   return Object.entries(schema.shape).flatMap(([name, field]) => {
     const path = prefix + name

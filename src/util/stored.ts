@@ -4,7 +4,7 @@
  */
 import { bytesOf } from './typed-array.ts'
 
-/** Bytes in a file. They stay readable for as long as somebody refers to them. */
+/** Bytes in a file. They stay readable until this object is garbage-collected. */
 export interface StoredBytes {
   readonly byteLength: number
   /** Whether the bytes, read as float32, contain no NaN and no infinity. This is checked while they are written. */
@@ -30,7 +30,7 @@ export type Content = Uint8Array | StoredBytes
 /** A vector that is in a file, or is computed from one. */
 export interface StoredVector {
   readonly length: number
-  /** Fills `into` with the coordinates from `from` on. */
+  /** Fills `into` with coordinates, starting at index `from`. */
   read(from: number, into: Float32Array): void
 }
 

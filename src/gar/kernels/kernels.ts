@@ -1,7 +1,7 @@
 /**
- * The interface of the kernels, which do all work on coordinates. There are two implementations: the reference in
- * TypeScript, and WebAssembly SIMD. Both give the same bits, because this interface fixes the order of every float64
- * addition.
+ * The interface of the kernels: the inner loops of the rules, such as computing distances and means. There are two
+ * implementations: the reference in TypeScript, and WebAssembly SIMD. Both give the same bits, because this interface
+ * fixes the order of every float64 addition.
  */
 import type { Combination, Mix, Reduction } from '../gar.ts'
 
@@ -10,7 +10,7 @@ import type { Combination, Mix, Reduction } from '../gar.ts'
  * stripes' sums are added last. This fixed order makes the result independent of the number of threads.
  */
 export const blockLength = 1024
-/** Number of coordinates in a stripe, which one thread sums. A multiple of `blockLength`. */
+/** Threads divide a vector among themselves in stripes of this many coordinates. A multiple of `blockLength`. */
 export const stripeLength = 8 * blockLength
 
 export interface Rows {

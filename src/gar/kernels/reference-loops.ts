@@ -125,11 +125,10 @@ export interface NearestMean {
 }
 
 /**
- * Writes for each column the mean of the `keep` values nearest to the centre (see `NearestMean`). Each column of
- * `sorted` must be in ascending order.
+ * Writes for each column the mean of the `keep` values nearest to the centre (see `NearestMean`). Ties go to the
+ * smaller value. Each column of `sorted` must be in ascending order.
  *
- * A window of `keep` values starts at the smallest, and slides up while the entering value is strictly nearer to the
- * centre than the leaving one. Distances are float64, and values are summed in ascending order. O(n) for each column.
+ * Distances are float64, and values are summed in ascending order. O(n) for each column.
  */
 export function nearestMeanInto(
   result: Float32Array,
@@ -176,7 +175,10 @@ export function meanOfValidInto(
   }
 }
 
-/** Writes the median of the present values, 0 if there are none. `meanOfValidInto` explains `valid` and `start`. */
+/**
+ * Writes the median of each coordinate to `result`, skipping missing values. Writes 0 if all values are missing.
+ * `rows`, `valid` and `start` are as in `meanOfValidInto`.
+ */
 export function medianOfValidInto(
   result: Float32Array,
   rows: readonly Float32Array[],

@@ -102,8 +102,8 @@ function addSquaredDistances(block: readonly Float32Array[], sums: Float64Array)
 }
 
 /**
- * Returns a function that computes `point`, such as a weighted sum of the rows, for one block of coordinates at a time.
- * The result is float64.
+ * Returns a function that computes one block of the coordinates of `point`, in float64. `point` describes a vector from
+ * which a rule measures distances, such as the median of the rows.
  */
 function pointCoordinates(point: Point, rows: Rows): (block: readonly Float32Array[]) => Float64Array {
   const scratch = new Float64Array(blockLength)

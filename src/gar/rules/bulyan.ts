@@ -33,7 +33,7 @@ export function bulyan(even: EvenMedian): Rule {
   }
 }
 
-/** Krum's scores of the vectors in `pool`, by the distances within `pool` only. */
+/** Returns Krum's scores of the vectors whose indices are in `pool`, as if the other vectors did not exist. */
 function poolScores(distances: Float64Array, n: number, pool: readonly number[], f: number): Float64Array {
   const among = Float64Array.from(pool.flatMap((i) => pool.map((j) => distances[i * n + j] as number)))
   return krumScores(among, pool.length, Math.max(1, pool.length - f - 2))

@@ -13,8 +13,8 @@ export interface CafOptions {
    * - `exact` computes the eigenvector.
    * - `1` estimates it by one step of power iteration from a random vector, exactly as the library byzfl does.
    *
-   * With `1`, a huge outlier can hide smaller outliers. CAF judges each input relative to the worst outlier, even if
-   * that outlier already has weight 0. With `exact`, inputs of weight 0 are ignored.
+   * `1` has a weakness. CAF lowers each input's weight by comparing the input with the worst outlier. With `1`, a huge
+   * outlier remains the reference even after its weight is 0, so smaller outliers lose almost no weight.
    */
   readonly powerIters: 'exact' | '1'
 }

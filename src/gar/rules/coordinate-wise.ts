@@ -3,8 +3,9 @@ import type { Decision, Rule, StageContext } from '../gar.ts'
 import { allPositions } from './positions.ts'
 
 /**
- * Returns a rule that computes each coordinate of the result from the n values at that coordinate. `decide` returns the
- * formula.
+ * Returns a rule that computes each coordinate of the result from the n values at that coordinate.
+ *
+ * @param decide says how to combine the values for a given n and f, for example which ranks to average
  */
 export function coordinateWise(decide: (context: StageContext) => Decision): Rule {
   // biome-ignore lint/correctness/useYield: it asks for no sums

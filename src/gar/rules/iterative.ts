@@ -1,6 +1,6 @@
 /**
- * Iterative rules: the geometric median and centered clipping. Every iterate is a weighted sum of the inputs, so an
- * iteration is one pass over the coordinates and only the n weights are stored.
+ * Iterative rules: the geometric median and centered clipping. Each intermediate result is a weighted sum of the n
+ * inputs, so only its n weights are stored. An iteration takes one pass over the coordinates.
  */
 
 import { garError } from '../errors.ts'

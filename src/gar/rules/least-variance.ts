@@ -33,7 +33,11 @@ export const mva: Rule = function* ({ n, f }) {
   return { kind: 'mean', positions: leastVarianceSubset(distances, n, n - f) }
 }
 
-/** Returns the sorted positions of the subset with the smallest variance. Takes the squared distances, [n * n]. */
+/**
+ * Finds the `size` vectors that together have the smallest variance, and returns their indices in ascending order.
+ *
+ * @param distances the squared distances between all vectors, [n * n]
+ */
 export function leastVarianceSubset(distances: Float64Array, n: number, size: number): readonly number[] {
   if (size === n) return allPositions(n)
   const known = neighborhoodsOf(distances, n, size).map((subset) => pairwiseSum(distances, n, subset))
@@ -56,14 +60,14 @@ function pairwiseSum(distances: Float64Array, n: number, subset: readonly number
  * The bound is the sum so far plus the additions of the r cheapest candidates.
  */
 function pairwiseCost(distances: Float64Array, n: number, size: number): SubsetCost {
-  /** nearest[j * n + r]: the sum of the r smallest distances from position j to other positions. */
+  /** nearest[j * n + r]: the sum of the distances from vector j to its r nearest neighbours. */
   const nearest = new Float64Array(n * n)
   for (let j = 0; j < n; j++) {
     const row = distances.slice(j * n, (j + 1) * n).sort()
     for (let r = 1; r < n; r++) nearest[j * n + r] = (nearest[j * n + r - 1] as number) + (row[r] as number)
   }
   const sums = new Float64Array(size + 1)
-  /** toChosen[depth * n + j]: the sum of the distances from position j to the first `depth` chosen positions. */
+  /** toChosen[depth * n + j]: the sum of the distances from vector j to the first `depth` vectors of the subset. */
   const toChosen = new Float64Array((size + 1) * n)
   const keys = new Float64Array(n)
   let depth = 0
@@ -103,13 +107,11 @@ export const checkSmea = limitSubsets('smea', (size) =>
 )
 
 /**
- * Smallest maximum eigenvalue averaging (SMEA).
+ * Smallest maximum eigenvalue averaging (SMEA): averages the n-f inputs that lie closest together.
  *
- * - Formula: the mean of the n-f inputs whose covariance has the smallest maximum eigenvalue. Of equal
- *   subsets the first in lexicographic order wins.
- * - Cost: O(n^2 d), and at most C(n, f) eigenvalues of matrices of n-f rows. The time of the search does not
- *   depend on d: the largest eigenvalue of the covariance of m rows is the largest eigenvalue of their m x m
- *   Gram matrix, divided by m.
+ * - Formula: score each subset of n-f inputs by the largest eigenvalue of its covariance matrix. Return the mean of the
+ *   subset with the lowest score. Ties go to the lexicographically first subset.
+ * - Cost: O(n^2 d), and at most C(n, f) scores. Each score needs only an (n-f) x (n-f) matrix, whatever d is.
  * - Bound: n >= 2f+1.
  * - Source: Allouah, Guerraoui, Gupta, Pinot, Stephan, "On the Privacy-Robustness-Utility Trilemma in Distributed
  *   Learning", ICML 2023.
@@ -119,7 +121,11 @@ export const smea: Rule = function* ({ n, f }) {
   return { kind: 'mean', positions: leastEigenvalueSubset(distances, n, n - f) }
 }
 
-/** Returns the sorted positions of the subset that SMEA averages. Takes the squared distances, [n * n]. */
+/**
+ * Returns the indices of the `size` vectors that the rule `smea` averages, in ascending order.
+ *
+ * @param values the squared distances between all vectors, [n * n]
+ */
 export function leastEigenvalueSubset(values: Float64Array, n: number, size: number): readonly number[] {
   if (size === n) return allPositions(n)
   const distances = { n, values }
@@ -127,7 +133,10 @@ export function leastEigenvalueSubset(values: Float64Array, n: number, size: num
   return cheapestSubset(n, size, eigenvalueCost(distances, size), Math.min(...known))
 }
 
-/** The largest eigenvalue of the subset's Gram matrix: the sum of squared deviations in the widest direction. */
+/**
+ * Measures how spread out the vectors of `subset` are. Returns the sum of their squared deviations from their mean,
+ * along the direction in which they vary most.
+ */
 function largestEigenvalue(distances: Matrix, subset: readonly number[]): number {
   return largestEigenpair(gramOf(distances, subset)).value
 }
@@ -137,8 +146,8 @@ function gramOf(distances: Matrix, subset: readonly number[]): Matrix {
 }
 
 /**
- * Returns the cost that SMEA's search minimises: the largest eigenvalue of a subset's Gram matrix. The cost never falls
- * when a subset grows. To save time, a cheap lower bound rules out most subsets before the exact value is computed.
+ * Returns the cost that SMEA's search minimises: how spread out a subset is, as measured by `largestEigenvalue`. To
+ * save time, a cheap lower bound rules out most subsets before the exact value is computed.
  */
 function eigenvalueCost(distances: Matrix, size: number): SubsetCost {
   const chosen: number[] = []
@@ -185,8 +194,8 @@ function diagonal({ n, values }: Matrix, i: number): number {
  * SMEA as the library byzfl computes it, to reproduce published runs. For other purposes use `smea`, whose result does
  * not depend on random numbers.
  *
- * - Formula: the mean of the n-f inputs whose covariance has the smallest estimated maximum eigenvalue. The estimate
- *   is one power step from a random direction, drawn anew for each subset in lexicographic order.
+ * - Formula: like `smea`, but each subset's largest eigenvalue is only estimated, by one step of power iteration.
+ *   Subsets are visited in lexicographic order, and each starts from a new random vector.
  * - Cost: O(n^2 d + C(n, f) (d n + n^2)).
  * - Bound: n >= 2f+1.
  *
@@ -207,7 +216,8 @@ export const smeaPower1: Rule = function* ({ n, f, drawProjection: project }) {
 }
 
 /**
- * The estimated largest eigenvalue |C r| / |r|, where C is the covariance of the subset and r is the random direction.
+ * Estimates the largest eigenvalue of the subset's covariance matrix C, by one step of power iteration. Returns |C r| /
+ * |r| for a random vector r. `products` holds each input's inner product with r, and `length` is |r|.
  */
 function estimateEigenvalue(
   distances: Matrix,

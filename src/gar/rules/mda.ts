@@ -1,9 +1,12 @@
 /**
- * Minimum-diameter averaging (MDA), computed exactly without visiting all C(n, f) subsets.
+ * Minimum-diameter averaging (MDA): averages the n-f inputs that lie closest together. The search for them is exact,
+ * but does not visit all C(n, f) subsets.
  *
- * For a threshold t, two inputs are in conflict if they are farther apart than t. A subset of n-f inputs has a diameter
- * of at most t if and only if each conflict involves one of the other f inputs. These f inputs are then a vertex cover
- * of the conflicts. So the smallest diameter is the smallest pairwise distance t with such a cover.
+ * To test whether some n-f inputs all lie within distance t of each other:
+ * 1. Build a graph with an edge (a conflict) between any two inputs that are farther apart than t.
+ * 2. Check whether removing f inputs can remove all edges. This is the vertex cover problem.
+ *
+ * A binary search over the pairwise distances finds the smallest t that passes the test.
  */
 
 import type { Rule } from '../gar.ts'
@@ -11,8 +14,8 @@ import type { Rule } from '../gar.ts'
 /**
  * Minimum-diameter averaging (MDA), also called Brute.
  *
- * - Formula: the mean of the n-f inputs with the smallest diameter, which is their largest pairwise distance. Of equal
- *   subsets the first in lexicographic order of positions wins.
+ * - Formula: the mean of the n-f inputs with the smallest diameter, which is their largest pairwise distance. In a tie,
+ *   the subset with the lexicographically smallest indices wins.
  * - Cost: O(n^2 d), and a search that does not depend on d.
  * - Bound: n >= 2f+1.
  * - Source: El Mhamdi, Guerraoui, Rouault, "The Hidden Vulnerability of Distributed Learning in Byzantium", ICML 2018.
@@ -23,7 +26,11 @@ export const mda: Rule = function* ({ n, f }) {
   return { kind: 'mean', positions: mostCompactSubset(distances, n, f) }
 }
 
-/** Returns the sorted positions of the n-f inputs with the smallest diameter. Takes the distances, [n * n]. */
+/**
+ * Returns the indices, in ascending order, of the n-f inputs whose largest pairwise distance is smallest.
+ *
+ * @param distances the distances between all pairs of inputs, [n * n]
+ */
 export function mostCompactSubset(distances: Float64Array, n: number, f: number): number[] {
   return firstSubset(conflictsBeyond(smallestDiameter(distances, n, f), distances, n), f)
 }

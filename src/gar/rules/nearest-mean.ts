@@ -40,14 +40,14 @@ export const cge = meanOfNearest(
 /**
  * MoNNA: averages the inputs nearest to one trusted input.
  *
- * - Formula: the mean of the n-f inputs nearest to the trusted input, which is included. Of equally near inputs the
- *   lowest positions win. `idx` is the position of the trusted input, or `own` for the caller's own vector.
+ * - Formula: the mean of the n-f inputs nearest to the trusted input, counting that input itself. Ties go to the lower
+ *   index. `idx` is the index of the trusted input, or `own` for the caller's own vector.
  * - Cost: O(n d).
  * - Bound: n >= 2f+1, and the trusted input must be honest.
  * - Source: Farhadkhani, Guerraoui, Gupta, Hoang, Pinot, Stephan, "Robust Collaborative Learning with Linear Gradient
  *   Overhead", ICML 2023.
  *
- * @throws GAR_NOT_GIVEN if `idx` is `own` and the position of the caller's vector is unknown, GAR_BAD_GIVEN if `idx` is
+ * @throws GAR_NOT_GIVEN if `idx` is `own` and the index of the caller's vector is unknown, GAR_BAD_GIVEN if `idx` is
  * n or more
  */
 export function monna(idx: 'own' | number): Rule {

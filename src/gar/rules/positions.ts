@@ -1,6 +1,6 @@
-/** Selects inputs by position: either all inputs, or those with the smallest keys. */
+/** Helpers that return the indices of a rule's inputs, for example of those with the lowest scores. */
 
-/** The positions 0..n-1. */
+/** Returns the indices [0, 1, ..., n - 1]. */
 export function allPositions(n: number): number[] {
   return Array.from({ length: n }, (_, position) => position)
 }

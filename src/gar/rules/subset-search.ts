@@ -82,7 +82,7 @@ export function limitSubsets(
   }
 }
 
-/** The binomial coefficient C(n, k). Each partial product is a whole number. */
+/** The binomial coefficient C(n, k): the number of ways to choose k of n items. */
 function binomial(n: number, k: number): number {
   let product = 1
   for (let i = 1; i <= k; i++) product = (product * (n - k + i)) / i

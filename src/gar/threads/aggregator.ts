@@ -15,9 +15,9 @@ import { WorkerPool } from './worker-pool.ts'
 export const maxThreads = 64
 
 /**
- * Inputs with fewer values than this (n times d) are aggregated on the calling thread, because waking the worker
- * threads costs 0.05 ms for each pass. Two threads pay off from 0.3 million values for nnm>trmean, and from 1 million
- * for the median.
+ * The smallest input, in values (n * d), for which worker threads are used. Smaller inputs run on the calling thread,
+ * because waking the workers costs 0.05 ms for each pass. Two threads beat one above 0.3 million values for
+ * `nnm>trmean`, and above 1 million for the median.
  */
 export const fewValues = 2 ** 20
 
@@ -62,7 +62,7 @@ export interface Aggregator extends AsyncDisposable {
   /**
    * Aggregates [n][d] to [d]. Vectors can come from `allocate`, or be ordinary arrays, which are copied while the
    * threads work. Do not write to the vectors before the promise settles. Calls run one after the other, in the order
-   * in which they were made. The exception is a call with fewer than 2^20 values (n d): it runs immediately, on the
+   * in which they were made. The exception is a small call, with n * d below 2^20: it runs immediately, on the
    * calling thread.
    *
    * Rejects with the errors of `aggregate`, and with:

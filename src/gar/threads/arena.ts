@@ -13,7 +13,7 @@ import { aggregatorError } from './errors.ts'
 export const alignment = 64
 
 const pageBytes = 2 ** 16
-/** The limit of 32-bit addresses: 4 GiB. Reserved pages cost no memory until they are used. */
+/** The most pages that a 32-bit WebAssembly memory can have (4 GiB). Pages cost no RAM until they are used. */
 const maxPages = 2 ** 16
 /** The memory grows by at least this many pages (16 MiB), so that it rarely has to grow. */
 const growthPages = 256
@@ -31,7 +31,7 @@ export interface ArenaOptions {
   /** Maximum size of the memory, in pages of 64 KiB. @default 65536 */
   readonly maxPages?: number
   /**
-   * Number of pages that the allocator never uses. They are left for kernels, which grow the memory themselves.
+   * How many of the `maxPages` pages to leave for the WebAssembly kernels, which allocate their own working memory.
    * @default 0
    */
   readonly sparePages?: number

@@ -20,14 +20,14 @@ export type Task =
   | { readonly kind: 'reduce'; readonly reduction: Reduction; readonly size: number }
   | { readonly kind: 'combine'; readonly combination: Combination }
 
-/** A job as plain data. All addresses are in bytes. */
+/** One pass over the vectors, as sent to the worker threads. Addresses are byte offsets in the shared memory. */
 export interface Job {
   readonly id: number
   readonly task: Task
   readonly mixes: readonly Mix[]
   /** True if all values are known to be finite. */
   readonly checked: boolean
-  /** For each vector, the address of the range of coordinates that this job processes. */
+  /** For each vector, the address of the first coordinate that this job processes. */
   readonly rows: readonly number[]
   /** For each vector, the address of a bitmap that marks which coordinates arrived. Only some rules need this. */
   readonly valid: readonly number[] | undefined

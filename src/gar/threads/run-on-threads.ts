@@ -1,6 +1,6 @@
 /**
- * Runs a rule's plan (its passes over the vectors) on a pool of threads. However the threads divide the coordinates,
- * the result has the same bits as that of `runPlan` (gar/run.ts).
+ * Runs an aggregation rule on a pool of threads. The result is bit for bit the same as on a single thread (`runPlan` in
+ * gar/run.ts).
  */
 import { notFiniteError } from '../inputs.ts'
 import { stripeLength } from '../kernels/kernels.ts'
@@ -22,8 +22,8 @@ const copiedWindowBytes = 2 ** 23
  */
 const visitedWindowBytes = 2 ** 25
 /**
- * The memory budget for a buffer of partial sums, in bytes. It limits how many coordinates the threads process at a
- * time, because they store separate sums for every 8,192 coordinates.
+ * The memory budget for a buffer of partial sums, in bytes. To stay within it, the threads process fewer coordinates at
+ * a time.
  */
 const maxSumsBytes = 2 ** 24
 /**
@@ -38,15 +38,14 @@ export interface RunOnThreadsOptions extends PreparedRun {
   /** A vector in the threads' shared memory that receives the result. @default a new ordinary array */
   readonly into?: Float32Array | undefined
   /**
-   * Window size in bytes, summed over all vectors. A window is the range of coordinates that the threads process at a
-   * time.
-   * @default 8 MiB if vectors must be copied, else 32 MiB
+   * Roughly how many bytes of input the threads process at a time, counting all vectors together.
+   * @default 8 MiB if vectors must be copied to shared memory, else 32 MiB
    */
   readonly windowBytes?: number
 }
 
 /**
- * Computes the result of a plan: [n][d] to [d]. Do not free the vectors before the promise settles.
+ * Aggregates the input vectors into one, on several threads. Do not free the vectors before the promise settles.
  *
  * @throws GAR_NOT_FINITE, AGGREGATOR_MEMORY_FULL, AGGREGATOR_WORKER_DIED, AGGREGATOR_CLOSED
  */

@@ -14,7 +14,7 @@ export interface Window {
   readonly slot: 0 | 1
 }
 
-/** A vector or bitmap that the threads read one slice (`Window`) at a time. */
+/** An input that worker threads read slice by slice: a vector, or a bitmap with one bit for each coordinate. */
 export interface Row {
   /** Returns the address of the slice `window` in shared memory. Copies the slice there if necessary. */
   placeOf(window: Window): number

@@ -23,7 +23,7 @@ export function isAttackCase({ rule }: Case): boolean {
 }
 
 /**
- * Returns the vector that medoid's attack sends.
+ * Runs the attack that a test case names, on the case's honest vectors. Returns the forged vector.
  *
  * @throws CONFORMANCE_BAD_CASE, and the errors of rules
  */

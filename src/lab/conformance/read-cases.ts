@@ -35,7 +35,7 @@ export const caseSchema = z.object({
   accept: rowsSchema.optional(),
   acceptPerCoord: rowsSchema.optional(),
   acceptPerRow: z.array(rowsSchema).min(1).optional(),
-  /** A table of expected values, only for `alie-z`. */
+  /** Only in `alie-z` cases: the expected strength z of the attack ALIE, for each n and f. */
   rows: z
     .array(z.object({ n: wholeSchema, f: wholeSchema, z: z.number() }))
     .min(1)

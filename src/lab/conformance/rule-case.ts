@@ -1,6 +1,6 @@
 /**
- * Converts the rule of a case to text that medoid parses. The case files use the parameter names of the papers. They
- * have plain numbers in place of formulas such as `n-f-2`.
+ * Translates a conformance test case into a call of one of medoid's rules. The notations differ: test cases name
+ * parameters as the papers do, and give plain numbers where medoid uses formulas such as `n-f-2`.
  */
 
 import { z } from 'zod'
@@ -9,14 +9,14 @@ import type { Random } from '../../util/prng.ts'
 import { type Case, readParameter } from './read-cases.ts'
 
 export interface RuleCall {
-  /** The text of a pipeline or of one pre-aggregator. */
+  /** The rule or pre-aggregator with its parameters, such as `nnm>geomed:init=zero`. */
   readonly text: string
   readonly extra: ExtraInputs
   /** Number of calls of the rule. Each call starts from the result of the previous call. */
   readonly calls: number
 }
 
-/** Parameters in the case files that are not passed on, because medoid's rules have no parameters of these names. */
+/** Parameters of conformance test cases that are ignored, because medoid's rules have no such parameters. */
 const ignoredParameters = new Set([
   'f',
   'tieBreak',
@@ -29,7 +29,7 @@ const ignoredParameters = new Set([
   'selection',
 ])
 
-/** For these rules, a case file's parameters only describe the published algorithm, and are ignored. */
+/** Rules that run without parameters. Any parameters in their test cases are only documentation. */
 const rulesWithoutParameters = new Set(['bulyan', 'bulyan-multikrum'])
 
 /** @throws CONFORMANCE_BAD_CASE */
@@ -99,7 +99,7 @@ export function recordedNormals(values: readonly number[]): Random {
   }
 }
 
-/** Returns a fake random source that makes the shuffle in util/prng.ts produce `order`. */
+/** Returns a fake random source with which shuffling 0, 1, 2, ... (util/prng.ts) gives exactly `order`. */
 export function recordedPermutation(order: readonly number[]): Random {
   const current = order.map((_, i) => i)
   let last = order.length - 1

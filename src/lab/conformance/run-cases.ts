@@ -37,8 +37,12 @@ export interface CaseResult {
   readonly id: string
   readonly file: string
   /**
-   * Whether the expected answer is the recommended one, another implementation's variant, or only for information
-   * (test/vectors/README.md). Absent if the case has no single expected answer.
+   * The kind of answer that this test case expects (test/vectors/README.md):
+   * - `canonical`: the answer under the recommended definition.
+   * - `variant`: the answer under another implementation's convention.
+   * - `informational`: an answer that medoid need not match.
+   *
+   * Absent if the case has no single expected answer.
    */
   readonly conformance: Case['conformance']
   readonly outcome: 'passed' | 'failed' | 'skipped'
@@ -51,7 +55,7 @@ export interface CaseResult {
 }
 
 /**
- * Runs one case with the rules and attacks of medoid's tables.
+ * Runs medoid's rule or attack on one test case, and compares the result with the expected answer.
  *
  * @throws CONFORMANCE_BAD_CASE
  */

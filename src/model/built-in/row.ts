@@ -17,11 +17,11 @@ export interface BuiltInRow {
   readonly parameters: ParameterSet
   /** Typical inputs and outputs, for building the model when there is no data set. */
   readonly example: ModelTask
-  /** Whether the model predicts for each token of a sample, as a language model does. @default false */
+  /** True if the model makes one prediction per token, like a language model, not one per sample. @default false */
   readonly predictsEachToken?: boolean
   /**
-   * Adds the layers to `writer` and returns the name of the output. `values` contains the values of
-   * `parameters`.
+   * Adds the model's layers to `writer`, and returns the name of the output tensor.
+   * @param values the value of each option that `parameters` declares
    */
   write(writer: ModelWriter, values: Readonly<Record<string, unknown>>, task: ModelTask): string
 }

@@ -13,7 +13,7 @@ export interface ComparisonOptions extends TrialOptions {
   /** @default auto */
   readonly choice?: EngineChoice | undefined
   /**
-   * Whether to compare the CPU's gradient also with the gradient that TensorFlow.js computes. This is slow.
+   * Whether to cross-check the CPU engine's gradient against TensorFlow.js. This is slow.
    * @default false
    */
   readonly check?: boolean
@@ -49,8 +49,8 @@ export interface EngineComparison {
 }
 
 /**
- * The largest accepted relative difference between two gradients. The tolerance is wide because rounding can flip the
- * sign of an activation near 0, which changes a deep network's gradient by several percent.
+ * How far an engine's gradient may differ from the CPU's, relative to its norm. The tolerance is wide because rounding
+ * can flip the sign of an activation near 0, which changes a deep network's gradient by several percent.
  */
 export const largestDifference = 0.1
 

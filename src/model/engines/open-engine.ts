@@ -1,4 +1,4 @@
-/** Opens an engine by its name. Unlike an engine, the name can be sent to other threads and processes. */
+/** Opens an engine (a backend that computes gradients) by its name, such as `cpu` or `cuda`. */
 import util from 'node:util'
 import type { Engine } from './engine.ts'
 import { onnxruntimeEngine } from './onnxruntime.ts'

@@ -57,7 +57,7 @@ export async function runTrials(
   return results
 }
 
-/** Sends the tensors of a task one after another, so that only one tensor is copied at a time. */
+/** Sends a task to the child process. Sending copies the data, so input tensors go one at a time to save memory. */
 async function sendTask(
   child: ChildProcess,
   { graph, feeds }: GradientTask,

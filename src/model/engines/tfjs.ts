@@ -150,7 +150,10 @@ function interpret(
   return graph.outputs.map(({ name }) => tf.clone(values.get(name) ?? tf.scalar(Number.NaN)))
 }
 
-/** Describes `node` as a `Call`: adds each input's type and shape, and the values of constants up to 4096 elements. */
+/**
+ * Returns `node` with the type and shape of each input. Inputs that are not constants count as float32. Constants of up
+ * to 4096 elements also carry their values.
+ */
 function callOf({ initializers }: Graph, node: Node, tensors: readonly (tf.Tensor | undefined)[]): Call {
   const inputs = node.inputs.map((name, index): Value | undefined => {
     const constant = initializers.get(name)

@@ -10,7 +10,10 @@ import type { Engine, GradientTask, Values } from './engine.ts'
 import { missingPart } from './graphics-cards.ts'
 import type { EngineName } from './open-engine.ts'
 
-/** One named input tensor for a trial. To save memory, tensors are sent one by one, before the `TrialRequest`. */
+/**
+ * An input tensor for the process that benchmarks engines. To save memory, each tensor is sent in a separate message,
+ * before the `TrialRequest`.
+ */
 export type TrialFeed = readonly [name: string, tensor: Tensor]
 
 export interface TrialRequest {

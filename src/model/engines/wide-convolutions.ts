@@ -1,10 +1,9 @@
 /**
  * Rewrites convolutions of small images, so that they run faster on a CPU.
  *
- * ONNX Runtime computes a convolution with one matrix product for each image of the batch. Before each product, it
- * copies the image row by row. Both steps are inefficient for small images. So this file interleaves the images of a
- * batch along the width, to form one wide image. The window is dilated by the batch size, so it still covers pixels of
- * only one original image. The result is the same.
+ * ONNX Runtime convolves each image of a batch separately, which is inefficient for small images. So this file merges
+ * the batch into one wide image, by interleaving the columns: images a and b become a0 b0 a1 b1 a2 b2. In this example,
+ * the filter then reads only every second column (dilation). It never mixes two images, so the result is the same.
  *
  * ```
  * [batch, channels, height, width] -> [1, channels, height, width * batch]
@@ -20,7 +19,10 @@ import { outputSizes, type Window, windowAttributes, windowOf } from '../graph/w
  * the output of a Conv, and to the input of a ConvTranspose. At 16 x 16 pixels, merging saves a tenth of the time.
  */
 const maxPositions = 256
-/** The images of a ConvTranspose are merged only if its temporary matrix stays within this many elements (4 MiB). */
+/**
+ * A memory limit for merging a batch into one wide image, in elements (4 MiB). A ConvTranspose needs a temporary matrix
+ * that grows with the image. If that matrix would exceed this limit, the batch is not merged.
+ */
 const maxProduct = 2 ** 20
 
 /**

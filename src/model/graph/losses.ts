@@ -19,7 +19,7 @@ export type Loss =
        */
       readonly classAxis?: number
       /**
-       * Predictions with this value as their target do not count.
+       * A target value that the loss skips, for example the label of padding tokens.
        * @default -100, as in PyTorch
        */
       readonly ignore?: number

@@ -19,7 +19,10 @@ export interface AxisMatrix {
 /** The maximum number of elements in the matrix that resizes one axis. Enough to resize from 4,096 to 8,192. */
 const maxMatrixSize = 2 ** 25
 
-/** Returns a matrix for each axis that Resize changes. `from` and `to` are the shapes of the input and the output. */
+/**
+ * Returns the interpolation weights that resize a tensor from shape `from` to shape `to`: one matrix for each axis that
+ * changes.
+ */
 export function resizeMatrices(
   call: Pick<Call, 'attributes' | 'inputs'>,
   from: readonly number[],

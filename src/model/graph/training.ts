@@ -31,7 +31,7 @@ export interface Task {
   readonly hasOffsets?: boolean
   /** Names of the weight tensors (ONNX initializers) to train. */
   readonly trained: ReadonlySet<string>
-  /** Names of frozen weight tensors that become inputs of the graph. All other frozen tensors become constants. */
+  /** Names of untrained weight tensors that the caller passes in as inputs. Other untrained tensors are constants. */
   readonly fed?: ReadonlySet<string>
   /** Whether Dropout is active. @default true */
   readonly dropout?: boolean
@@ -41,7 +41,7 @@ export interface Task {
    */
   readonly batchStatistics?: boolean
   /**
-   * Whether a training graph also computes the running statistics of batch normalisation after the step.
+   * Whether the graph also outputs the updated running mean and variance of batch normalisation layers.
    * @default false
    */
   readonly updatesStatistics?: boolean
@@ -52,7 +52,7 @@ export interface Task {
 }
 
 export interface TrainingGraph extends Graph {
-  /** The size of all values together, in bytes: an upper bound on the memory of one run. */
+  /** The total size of the graph's tensors in bytes: an upper bound on the memory for computing one gradient. */
   readonly bytes: number
 }
 

@@ -1,6 +1,6 @@
 /**
- * Translates the operations of a model file to the operations of the builder. Operations of older ONNX versions
- * are converted to opset 18. Composite operations are expressed by simpler operations.
+ * Translates the operations of an ONNX file into medoid's own computation graph. Operations of older ONNX versions are
+ * converted to opset 18. Composite operations are split into simpler ones.
  */
 import { axesOf } from './builder.ts'
 import { type Attributes, floatOf, intOf, intsOf, sizeOf, stringOf } from './graph.ts'
@@ -49,10 +49,7 @@ const numbersOf = (layer: Layer, input: number, attribute: string) => {
 const without = (attributes: Attributes, ...names: string[]): Attributes =>
   Object.fromEntries(Object.entries(attributes).filter(([name]) => !names.includes(name)))
 
-/**
- * Translates a reduction, such as ReduceMean. The axes are an input since opset 18, and an attribute before.
- * For ReduceSum, they are an input since opset 13.
- */
+/** Translates a reduction, such as ReduceMean. Older opsets give the axes as an attribute; these become an input. */
 const reduction: Translation = (layer, x) =>
   layer.b.one(layer.operation, [x, listOf(layer, 1, 'axes')], without(layer.attributes, 'axes'))
 
@@ -282,8 +279,10 @@ const rearrangements: Readonly<Record<string, Translation>> = {
 }
 
 /**
- * Pads one axis with numbers of the tensor itself. The mode `edge` repeats the outermost numbers, and `reflect`
- * mirrors the tensor. `wrap` continues with the numbers from the other end.
+ * Pads one axis with values copied from `x`. For example, padding [a, b, c] by 1 on each side gives, by `mode`:
+ * - `edge`: [a, a, b, c, c]
+ * - `reflect`: [b, a, b, c, b]
+ * - `wrap`: [c, a, b, c, a]
  */
 function padFromTensor(
   layer: Layer,

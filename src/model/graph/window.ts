@@ -32,7 +32,7 @@ export function windowOf(node: Attributed): Window {
   }
 }
 
-/** Converts a window to the attributes of an operation. */
+/** Returns the ONNX attributes for the sliding window of a convolution or pooling. */
 export const windowAttributes = ({
   kernel,
   strides,

@@ -3,10 +3,7 @@ import { bytesOf } from '../../util/typed-array.ts'
 import { type Attribute, elementTypes, type Graph, type Node, type Signature, type Tensor } from './graph.ts'
 import { bytesField, fieldParts, floatField, textField, varintField } from './protobuf.ts'
 
-/**
- * Returns the version of the file format: 8 for old opsets, so that older programs can read the file, otherwise
- * 9.
- */
+/** Returns the ONNX file's `ir_version`. Old operator sets get version 8, so that older programs can read the file. */
 const fileVersion = (opset: number) => (opset < 18 ? 8 : 9)
 
 /** `joinSmallParts` joins parts below this size in bytes. */

@@ -1,9 +1,10 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 
 /**
- * Kills the process group of `leader` when this process ends, even if this process is killed by SIGKILL. Otherwise the
- * training script would keep its GPU until the end of its round. A helper shell reads from a pipe that only this
- * process holds open, and kills the group when the pipe closes.
+ * Makes sure that a training script (`leader`) and its process group die when medoid exits, even on SIGKILL. Otherwise
+ * the script would keep its GPU until the end of its round.
+ *
+ * A helper shell waits on a pipe that only medoid holds open, and kills the group when the pipe closes.
  */
 export function endWithThisProcess(leader: ChildProcess): void {
   if (leader.pid === undefined) return

@@ -7,7 +7,7 @@ import { Card } from './parts.tsx'
 
 const outerRadius = 140
 
-/** With more members than this, only ignored members have a label, because the labels would overlap. */
+/** The most members whose labels fit the diagram. In a larger swarm, only members that the rule ignores get a label. */
 const maxLabels = 12
 
 /**

@@ -1,4 +1,4 @@
-/** Reads multiaddrs: the peer, the relay, the host and the transport that they name. */
+/** Helpers that extract the peer id, relay, host or transport from a multiaddr. */
 import { isIPv6 } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'

@@ -17,9 +17,11 @@ import { limitWindow } from './internals.ts'
 const readBytes = 64 * 1024
 
 /**
- * Makes a relayed connection (a circuit) readable like a socket: each read is a separate event, and reading can be
- * paused. So this peer can measure the CPU time that a member's data cost, and throttle that member. Otherwise a flood
- * would get the innocent relay throttled.
+ * The receiving side of a relayed connection (a circuit). Like a socket, it can be paused, and emits each read as a
+ * separate event.
+ *
+ * Separate events let this peer charge the processing time to the real sender. Otherwise the relay would be charged,
+ * and throttled for another member's flood.
  */
 class CircuitInput extends EventEmitter<{ data: [Uint8ArrayList]; close: [] }> {
   destroyed = false

@@ -56,7 +56,7 @@ export async function receiveMessage(stream: Stream, signal: AbortSignal): Promi
   return decodeFields(bytes.subarray())
 }
 
-/** Runs `body`, and aborts `stream` if it fails. */
+/** Runs `body`. If `body` throws, aborts `stream` and rethrows. */
 export async function abortOnError<T>(stream: Pick<Stream, 'abort'>, body: () => Promise<T>): Promise<T> {
   try {
     return await body()

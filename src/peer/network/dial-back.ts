@@ -18,7 +18,7 @@ import { endpointOf, transportFor, withEndpoint } from './addresses.ts'
 import { abortOnError, bytesOf, receiveMessage, sendMessage } from './control-messages.ts'
 import { dialFirst } from './dial-first.ts'
 
-/** The time limit for a dial-back. Members disconnect strangers after a while, and the dial-back must end sooner. */
+/** The time limit for a dial-back. It must expire before the member disconnects the asker as an idle stranger. */
 const timeoutMs: Milliseconds = 5_000
 
 export interface DialBack {

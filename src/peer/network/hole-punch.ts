@@ -1,7 +1,8 @@
 /**
- * Hole punching with the messages of DCUtR (https://github.com/libp2p/specs/blob/master/relay/DCUtR.md). Two members
- * exchange their public addresses over a circuit, and then dial each other at the same moment. Each NAT treats the
- * other member's packets as replies, and TCP merges the two attempts into one connection.
+ * Hole punching: connects two members directly, although both are behind NATs. They exchange their public addresses
+ * through a relay, and then dial each other at the same moment. Each NAT treats the other member's packets as replies,
+ * and TCP merges the two attempts into one connection. The messages are those of DCUtR
+ * (https://github.com/libp2p/specs/blob/master/relay/DCUtR.md).
  *
  * Node.js cannot dial from a port on which it listens. So each attempt uses a new port, and works only if both NATs
  * preserve port numbers.

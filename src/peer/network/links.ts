@@ -22,7 +22,7 @@ export interface Link {
   readonly relay?: PeerId
   /** The transport to the member, or to its relay. */
   readonly transport: TransportName
-  /** The multiaddrs that the member advertises for itself. */
+  /** The multiaddrs at which the member says that it can be reached. */
   readonly addresses: string[]
   /** The median round-trip time of recent probes, including any time that either peer was too busy to handle them. */
   readonly roundTripMs?: Milliseconds
@@ -70,7 +70,7 @@ class Probes {
     return this.results.slice(-count).filter((result) => result === undefined).length
   }
 
-  /** Whether the connection has not answered for two intervals. */
+  /** True if a ping has stayed unanswered for about two ping intervals (`probeIntervalMs`). */
   get isSilent(): boolean {
     return this.#pending?.isLate === true && this.lostOfLast(2) === 2
   }
@@ -198,7 +198,10 @@ export class Links {
     )
   }
 
-  /** Closes the connections that `good` replaces: those to the same peer that are relayed or no longer answer pings. */
+  /**
+   * Closes redundant connections to a peer, now that the connection `good` has answered a ping. Only relayed or
+   * unresponsive connections are closed.
+   */
   #closeReplaced(good: Connection, ofGood: Probes): void {
     if (good.status !== 'open' || ofGood.lostOfLast(1) > 0) return
     // Two peers can disagree on which circuit is newer. If both chose, they could close both circuits.

@@ -40,8 +40,8 @@ type Leg = typeof hop
 
 const statusOk = 100
 /**
- * A member's CPU budget grows with the relayed bytes that it sends. Small pieces of data are rounded up to this size,
- * because even a tiny piece takes a fixed time to handle.
+ * Each piece of relayed data counts as at least this many bytes in `Relay.#reward`, because even a tiny piece takes CPU
+ * time to handle.
  */
 const minCountedBytes = 8 * 1024
 
@@ -111,8 +111,8 @@ export class Relay {
   }
 
   /**
-   * Adds to the CPU time that this peer is willing to spend on `neighbour`, to cover `bytes` of relayed traffic.
-   * The traffic is encrypted and could be junk, so `relayedAllowance` caps the extra time.
+   * Raises the CPU budget of `neighbour`, which has sent `bytes` of relayed traffic, so that handling this traffic does
+   * not exhaust the budget. `relayedAllowance` caps the raise, because the encrypted traffic could be junk.
    */
   #reward(neighbour: PeerId, bytes: number): void {
     const usage = this.#rewarded.get(neighbour) ?? new Usage()

@@ -30,8 +30,8 @@ export interface WebSocketConnectionOptions {
 }
 
 /**
- * A libp2p connection over a WebSocket. A listener creates this object before the TLS and HTTP handshakes, so that the
- * gater's limits on pending connections also cover those handshakes.
+ * A libp2p connection over a WebSocket. An incoming connection is created as soon as TCP connects, so that it counts
+ * towards the limits on pending connections during its TLS and HTTP handshakes.
  */
 export class WebSocketConnection extends AbstractMultiaddrConnection {
   /** The underlying socket. The field must keep this name, because `socketOf` looks it up by reflection. */

@@ -132,17 +132,14 @@ function assessAggregathor(
   return { ...guarantee, standing: 'impossible', sentence: coordinateWise.message, error: coordinateWise }
 }
 
-/**
- * Returns how many workers the rule needs, given that up to f of them may send nothing. Each silent worker counts as
- * one of the f attackers.
- */
+/** Returns how many workers the rule needs if each of the f attackers may either send a vector or stay silent. */
 function minWorkers(rule: AgreementRule, f: number): number {
   return Math.max(...Array.from({ length: f + 1 }, (_, s) => rule.minimum(f - s) + s))
 }
 
 /**
- * Like `isCoordinateWise`, but returns the error instead of throwing it. An error means that the server cannot use the
- * rule, for example because n is too small.
+ * Whether the rule treats each coordinate separately, as the median does. Returns an error instead if the server cannot
+ * use the rule, for example because n is too small.
  */
 function tryCoordinateWise(rule: AgreementRule, n: number, f: number): boolean | CodedError {
   try {

@@ -1,11 +1,11 @@
 /**
  * Aggregates gradients that arrive with gaps. The rule runs separately on each slice (a range of coordinates), using
- * only the workers whose values for that slice have arrived.
+ * only the workers whose values for that slice have arrived. If more than f workers are missing from a slice, the
+ * aggregate is 0 there.
  *
- * Assumes that attackers and missing workers together are at most f. If k workers are missing from a slice:
- * - k <= f: at most f - k attackers remain. The rule still tolerates that many, because each missing vector lowers its
- *   tolerance by at most one. It runs with the highest tolerance possible, up to f.
- * - k > f: the slice is skipped, and the aggregate is 0 there.
+ * Assumes: missing workers + attackers <= f.
+ * Why gaps are safe: with k workers missing, at most f - k attackers are present. A rule that tolerates f attackers
+ *   with all vectors still tolerates at least f - k with k vectors fewer.
  */
 import { combineGathered } from '../../agreement/combine-gathered.ts'
 import { fallbackRule } from '../../agreement/guard.ts'
@@ -51,8 +51,9 @@ export async function aggregateSlices(
 }
 
 /**
- * Returns the largest number of attackers, up to f, that the rule tolerates among `count` vectors. If `count` is too
- * small for the rule even with no attackers, returns the number that the fallback rule (trimmed mean) tolerates.
+ * Returns `f`, lowered as far as needed for `rule` to run on only `count` vectors.
+ *
+ * If `rule` cannot run even with f = 0, the result is computed for the fallback rule, trimmed mean.
  */
 export function attackersToTolerate(count: number, rule: AgreementRule, f: number): number {
   const tolerated = ({ minimum }: Pick<AgreementRule, 'minimum'>) => {
@@ -71,8 +72,8 @@ export interface GatheredGradients {
 }
 
 /**
- * Returns the report of an aggregation.
- * The report's `before` and `after` are both the aggregate, because a server has no gradient of its own.
+ * Returns the report of an aggregation. The field `before` normally holds a member's own vector. A server has none, so
+ * here it holds the aggregate.
  */
 export function reportAggregate(
   { slices, invalid }: GatheredGradients,

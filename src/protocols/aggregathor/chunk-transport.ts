@@ -130,8 +130,8 @@ class ChunkInbox {
   }
 
   /**
-   * Stores a received chunk. Returns true if the chunk may end the wait for gradients: it is the first from its worker,
-   * completes a gradient, or is invalid.
+   * Stores a received chunk. Returns true if the server should check whether it can stop waiting. That is the case for
+   * a worker's first chunk, a chunk that completes a gradient, and an invalid chunk.
    */
   take({ from, tag, payload }: Delivery): boolean {
     if (!this.#isWorker.has(from)) this.#mesh.blame({ peer: from, kind: 'AGREEMENT_WRONG_ROLE', tag })

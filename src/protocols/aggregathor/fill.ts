@@ -39,8 +39,8 @@ export function dropsIncomplete(policy: FillPolicy, isCoordinateWise: boolean): 
 }
 
 /**
- * Returns a function that handles the missing chunks of workers' vectors according to `policy`. Call that function only
- * once per step, because under `stale` it remembers each worker's last values.
+ * Returns a function that prepares workers' vectors with lost chunks for the rule, according to `policy`. Call the
+ * function only once per step: the policy `stale` fills gaps with values from earlier calls.
  */
 export function createGapFiller(
   policy: FillPolicy,

@@ -4,13 +4,13 @@
  *
  * Assumes: no peer is Byzantine, silent or late; all start from the same model.
  * Guarantees: the model follows gradient descent on the mean of the losses, up to rounding, and is equal at all peers,
- *   bit for bit. One attacker can change the mean arbitrarily. If a peer is silent, every step is refused under the
- *   wait policy `synchronous`, and learning stops under the wait policy `quorum`.
- * How, at each step t:
- *   1. compute a gradient g at the model theta
- *   2. all-reduce: compute the mean of all gradients, around a ring or as a butterfly
- *   3. take the step: theta = theta - eta(t) mean. If a part is missing, refuse the step and keep theta
- * Known weakness: if some peers refuse a step that others take, their models differ from then on, and nothing brings
+ *   bit for bit. One attacker can change the mean arbitrarily. One silent peer stops all learning: the others skip
+ *   every step (wait policy `synchronous`) or keep waiting (`quorum`).
+ * How, at each step:
+ *   1. compute a gradient
+ *   2. all-reduce: compute the mean of all gradients, with `ringMean` or `butterflyMean`
+ *   3. update the model with the mean. If a part of the mean is missing, skip the step
+ * Known weakness: if some peers skip a step that others take, their models differ from then on, and nothing brings
  *   them together.
  */
 import { computeGradient } from '../../agreement/compute-gradient.ts'
@@ -99,11 +99,10 @@ export async function* allreduce(
  * Ring all-reduce: each peer sends only to the next peer, and sends almost two vectors in total (Patarasuk, Yuan,
  * "Bandwidth optimal all-reduce algorithms for clusters of workstations", 2009).
  *
- * Each vector is cut into n parts. Peer i does the following, with all indices taken modulo n:
- *   1. reduce: in round h = 0..n-2, send part i-h of the sum so far to the next peer, receive part i-h-1 from the
- *      previous peer, and add my own part i-h-1 to it. After the last round, part i+1 of the sum is complete
- *   2. divide part i+1 by n
- *   3. gather: in round h = 0..n-2, send part i+1-h of the mean to the next peer, and receive part i-h
+ * Each vector is cut into n parts, which travel around the ring at the same time:
+ *   1. Reduce, in n - 1 rounds: part i starts at peer i. Each peer that receives it adds its own part i.
+ *   2. The last of these peers holds the sum of part i over all peers, and divides it by n.
+ *   3. Gather, in n - 1 rounds: each averaged part is passed on until every peer has it.
  *
  * Returns the mean of the vectors `own` of all peers, [d].
  */
@@ -150,7 +149,7 @@ async function ringMean(
  * each peer sends to all other peers.
  *
  * How, for peer i of n:
- *   1. send part j of my own vector to peer j, for all other peers j
+ *   1. send part j of `own` to peer j, for all other peers j
  *   2. compute part i of the mean, from part i of all vectors
  *   3. send this part of the mean to all others, and receive part j of the mean from peer j, for all j
  *

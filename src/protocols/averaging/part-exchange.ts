@@ -76,8 +76,8 @@ export function createPartExchange(
 }
 
 /**
- * Returns a policy that waits for all members, even for those that were silent before. In an all-reduce, one silent
- * member makes its honest neighbours late too. The others must not stop waiting for these neighbours in later steps.
+ * Returns a policy that waits for all members, even those that missed earlier deadlines. Giving up on late members
+ * would exclude honest ones: in an all-reduce, one silent member makes its honest neighbours late too.
  */
 function waitForAll(wait: AgreementWait, expected: number): AveragingWait {
   if (wait.policy !== 'synchronous') return averagingWait(wait, { expected, f: 0, minimum: expected })

@@ -21,7 +21,7 @@ export class BroadcastState {
   readonly #payloads = new Map<PeerId, { readonly payload: Uint8Array; readonly digest: string }>()
   readonly #views = new Map<number, Map<PeerId, View>>()
   readonly #proposals = new Map<number, View>()
-  /** For each member that has sent DONE, the hash of the `View` (list of payload digests) that it declared final. */
+  /** The DONE messages received, by member. Each holds the hash of that member's final list of payload digests. */
   readonly #done = new Map<PeerId, string>()
   #hasClaimedDone = false
   #decided: View | undefined
@@ -84,9 +84,9 @@ export class BroadcastState {
   }
 
   /**
-   * Checks whether this member must now send DONE, which declares its view (one payload digest for each sender) final.
-   * DONE is due when:
-   * - for every sender, n - f members report the same digest, or
+   * Decides when to send DONE, the message that declares this member's view final. A view lists one payload digest for
+   * each sender. DONE is due in either case:
+   * - n - f members agree on each sender's digest;
    * - f+1 members have sent DONE for the view that this member proposes.
    *
    * Returns the view's hash the first time DONE is due, and undefined otherwise.
@@ -116,8 +116,8 @@ export class BroadcastState {
   }
 
   /**
-   * Returns the payload digest that this member proposes for each sender. A digest needs reports from at least n - 2f
-   * members in `round`. A sender without such a digest is marked `absent`.
+   * Returns this member's proposal for what each sender broadcast, as one payload digest per sender. Picks the digest
+   * that most members reported in `round`, or `absent` if it has fewer than n - 2f reports.
    *
    * Why n - 2f: another member may have adopted a digest after seeing n - f reports. At least n - 2f of these reports
    * are honest and reach everyone, so every honest member proposes that same digest.

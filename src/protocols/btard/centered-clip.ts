@@ -12,7 +12,7 @@
  */
 import { type PublicRandomness, publicRandom } from './public-randomness.ts'
 
-/** The iteration stops once the centre moves by at most `convergenceTolerance * min(1, tau)`. */
+/** `centeredClip` stops when an iteration moves its result by at most `convergenceTolerance * min(1, tau)`. */
 const convergenceTolerance = 1e-6
 
 export interface ClipOptions {
@@ -22,8 +22,9 @@ export interface ClipOptions {
 }
 
 /**
- * Returns the fixed point v of the iteration v <- v + (1/n) sum (x_i - v) min(1, tau / |x_i - v|), [d], for n vectors
- * x_i. The iteration starts at the coordinate-wise median.
+ * Returns a robust mean v of the vectors x_i, [d]. v starts at the coordinate-wise median. Each iteration clips the
+ * differences x_i - v to a length of at most `tau`, and adds their mean to v. Stops when v converges, or after
+ * `iterations` iterations.
  *
  * @param vectors [n][d], n >= 1
  */
@@ -113,9 +114,10 @@ export function computeScalars(
 }
 
 /**
- * Returns two numbers with which other peers can check `column`, the aggregate of one part of the gradients:
- * - `product`: the inner product of `direction` with `part - column`, after clipping this difference to length `tau`;
- * - `distance`: the distance between `part` and `column`.
+ * Returns two numbers with which other peers can check an aggregate. `part` is one slice of a peer's gradient, and
+ * `column` is the aggregate of that slice over all peers. Both numbers describe the difference `part - column`:
+ * - `distance` is its length;
+ * - `product` is its inner product with `direction`, after clipping the difference to a length of at most `tau`.
  */
 export function computeColumnScalars(
   part: Float32Array,

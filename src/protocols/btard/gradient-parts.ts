@@ -1,6 +1,6 @@
 /**
- * Divides the work of aggregation among the members that compute gradients, the contributors. Each gradient is cut into
- * parts, and contributor i gathers part i of every gradient (butterfly all-reduce).
+ * Spreads the work of aggregation over several members (butterfly all-reduce). The members that compute gradients are
+ * called contributors. Each cuts its gradient into parts, and contributor i gathers part i of every gradient.
  */
 import type { StepTimer } from '../../agreement/step-timer.ts'
 import { f32 } from '../../mesh/codec.ts'
@@ -82,14 +82,11 @@ export interface GatherPartsOptions {
 export interface GatheredParts {
   readonly parts: ReadonlyMap<PeerId, Float32Array>
   /**
-   * The members whose gradient this peer had to recompute. The part that they owed this peer was missing, was
-   * malformed, or did not match its published hash.
+   * The members that did not send this peer a valid part of their gradient, so that this peer recomputed it. A valid
+   * part is well-formed and matches the hash that its sender published.
    */
   readonly recomputed: readonly PeerId[]
-  /**
-   * The contributors in `recomputed` that are proven attackers: the hashes that they published do not match their
-   * gradient as this peer recomputed it.
-   */
+  /** The members in `recomputed` that are proven attackers: their published hash does not match the recomputed part. */
   readonly attackers: readonly PeerId[]
 }
 
@@ -123,8 +120,8 @@ async function receiveParts(
   const codec = f32(partLength(dimension, contributors.length, column))
   const parts = new Map<PeerId, Float32Array>()
   /**
-   * The members for whose gradient part this peer does not need to wait. Either their part has arrived, or they are in
-   * a dispute with this peer (membership.ts).
+   * The members that this peer does not wait for: those whose gradient part has arrived, and those in a dispute with
+   * this peer. A dispute means that one of the two has accused the other (membership.ts).
    */
   const settled = new Set<PeerId>([
     mesh.self,

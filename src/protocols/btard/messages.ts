@@ -1,7 +1,10 @@
 /**
  * The messages of BTARD: their tags, encodings and sizes. Decoders return undefined for a malformed payload.
  *
- * Members split their gradients into parts. Each part goes to the member that aggregates it, as `part/part/0`.
+ * Tags are written below as phase/kind/round.
+ *
+ * Members split their gradients into parts. Each part goes to the member that aggregates it, with the tag
+ * `part/part/0`.
  *
  * All other data is broadcast, and the members then agree on what each sender said (agreed-broadcast.ts). In these
  * tags, PHASE is one of `broadcastPhases`:
@@ -37,8 +40,8 @@ export const doneTag = (id: BroadcastId): Tag => ({ ...id, kind: 'done', round: 
 export const copyTag = (id: BroadcastId, origin: PeerId): Tag => ({ ...id, kind: 'copy', round: 0, origin })
 
 /**
- * Describes the messages of BTARD.
- * Most sizes are upper bounds, because the exact lengths depend on the number of banned members.
+ * Returns a function that gives the size limit, encoding and audience of each BTARD message, by tag. Most messages have
+ * no fixed size, because their length changes when members are banned.
  */
 export function describeBtard(
   { f, dimension }: Pick<ProtocolPlan, 'f' | 'dimension'>,
@@ -132,8 +135,8 @@ export function decodeScalars(payload: Uint8Array, columns: number): Scalars | u
 
 export interface Accusations {
   /**
-   * Members accused of publishing hashes or check values (`Scalars`) that do not match their correct gradient. Every
-   * peer recomputes these gradients to judge the accusation.
+   * Members accused of lying about their gradient, by publishing wrong hashes or wrong check values (`Scalars`). Every
+   * peer judges the accusation by recomputing that gradient.
    */
   readonly accused: readonly PeerId[]
   /**

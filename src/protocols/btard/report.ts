@@ -7,7 +7,7 @@ import type { Transcript } from './verification.ts'
 
 export interface BtardReport extends StepReport {
   readonly roles: RoleAssignment
-  /** The public randomness from which the roles and batches of this step were drawn. */
+  /** The random seed, known to all peers, from which this step's roles and batches were drawn. */
   readonly randomness: PublicRandomness
   /** The peers that were banned in this step. A step with a ban leaves the model unchanged. */
   readonly bans: readonly Ban[]
@@ -40,8 +40,8 @@ export function createReport({ completed, f, ...result }: StepResult): BtardRepo
 }
 
 /**
- * Returns the report on a step's aggregation. No peer sees all gradients, so their spread cannot be measured directly.
- * The report relies on the distance from the aggregate that each sender publishes for its own gradient.
+ * Returns the report on a step's aggregation, including how far apart the gradients were. No peer sees all gradients,
+ * so this figure rests on claims: each sender publishes how far its own gradient is from the aggregate.
  */
 function reportAggregate(
   { transcript, direction, gradient = direction }: CompletedStep,

@@ -37,10 +37,10 @@ export class StepBroadcasts {
   }
 
   /**
-   * Exchanges the hashes with which members commit to their gradients and nonces.
+   * Exchanges hashes of the members' gradients and nonces, so that nobody can change these values later.
    *
-   * @param deadlines how long to wait, in units of `deadlineMs`. More than 1 if the previous step ended with the extra
-   *   work of recomputing gradients
+   * @param deadlines the timeout, as a multiple of `deadlineMs`. It must include the time that members spend on
+   *   verifying the previous step
    */
   exchangeCommitments(own: Commitment, deadlines: number): Promise<DecodedBroadcast<Commitment>> {
     const { members, contributors } = this.#roles
@@ -129,11 +129,11 @@ export interface BroadcastRequest {
 }
 
 /**
- * Runs BTARD's broadcasts one after the other, and keeps the members' deadlines aligned.
+ * Runs BTARD's broadcasts one after the other, so that each times out at about the same moment for all members.
  *
- * Each deadline counts from the end of the previous broadcast, which all honest members reach at almost the same time.
- * Counting from when a member is ready to send would be unsafe: an attacker could keep one member waiting, and so
- * make its deadline later than the others'.
+ * The timer of a broadcast starts when the previous broadcast ends, which happens almost simultaneously for all honest
+ * members. If each member started its timer only when ready to send, an attacker could put the timers out of sync by
+ * delaying one member.
  */
 export class BroadcastSchedule {
   readonly #mesh: Mesh

@@ -18,7 +18,7 @@ import type { Accusations, Commitment } from './messages.ts'
 export interface Transcript {
   readonly contributors: readonly PeerId[]
   readonly commitments: ReadonlyMap<PeerId, Commitment>
-  /** The aggregated gradient, in consecutive parts. `contributors[j]` has computed part j. */
+  /** The aggregated gradient, cut into slices. Slice j was aggregated by the member `contributors[j]`. */
   readonly columns: readonly Float32Array[]
   readonly directions: readonly Float64Array[]
   readonly scalars: ReadonlyMap<PeerId, Scalars>

@@ -10,7 +10,7 @@ export interface ServerGroup {
   readonly contract: AgreementRule
 }
 
-/** The bound `members >= slope f + offset`. */
+/** How many members are needed to tolerate f attackers: `slope` * f + `offset`, such as 3f + 1. */
 export interface LinearBound {
   readonly slope: number
   readonly offset: number
@@ -20,8 +20,8 @@ export interface PaperBounds {
   readonly servers: LinearBound
   readonly workers: LinearBound
   /**
-   * - true: a late member counts as one of the f attackers, so the rule must tolerate f attackers among n vectors.
-   * - false: honest members may be late too, so the rule must tolerate f attackers among only n - f vectors.
+   * Whether the protocol's paper assumes that honest workers always answer in time. If false, f honest gradients may be
+   * missing, so the rule needs f more workers.
    */
   readonly isSynchronous: boolean
 }
@@ -91,11 +91,11 @@ function ruleBound(plan: ProtocolPlan, { isSynchronous }: PaperBounds): Bound {
 }
 
 /**
- * Returns the proven factor by which one exchange shrinks the differences between the servers' models, and the number
- * of servers that the proof needs. Undefined if the rule `contract` has no such proof; the median has none.
+ * Returns what is proven about one model exchange among the servers:
+ * - `factor`: 0.5 means that the differences between honest servers' models are at least halved.
+ * - `bound`: how many servers the proof needs. It allows for `serverF` attackers plus `serverF` late honest servers.
  *
- * Servers do not relay each other's messages. So the proof allows for `serverF` late honest servers, in addition to
- * `serverF` attackers.
+ * Returns undefined if the servers' rule (`contract`) has no such proof. For example, the median has none.
  */
 export function serverContraction({
   servers,

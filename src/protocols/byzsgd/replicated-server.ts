@@ -2,12 +2,12 @@
  * The server of the protocols ByzSGD, GuanYu and LiuBei. There are n_s servers, of which at most f_s attack. For
  * assumptions and guarantees, see byzsgd-worker.ts and liubei/liubei-worker.ts.
  *
- * How, at each step t:
- *   1. hand out the model theta: publish it to the workers, or offer it to workers that ask
- *   2. gather at least n - f gradients, and take the step: theta = theta - eta(t) rule(gradients)
- *   3. after every T steps: send theta to the other servers, gather at least n_s - f_s models, including its own,
- *      and set theta = contract(models), where `contract` is a rule
- *   After the last step: publish the trained model, to the servers too, and set theta = contract(trained models).
+ * In each step, a server does the following:
+ *   1. hand out its model: publish it to the workers, or offer it to workers that ask
+ *   2. gather at least n - f gradients, aggregate them with the rule, and update the model
+ *   3. every `options.gather` steps: send the model to the other servers, collect at least n_s - f_s models,
+ *      including its own, and continue with their aggregate
+ *   After the last step: send the trained model to everyone, and aggregate the servers' models once more.
  *
  * A server can fall so far behind that the messages of its step have been discarded. It then jumps to the current step
  * with its outdated model, because the other servers may need it to reach n_s - f_s models. The next exchange of models

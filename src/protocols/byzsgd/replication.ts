@@ -9,14 +9,14 @@ import { peersWithRole, roleOf } from '../roles.ts'
 export interface ReplicatedOptions extends Omit<RunOptions, 'wait'> {
   readonly wait: WaitPolicy
   readonly serverF: number
-  /** T: servers exchange models after every T steps. */
+  /** The number of steps between two model exchanges among the servers. */
   readonly gather: number
   readonly contract: AgreementRule
 }
 
 /**
- * Returns `wait` with twice the deadline.
- * Members that wait for servers need twice the deadline, because a server may itself wait for a silent worker.
+ * Doubles the deadline of `wait`, if it has one. Use this when waiting for a server, which may first spend a whole
+ * deadline waiting for a silent worker.
  */
 export function doubleDeadline(wait: WaitPolicy): WaitPolicy {
   return 'deadlineMs' in wait ? { ...wait, deadlineMs: 2 * wait.deadlineMs } : wait
@@ -35,10 +35,7 @@ export function readRoles({ self, members }: Mesh): RoleAssignment {
   return { role, servers: peersWithRole(members, 'server'), workers: peersWithRole(members, 'worker') }
 }
 
-/**
- * The tag of the model that a server sends to the other servers at the end of a step. `modelTag` is the tag of its
- * model at the beginning of the step.
- */
+/** The tag under which servers exchange their models at the end of a step. */
 export const serverModelTag = (step: Step): Tag => ({ step, phase: 'model', kind: 'value', round: 1 })
 
 export function describeReplicated(dimension: number): DescribeTag {

@@ -1,10 +1,9 @@
 /**
- * Tracks the step that other members have reached, for a member that does not wait for all others and can fall behind.
+ * Lets a slow member find out which step the others have reached.
  *
- * Invariants:
- * 1. At least one honest member has reached `step`: f + 1 members have sent messages of this step or a later one.
- * 2. The mesh advances to `step` as soon as `step` grows, even if this member still works on an older step. Otherwise
- *    messages of the others would soon be too far ahead to be accepted.
+ * A step counts as reached once f + 1 members have sent messages for it or a later step. At least one of them is
+ * honest. The tracker then advances the mesh's window, even if this member still works on an older step. Otherwise the
+ * mesh would soon reject the others' messages as too far ahead.
  */
 import type { Mesh, PeerId, Step, TagPattern } from '../../mesh/mesh.ts'
 import { withChildSignal } from '../../util/signal.ts'

@@ -123,8 +123,8 @@ function assessGossip(
 }
 
 /**
- * The largest swarm for which the guard computes the eigenvalues of the graph of neighbours, which takes O(n^3). Larger
- * swarms get a proven bound only if all members are neighbours of each other.
+ * Above this many members, the guard proves a bound only if every member is a neighbour of all others. For any other
+ * topology it needs the graph's eigenvalues, which take O(n^3) to compute.
  */
 const maxMembersForSpectrum = 150
 

@@ -9,15 +9,15 @@
  *   the proof, no honest model is late.
  * Guarantees: each exchange brings the honest models closer to their mean, if the factor that contraction-factor.ts
  *   computes is below 1. For most sparse graphs it is not, and nothing is proven.
- * How, at each step t:
- *   1. theta' = theta - eta(t) m, where m is the momentum of my gradients
- *   2. send theta' to the neighbours, and gather their models
- *   3. theta = theta' + sum of W_ij c_j (theta_j' - theta') over the received models theta_j'. W_ij are the weights of
- *      the graph (topology/metropolis-weights.ts). The factors c_j <= 1 limit the influence of distant models
+ * In each step, a peer does the following:
+ *   1. update its own model with one gradient step, using momentum
+ *   2. send the model to the neighbours, and gather their models
+ *   3. move towards each received model by weight * clip * (received - own). `weight` is that neighbour's weight in
+ *      the graph (topology/metropolis-weights.ts). The factor `clip` <= 1 limits the influence of distant models
  * Why start from the peer's own model: peers have different neighbours, so they cannot all compute the same result.
  *   Instead, each takes a limited step towards its neighbours. The distances to its honest neighbours bound how far
  *   attackers can move it.
- * Silent neighbours have no term in the sum. They do not reduce the weight that attackers are assumed to have.
+ * Silent neighbours are skipped. The peer still assumes that `maxAttackers` of the remaining neighbours may attack.
  * Changes from the papers: docs/protocols/clipped-gossip.md.
  */
 import { combineGathered, reportExchange } from '../../agreement/combine-gathered.ts'

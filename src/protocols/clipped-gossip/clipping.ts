@@ -15,10 +15,10 @@ import { rowAsPoint } from '../../gar/rules/nearest-mean.ts'
 
 /** The distances and weights of the m models that a peer has, including its own model. */
 export interface NeighbourDistances {
-  /** The weight W_ij of each model, [m]. */
+  /** The weight of each model when this peer averages them. */
   readonly weights: Float64Array
   readonly distances: Float64Array
-  /** The largest total weight that attackers can have among this peer's neighbours (delta_i in the formulas). */
+  /** The largest total weight that attackers can have among this peer's neighbours. */
   readonly attackerWeight: number
 }
 

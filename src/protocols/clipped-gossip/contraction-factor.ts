@@ -33,8 +33,9 @@ export const clippedGossipError: ErrorBound = ({ attackers, heaviest }) =>
   (1.25 * Math.sqrt(attackers) + Math.sqrt(attackers + heaviest)) ** 2
 
 /**
- * A peer ignores its farthest neighbours until their weights add up to the weight that attackers may have. Returns the
- * most by which this sum can overshoot. For example, reaching 0.3 with weights of 0.2 overshoots by 0.1.
+ * Returns an upper bound on the weight that a peer clips or drops beyond the attackers' weight. The excess arises
+ * because a neighbour cannot be split. For example, covering an attackers' weight of 0.3 may take two neighbours of
+ * weight 0.2: an excess of 0.1.
  */
 function excessWeight({ heaviest, areEqual }: WeightBounds): number {
   return areEqual ? 0 : heaviest
@@ -100,7 +101,7 @@ export function contractionFactor({ min, max }: Spectrum, weights: WeightBounds,
 }
 
 /**
- * The values of t that `contractionFactor` tries, from 1/64 to 64. Its formula gives a valid bound for every t > 0, so
- * it keeps the smallest result (docs/protocols/clipped-gossip.md).
+ * The formula in `contractionFactor` has a free parameter t > 0 (docs/protocols/clipped-gossip.md). The function tries
+ * these values, from 1/64 to 64, and keeps the tightest bound.
  */
 const candidates = Array.from({ length: 49 }, (_, k) => 2 ** ((k - 24) / 4))

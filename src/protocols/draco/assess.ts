@@ -1,6 +1,6 @@
 /**
- * DRACO's guard. If no gradient code exists for n workers and f attackers, the protocol cannot run, even with
- * `--outside-proof`.
+ * DRACO's guard: checks whether the chosen error-correcting code works for n workers and f attackers. If not, the
+ * protocol cannot run, even with `--outside-proof`.
  */
 import type { PhaseGuarantee } from '../../agreement/guard.ts'
 import { type CodedError, createErrorFactory, type Sentences } from '../../util/coded-error.ts'

@@ -111,9 +111,9 @@ export function residual(
 
 interface Factor {
   readonly column: number
-  /** The unit vector that Gram-Schmidt derives from this column. It is orthogonal to those of all other columns. */
+  /** This column after Gram-Schmidt: made orthogonal to the columns processed before it, and scaled to length 1. */
   readonly direction: ComplexVector
-  /** The components of this column along the `direction` of each column that Gram-Schmidt processed earlier. */
+  /** How much of each earlier factor's `direction` was subtracted from this column, to make the column orthogonal. */
   readonly components: readonly Complex[]
   readonly length: number
 }

@@ -48,8 +48,8 @@ export function cyclicBatches({ n, s }: Pick<CyclicCode, 'n' | 's'>, worker: num
 }
 
 /**
- * Returns the combination of gradients that a worker sends.
- * @param gradients [2s+1][d], in the order of `cyclicBatches`
+ * Encodes a worker's gradients as the vector that it sends: their weighted sum, with complex weights.
+ * @param gradients one gradient for each of the worker's batches, in the order of `cyclicBatches`
  */
 export function encodeRow({ weights }: CyclicCode, gradients: readonly Float32Array[]): ComplexVector {
   const row = complexVector(gradients[0]?.length ?? 0)
@@ -77,11 +77,11 @@ function codeWeight(n: number, s: number, j: number): Complex {
 }
 
 /**
- * Returns a bound on the factor by which decoding amplifies rounding errors.
+ * Returns a bound on the factor by which decoding amplifies rounding errors, for n workers and s attackers.
  *
- * The factor is the largest absolute row sum of the inverse Vandermonde matrix of 2s workers. The row sum of worker t
- * is at most the product of 1/sin(pi |t-k|/n) over the other workers k (Gautschi, "On inverses of Vandermonde
- * matrices", 1962). The worst case is the middle one of 2s consecutive workers; there the bound is nearly tight.
+ * Decoding solves a Vandermonde system for 2s workers, so the factor is the infinity norm of the inverse matrix. The
+ * norm is largest if these workers have consecutive indices. For that case, the function computes the nearly tight
+ * bound of Gautschi ("On inverses of Vandermonde matrices", 1962).
  */
 function computeSeparation(n: number, s: number): number {
   let product = 1

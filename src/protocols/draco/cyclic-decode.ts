@@ -94,8 +94,9 @@ export interface DecodedMean {
 const maxRelativeNorm = 1e3
 
 /**
- * The server looks for errors in this many random projections of the workers' encoded gradients. An error of 100 times
- * the tolerance escapes one projection about once in 100 cases, and two projections about once in 10,000.
+ * The number of random directions along which the server checks the workers' encoded gradients for errors. A single
+ * direction can miss an error by chance. For an error 100 times larger than tolerated, that chance is about 1 in 100.
+ * With two directions it is about 1 in 10,000.
  */
 const projectionCount = 2
 

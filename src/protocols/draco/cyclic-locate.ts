@@ -27,9 +27,9 @@ import {
 import type { CyclicCode } from './cyclic-code.ts'
 
 /**
- * The threshold below which the least-squares fit in `fitRecurrence` ignores a matrix column, as a relative length. The
- * matrix has one column for each possible attacker. If fewer workers attack, the surplus columns add only rounding
- * noise.
+ * Keeps `fitRecurrence` from fitting rounding noise. Its least-squares matrix has one column for each possible
+ * attacker. If fewer workers attack, some columns are redundant. A column is ignored if it differs from a combination
+ * of the others by at most this fraction of the longest column.
  */
 const rankCutoff = 1e-9
 
@@ -47,10 +47,10 @@ export interface LocatedErrors {
 }
 
 /**
- * Finds the workers that sent a wrong row (encoded gradient).
- * @param projections each has n numbers: the inner product of every worker's row with the same random vector
- * @param known positions of workers whose row is missing or oversized
- * @param scale the typical size of such an inner product for a correct row
+ * Finds the workers that sent a wrong encoded gradient.
+ * @param projections entry [k][i] is the inner product of random direction k with worker i's encoded gradient
+ * @param known the indices of workers that are already excluded, because their gradient is missing or oversized
+ * @param scale the typical size of an honest worker's entries in `projections`
  * @returns undefined if the errors cannot be attributed to `code.s` or fewer workers
  */
 export function locateErrors(

@@ -2,23 +2,22 @@
  * DRACO: exact recovery of the mean gradient by redundant computation (Chen, Wang, Charles, Papailiopoulos, "DRACO:
  * Byzantine-resilient distributed training via redundant gradients", ICML 2018).
  *
- * Assumes: the server is honest. At most f of n workers are attackers, with n and f as assess.ts requires. All workers
+ * Assumes: the server is honest. At most f of n workers are attackers, within the bounds in assess.ts. All workers
  *   hold the same data and compute bit-identical gradients from the same batch and model.
  * Codes: workers encode their gradients in one of two ways.
  *   - Repetition code: a group of workers computes the same batches. Each worker sends a digest of its gradients' sum.
  *     The server takes a vote on the digests, and fetches the sum from one worker of each group.
  *   - Cyclic code: each worker sends a weighted sum of its gradients, with complex numbers as weights.
- * Guarantees: the model is the same as in a run without attackers, however the gradients are distributed. It is
+ * Guarantees: the model is the same as in a run without attackers, however much the gradients vary. It is
  *   bit-identical with the repetition code, and equal up to float64 rounding with the cyclic code.
- * With more than f attackers: the server refuses most steps. But it accepts a wrong answer from f+1 attackers that
- *   have the same batches.
+ * With more than f attackers: recovery usually fails, and the server skips the step. But f+1 attackers that are
+ *   assigned the same batches can make the server accept a wrong gradient.
  * How, at each step:
  *   1. The server publishes the model.
  *   2. Each worker computes the gradients of its 2f+1 batches. Each batch is computed by 2f+1 workers.
  *   3. Each worker encodes its gradients, and sends the result.
  *   4. The server recovers the mean gradient of the step's n batches.
- *   5. The server takes the step theta = theta - eta(t) mean. It leaves the model unchanged if the gradient could not
- *      be recovered.
+ *   5. The server updates the model with this gradient. If recovery failed, the model stays unchanged.
  *   After the last step the server publishes the trained model.
  * Why 2f+1: if only 2f workers compute a batch, half of the answers can be wrong, and nothing shows which half.
  * Changes from the paper: docs/protocols/draco.md.
@@ -100,7 +99,7 @@ function createRecovery(
   return (step) => recoverByVote(mesh, step, { ...context, history })
 }
 
-/** Returns a report on how the server recovered the gradient from the workers' answers. Undefined if it failed. */
+/** Returns the report on a gradient that the server decoded from the workers' answers. Undefined if decoding failed. */
 function reportRecovered(recovered: RecoveredGradient): AgreementReport | undefined {
   if ('refusal' in recovered) return undefined
   const { received, missing, attackers, mean } = recovered

@@ -1,6 +1,6 @@
 /**
- * The messages of DRACO, its roles, and how the server gathers answers. The server sends its model to all workers as
- * `model/value`. Their answers depend on the error-correcting code in use:
+ * The messages of the DRACO protocol. The server sends its model to all workers under the tag `model/value`.
+ * The workers answer with gradients, protected by one of two error-correcting codes:
  *
  *     code        tag             content
  *     repetition  gradient/vote   the SHA-256 hash of the sum of the worker's gradients

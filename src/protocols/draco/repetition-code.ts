@@ -19,8 +19,8 @@ import { gatherAnswers, sumTag, voteTag } from './messages.ts'
 import type { RecoveredGradient, RecoveryContext } from './report.ts'
 
 /**
- * Returns the indices of the 2s+1 workers in a group, where s is the bound on attackers. They also number the group's
- * batches: workers 3, 4 and 5 each compute batches 3, 4 and 5.
+ * Returns the indices of the 2s+1 workers in a group, where s is the bound on attackers. The group's batches have the
+ * same indices: workers 3, 4 and 5 each compute batches 3, 4 and 5.
  */
 export function groupMembers(group: number, s: number): readonly number[] {
   const size = 2 * s + 1
@@ -76,7 +76,7 @@ export class GroupVote {
     return undefined
   }
 
-  /** True if too few votes remain for any digest to win a majority. Happens only with more than s attackers. */
+  /** True if no digest can still win a majority. This means that the group has more attackers than DRACO tolerates. */
   get isHopeless(): boolean {
     const remaining = 2 * this.#s + 1 - this.#votes
     const most = Math.max(0, ...[...this.#votersByDigest.values()].map((voters) => voters.length))

@@ -57,8 +57,8 @@ export interface Decision {
   /** The verdict on the gradient that was judged. */
   readonly verdict: Verdict
   /**
-   * The gradients that this decision adds to the update; possibly none. Besides the gradient just judged, these can be
-   * gradients that were rejected earlier and are now needed to fill the update.
+   * The gradients newly accepted for the next update of the model; possibly none. If too few gradients pass the
+   * filters, the list can include previously rejected ones.
    */
   readonly accepted: readonly AcceptedGradient[]
 }
@@ -218,9 +218,10 @@ export class LipschitzEstimates {
   }
 
   /**
-   * Returns the limit on how fast a gradient may change. Ranks the workers by their largest stored coefficient, skips
-   * the top f, and returns the next worker's value. So f attackers cannot raise the limit above all honest
-   * coefficients. Undefined until f+1 workers have a coefficient.
+   * Returns the limit on how fast a gradient may change, or undefined until f+1 workers have been measured.
+   *
+   * Takes each worker's highest recent rate of change (Lipschitz coefficient), and returns the (f+1)-th largest. So f
+   * attackers cannot raise the limit above all honest rates.
    */
   bound(f: number): number | undefined {
     const largest = Float64Array.from(this.#coefficients.values(), (ks) => Math.max(...ks)).sort()

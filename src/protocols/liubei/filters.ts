@@ -12,15 +12,15 @@ import { distance } from '../vectors.ts'
  */
 export interface LocalStep {
   readonly step: Step
-  /** g_t, the gradient at the worker's model theta_t. */
+  /** The gradient at the worker's current model. */
   readonly gradient: Float32Array
   /** The worker's prediction of the next model: its current model minus the learning rate times `gradient`. */
   readonly guess: Float32Array
   /** The length of the step: the distance from the worker's current model to `guess`. */
   readonly length: number
   /**
-   * The length of the worker's first gradient step after the servers last exchanged models. The limit on how far a
-   * received model may be from `guess` is a multiple of this length.
+   * A reference length: a server's model must lie within a multiple of this distance from `guess`. It is set to
+   * `length` in the first step, and again after each model exchange among the servers.
    */
   readonly reach: number
 }
@@ -28,7 +28,7 @@ export interface LocalStep {
 export interface FilterOptions {
   readonly n: number
   readonly f: number
-  /** T: servers exchange models after every T steps. */
+  /** The number of steps between two model exchanges among the servers. */
   readonly gather: number
   readonly filters: 'both' | 'models' | 'lipschitz' | 'none'
   readonly lipschitz: LipschitzFilter
@@ -36,7 +36,11 @@ export interface FilterOptions {
   readonly gradientAt: (model: Float32Array, step: Step) => Promise<Float32Array>
 }
 
-/** Why a model was rejected: the models filter found it `too far`, or the Lipschitz filter found it `too steep`. */
+/**
+ * Why a worker rejected a server's model:
+ * - `too far`: the model is too far from the one that the worker predicted.
+ * - `too steep`: the gradient at the model differs too much from the worker's last gradient, or is not finite.
+ */
 export type Rejection = 'too far' | 'too steep'
 
 export interface Verdict {
@@ -76,11 +80,11 @@ export function lipschitzCoefficient(gradient: Float32Array, own: LocalStep): nu
 }
 
 /**
- * Returns how far a server's model may be from the model that the worker predicted. The unit is the length of one
- * gradient step, `LocalStep.reach`.
+ * Limits how far a server's model may be from the model that the worker predicted. Returns a factor: 10 means ten times
+ * the length of a gradient step (`LocalStep.reach`). Returns infinity for f = 0.
  *
- * The limit grows with each step, and is reset every `gather` steps, when the servers exchange models. It is infinite
- * for f = 0.
+ * The servers' models drift apart, so the factor grows as training goes on. It is reset every `gather` steps, when the
+ * servers exchange models.
  */
 export function modelsFilterBound(
   step: Step,
@@ -92,7 +96,7 @@ export function modelsFilterBound(
 
 export interface LipschitzFilterOptions {
   readonly servers: number
-  /** The largest number of Byzantine servers. With 1 of 5 servers, the filter rejects about 1 in 5 models. */
+  /** The number of Byzantine servers to tolerate. The filter rejects about `serverF / servers` of all models. */
   readonly serverF: number
   /** Number of recently checked models with which the filter compares a new model. */
   readonly window: number
@@ -107,7 +111,7 @@ export interface LipschitzFilterOptions {
  */
 export class LipschitzFilter {
   readonly #options: LipschitzFilterOptions
-  /** The most recent coefficients, in order of arrival. */
+  /** The results of `lipschitzCoefficient` for the most recently checked models, oldest first. */
   readonly #coefficients: number[] = []
 
   constructor(options: LipschitzFilterOptions) {
@@ -123,8 +127,8 @@ export class LipschitzFilter {
   }
 
   /**
-   * The limit on a model's Lipschitz coefficient: a quantile of the recent coefficients, or 0 if there are none. If 1
-   * of 5 servers may be Byzantine, this is the 4/5 quantile.
+   * The largest `lipschitzCoefficient` that passes the filter. If 1 of 5 servers may be Byzantine, this is the 80th
+   * percentile of the recent coefficients. It is 0 before any model has been checked.
    */
   get bound(): number {
     const { servers, serverF } = this.#options

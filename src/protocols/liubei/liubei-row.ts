@@ -1,4 +1,4 @@
-/** LiuBei's row in the table of protocols, and its guard. */
+/** Defines the protocol LiuBei for the table of protocols: its parameters, and how many members it needs. */
 import type { Guarantee } from '../../agreement/guard.ts'
 import { parseAgreementRule } from '../../agreement/rule.ts'
 import type { Step } from '../../mesh/mesh.ts'

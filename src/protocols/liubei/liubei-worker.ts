@@ -39,8 +39,8 @@ import { type PulledModel, type PullOptions, pullModel } from './pull-model.ts'
 export interface LiubeiOptions extends Omit<ReplicatedOptions, 'wait'>, Pick<FilterOptions, 'filters'> {
   readonly wait: Extract<WaitPolicy, { readonly policy: 'synchronous' }>
   /**
-   * How many past measurements `LipschitzFilter` remembers. The filter rejects a server's model if the gradient changes
-   * unusually fast, compared with these measurements.
+   * A worker rejects a server's model if the gradient changes unusually fast (`LipschitzFilter`). This is the number of
+   * recent measurements from which it learns the usual rate of change.
    */
   readonly coefficients: number
   /**

@@ -1,17 +1,16 @@
 /**
- * How a LiuBei worker gets its next model, usually from a single server, although up to f_s servers are Byzantine.
+ * Gets a LiuBei worker its next model. Up to `serverF` servers may be Byzantine, yet one server's answer usually
+ * suffices.
  *
  * How:
- *   1. Ask the servers one after another, until f_s + 1 have sent a model. Skip silent servers.
- *   2. Accept the first model that passes the filters (filters.ts). Also accept a model that f_s + 1 servers have sent,
- *      because at least one of them is honest.
- *   3. If no model was accepted, ask all servers. Wait for all but f_s of them, and combine their models with the rule
- *      `contract`. If too few answer in time, use the worker's guess: its current model after a step along its own
- *      gradient.
- * Why there is a step 3: the Lipschitz filter also rejects honest models, a share of about f_s / servers. Honest
- *   servers have nearly equal models, so the filter sometimes rejects all of them.
- * Why the guess: honest servers that have fallen behind have no model of this step, so too few may answer. No attacker
- *   can influence the guess.
+ *   1. Ask the servers one after another, until `serverF` + 1 have sent a model. Skip silent servers.
+ *   2. Accept the first model that passes the plausibility checks (filters.ts). Also accept a model that `serverF` + 1
+ *      servers have sent, because at least one of them is honest.
+ *   3. If no model was accepted, ask all servers. Wait for all but `serverF` of them, and aggregate their models. If
+ *      too few answer in time, the worker guesses the model by taking a gradient step alone.
+ * Why step 3: the checks also reject about `serverF` / servers of the honest models. Honest servers have nearly equal
+ *   models, so sometimes all of them are rejected.
+ * Why guess: honest servers that have fallen behind cannot answer for this step. No attacker can influence the guess.
  */
 import type { AgreementReport } from '../../agreement/step-report.ts'
 import type { StepTimer } from '../../agreement/step-timer.ts'
@@ -33,8 +32,8 @@ export interface PullOptions extends FilterOptions, ServerQueryOptions, Replicat
 
 /**
  * Where a worker's next model comes from.
- * - `one`: a single server's model that passed the filters.
- * - `alike`: a model that failed the filters, but came from `serverF` + 1 servers. At least one of them is honest.
+ * - `one`: a single server's model that passed the plausibility checks (filters.ts).
+ * - `alike`: a model that failed the checks, but that `serverF` + 1 servers sent, so at least one honest server did.
  * - `all`: the aggregate of the servers' models.
  * - `own`: the worker's own estimate of the model.
  */
@@ -42,14 +41,17 @@ export type ModelOrigin = 'one' | 'alike' | 'all' | 'own'
 
 export interface PulledModel {
   readonly theta: Float32Array
-  /** The worker's gradient at the model `theta`, if the filters have computed it. The next step can reuse it. */
+  /**
+   * The worker's gradient at the model `theta`, if it was computed while checking that model. The next step can reuse
+   * it.
+   */
   readonly gradient?: Float32Array | undefined
   readonly origin: ModelOrigin
-  /** Number of servers that were asked, one by one or all at once. 0 if the servers published their models. */
+  /** How many servers the worker asked for their model. 0 if the servers broadcast their models unasked. */
   readonly asked: number
   /** One entry for each rejected model, in order of arrival. */
   readonly rejections: readonly Rejection[]
-  /** The report on the combination of the servers' models. Present only if `origin` is `all`. */
+  /** Details of how the servers' models were aggregated. Present only if `origin` is `all`. */
   readonly model?: AgreementReport
 }
 

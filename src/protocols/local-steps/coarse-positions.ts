@@ -1,14 +1,20 @@
 /**
- * After a restart, a member's first update spans the whole training. So its position is coarse: it has a large rounding
- * error, until the next update corrects it. A saved model may be better than the aggregate of such positions.
+ * Keeps rounding errors from spoiling a saved model after a restart.
+ *
+ * Updates are quantised, and a larger update has a larger rounding error. A restarted member's first update is very
+ * large: it holds all changes since training began. So the member's position is imprecise ("coarse") until its next
+ * update. If many members restart at once, the aggregate of their positions is imprecise too.
  */
 import { readLength } from '../../util/stored.ts'
 import { distance, subtract } from '../vectors.ts'
 import { type Bits, dequantise, quantise } from './quantisation.ts'
 
 /**
- * Returns `own` if rounding explains its distance from `aggregate`, the aggregate of coarse positions. Otherwise `own`
- * is outdated, and the function returns `aggregate`. The limit is twice the error that a coarse position of `own` has.
+ * Chooses the model to continue with after many members have restarted. Their `aggregate` then has a large rounding
+ * error, while this member's `own` model is exact but may be outdated.
+ *
+ * Returns `own` if the two are close, and `aggregate` otherwise. Close means within twice the error of quantising `own
+ * - first`.
  *
  * @param first the model with which the run began
  */

@@ -1,5 +1,5 @@
 /**
- * Robust local steps: peers train alone for H steps, and then exchange their models with few bits per value.
+ * Robust local steps: in each round, peers take H gradient steps alone, and then exchange compressed model updates.
  *
  * Assumes: n peers start from the same model, and at most f are attackers. In every round at least 2f+1 peers publish
  *   an update.
@@ -7,7 +7,7 @@
  *   That the rounds themselves resist attackers was measured, not proven.
  * Symbols: w is my model. p_j is the published position of member j: the model that this member has announced so far
  *   (positions.ts).
- * How, at each step t, which is one round:
+ * How, in each round (a `step` in the code):
  *   1. u = my model after H steps of gradient descent with momentum, starting from w
  *   2. publish the update q: the difference u - p, rounded to few bits. p is my own published position
  *   3. p_j = p_j + q_j for every update q_j that arrived in time, including my own
@@ -249,8 +249,11 @@ async function approachOthers(
 }
 
 /**
- * Runs the agreement on models if one is due after round `step`. The agreement's messages are tagged `step + 1`. This
- * member abandons the agreement if the others move on without it, unless it is the run's final agreement.
+ * Runs an agreement, in which members exchange and aggregate their models to bring them closer together. Its messages
+ * are tagged `step + 1`.
+ *
+ * Returns undefined if no agreement is due after round `step`, or if the others move on without this member. The
+ * agreement after the last round is never abandoned.
  */
 async function agreeIfDue(
   mesh: Mesh,

@@ -26,15 +26,18 @@ import {
 interface DatedPosition extends Position {
   /** The step of the last update; 0 before the first. */
   readonly step: Step
-  /** Whether the last update led here from the initial model, after step 1 (coarse-positions.ts). */
+  /**
+   * True if the member has just rebuilt this position from the initial model, as it does after a restart. A single
+   * quantised update then covers all training so far, so the rounding error is large.
+   */
   readonly isCoarse?: boolean
 }
 
 export const updateTags = { phase: 'gradient', kind: 'update', round: 0 } as const satisfies TagPattern
 
 /**
- * The tag pattern for messages that offer a whole position. A complete tag also has `origin`: the member whose position
- * is offered.
+ * Matches the messages that carry a member's whole position instead of an update. To make a tag, add `step`, and that
+ * member's id as `origin`.
  */
 export const positionTags = { phase: 'gradient', kind: 'position', round: 0 } as const satisfies TagPattern
 
@@ -125,7 +128,10 @@ export class PublishedPositions {
     }
   }
 
-  /** Returns the number of members whose update of `step` was applied, and has led to a coarse position. */
+  /**
+   * Counts the members that rebuilt their position from the initial model in `step`, as they do after a restart. Such
+   * positions are coarse: they have a large rounding error.
+   */
   countCoarse(step: Step): number {
     return [...this.#positions.values()].filter((one) => one.step === step && one.isCoarse).length
   }
@@ -165,12 +171,10 @@ export class PublishedPositions {
   }
 
   /**
-   * Returns true if this member has missed updates of `peer`, and should now request the whole position instead.
-   * If this member is blocked (`canContinue` is false), one request per step is allowed.
-   *
-   * Otherwise two limits keep an attacker from causing a request in every step:
-   * - The missed updates must be too old to arrive any more.
-   * - The last request must be at least `requestPauseSteps` steps old.
+   * Whether to request the whole position of `peer` now, to make up for missed updates. Requests are limited, because
+   * an attacker could provoke them by withholding updates:
+   * - Normally: only once the missed updates are too old to arrive, and at most every `requestPauseSteps` steps.
+   * - If this member has too few positions to finish the step (`canContinue` is false): once per step.
    */
   #needsPosition(peer: PeerId, step: Step, canContinue: boolean): boolean {
     const isDue = [...(this.#updates.get(peer)?.keys() ?? [])].some((published) => published <= step)

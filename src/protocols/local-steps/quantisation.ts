@@ -21,11 +21,11 @@ export function quantisedBytes(length: number, bits: Bits): number {
 }
 
 /**
- * Tells which bytes to copy to cut a slice out of a quantised vector, or to put a slice into one. The slice has
- * `length` coordinates and starts at `from`, which must be a multiple of 256.
+ * Locates a slice within the bytes of a quantised vector, so that the caller can copy the slice out or in. The slice
+ * has `length` coordinates and starts at coordinate `from`, which must be a multiple of 256.
  *
- * Returns two ranges of `size` bytes: first the slice's scale factors, then its values. A range starts at offset
- * `inWhole` in the encoded vector, and at offset `inPart` in the encoded slice.
+ * Returns two byte ranges: one for the slice's scale factors, and one for its values. `inWhole` is a range's offset in
+ * the encoded vector, and `inPart` its offset in the encoded slice.
  */
 export function quantisedRanges(dimension: number, from: number, length: number, bits: Bits) {
   const scales = (values: number) => scaleBytes * countBlocks(values)

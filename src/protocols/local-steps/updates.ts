@@ -1,8 +1,10 @@
 /**
- * Updates: the messages that move a published position (positions.ts). All work is done block by block, so updates and
- * positions may be in files.
+ * Encodes and decodes updates. Instead of its whole model, a member sends an update: the change since the model that it
+ * last published (its position).
  *
- *     update = digest of the position before, digest of the position after, quantised change
+ *     update = digest of the old position, digest of the new position, quantised change
+ *
+ * Vectors are processed block by block, so they may be in files instead of memory.
  */
 import type { Decoded, Decoder } from '../../mesh/codec.ts'
 import { fromHex, sha256, sha256Bytes, sha256OfPieces, toHex } from '../../util/digest.ts'

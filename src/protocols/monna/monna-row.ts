@@ -80,7 +80,10 @@ export function varianceFactor({ n, f, u }: MonnaSizes): number {
   return Math.max(...Array.from({ length: f + 1 }, (_, b) => factorFor(b)))
 }
 
-/** Chooses the tuning constant w for `varianceFactor`. Any w > 0 is valid, and this choice keeps the factor small. */
+/**
+ * The bound in `varianceFactor` holds for any value of a free parameter w > 0 (docs/protocols/monna.md). Returns a w
+ * that makes the bound small.
+ */
 function pairWeight(f: number, u: number): number {
   return f === 0 ? 4 / 3 : Math.max(4 / 3, Math.sqrt((8 * Math.min(u, f)) / f))
 }

@@ -4,19 +4,17 @@
  *
  * Assumes: n peers start from the same model, and at most f are attackers, with n and f as monna-row.ts requires. Data
  *   may differ.
- * Guarantees: one exchange multiplies the variance of the honest models by at most alpha, and moves their mean by at
- *   most sqrt(alpha) standard deviations (`varianceFactor`). If alpha is not below 1, two distant groups of honest
- *   peers may stay apart.
- * How, at each step t:
- *   1. compute the gradient g at the model theta, update the momentum m = beta m + (1 - beta) g, and take a local step
- *      theta' = theta - eta(t) m, where eta is the learning rate
- *   2. send theta' to all, and gather models until the deadline; under the policy `quorum`, gather the first n - f
- *      models
- *   3. theta = mean of the k - f models nearest to theta' among the k received models, which include theta'
- * Why distances to theta' suffice: it is the peer's own model, which no attacker can forge. A forged model displaces an
- *   honest one only by being nearer to theta'. So it does no more harm than the honest model could. The cost is O(n d).
- * Why k - f and not n - f: if an honest model is late, keeping n - f models would mean keeping a forged one, however
- *   far away it is (docs/PROOFS.md 5).
+ * Guarantees: let alpha be the result of `varianceFactor`. One exchange multiplies the variance of the honest models by
+ *   at most alpha, and moves their mean by at most sqrt(alpha) standard deviations. If alpha >= 1, two distant groups
+ *   of honest peers may stay apart.
+ * How, at each step:
+ *   1. take a local gradient step with momentum
+ *   2. send the model to all, and gather models until the deadline (under the policy `quorum`: the first n - f)
+ *   3. drop the f models farthest from this peer's own model, and average the rest, including its own
+ * Why compare only with the peer's own model: no attacker can forge it. A forged model displaces an honest one only by
+ *   being nearer, so it does no more harm than the honest model could. The cost is O(n d).
+ * Why drop f models rather than keep n - f: if an honest model is late, keeping n - f could mean keeping a forged one,
+ *   however far away it is (docs/PROOFS.md 5).
  * Changes from the paper: docs/protocols/monna.md.
  */
 import { minVectors } from '../../agreement/guard.ts'

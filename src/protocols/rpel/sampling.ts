@@ -26,15 +26,16 @@ export interface SamplingPlan {
   readonly attackers: number
   /** s: number of peers from which each peer pulls in a step. */
   readonly pulls: number
-  /** T: number of steps during which no honest peer should draw too many attackers (see `effectiveAttackers`). */
+  /** T: number of steps that the guarantee must cover. */
   readonly horizon: number
-  /** The accepted probability that the bound of `effectiveAttackers` fails at least once in `horizon` steps. */
+  /** The accepted probability that, within `horizon` steps, any honest peer pulls from too many attackers at once. */
   readonly delta: number
 }
 
 /**
- * Returns a bound on the attackers among the peers that an honest peer pulls from in one step (the paper's b_hat). With
- * probability at least 1 - delta, the bound holds for all honest peers in all `horizon` steps. O(pulls).
+ * In each step, a peer pulls from `pulls` random peers. Returns how many attackers it must be prepared to find among
+ * them (the paper's b_hat). With probability at least 1 - delta, no honest peer draws more in any of `horizon` steps.
+ * O(pulls).
  *
  * The result is the smallest k with (n - attackers) * horizon * P(a draw has more than k attackers) <= delta. This is
  * the exact union bound. The paper's closed form is much looser, and its experiments choose b_hat by simulation.

@@ -1,6 +1,6 @@
 /**
- * Graphs that say which members exchange models. Every member computes the same graph over the positions 0..n-1. Graphs
- * are connected, undirected and have no loops.
+ * Graphs that say which members exchange models. The nodes are the member indices 0..n-1, and every member computes the
+ * same graph. Graphs are connected and undirected, and no node is its own neighbour.
  */
 import { type Random, seededRandom } from '../../util/prng.ts'
 

@@ -19,8 +19,10 @@ export interface ServerSide {
 }
 
 /**
- * Returns each worker's vector minus its random mask. Both servers learn these differences by exchanging their masked
- * shares. A worker without an entry in `shares` gets zeros.
+ * Reveals the workers' masked vectors to both servers, and returns them. A masked vector is the secret vector minus a
+ * random mask. Each server sends the other its share of this difference.
+ *
+ * For a worker that is missing from `shares`, the result is all zeros.
  */
 export async function openMaskedRows(
   channel: StepChannel,
@@ -114,12 +116,14 @@ export function selectRows(
 }
 
 /**
- * Returns a server's share of the squared distances of all pairs of workers, in the order of `pairIndex`. Pairs with a
- * worker that is not in `rows` get 0.
+ * Returns this server's secret share of the squared distances between the workers' vectors, in the order of
+ * `pairIndex`. Pairs with a worker that is not in `rows` get 0.
  *
- * X holds the workers' vectors, U their random masks, and both servers know E = X - U. The server computes its share
- * of the inner products G = X X^T = E E^T + E U^T + U E^T + U U^T, and then of D_ij = G_ii + G_jj - 2 G_ij. It must
- * send only its share of D: its share of G would reveal all inner products to the second server.
+ * Let X be the vectors and U their random masks. Both servers know E = X - U. Each computes its share of:
+ * 1. the inner products G = X X^T = E E^T + E U^T + U E^T + U U^T;
+ * 2. the squared distances D_ij = G_ii + G_jj - 2 G_ij.
+ *
+ * The share of G must never be sent: it would reveal all inner products to the second server.
  */
 export function computeDistanceShares(
   ring: Ring,
@@ -179,8 +183,9 @@ export function firstWeightedSum(ring: Ring, { opened, masked, randomness }: Wei
 }
 
 /**
- * Returns the second server's share of the weighted sum.
- * @param weightMask the random numbers u that mask the weights
+ * Returns the second server's secret share of the weighted sum of the workers' vectors.
+ *
+ * @param weightMask the random numbers that were subtracted from the weights to hide them from the first server
  */
 export function secondWeightedSum(
   ring: Ring,

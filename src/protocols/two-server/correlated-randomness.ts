@@ -4,15 +4,17 @@
  * products of them. Each server gets a share of each value; the two shares add up to the value. Every step needs new
  * masks, because a second use would reveal differences between vectors.
  *
+ * For n workers with vectors of length d, the masks are:
+ *
  *     mask               hides                       product              needed for
  *     U [n][d]           the workers' vectors        K = U U^T [n * n]    the distances
  *     u [n]              the vectors' weights        w = u^T U [d]        the weighted sum
- *     v [n][80 * bits]   the workers' range proofs   v^2                  the check of norms (range-check.ts)
+ *     v [n][proof]       the workers' range proofs   v^2                  the check of norms (range-check.ts)
  *
  * Only u is not split into shares: the second server chooses the weights, so it may know their mask.
  *
- * Each server generates its shares from a seed of its own. The exception is the second server's shares of the products,
- * which depend on both seeds. The dealer sends these shares, which are called the correction.
+ * To save traffic, each server generates its shares from a seed. Only the second server's shares of the products must
+ * be sent in full, because they depend on both seeds. This message from the dealer is called the correction.
  */
 import { lengthOf, type Ring, type Words } from './ring/ring.ts'
 
@@ -92,7 +94,7 @@ function expandWeightMask(ring: Ring, seed: Uint8Array, n: number): Words {
   return ring.expand(seed, 3 * n, n)
 }
 
-/** Adds a cache to `randomness.row`. Generating a mask is slow, and a server needs each mask three times. */
+/** Returns `randomness` with its method `row` memoised. Generating a row is slow, and each is used several times. */
 export function cacheRows<R extends ServerRandomness>(randomness: R): R {
   const cache = new Map<number, Words>()
   const row = (i: number) => {

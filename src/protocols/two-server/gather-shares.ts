@@ -10,14 +10,14 @@ import { abortable, withChildSignal } from '../../util/signal.ts'
 import type { StepChannel } from './step-channel.ts'
 
 export interface TwoServerWait {
-  /** Deadline, counted from the start of waiting. Must cover a worker's computation and two message delays. */
+  /** How long to wait for the workers. Must cover a worker's computation and two message delays. */
   readonly deadlineMs: Milliseconds
   readonly attendance: Attendance
 }
 
 export interface GatherSharesOptions extends TwoServerWait {
   readonly from: readonly PeerId[]
-  /** Minimum number of workers that take part. The first server waits for this many even after the deadline. */
+  /** The number of workers that a step needs. If fewer have delivered by the deadline, the wait continues. */
   readonly quorum: number
   readonly onWaiting?: (waitingFor: readonly PeerId[], stalled: boolean) => void
 }

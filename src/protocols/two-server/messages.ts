@@ -1,6 +1,9 @@
 /**
- * The messages of two-server aggregation. Messages that depend on a single vector go only to the member that needs
- * them.
+ * The messages of two-server aggregation. Each worker splits its vector into two secret shares, one for each server,
+ * and proves that the vector is within the allowed range. A third party, the dealer, supplies random numbers with which
+ * the servers mask the values that they exchange. docs/protocols/two-server.md explains the steps.
+ *
+ * For privacy, data derived from one worker's vector go only to the member that needs them.
  *
  *     triple/first, triple/second    dealer -> each server      a seed for the server's shares of the randomness
  *     triple/correction              dealer -> second server    the shares that the server's seed does not give
@@ -62,7 +65,7 @@ export function createCodecs(sizes: Sizes) {
 }
 
 const sentToAll = new Set(['share/challenge', 'result/value'])
-/** The messages that are sent once for each worker. The tag's `part` is the worker's position. */
+/** The messages that servers send once for each worker. The tag's `part` holds the worker's index. */
 const perWorker = new Set(['share/have', 'check/have', 'distance/opened'])
 
 export function describeTwoServer(dimension: number, options: MessageOptions): DescribeTag {

@@ -28,7 +28,10 @@ export const defaultFixedPoint: FixedPoint = { clipNorm: 64, fractionBits: 18 }
 
 const wordSize = 2 ** 32
 
-/** Returns round(x 2^fractionBits) mod 2^64 for each value x, [d]. Scaled values must be below 2^53. */
+/**
+ * Converts floats to 64-bit fixed point: x becomes round(x * 2^fractionBits) mod 2^64. The product must be below 2^53
+ * in magnitude.
+ */
 export function encodeFixedPoint(values: ArrayLike<number>, fractionBits: number): Words {
   const scale = 2 ** fractionBits
   const words = new Uint32Array(2 * values.length)
@@ -78,7 +81,7 @@ export interface VectorRange {
 const maxBits = 28
 /**
  * A safety margin, so that honest vectors pass the range check. The check adds up a vector's coordinates with random
- * signs. The limit for such a sum is this factor times the largest honest norm, rounded up to a power of two.
+ * signs, and limits the sum. The limit is at least this many times the largest norm of an honest vector.
  */
 const tailFactor = 6
 

@@ -1,4 +1,7 @@
-/** The second server: it learns the distances between the workers' vectors, and applies the rule to them. */
+/**
+ * The second server of the two-server protocol. It sees the pairwise distances between the workers' vectors, and runs
+ * the rule on these distances.
+ */
 import { decodeMemberSet } from '../../agreement/member-set.ts'
 import { StepTimer } from '../../agreement/step-timer.ts'
 import type { Mesh, PeerId } from '../../mesh/mesh.ts'
@@ -130,11 +133,11 @@ async function sendWeights(
 }
 
 /**
- * Returns the matrix of squared distances between m of the n workers' vectors, [m * m]. Values below 0 or above
- * `maxDistance` become Infinity.
+ * Returns the matrix of squared distances between the vectors of m selected workers, [m * m]. Impossible distances
+ * (below 0 or above `maxDistance`) become Infinity.
  *
  * @param pairs squared distances of all pairs of n workers, in the order of `pairIndex`
- * @param positions indices of the m workers in the list of all n workers
+ * @param positions indices of the selected workers in the list of all n workers
  * @param maxDistance the largest squared distance that two vectors within the norm limit can have
  */
 function distanceMatrix(
@@ -154,10 +157,7 @@ function distanceMatrix(
   )
 }
 
-/**
- * Decodes this server's secret share of a worker's vector. Returns an empty array if the share is missing, which
- * happens only if the first server breaks the protocol.
- */
+/** Decodes this server's secret share of a worker's vector. Returns an empty array if `payload` is undefined. */
 function toWords(payload: Uint8Array | undefined): Words {
   if (payload === undefined) return new Uint32Array()
   return wordsOf(new BigUint64Array(payload.buffer, payload.byteOffset, payload.byteLength / 8))

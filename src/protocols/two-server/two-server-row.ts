@@ -111,8 +111,8 @@ function findProblem(plan: TwoServerPlan): PlanError | undefined {
 }
 
 /**
- * Returns the smallest number of workers for the rule. The rule must still work when s <= f workers are missing, that
- * is with n - s vectors and f - s attackers.
+ * Returns how many workers the rule needs so that it still works with up to f workers missing. Each missing worker
+ * counts as one of the f attackers.
  */
 function minWorkers(rule: Pick<AgreementRule, 'minimum'>, f: number): number {
   return Math.max(...Array.from({ length: f + 1 }, (_, s) => rule.minimum(f - s) + s))

@@ -12,9 +12,9 @@ import {
  * - `rows`: the address of an array of 32-bit pointers, one for each row.
  * - `bytes`: how many bytes to read from each row, a multiple of 64.
  * - `length`: a number of coordinates.
- * - `wide`, if boolean: true writes the result as float64, false as float32.
+ * - `wide` (the boolean flag): true writes the result as float64, false as float32.
  *
- * A return value of 0 means that an input was NaN or infinite. This does not apply to `touch` and `sum`.
+ * Except for `touch` and `sum`, a return value of 0 means that an input was NaN or infinite.
  */
 export interface Kernel {
   areFinite(rows: number, count: number, bytes: number): number

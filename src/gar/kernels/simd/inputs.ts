@@ -1,4 +1,4 @@
-/** Makes rows readable for the kernels, one chunk of coordinates at a time. */
+/** Passes vectors to and from the WebAssembly kernels, one range of coordinates (a chunk) at a time. */
 import type { Binary, Kernel } from './binary.ts'
 import { isUnpadded, paddedBytes, type VectorPlace, Workspace } from './workspace.ts'
 
@@ -25,7 +25,7 @@ export class InputTable {
   readonly #space: Workspace
   readonly #vectors: readonly Float32Array[]
   readonly #places: readonly (VectorPlace | undefined)[]
-  /** The address for the copy of each row. */
+  /** For each vector, the address of a scratch buffer. Chunks that cannot be read in place are copied there. */
   readonly #copies: readonly number[]
   /** The indices of the vectors that are stored in the WebAssembly memory. */
   readonly #inside: readonly number[]
@@ -68,7 +68,7 @@ export class InputTable {
       }
   }
 
-  /** Points the table at the coordinates from..to-1 of each vector, and copies them where necessary. */
+  /** Makes coordinates from..to-1 the current chunk. Copies the chunk of each vector that cannot be read in place. */
   moveTo(from: number, to: number): void {
     // Kernels must not read past the end of an unpadded vector: other values may follow, or the memory may end.
     const areReadInside = this.#arePadded || isUnpadded(to - from)

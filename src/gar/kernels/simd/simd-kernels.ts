@@ -48,13 +48,13 @@ interface ChunkRange {
   readonly from: number
   readonly to: number
   readonly length: number
-  /** Whether to prefetch each chunk into the cache. This helps visitors that read one row after another. */
+  /** Whether to prefetch each chunk into the CPU cache. This speeds up kernels that read one vector after another. */
   readonly touches?: boolean
 }
 
 /** A computation that processes the vectors one range of coordinates (a chunk) at a time. */
 interface ChunkVisitor {
-  /** True if `visit` reads all rows. */
+  /** True if `visit` reads every row, and so would notice any NaN or infinity. This can save a separate check. */
   readonly readsAll: boolean
   /** Processes one chunk. Returns whether all values that it read are finite. */
   visit(chunk: Chunk): boolean
@@ -285,8 +285,8 @@ type RankMean = Extract<Combination, { kind: 'rank-mean' }>
 type NearestMean = Extract<Combination, { kind: 'nearest-mean' }>
 
 /**
- * Number of bytes that `widen` writes for `length` coordinates. It writes them in groups of four, and pads each
- * leftover coordinate to a whole group.
+ * The size in bytes of `length` coordinates after `widen` has converted them to float64. Includes padding: if `length`
+ * is not a multiple of four, each leftover coordinate takes the space of four.
  */
 function wideBytesOf(length: number): number {
   return (Math.floor(length / 4) + (length % 4)) * 4 * Float64Array.BYTES_PER_ELEMENT

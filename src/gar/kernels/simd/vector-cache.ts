@@ -12,16 +12,13 @@ const halfBytes = 2 ** 25
 /** Maximum size of a cached vector in bytes. */
 const maxVectorBytes = 2 ** 20
 /**
- * How often one simulated member reads a vector: twice for the rule, and once for statistics. Only vectors that are
- * read more often are cached, because several members probably use them.
+ * A vector is cached only after this many reads. One simulated member alone reads a vector three times, so further
+ * reads suggest that several members share it.
  */
 const passesOfOneMember = 3
 
 interface Copy extends VectorPlace {
-  /**
-   * How often the cache had switched between its two halves when this copy was made. Two switches later the copy is
-   * invalid, because its memory is reused.
-   */
+  /** The cache's `#generation` when this copy was made. Two generations later, the copy's memory is reused. */
   readonly generation: number
 }
 

@@ -109,7 +109,7 @@ function sliceGradient(
   return b.pad(spread, ...only(shape.length, axis, start, size - start - count * step))
 }
 
-/** Inserts `step - 1` zeros after each position of an axis: [n] -> [n, 1] -> [n, step] -> [n * step]. */
+/** Inserts `step - 1` zeros after each element along an axis. With a step of 2, [a, b] becomes [a, 0, b, 0]. */
 function interleaveZeros(b: Builder, x: Value, axis: number, step: number): Value {
   const column = b.reshape(x, x.shape.toSpliced(axis + 1, 0, 1))
   const filled = b.pad(column, ...only(column.shape.length, axis + 1, 0, step - 1))
@@ -129,7 +129,7 @@ function notNegative(b: Builder, indices: Value, size: number): Value {
     : b.where(b.less(indices, 0), b.add(indices, size), indices)
 }
 
-/** Multiplies `matrix` by each vector that lies along one axis of `x`. */
+/** Applies `matrix` along one axis of `x`. For axis 0 of a 2-D tensor, each column v becomes `matrix` * v. */
 function alongAxis(b: Builder, matrix: Value, x: Value, axis: number): Value {
   const last = x.shape.length - 1
   if (axis === last) return b.matMul(x, b.transposeMatrix(matrix))

@@ -1,4 +1,7 @@
-/** The gradient of each operation, by name. Operations recorded by `withGradient`, such as MaxPool, need no entry. */
+/**
+ * The gradient function of each operation, by name. Some operations, such as MaxPool, are not listed, because they
+ * supply a custom gradient through `Recorder.withGradient`.
+ */
 import { elementwise } from './elementwise.ts'
 import type { Gradients } from './gradient.ts'
 import { normalisation } from './normalisation.ts'

@@ -35,8 +35,8 @@ function splitHeads(b: Builder, x: Value, heads: number): Value {
 }
 
 /**
- * Repeats the heads of keys or values until there are as many as query heads. Several query heads can share one
- * key head.
+ * Repeats each head of the keys or values `x`, so that `x` has `heads` heads like the queries. This is needed in
+ * grouped-query attention, where several query heads share one key head.
  */
 function repeatHeads(b: Builder, x: Value, heads: number): Value {
   const [batch = 1, own = 1, length = 1, width = 1] = x.shape

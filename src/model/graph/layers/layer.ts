@@ -3,7 +3,7 @@ import type { Builder } from '../builder.ts'
 import { graphError } from '../errors.ts'
 import type { Call, Value } from '../shapes.ts'
 
-/** An operation of a model file, with everything that its translation needs. */
+/** An operation of an ONNX file, with the context needed to add it to medoid's own computation graph. */
 export interface Layer extends Call {
   readonly b: Builder
   /** The ONNX opset of the model file. */
@@ -11,15 +11,15 @@ export interface Layer extends Call {
   /** Whether Dropout is active. */
   readonly training: boolean
   /**
-   * Whether batch normalisation uses the statistics of the batch. If undefined, the operation's attribute
-   * decides.
+   * Whether batch normalisation uses the statistics of the batch instead of stored statistics. If undefined, the ONNX
+   * attribute `training_mode` decides.
    */
   readonly batchStatistics: boolean | undefined
   /** The seed of Dropout's random numbers. */
   readonly seed: number
   /**
-   * Called with the new value of each running statistic of batch normalisation. `input` is the position of the
-   * statistic among the inputs of the operation.
+   * Batch normalisation calls this with its updated running statistics. `input` says which of the operation's inputs is
+   * updated: 3 for the mean, 4 for the variance.
    */
   readonly keepStatistics: (input: number, after: Value) => void
 }

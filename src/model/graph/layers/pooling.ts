@@ -10,12 +10,13 @@ import { extents, type Window, windowAttributes } from '../window.ts'
 const lowest = -1e30
 
 /**
- * Returns the largest number under each window. In the backward pass, the largest number gets the whole gradient
- * of the output. If the largest number occurs several times, only the first gets the gradient, as in PyTorch.
+ * Max pooling: returns the maximum of each window of the image. The whole gradient goes to the pixel with the maximum.
+ * Ties go to the first such pixel, as in PyTorch.
  *
- * The backward pass has three steps. A convolution puts the numbers under each window side by side. ArgMax finds
- * the largest number. A transposed convolution moves the gradient to the position of the largest number. Both
- * convolutions have one filter for each position in the window.
+ * The backward pass uses only common operations:
+ * 1. A convolution copies each pixel of a window into its own channel. A 2 x 2 window gives four channels.
+ * 2. ArgMax finds the channel with the maximum.
+ * 3. A transposed convolution moves the gradient from that channel back to its pixel.
  */
 export function maxPool(b: Builder, x: Value, window: Window): Value {
   const pool = (input: Value) => [b.one('MaxPool', [input], windowAttributes(window))]

@@ -56,8 +56,8 @@ const gates = (b: Builder, x: Value, count: number) =>
   b.split(x, Array<number>(count).fill((x.shape[1] ?? 0) / count), 1) as unknown as Gates
 
 /**
- * Returns the outputs of all steps, [length, directions, batch, hidden], followed by the states after the last
- * step.
+ * Applies `cell` to each time step of a sequence. Returns the outputs of all time steps,
+ * [length, directions, batch, hidden], followed by the final states.
  *
  * The last argument contains three tensors:
  * - the sequence, [length, batch, features]

@@ -77,8 +77,7 @@ function subtractFrom(out: Words, k: number, lower: number, upper: number): void
 }
 
 /**
- * Adds the product of the elements at x[i] and y[j] to the element at out[k]. The product of the high words is a
- * multiple of 2^64, so it is left out.
+ * Computes out[k] += x[i] * y[j] modulo 2^64. Each number takes two 32-bit words, and its index points to the low word.
  */
 function addProduct(out: Words, k: number, x: Words, i: number, y: Words, j: number): void {
   const [a, b] = [low(x, i), low(y, j)]

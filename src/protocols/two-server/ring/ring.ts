@@ -3,8 +3,8 @@
  * TypeScript (reference-ring.ts) implement it with identical results.
  */
 /**
- * A vector of the ring. Element k has its low 32 bits at 2k and its high 32 bits at 2k + 1. In memory the elements are
- * little-endian 64-bit integers, so a payload can be used as a vector without copying it.
+ * A vector of integers modulo 2^64. Element k has its low 32 bits at index 2k and its high 32 bits at 2k + 1. Payloads
+ * have the same little-endian layout, so they can be used as vectors without copying.
  */
 export type Words = Uint32Array
 
@@ -16,8 +16,10 @@ export type Words = Uint32Array
 export interface Ring {
   readonly name: 'wasm' | 'reference'
   /**
-   * Returns `length` pseudorandom elements: the keystream of ChaCha20 (RFC 8439) for the key `seed`, 32 bytes, and the
-   * nonce 0, 0, `stream`. Nobody without the seed can distinguish these elements from uniformly random elements.
+   * Expands a 32-byte `seed` into `length` elements that look uniformly random to anyone without the seed. Each
+   * `stream` number gives different elements.
+   *
+   * The elements are the keystream of ChaCha20 (RFC 8439), with `seed` as key and the words [0, 0, `stream`] as nonce.
    */
   expand(seed: Uint8Array, stream: number, length: number): Words
   add(a: Words, b: Words): Words

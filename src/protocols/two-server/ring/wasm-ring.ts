@@ -8,8 +8,8 @@ import { referenceRing } from './reference-ring.ts'
 import { lengthOf, type Ring, type Words } from './ring.ts'
 
 /**
- * The exports of ring/assembly/index.ts. Addresses, lengths, strides and steps are in bytes; counts are rows, blocks or
- * words.
+ * The functions of the WebAssembly module (ring/assembly/index.ts). Arrays are passed as byte addresses in its memory.
+ * `stride` and `step` are in bytes too.
  */
 interface Binary {
   expand(key: number, stream: number, counter: number, blocks: number, out: number): void
@@ -186,8 +186,8 @@ class WasmRing implements Ring {
   }
 
   /**
-   * Copies a stripe of each row into the memory. The copies are `stripeBytes` apart. Returns the number of bytes copied
-   * from each row.
+   * Copies the elements `from` to `to - 1` of each row into WebAssembly memory. Row i goes to the byte address `address
+   * + i * stripeBytes`. Returns the number of bytes copied per row.
    */
   #put(rows: readonly Words[], { from, to }: Stripe, address: number): number {
     for (const [i, row] of rows.entries())

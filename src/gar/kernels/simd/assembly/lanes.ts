@@ -29,8 +29,10 @@ export function narrow(lower: v128, upper: v128): v128 {
 }
 
 /**
- * Stores the four float64 values of `lower` and `upper` in the array `out`, starting at index k / 4. `out` is an array
- * of float64 if `wide` is true, and of float32 otherwise.
+ * Stores four values, two from `lower` and two from `upper`, in the array at `out`.
+ *
+ * @param k the index of the first element to write, times 4 (its byte offset in a float32 array)
+ * @param wide true if the array holds float64, false if it holds float32
  */
 // @ts-expect-error: decorator
 @inline
@@ -53,7 +55,7 @@ export function withoutSign(x: v128): v128 {
   return i32x4.add(x, x)
 }
 
-/** Whether all values are finite. `greatest` is their maximum, computed with `greater`. */
+/** Whether all values passed to `greater` were finite. `greatest` is the result of its last call. */
 // @ts-expect-error: decorator
 @inline
 export function allFinite(greatest: v128): bool {
@@ -61,8 +63,8 @@ export function allFinite(greatest: v128): bool {
 }
 
 /**
- * Updates `greatest`, a running maximum of absolute values in each lane, with `x`. The maximum is kept in the integer
- * form that `withoutSign` returns.
+ * Tracks the largest absolute value in each lane, so that `allFinite` can detect NaN and infinity afterwards. Returns
+ * the maximum of `greatest` (the previous result) and `withoutSign(x)`.
  */
 // @ts-expect-error: decorator
 @inline

@@ -5,9 +5,11 @@
 import { allFinite, greater, loadWide, narrow } from './lanes'
 
 /**
- * Copies the rows to `out`, `stride` bytes apart, and sorts the columns of the copy. `network` is the address
- * of a sorting network with `comparators` pairs of row positions. The copy should fit into the first-level
- * cache. Returns whether all values are finite.
+ * Copies the rows to `out`, `stride` bytes apart, and sorts each column of the copy. Returns whether all values are
+ * finite. For speed, the copy should fit into the L1 cache.
+ *
+ * @param network the address of a sorting network: a list of pairs of row indices to compare and swap
+ * @param comparators the number of pairs in the list
  */
 export function sortBy(
   network: usize,

@@ -139,8 +139,8 @@ export function areFinite(rows: usize, count: i32, bytes: usize): bool {
 }
 
 /**
- * Reads one word of each cache line of all rows, which loads them into the cache at full memory speed. The result only
- * keeps the compiler from removing the loop.
+ * Prefetches the rows into the CPU cache, by reading one word of each cache line. The return value is meaningless: it
+ * only keeps the compiler from removing the loop.
  */
 export function touch(rows: usize, count: i32, bytes: usize): i32 {
   const end = rows + 4 * count

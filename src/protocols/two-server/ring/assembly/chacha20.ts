@@ -49,7 +49,7 @@ export function expand(key: usize, stream: i32, counter: i32, blocks: i32, out: 
   }
 }
 
-/** Stores four vectors, transposed so that the four words of each block are adjacent. Blocks are 64 bytes apart. */
+/** Writes four consecutive words to each of four 64-byte blocks. Block i gets lane i of `a`, `b`, `c` and `d`. */
 // @ts-expect-error: decorator
 @inline
 function storeTurned(out: usize, a: v128, b: v128, c: v128, d: v128): void {

@@ -35,9 +35,12 @@ export function split(elements: usize, bytes: usize): void {
 }
 
 /**
- * For each row i, multiplies its elements by `signs` and adds the products to the total at address `sums + i * step`.
- * Rows are `stride` bytes apart and `bytes` bytes long, a multiple of 16. A row must have fewer than 2^16 elements, so
- * that intermediate sums fit into 32 bits.
+ * Multiplies a matrix of `count` rows by a vector of signs. Adds the result for row i to the 64-bit integer at the
+ * address `sums + i * step`.
+ *
+ * @param bytes the length of a row, a multiple of 16. A row must have fewer than 2^16 elements, so that intermediate
+ *   sums fit into 32 bits
+ * @param stride the distance in bytes from the start of one row to the next
  */
 export function addSigned(
   signs: usize, rows: usize, count: i32, bytes: usize, stride: usize, sums: usize, step: usize,

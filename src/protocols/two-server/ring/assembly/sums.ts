@@ -1,4 +1,7 @@
-/** Sums and products in Z_2^64. Rows are `stride` bytes apart. `bytes` is the number of bytes to read from each row. */
+/**
+ * Sums and products of integers modulo 2^64. In all functions, `stride` is the distance between rows in bytes, and
+ * `bytes` is how much to read from each row.
+ */
 
 export function add(a: usize, b: usize, bytes: usize, out: usize): void {
   for (let k: usize = 0; k < bytes; k += 8) store<u64>(out + k, load<u64>(a + k) + load<u64>(b + k))
