@@ -4,9 +4,11 @@
  *
  * Several sockets share the port, and the operating system sorts the datagrams by their source address:
  * - Each member has its own socket. So a flood from somebody else cannot crowd out the member's datagrams.
- * - A shared socket receives all other datagrams: from strangers, and from members whose router changes the port.
+ * - A shared socket receives all other datagrams.
+ * - A member may send from another address than it announced, for example through a router that changes the port. After
+ *   its first valid datagram from there, the member gets a second socket for that address.
  */
-import { createSocket, type Socket } from 'node:dgram'
+import { createSocket, type RemoteInfo, type Socket } from 'node:dgram'
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
 import { isDeepStrictEqual } from 'node:util'
@@ -40,8 +42,8 @@ export interface DatagramSocketsOptions {
   /** The multiaddrs that the host listens on. */
   readonly listen: readonly string[]
   readonly meter: SocketMeter
-  /** Called with every datagram that arrives, from anybody. Returns true if it contained a new, valid message. */
-  readonly onDatagram: (bytes: Uint8Array) => boolean
+  /** Called with every datagram that arrives. Returns the sender if the datagram contained a new, valid message. */
+  readonly onDatagram: (bytes: Uint8Array) => PeerId | undefined
   /** Called when the operating system could not send a datagram. */
   readonly onUnsent: () => void
 }
@@ -58,6 +60,8 @@ export class DatagramSockets {
   readonly #options: DatagramSocketsOptions
   readonly #shared: readonly ThrottledSocket[]
   readonly #members = new Map<PeerId, ThrottledSocket>()
+  /** The second socket of each member that sends from another address than it announced. */
+  readonly #secondSockets = new Map<PeerId, ThrottledSocket>()
   #isClosed = false
 
   constructor(endpoints: readonly Endpoint[], options: DatagramSocketsOptions) {
@@ -65,7 +69,9 @@ export class DatagramSockets {
     this.#options = options
     this.ports = { ip4: this.#local.get('ip4')?.port ?? 0, ip6: this.#local.get('ip6')?.port ?? 0 }
     this.#shared = endpoints.map((local) => {
-      const socket = new ThrottledSocket(options)
+      const socket = new ThrottledSocket(options, (peer, { address, port }) =>
+        this.#connect(this.#secondSockets, peer, { family: local.family, address, port }),
+      )
       socket.setRoute({ local })
       return socket
     })
@@ -73,11 +79,16 @@ export class DatagramSockets {
 
   /** Connects the socket for `peer` to `remote`. If `remote` is undefined, closes the socket. */
   setEndpoint(peer: PeerId, remote: Endpoint | undefined): void {
+    this.#connect(this.#members, peer, remote)
+  }
+
+  #connect(sockets: Map<PeerId, ThrottledSocket>, peer: PeerId, remote: Endpoint | undefined): void {
     if (this.#isClosed) return
-    const local = remote && this.#local.get(remote.family)
-    const socket = this.#members.get(peer) ?? new ThrottledSocket(this.#options)
-    this.#members.set(peer, socket)
-    socket.setRoute(local && { local, remote })
+    // A forged datagram can come from port 0, to which no socket can connect.
+    const local = remote && remote.port !== 0 ? this.#local.get(remote.family) : undefined
+    const socket = sockets.get(peer) ?? new ThrottledSocket(this.#options)
+    sockets.set(peer, socket)
+    socket.setRoute(local && remote && { local, remote })
   }
 
   /** Whether the socket for `peer` is open. */
@@ -85,9 +96,10 @@ export class DatagramSockets {
     return this.#members.get(peer)?.connected !== undefined
   }
 
-  /** Whether sending to `peer` should pause, because too many bytes wait in the socket. */
+  /** Whether sending to `peer` must wait, because the socket is paused or has too many unsent bytes. */
   isBusy(peer: PeerId): boolean {
-    return (this.#members.get(peer)?.connected?.getSendQueueSize() ?? 0) > maxDatagramBacklogBytes
+    const socket = this.#members.get(peer)
+    return socket?.isPaused === true || (socket?.connected?.getSendQueueSize() ?? 0) > maxDatagramBacklogBytes
   }
 
   send(peer: PeerId, bytes: Uint8Array): void {
@@ -99,7 +111,8 @@ export class DatagramSockets {
 
   close(): void {
     this.#isClosed = true
-    for (const socket of [...this.#shared, ...this.#members.values()]) socket.setRoute(undefined)
+    for (const socket of [...this.#shared, ...this.#members.values(), ...this.#secondSockets.values()])
+      socket.setRoute(undefined)
   }
 }
 
@@ -109,21 +122,21 @@ interface Route {
   readonly remote?: Endpoint
 }
 
-/**
- * A UDP socket that closes for a second when it receives too many useless datagrams. While the socket is closed, the
- * operating system discards the flood.
- */
+/** A UDP socket that closes for a second when it receives too many useless datagrams. */
 class ThrottledSocket {
   /** The socket, while it is open and connected to a member. */
   connected: Socket | undefined
+  isPaused = false
+  readonly #onValid: (peer: PeerId, source: RemoteInfo) => void
   readonly #options: DatagramSocketsOptions
   readonly #useless = new Usage()
   #route: Route | undefined
   #socket: Socket | undefined
-  #reopening: NodeJS.Timeout | undefined
 
-  constructor(options: DatagramSocketsOptions) {
+  /** @param onValid called with the sender and the source address of each new, valid datagram */
+  constructor(options: DatagramSocketsOptions, onValid = (_peer: PeerId, _source: RemoteInfo) => {}) {
     this.#options = options
+    this.#onValid = onValid
   }
 
   /** Opens the socket for `route`. If `route` is undefined, closes the socket. */
@@ -135,11 +148,11 @@ class ThrottledSocket {
   }
 
   #open(): void {
-    if (this.#route === undefined) return
+    if (this.#route === undefined || this.isPaused) return
     const { local, remote } = this.#route
     const socket = newSocket(local.family, { reuseAddr: true })
     this.#socket = socket
-    socket.on('message', (bytes) => this.#receive(bytes))
+    socket.on('message', (bytes, source) => this.#receive(bytes, source))
     socket.on('error', ({ syscall }: NodeJS.ErrnoException) => {
       // Other errors concern one datagram, and the socket continues to work.
       if (socket === this.#socket && (syscall === 'bind' || syscall === 'connect')) this.#pause()
@@ -157,20 +170,24 @@ class ThrottledSocket {
     })
   }
 
-  #receive(bytes: Uint8Array): void {
+  #receive(bytes: Uint8Array, source: RemoteInfo): void {
     this.#options.meter.datagramIn(bytes.byteLength)
-    if (this.#options.onDatagram(bytes)) return
+    const sender = this.#options.onDatagram(bytes)
     const cost = Math.max(minDatagramCostBytes, bytes.byteLength)
-    if (!this.#useless.take(cost, uselessDatagramAllowance, systemClock.now())) this.#pause()
+    if (sender !== undefined) this.#onValid(sender, source)
+    else if (!this.#useless.take(cost, uselessDatagramAllowance, systemClock.now())) this.#pause()
   }
 
   #pause(): void {
     this.#close()
-    this.#reopening = setTimeout(() => this.#open(), datagramPauseMs).unref()
+    this.isPaused = true
+    setTimeout(() => {
+      this.isPaused = false
+      this.#open()
+    }, datagramPauseMs).unref()
   }
 
   #close(): void {
-    clearTimeout(this.#reopening)
     this.#socket?.close()
     this.#socket = undefined
     this.connected = undefined

@@ -255,17 +255,17 @@ export class Datagrams {
     return datagram.byteLength
   }
 
-  /** Returns true if the datagram contained a new, valid message. */
-  #receive(datagram: Uint8Array): boolean {
+  /** Returns the sender if the datagram contained a new, valid message. */
+  #receive(datagram: Uint8Array): PeerId | undefined {
     const result = this.#open(datagram)
     if (typeof result === 'string') {
       this.#drop(result)
-      return false
+      return undefined
     }
     this.#received += 1
     const verdict = this.#parts.handle(result.opened, result.key.peer)
     if (verdict === 'reject') this.#countFault(result.key)
-    return verdict === 'accept'
+    return verdict === 'accept' ? result.key.peer : undefined
   }
 
   /**

@@ -240,6 +240,15 @@ test("a stranger's flood crowds out no datagram of a member, and is not read to 
   assert.equal(bob.mesh.datagrams()?.taken, 2)
 })
 
+test("a stranger's flood does not crowd out a member that sends from a port that it has not announced", async (t) => {
+  const { victim, hostile: member } = await attacked(t)
+  await member.send({ tag: chunk(0), payload: payloadOf(0) })
+  await received(victim.mesh, 'chunk', 1)
+  await floodUntilRefused(await socketTo(t, victim), async () => new Uint8Array(65_000))
+  await member.send({ tag: chunk(1), payload: payloadOf(1) })
+  await received(victim.mesh, 'chunk', 2)
+})
+
 test("a member's flood of outdated datagrams closes its socket, which opens again later", async (t) => {
   const { victim, hostile } = await attacked(t)
   const socket = await socketTo(t, victim)
@@ -248,7 +257,7 @@ test("a member's flood of outdated datagrams closes its socket, which opens agai
   await reaches(victim, 1)
   victim.mesh.advance(10)
   await floodUntilRefused(socket, () => hostile.sealed({ tag: blob(0, 1), payload: new Uint8Array(60_000) }))
-  await reaches(victim, 1)
+  await until(victim.mesh, () => victim.mesh.datagrams()?.reached.length === 1)
   socket.send(await hostile.sealed({ tag: chunk(0, 10), payload: payloadOf(0) }))
   await received(victim.mesh, 'chunk', 1)
   assert.deepEqual(victim.faults, [])
