@@ -155,7 +155,7 @@ function createRules({ swarm, mesh }: OpenRecoveryOptions, saved: SavedState): R
   const deadlineMs = fixedDeadlineMs(synchrony.deadlineMs)
   // DRACO takes steps with n - f workers even if these are fewer than 2f + 1.
   const quorum = servers.members.length > 0 ? settings.n - f : minVectors(settings)
-  const rules = new RecoveryRules(
+  return new RecoveryRules(
     {
       ...{ self: mesh.self, members: mesh.members.map(({ peer }) => peer), servers, f, window, deadlineMs },
       ...{ quorum, steps: training.steps },
@@ -166,9 +166,6 @@ function createRules({ swarm, mesh }: OpenRecoveryOptions, saved: SavedState): R
     },
     saved,
   )
-  // A worker may wait while servers wait: one deadline for gradients, and two for each other.
-  if (servers.members.length > 0) rules.setRoundMs(4 * deadlineMs)
-  return rules
 }
 
 function createSource(

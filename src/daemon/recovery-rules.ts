@@ -20,7 +20,7 @@ import type { Milliseconds, PeerId, Step } from '../mesh/mesh.ts'
  */
 export const blockSteps = 8
 
-/** The timeout for a stalled step doubles each time it expires, up to this limit. */
+/** The timeout for a stalled step doubles each time it expires. This is its limit in swarms without servers. */
 const maxPatienceMs: Milliseconds = 10 * 60_000
 
 /**
@@ -322,7 +322,8 @@ export class RecoveryRules {
     // steps.
     const leaveAt = this.#leaveAt(now)
     if (leaveAt !== undefined && now >= leaveAt) {
-      this.#patience = Math.min(2 * this.#patience, maxPatienceMs)
+      // A server computes no gradients, so it cannot know how long a step takes until one has ended.
+      this.#patience = this.#hasServers ? 2 * this.#patience : Math.min(2 * this.#patience, maxPatienceMs)
       return this.#wait(this.#nextBlock(Math.max(reached, this.#at)), 'stalled')
     }
     if (this.#mode === 'LEARN' || !this.isQuorum((peer) => this.#from.has(peer)) || this.#isFloorLost)
@@ -381,7 +382,11 @@ export class RecoveryRules {
     this.#stalledSince ??= now
     // Before step 1, wait longer for members that are still loading their data.
     const isFirst = this.#mode === 'WAIT' && this.#at === 1
-    return this.#stalledSince + Math.max(this.#patience, this.#roundMs, isFirst ? readyTimeoutMs : 0)
+    // A worker may wait while servers wait: one deadline for gradients, and two for each other.
+    const serversMs = this.#hasServers ? 4 * this.#settings.deadlineMs : 0
+    return (
+      this.#stalledSince + Math.max(this.#patience, this.#roundMs, serversMs, isFirst ? readyTimeoutMs : 0)
+    )
   }
 
   /** Whether `peer` has reached this member's step, as far as this member can tell. */
@@ -393,6 +398,10 @@ export class RecoveryRules {
     const servers = this.#settings.servers?.members ?? []
     const isUnseen = servers.length > 1 && servers.includes(peer) === servers.includes(self)
     return isUnseen && this.#mode === 'LEARN' && this.#present.has(peer)
+  }
+
+  get #hasServers(): boolean {
+    return (this.#settings.servers?.members.length ?? 0) > 0
   }
 
   #wait(from: Step, why: WaitReason): Decision {

@@ -13,6 +13,7 @@ import { synchronousWait } from '../mesh/exchange.ts'
 import type { Mesh, PeerId, Step } from '../mesh/mesh.ts'
 import { type Learner, wrapLearner } from '../model/learner.ts'
 import { memberCount } from '../peer/roster.ts'
+import { canReturn } from '../protocols/protocol.ts'
 import { type RendezvousOptions, waitForFinish, waitForStart } from '../protocols/rendezvous.ts'
 import { maxAttackersByRole } from '../protocols/roles.ts'
 import { type CodedError, isCodedError } from '../util/coded-error.ts'
@@ -189,7 +190,7 @@ async function takeSteps(options: TrainOptions): Promise<undefined> {
   let startedAt = performance.now()
   let savedAt = mesh.clock.now()
   let transferredMs = transferMs()
-  const wait = waitOptions(settings, protocol.models?.(plan) !== undefined)
+  const wait = waitOptions(settings, canReturn(swarm))
   const adaptive = wait.policy === 'synchronous' ? wait.adaptive : undefined
   const run: RecoveryOptions['run'] = (mesh, { lastStep, onProgress, signal, ...start }) =>
     protocol.run(mesh, start.isBehind ? withoutOldMomentum(learner) : learner, {

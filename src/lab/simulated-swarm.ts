@@ -14,7 +14,7 @@ import { synchronousWait } from '../mesh/exchange.ts'
 import type { Milliseconds } from '../mesh/mesh.ts'
 import { defaultWindow, type Step } from '../mesh/mesh.ts'
 import type { Learner } from '../model/learner.ts'
-import type { Protocol, ProtocolPlan, RunOptions } from '../protocols/protocol.ts'
+import { canReturn, type Protocol, type ProtocolPlan, type RunOptions } from '../protocols/protocol.ts'
 import { parseProtocol } from '../protocols/protocol-table.ts'
 import { listRoles, resultHolders } from '../protocols/roles.ts'
 import {
@@ -227,7 +227,7 @@ function runOptions(
 ): RunOptions {
   const { steps, batch, deadlineMs = defaultDeadlineMs, missLimit = 2 } = options
   const { policy, f } = plan
-  const canAdapt = protocol.models?.(plan) !== undefined
+  const canAdapt = canReturn({ protocol, plan })
   const wait: AgreementWait =
     policy === 'synchronous' ? synchronousWait({ deadlineMs, missLimit }, { f, canAdapt }) : { policy }
   return { ...plan, steps, batch, wait, window: windowOf(protocol, plan), signal }

@@ -11,7 +11,7 @@
  * So a busy machine may pause for seconds now and then, while a member that is always late gets only the allowance.
  * docs/PROOFS.md 6 has the bounds.
  */
-import type { Milliseconds, PeerId } from './mesh.ts'
+import type { Clock, Milliseconds, PeerId } from './mesh.ts'
 
 /**
  * Each member's full time budget for occasional long delays. Being late drains the budget, and being punctual refills
@@ -137,5 +137,36 @@ export class AdaptiveDeadline {
       this.#pace.reserves.set(peer, Math.max(0, Math.min(reserveMs, this.#pace.creditMs(peer) - lateMs)))
     }
     this.resume(now)
+  }
+
+  /**
+   * Times one exchange of a protocol that gathers messages without `collect`. The exchange lasts until `signal` aborts.
+   * Once a quorum has answered, call the returned function after every change, with the members that are still awaited.
+   *
+   * @param senders the members that are expected to answer
+   * @param onTime called when the deadline has passed
+   */
+  watch(senders: readonly PeerId[], clock: Clock, signal: AbortSignal, onTime: () => void) {
+    this.begin('watched', clock.now())
+    signal.addEventListener('abort', () => this.end(clock.now()), { once: true })
+    const endAt = movableTimer(clock, signal, onTime)
+    let pending = senders
+    return async (awaited: readonly PeerId[]): Promise<void> => {
+      if (signal.aborted) return
+      for (const peer of pending) if (!awaited.includes(peer)) this.arrived(peer, clock.now())
+      pending = awaited
+      await endAt(this.endsAt(awaited, clock.now()))
+    }
+  }
+}
+
+/** Creates a timer that calls `onTime`. The returned function sets the timer, replacing any earlier setting. */
+export function movableTimer(clock: Clock, signal: AbortSignal, onTime: () => void) {
+  let current: Milliseconds | undefined
+  return async (time: Milliseconds): Promise<void> => {
+    if (time === current) return
+    current = time
+    await clock.sleep(Math.max(0, time - clock.now()), { signal })
+    if (time === current && !signal.aborted) onTime()
   }
 }

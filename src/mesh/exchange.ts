@@ -20,10 +20,10 @@
  * early. But the mesh forwards the value to the others, so they lag only by the forwarding time (docs/PROOFS.md 6).
  */
 import { abortable, withChildSignal } from '../util/signal.ts'
-import { AdaptiveDeadline, fixedDeadlineMs } from './adaptive-deadline.ts'
+import { AdaptiveDeadline, fixedDeadlineMs, movableTimer } from './adaptive-deadline.ts'
 import { Attendance } from './attendance.ts'
 import { type Codec, type Decoder, decodeDelivery } from './codec.ts'
-import type { Clock, Delivery, Mesh, Milliseconds, PeerId, Tag } from './mesh.ts'
+import type { Delivery, Mesh, Milliseconds, PeerId, Tag } from './mesh.ts'
 
 export type WaitPolicy =
   | { readonly policy: 'quorum' }
@@ -225,17 +225,6 @@ export async function collect<T>(
     }),
     missing: senders.filter((peer) => !received.has(peer)),
     invalid: senders.filter((peer) => invalid.has(peer)),
-  }
-}
-
-/** Creates a timer that calls `onTime`. The returned function sets the timer, replacing any earlier setting. */
-function movableTimer(clock: Clock, signal: AbortSignal, onTime: () => void) {
-  let current: Milliseconds | undefined
-  return async (time: Milliseconds): Promise<void> => {
-    if (time === current) return
-    current = time
-    await clock.sleep(Math.max(0, time - clock.now()), { signal })
-    if (time === current && !signal.aborted) onTime()
   }
 }
 

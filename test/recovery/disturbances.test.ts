@@ -26,6 +26,14 @@ test('with the default deadline, an attacker that is always 9 s late does not co
     await swarm.until(() => swarm.at(0).step >= 30, 9_000)
   }))
 
+test('with the default deadline, a server does not wait 9 s in each step for a late worker', () =>
+  simulateDaemons(1, async (swarm) => {
+    const agreement = { protocol: 'aggregathor', rule: 'trmean' }
+    await swarm.gather({ agreement, synchrony: { deadlineMs: 'auto' } }, 'delay:ms=9000')
+    await swarm.until(() => swarm.at(0).step >= 10)
+    await swarm.until(() => swarm.at(0).step >= 30, 9_000)
+  }))
+
 test('a peer trains on while its disk has no room for the model, and saves the result when there is room', () =>
   simulateDaemons(1, async (swarm) => {
     await swarm.gather({ n: 1, f: 0, saveEverySteps: 5, training: { steps: 20 } })

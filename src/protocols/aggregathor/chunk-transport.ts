@@ -5,6 +5,7 @@
  * chunk each from `quorum` workers. If it has heard from too few, it extends the deadline and asks each silent worker
  * for its first chunk, over a reliable connection. So heavy losses delay the server, but do not stop it.
  */
+import type { AdaptiveDeadline } from '../../mesh/adaptive-deadline.ts'
 import type { Attendance } from '../../mesh/attendance.ts'
 import { f32 } from '../../mesh/codec.ts'
 import type { CollectOptions } from '../../mesh/exchange.ts'
@@ -33,6 +34,8 @@ export interface GatherChunksOptions
   extends Pick<CollectOptions<unknown>, 'from' | 'quorum' | 'onWaiting' | 'signal'> {
   readonly chunking: Chunking
   readonly deadlineMs: Milliseconds
+  /** If present, it decides when the wait ends, in place of `deadlineMs`. */
+  readonly adaptive?: AdaptiveDeadline | undefined
   readonly attendance: Attendance
 }
 
@@ -47,7 +50,7 @@ export async function gatherChunks(
   step: Step,
   options: GatherChunksOptions,
 ): Promise<GatheredChunks> {
-  const { from: workers, deadlineMs, attendance, quorum, onWaiting } = options
+  const { from: workers, deadlineMs, adaptive, attendance, quorum, onWaiting } = options
   const inbox = new ChunkInbox(mesh, options)
   let present: ReadonlySet<PeerId> = new Set(workers)
   let isOver = false
@@ -56,7 +59,9 @@ export async function gatherChunks(
 
   await withChildSignal(options.signal, async (signal) => {
     const { promise: end, resolve, reject } = Promise.withResolvers<void>()
-    const endIfEnough = (isLate = false) => {
+    const setAwaited = adaptive?.watch(workers, mesh.clock, signal, () => endIfEnough(true))
+    const endIfEnough = (isLate = false): void => {
+      if (inbox.senders >= quorum) setAwaited?.(workers.filter(isWaitedFor)).catch(reject)
       isOver = inbox.senders >= quorum && (isLate || !workers.some(isWaitedFor))
       if (isOver) resolve()
       else onWaiting?.(workers.filter(isWaitedFor), isLate)
@@ -82,9 +87,9 @@ export async function gatherChunks(
     }
     const watchDeadlines = async () => {
       for (const requested = new Set<PeerId>(); ; ) {
-        await mesh.clock.sleep(deadlineMs, { signal })
+        await mesh.clock.sleep(adaptive?.stallMs ?? deadlineMs, { signal })
         if (isOver || signal.aborted) return
-        endIfEnough(true)
+        if (adaptive === undefined || inbox.senders < quorum) endIfEnough(true)
         if (isOver) return
         for (const peer of workers.filter((peer) => inbox.isSilent(peer))) {
           if (!requested.has(peer)) requestFirstChunk(peer).catch(reject)
@@ -98,7 +103,9 @@ export async function gatherChunks(
 
   const gathered = inbox.gathered()
   for (const [peer] of gathered.vectors) attendance.recordReceived(peer)
-  for (const peer of workers) if (inbox.isSilent(peer)) attendance.recordMissed(peer)
+  for (const peer of workers.filter((peer) => inbox.isSilent(peer)))
+    if (adaptive !== undefined && !attendance.isWaitedFor(peer)) attendance.recordSkipped(peer)
+    else attendance.recordMissed(peer)
   return gathered
 }
 

@@ -49,7 +49,7 @@ async function gatherRows(
   mesh: Mesh,
   step: Step,
   { s }: CyclicCode,
-  { workers, dimension, deadlineMs, attendance, onProgress, signal }: CyclicOptions,
+  { workers, dimension, deadlineMs, adaptive, attendance, onProgress, signal }: CyclicOptions,
 ): Promise<readonly (ComplexVector | undefined)[]> {
   const tag = rowTag(step)
   const codec = f64(2 * dimension)
@@ -58,6 +58,7 @@ async function gatherRows(
   await gatherAnswers(mesh, tag, {
     workers,
     deadlineMs,
+    adaptive,
     onAnswer(worker, payload) {
       answered.add(worker)
       const decoded = codec.decode(payload)

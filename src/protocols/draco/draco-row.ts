@@ -25,9 +25,9 @@ export const dracoRow = protocolRow(
     maxTraffic: ({ dimension }) => maxTraffic(dimension)[code],
     cost: ({ n, f, dimension }) => stepTraffic({ n, f }, dimension)[code],
     run(mesh, learner, options) {
-      const { deadlineMs, attendance } = requireSynchronous(options.wait)
+      const { deadlineMs, adaptive, attendance } = requireSynchronous(options.wait)
       return roleOf(mesh.self, mesh.members, ['server', 'worker']) === 'server'
-        ? dracoServer(mesh, learner, { ...options, code, deadlineMs, attendance })
+        ? dracoServer(mesh, learner, { ...options, code, deadlineMs, adaptive, attendance })
         : dracoWorker(mesh, learner, { ...options, code })
     },
   }),

@@ -22,9 +22,11 @@
  * Why 2f+1: if only 2f workers compute a batch, half of the answers can be wrong, and nothing shows which half.
  * Changes from the paper: docs/protocols/draco.md.
  */
+
 import { agreementError } from '../../agreement/errors.ts'
 import { type AgreementReport, reportWork } from '../../agreement/step-report.ts'
 import { StepTimer } from '../../agreement/step-timer.ts'
+import type { AdaptiveDeadline } from '../../mesh/adaptive-deadline.ts'
 import type { Attendance } from '../../mesh/attendance.ts'
 import { f32, f64 } from '../../mesh/codec.ts'
 import type { Mesh, Milliseconds, Step } from '../../mesh/mesh.ts'
@@ -45,6 +47,8 @@ export interface DracoServerOptions extends DracoOptions {
    * wait for one worker's sum of gradients before asking the next worker.
    */
   readonly deadlineMs: Milliseconds
+  /** If present, it decides when the wait ends, in place of `deadlineMs`. */
+  readonly adaptive?: AdaptiveDeadline | undefined
   readonly attendance: Attendance
 }
 

@@ -7,6 +7,7 @@
  *     repetition  gradient/sum    the sum itself, sent only on request
  *     cyclic      gradient/row    the encoded gradient, a complex vector: real parts, then imaginary parts
  */
+import type { AdaptiveDeadline } from '../../mesh/adaptive-deadline.ts'
 import { f32, f64, fixedBytes } from '../../mesh/codec.ts'
 import type { DescribeTag, Mesh, Milliseconds, PeerId, Step, Tag, TagDescription } from '../../mesh/mesh.ts'
 import { sha256Bytes } from '../../util/digest.ts'
@@ -52,6 +53,8 @@ export function readRoles({ members }: Pick<Mesh, 'members'>): RoleAssignment {
 export interface GatherAnswersOptions {
   readonly workers: readonly PeerId[]
   readonly deadlineMs: Milliseconds
+  /** If present, it decides when the wait ends, in place of `deadlineMs`. */
+  readonly adaptive?: AdaptiveDeadline | undefined
   readonly onAnswer: (worker: number, payload: Uint8Array) => void
   /**
    * Returns whether the server can stop waiting. Called after each answer, whenever a member connects or disconnects,
@@ -63,7 +66,7 @@ export interface GatherAnswersOptions {
 }
 
 export async function gatherAnswers(mesh: Mesh, tag: Tag, options: GatherAnswersOptions): Promise<void> {
-  const { workers, deadlineMs, onAnswer, isEnough, onWaiting } = options
+  const { workers, deadlineMs, adaptive, onAnswer, isEnough, onWaiting } = options
   const positions = new Map(workers.map((peer, position) => [peer, position]))
   const answered = new Set<number>()
   let connected: ReadonlySet<PeerId> = new Set(workers)
@@ -72,14 +75,18 @@ export async function gatherAnswers(mesh: Mesh, tag: Tag, options: GatherAnswers
   await withChildSignal(options.signal, async (signal) => {
     const { promise, resolve, reject } = Promise.withResolvers<void>()
     let isOver = false
+    const setAwaited = adaptive?.watch(workers, mesh.clock, signal, () => {
+      isOver = true
+      resolve()
+    })
     const check = () => {
       const silent = workers.flatMap((peer, i) => (!answered.has(i) && connected.has(peer) ? [i] : []))
-      isOver = isEnough(silent, isLate)
+      const awaited = silent.map((i) => workers[i] ?? '')
+      const hasQuorum = isEnough(silent, true)
+      if (hasQuorum) setAwaited?.(awaited).catch(reject)
+      isOver = isEnough(silent, isLate && adaptive === undefined)
       if (isOver) return resolve()
-      onWaiting?.(
-        silent.map((i) => workers[i] ?? ''),
-        isLate,
-      )
+      onWaiting?.(awaited, isLate && !hasQuorum)
     }
     const receiveAnswers = async () => {
       for await (const { from, payload } of mesh.listen(tag, { signal })) {
@@ -102,7 +109,7 @@ export async function gatherAnswers(mesh: Mesh, tag: Tag, options: GatherAnswers
       }
     }
     const waitForDeadline = async () => {
-      await mesh.clock.sleep(deadlineMs, { signal })
+      await mesh.clock.sleep(adaptive?.stallMs ?? deadlineMs, { signal })
       if (signal.aborted || isOver) return
       isLate = true
       check()

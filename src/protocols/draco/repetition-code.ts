@@ -93,14 +93,17 @@ export interface VotingOptions extends RecoveryContext {
 export class WorkerHistory {
   readonly sentWrongSum = new Set<PeerId>()
   readonly timedOut = new Set<PeerId>()
+  /** How long each worker took to answer the last request for a sum. Measured only with adaptive deadlines. */
+  readonly answerMs = new Map<PeerId, number>()
 
   /**
-   * Sorts workers by reliability.
+   * Sorts workers by reliability, and then by speed.
    * Workers that timed out come last, because asking such a worker can cost a whole deadline.
    */
   mostReliableFirst(workers: readonly PeerId[]): PeerId[] {
     const rank = (peer: PeerId) => (this.timedOut.has(peer) ? 2 : this.sentWrongSum.has(peer) ? 1 : 0)
-    return workers.toSorted((a, b) => rank(a) - rank(b))
+    const answerMs = (peer: PeerId) => this.answerMs.get(peer) ?? 0
+    return workers.toSorted((a, b) => rank(a) - rank(b) || answerMs(a) - answerMs(b))
   }
 }
 
@@ -152,12 +155,13 @@ export async function recoverByVote(
 async function countVotes(
   mesh: Mesh,
   step: Step,
-  { workers, f, deadlineMs, onProgress, signal }: VotingOptions,
+  { workers, f, deadlineMs, adaptive, onProgress, signal }: VotingOptions,
 ): Promise<readonly GroupVote[]> {
   const groups = Array.from({ length: workers.length / (2 * f + 1) }, () => new GroupVote(f))
   await gatherAnswers(mesh, voteTag(step), {
     workers,
     deadlineMs,
+    adaptive,
     onAnswer: (worker, digest) => groups[groupOf(worker, f)]?.cast(worker, toHex(digest)),
     isEnough: () => groups.every(({ winner, isHopeless }) => winner !== undefined || isHopeless),
     onWaiting: (waitingFor, stalled) =>
@@ -180,13 +184,15 @@ async function fetchSum(
   step: Step,
   digest: string,
   voters: readonly PeerId[],
-  { deadlineMs, history, dimension, onWrongSum, signal }: FetchOptions,
+  { deadlineMs, adaptive, history, dimension, onWrongSum, signal }: FetchOptions,
 ): Promise<Float32Array | undefined> {
   const tag = sumTag(step)
   let candidates = history.mostReliableFirst(voters)
   for (let timeoutMs = deadlineMs; candidates.length > 0; timeoutMs *= 2)
     for (const peer of candidates) {
+      const askedAt = mesh.clock.now()
       const payload = await askWithTimeout(mesh, peer, tag, timeoutMs, signal)
+      if (adaptive !== undefined) history.answerMs.set(peer, mesh.clock.now() - askedAt)
       if (payload === undefined) {
         history.timedOut.add(peer)
         continue

@@ -1,5 +1,6 @@
 import type { StepReport } from '../../agreement/step-report.ts'
 import type { StepTimer } from '../../agreement/step-timer.ts'
+import type { AdaptiveDeadline } from '../../mesh/adaptive-deadline.ts'
 import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
 import type { RunOptions } from '../protocol.ts'
 import type { DracoCode } from './assess.ts'
@@ -33,4 +34,6 @@ export interface RecoveryContext extends Pick<DracoOptions, 'f' | 'onProgress' |
   readonly dimension: number
   readonly timer: StepTimer
   readonly deadlineMs: Milliseconds
+  /** If present, it decides when the wait ends, in place of `deadlineMs`. */
+  readonly adaptive?: AdaptiveDeadline | undefined
 }

@@ -5,6 +5,7 @@
  * - It never waits past the deadline, because all the queried members may be silent.
  * - Requests stay open after the deadline, to tell late members from silent ones.
  */
+import type { AdaptiveDeadline } from '../../mesh/adaptive-deadline.ts'
 import type { Attendance } from '../../mesh/attendance.ts'
 import type { Codec } from '../../mesh/codec.ts'
 import type { Gathered } from '../../mesh/exchange.ts'
@@ -15,6 +16,8 @@ import { LenientAttendance } from '../lenient-attendance.ts'
 export interface PullerOptions<T> {
   readonly codec: Codec<T>
   readonly deadlineMs: Milliseconds
+  /** If present, it decides when the wait ends, in place of `deadlineMs`. */
+  readonly adaptive?: AdaptiveDeadline | undefined
   /**
    * Tracks the members that are often silent. The puller still asks them, but stops waiting for them once it has
    * `quorum` answers.
@@ -45,7 +48,7 @@ export class Puller<T> {
   async pull(tag: Tag, { from, quorum, onWaiting, requestSignal }: PullOptions): Promise<Gathered<T>> {
     const mesh = this.#mesh
     const attendance = this.#attendance
-    const { codec, deadlineMs, signal: parent } = this.#options
+    const { codec, deadlineMs, adaptive, signal: parent } = this.#options
     const values = new Map<PeerId, T>()
     const invalid = new Set<PeerId>()
     let connected: ReadonlySet<PeerId> | undefined
@@ -55,8 +58,10 @@ export class Puller<T> {
     const isWaitedFor = (peer: PeerId) =>
       values.size < quorum || (connected?.has(peer) !== false && attendance.isWaitedFor(peer))
     const { promise, resolve, reject } = Promise.withResolvers<void>()
+    let setAwaited: ((peers: readonly PeerId[]) => Promise<void>) | undefined
     const check = () => {
       const waitingFor = from.filter((peer) => isMissing(peer) && isWaitedFor(peer))
+      setAwaited?.(waitingFor).catch(reject)
       if (waitingFor.length === 0) resolve()
       else onWaiting?.(waitingFor, false)
     }
@@ -80,10 +85,11 @@ export class Puller<T> {
           check()
         }
       }
+      setAwaited = adaptive?.watch(from, mesh.clock, signal, resolve)
       const ignoreFailure = () => {}
       for (const peer of from) request(peer).catch(ignoreFailure)
       watchConnections().catch(reject)
-      mesh.clock.sleep(deadlineMs, { signal }).then(resolve, reject)
+      if (adaptive === undefined) mesh.clock.sleep(deadlineMs, { signal }).then(resolve, reject)
       await abortable(promise, signal)
     })
     isOver = true

@@ -45,9 +45,9 @@ export async function* rpel(
   options: RpelOptions,
 ): AsyncGenerator<StepReport, void, undefined> {
   const { steps, firstStep = 1, pulls, effectiveF: f, modelRule, combine, onProgress, signal } = options
-  const { deadlineMs, attendance } = requireSynchronous(options.wait)
+  const { deadlineMs, adaptive, attendance } = requireSynchronous(options.wait)
   const codec = f32(learner.dimension)
-  const puller = new Puller(mesh, { codec, deadlineMs, attendance, signal })
+  const puller = new Puller(mesh, { codec, deadlineMs, adaptive, attendance, signal })
   const stepSignals = new StepSignals(options.window ?? defaultWindow, signal)
   const timer = new StepTimer(mesh.clock)
 
