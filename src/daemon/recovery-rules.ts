@@ -312,7 +312,8 @@ export class RecoveryRules {
     // JOIN: more than f members publish nothing before the step `joint`. So fewer than n - f members can take
     // part in the current step.
     const joint = this.#vouched(this.#from)
-    if (joint > this.#at) return this.#wait(joint, 'joined')
+    if (joint > this.#at || (joint === this.#at && this.#isUnannouncedWorker()))
+      return this.#wait(joint, 'joined')
     // BEHIND: the other members no longer keep the messages of this member's step.
     if (reached > this.#at + window)
       return this.#wait(this.#nextBlock(Math.max(reached, this.#floor)), 'behind')
@@ -387,6 +388,16 @@ export class RecoveryRules {
     return (
       this.#stalledSince + Math.max(this.#patience, this.#roundMs, serversMs, isFirst ? readyTimeoutMs : 0)
     )
+  }
+
+  /**
+   * Whether this member is a worker that has entered a new block without a hello or a message. It waits for the models
+   * of the servers, while servers that skip to this block wait for its hello.
+   */
+  #isUnannouncedWorker(): boolean {
+    const servers = this.#settings.servers?.members ?? []
+    const isWorker = servers.length > 0 && !servers.includes(this.#settings.self)
+    return isWorker && this.#mode === 'LEARN' && this.from < this.#at && this.#floor < this.#at
   }
 
   /** Whether `peer` has reached this member's step, as far as this member can tell. */

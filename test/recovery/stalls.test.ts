@@ -46,3 +46,13 @@ test('under local-steps, a member that returns just before an agreement takes pa
     lost.kill()
     await swarm.until(() => staying.every(({ step }) => step > 6))
   }))
+
+test('under guanyu, training goes on if the servers give up the last step of a block, which workers have completed', () =>
+  play(async (swarm) => {
+    await swarm.gather(returningSwarms.guanyu, 'silent')
+    await swarm.until(() => swarm.at(-2).step === 7)
+    await setTimeout(40)
+    swarm.at(-2).kill()
+    swarm.at(-2).start()
+    await swarm.until(() => swarm.honest.every(({ step }) => step > 9))
+  }))
