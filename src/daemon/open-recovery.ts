@@ -159,6 +159,7 @@ function createRules({ swarm, mesh }: OpenRecoveryOptions, saved: SavedState): R
     {
       ...{ self: mesh.self, members: mesh.members.map(({ peer }) => peer), servers, f, window, deadlineMs },
       ...{ quorum, steps: training.steps },
+      hasClosingStep: protocol.catchUp !== undefined || servers.members.length > 0,
       readyTimeoutMs: startTimeoutMs(settings, mesh.members.length),
       // With `handsOver`, a member gets the newest model before it takes part, and never needs to sit out.
       saveEverySteps: protocol.handsOver ? Number.POSITIVE_INFINITY : saveEverySteps,

@@ -48,6 +48,8 @@ export interface RecoverySettings {
   readonly window: number
   /** The number of the last step. */
   readonly steps: Step
+  /** Whether members exchange the final model under the step number `steps` + 1. @default false */
+  readonly hasClosingStep?: boolean
   readonly saveEverySteps: number
   /** The deadline of an exchange. */
   readonly deadlineMs: Milliseconds
@@ -415,7 +417,10 @@ export class RecoveryRules {
     return (this.#settings.servers?.members.length ?? 0) > 0
   }
 
-  #wait(from: Step, why: WaitReason): Decision {
+  #wait(earliest: Step, why: WaitReason): Decision {
+    const { steps, hasClosingStep } = this.#settings
+    // This member would train in the step in which the others exchange the final model.
+    const from = hasClosingStep && earliest === steps + 1 ? this.#nextBlock(earliest) : earliest
     this.#mode = 'WAIT'
     this.#at = from
     this.#from.set(this.#settings.self, from)

@@ -2,7 +2,7 @@
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { returningSwarms } from '../virtual/schedule.ts'
-import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
+import { deadlineMs, simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 
 const play = (scenario: (swarm: VirtualSwarm) => Promise<void>) =>
   simulateDaemons(1, scenario, { cheapCrypto: true })
@@ -56,3 +56,20 @@ test('under guanyu, training goes on if the servers give up the last step of a b
     swarm.at(-2).start()
     await swarm.until(() => swarm.honest.every(({ step }) => step > 9))
   }))
+
+for (const name of ['local-steps', 'local-steps-every'] as const)
+  test(`under ${name}, all finish if the closing agreement needs a member that restarted in the last block`, () =>
+    play(async (swarm) => {
+      const settings = { ...returningSwarms[name], synchrony: { deadlineMs }, training: { steps: 4 } }
+      const staying = (await swarm.gather(settings)).slice(0, 3)
+      const [returning, lost] = [swarm.at(0), swarm.at(3)]
+      for (const machine of staying) machine.gradientMs = 1_000
+      await swarm.until(() => returning.step === 3)
+      await setTimeout(100)
+      returning.kill()
+      returning.start()
+      await swarm.until(() => lost.step === 4)
+      await setTimeout(100)
+      lost.kill()
+      await swarm.finish(staying)
+    }))

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { setTimeout } from 'node:timers/promises'
 import type { SwarmInput } from '../../src/daemon/swarm-schema.ts'
+import { playEnding } from './ending.ts'
 import type { Machine } from './machine.ts'
 import { simulateDaemons, type VirtualSwarm } from './swarm.ts'
 import type { SystemOptions } from './system.ts'
@@ -81,12 +82,15 @@ const steps = 120
 /** No failure begins or lasts beyond this step, because nobody can return to a run that has ended. */
 const lastStormyStep = 56
 
-/** Plays one schedule. Returns how often each failure happened, and rejects if an invariant is violated. */
+/**
+ * Plays one schedule; every third seed plays `ending.ts`. Returns how often each failure happened, and rejects if an
+ * invariant is violated.
+ */
 export async function playSchedule(seed: number, name: SwarmName, options?: SystemOptions) {
   const counts: Record<string, number> = {}
   let fingerprint = 0
   const scenario = async (swarm: VirtualSwarm) => {
-    await play(swarm, name, (kind, machine) => {
+    await play(swarm, name, seed % 3 === 0, (kind, machine) => {
       swarm.note(`${kind}: ${machine.name}`)
       counts[kind] = (counts[kind] ?? 0) + 1
     })
@@ -97,13 +101,22 @@ export async function playSchedule(seed: number, name: SwarmName, options?: Syst
   return { counts, fingerprint }
 }
 
-async function play(swarm: VirtualSwarm, name: SwarmName, count: (kind: string, machine: Machine) => void) {
+async function play(
+  swarm: VirtualSwarm,
+  name: SwarmName,
+  isEnding: boolean,
+  count: (kind: string, machine: Machine) => void,
+) {
   const { random, clock } = swarm
   const pick = <T>(list: readonly T[]) => list[random.below(list.length)] as T
   const settings: SwarmInput = returningSwarms[name]
   // Workers of DRACO must compute identical gradients.
   if (name === 'draco') swarm.noise = 0
   const attack = settings.f === 0 ? undefined : pick([undefined, 'silent', 'sign-flip', 'garbage'])
+  if (isEnding) {
+    await playEnding(swarm, settings, attack)
+    return count('endings', swarm.at(0))
+  }
   let members = await swarm.gather({ ...settings, training: { steps }, saveEverySteps: 5 }, attack)
   if (attack !== undefined) count('attackers', swarm.at(-1))
   const honest = () => members.filter((machine) => machine.attack === undefined)
