@@ -73,6 +73,8 @@ export async function witnessedExchange<T>(
       ],
       signal,
     )
+    // Without a quorum no value ever arrives. Recovery must still know that this member waits.
+    onWaiting?.(missing(), false)
     for await (const event of events) {
       if ('error' in event) throw event.error
       if ('report' in event) {

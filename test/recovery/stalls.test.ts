@@ -73,3 +73,13 @@ for (const name of ['local-steps', 'local-steps-every'] as const)
       lost.kill()
       await swarm.finish(staying)
     }))
+
+test('under reliable broadcast, members leave a step in which no broadcast can end', () =>
+  play(async (swarm) => {
+    const machines = await swarm.gather(returningSwarms['learn-reliable'])
+    for (const machine of machines) machine.gradientMs = 1_000
+    await swarm.until(() => machines.every(({ life }) => life.gradients.length === 2))
+    for (const machine of machines.slice(2)) machine.kill()
+    swarm.at(2).start()
+    await swarm.learnTogether(machines.slice(0, 3))
+  }))
