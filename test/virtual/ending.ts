@@ -38,5 +38,9 @@ export async function playEnding(
   }
   const isLosing = settings.f !== 0 && attack === undefined
   const [isInTime] = await Promise.all([restart(), isLosing && lose(swarm.at(-1))])
-  await swarm.finish(staying.filter((machine) => isInTime || machine !== victim))
+  // Also not covered (docs/RECOVERY.md): the victim's own message may be one of only n - f in the last exchange.
+  const overhears = /^(learn|monna|local-steps)/.test(`${settings.agreement?.protocol}`)
+  const lacksOwn =
+    overhears && victim.lives[0]?.signed.some(({ step, phase }) => phase === 'model' && step >= steps)
+  await swarm.finish(staying.filter((machine) => (isInTime && !lacksOwn) || machine !== victim))
 }
