@@ -4,7 +4,7 @@ import { setTimeout } from 'node:timers/promises'
 import type { SwarmInput } from '../../src/daemon/swarm-schema.ts'
 import { playEnding } from './ending.ts'
 import type { Machine } from './machine.ts'
-import { simulateDaemons, type VirtualSwarm } from './swarm.ts'
+import { deadlineMs, simulateDaemons, type VirtualSwarm } from './swarm.ts'
 import type { SystemOptions } from './system.ts'
 
 const swarmOf = (protocol: string, n: number, f: number, rule = 'trmean'): SwarmInput => ({
@@ -90,7 +90,7 @@ export async function playSchedule(seed: number, name: SwarmName, options?: Syst
   const counts: Record<string, number> = {}
   let fingerprint = 0
   const scenario = async (swarm: VirtualSwarm) => {
-    await play(swarm, name, seed % 3 === 0, (kind, machine) => {
+    await play(swarm, name, seed, (kind, machine) => {
       swarm.note(`${kind}: ${machine.name}`)
       counts[kind] = (counts[kind] ?? 0) + 1
     })
@@ -104,16 +104,20 @@ export async function playSchedule(seed: number, name: SwarmName, options?: Syst
 async function play(
   swarm: VirtualSwarm,
   name: SwarmName,
-  isEnding: boolean,
+  seed: number,
   count: (kind: string, machine: Machine) => void,
 ) {
   const { random, clock } = swarm
   const pick = <T>(list: readonly T[]) => list[random.below(list.length)] as T
-  const settings: SwarmInput = returningSwarms[name]
+  const base: SwarmInput = returningSwarms[name]
+  const settings: SwarmInput = {
+    ...base,
+    synchrony: { ...base.synchrony, deadlineMs: seed % 2 === 0 ? deadlineMs : 'auto' },
+  }
   // Workers of DRACO must compute identical gradients.
   if (name === 'draco') swarm.noise = 0
   const attack = settings.f === 0 ? undefined : pick([undefined, 'silent', 'sign-flip', 'garbage'])
-  if (isEnding) {
+  if (seed % 3 === 0) {
     await playEnding(swarm, settings, attack)
     return count('endings', swarm.at(0))
   }
