@@ -1,5 +1,12 @@
 /** Reads Parquet files, one row group after the other, because Parquet encodes each row group as a whole. */
-import { type ColumnData, parquetMetadataAsync, parquetRead, parquetSchema } from 'hyparquet'
+import {
+  type ColumnData,
+  parquetMetadataAsync,
+  parquetRead,
+  parquetSchema,
+  type RowGroup,
+  type SchemaTree,
+} from 'hyparquet'
 import { compressors } from 'hyparquet-compressors'
 import type { ByteSource } from './byte-source.ts'
 import { dataError, reasonOf } from './errors.ts'
@@ -23,6 +30,8 @@ export async function openParquet(source: ByteSource): Promise<TableReader> {
   }
   const metadata = await parquetMetadataAsync(buffer).catch(refuse)
   const schema = await Promise.resolve(metadata).then(parquetSchema).catch(refuse)
+  if (!metadata.row_groups.every((group) => matchesSchema(group, schema)))
+    refuse(new Error('a row group does not have each column of the schema exactly once'))
 
   /** Reads the rows `rowStart` to `rowEnd - 1`. Returns a list of decoded chunks for each column. */
   const readGroup = async (columns: readonly string[], rowStart: number, rowEnd: number) => {
@@ -48,6 +57,17 @@ export async function openParquet(source: ByteSource): Promise<TableReader> {
     },
     close: () => source.close(),
   }
+}
+
+/** An error in a column that does not match would end the process: docs/upstream/hyparquet-unhandled.md. */
+function matchesSchema({ columns }: RowGroup, schema: SchemaTree): boolean {
+  const leavesOf = ({ children, path }: SchemaTree): string[] =>
+    children.length === 0 ? [JSON.stringify(path)] : children.flatMap(leavesOf)
+  const unseen = new Set(schema.children.flatMap(leavesOf))
+  return (
+    columns.every((column) => unseen.delete(JSON.stringify(column.meta_data?.path_in_schema))) &&
+    unseen.size === 0
+  )
 }
 
 function rowsOf(columns: readonly (readonly ColumnData[])[], start: number, end: number): Cell[][] {
