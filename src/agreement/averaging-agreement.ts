@@ -53,8 +53,8 @@ export interface AgreementOptions {
   readonly timer?: StepTimer
   readonly onProgress?: OnProgress
   /**
-   * Stops the background work that outlasts `averagingAgreement` under the wait policy `reliable`. This peer keeps
-   * confirming the others' broadcasts, so that slower peers can finish.
+   * Under the wait policy `reliable`, this peer keeps confirming the others' broadcasts after it has its own result, so
+   * that slower peers can finish. This signal stops that help.
    * @default signal
    */
   readonly helpSignal?: AbortSignal
@@ -64,7 +64,7 @@ export interface AgreementOptions {
 /**
  * Brings this peer's vector closer to those of the other members. Returns a report, with the new vector in `after`.
  *
- * @param vector this peer's own vector, [d]
+ * @param vector this peer's own gradient or model
  * @throws AGREEMENT_DIVERGED if `vector` or a result of the rule is not finite
  */
 export async function averagingAgreement(
@@ -145,10 +145,9 @@ function exchangeVectors(
 }
 
 /**
- * Returns how many honest members may have been late in an exchange, and the trimmed mean's contraction factor for that
- * number (contraction.ts).
- *
- * Every member that sent nothing counts as honest and late. Under reliable broadcast, nobody counts as late.
+ * Reports how well an exchange went:
+ * - `late`: how many honest members may have been late. Counts all that sent nothing, but is 0 under reliable broadcast
+ * - `factor`: the largest fraction of the honest vectors' spread that the trimmed mean would leave (contraction.ts)
  */
 function assessExchange(
   n: number,

@@ -12,7 +12,7 @@ import type { AgreementReport } from './step-report.ts'
 export interface CombineOptions {
   readonly rule: AgreementRule
   readonly f: number
-  /** This peer's own vector, [d]. Iterative rules start from it. */
+  /** This peer's own vector. Iterative rules start from it. */
   readonly own: Float32Array
   readonly combine?: Combine | undefined
 }

@@ -56,8 +56,8 @@ export function trimmedMeanFactor(n: number, f: number, u: number): number {
 }
 
 /**
- * Returns the proven contraction of `rule`, or undefined if nothing is proven. Nothing is proven for a user's own rule,
- * even if it has the name of a built-in rule.
+ * Returns how fast a rule provably brings the honest vectors together, or undefined if nothing is proven. Nothing is
+ * proven for a user's own rule, even if it has the name of a built-in rule.
  */
 export function provenContraction(
   { text, isOwn = false }: Pick<AgreementRule, 'text' | 'isOwn'>,

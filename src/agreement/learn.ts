@@ -9,7 +9,8 @@
  *   the models stay.
  * How, at each step t:
  *   1. compute the gradient g of one batch at the model theta
- *   2. agree on gradients: exchange and aggregate them, in as many rounds as the profile says. The result is gamma
+ *   2. agree on gradients: exchange and aggregate them, in as many rounds as the setting `profile` selects. The
+ *      result is gamma
  *   3. take the step with the learning rate eta(t): theta = theta - eta(t) gamma
  *   4. agree on models in the same way. The result is the new theta
  * Why agree on models too: members receive different vectors, so after step 2 their gradients are close but not equal.
@@ -45,13 +46,13 @@ export interface LearnOptions extends Pick<FaultModel, 'f' | 'late'>, ProfileOpt
   readonly window?: number | undefined
   readonly onProgress?: OnProgress
   /**
-   * Ends learning. Under the policy `reliable`, slower peers still need this peer's broadcast votes after its last
-   * step. So abort only when they have finished too.
+   * Ends learning. Under the wait policy `reliable`, abort only after the slower peers have finished too: they still
+   * need this peer to confirm their broadcasts.
    */
   readonly signal: AbortSignal
 }
 
-/** Yields a report after every step. The learner then holds the agreed model. */
+/** Runs LEARN at this peer. After every step, loads the agreed model into `learner` and yields a report. */
 export async function* learn(
   mesh: Mesh,
   learner: Learner,

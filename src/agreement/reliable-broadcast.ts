@@ -125,7 +125,7 @@ export type Vote = 'echo' | 'ready'
 export interface Thresholds {
   /** A member sends READY once it has this many ECHO votes for one digest. */
   readonly echoes: number
-  /** A member also sends READY once it has this many READY votes for one digest. */
+  /** A member sends READY once it has this many READY votes for one digest, even without enough ECHO votes. */
   readonly amplify: number
   /** A member delivers the payload once it has this many READY votes for one digest. */
   readonly decide: number

@@ -14,7 +14,7 @@ export type AgreementRule = ReadyRule &
 /** Runs a rule. */
 export interface Combine {
   (rule: AgreementRule, ...call: Parameters<AggregateFunction>): Float32Array | Promise<Float32Array>
-  /** Runs a rule on vectors that may be stored in files. If absent, the function `combineStored` is used. */
+  /** Runs a rule on vectors that may be stored in files. @default the function `combineStored` */
   stored?(
     rule: AgreementRule,
     vectors: readonly Vector[],

@@ -28,7 +28,7 @@ export interface AgreementReport {
   readonly received: readonly PeerId[]
   /** Members without a valid vector in the last exchange, sorted. */
   readonly missing: readonly PeerId[]
-  /** This peer's vector before the agreement, [d]. Read-only, like `after`. */
+  /** This peer's vector before the agreement, with one value for each parameter. Read-only, like `after`. */
   readonly before: Float32Array
   readonly after: Float32Array
   /** The vector that the rule returned. Most protocols omit it, because it equals `after`. */

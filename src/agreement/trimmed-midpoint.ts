@@ -14,8 +14,8 @@ const bound = atLeast(2, 1)
 const text = 'midpoint'
 
 /**
- * In each coordinate, drops the f smallest and the f largest values, and returns (min + max) / 2 of the rest. Takes O(n
- * d f) time for n vectors of length d. Throws the same errors as other rules, such as GAR_TOO_FEW_VECTORS.
+ * In each coordinate, drops the f smallest and the f largest values, and returns (min + max) / 2 of the rest. Takes
+ * O(n d f) time for n vectors of length d. Throws the same errors as other rules, such as GAR_TOO_FEW_VECTORS.
  */
 export const trimmedMidpoint: ReadyRule = {
   text,

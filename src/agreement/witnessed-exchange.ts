@@ -28,7 +28,10 @@ import { type Delivered, reliableBroadcast } from './reliable-broadcast.ts'
 export interface WitnessedOptions<T> {
   readonly codec: Codec<T>
   readonly f: number
-  /** Reports the missing members. `stalled` is always false, because this exchange has no deadline. */
+  /**
+   * Called with the members whose values have not arrived yet. The second argument, `stalled`, is always false, because
+   * this exchange has no deadline.
+   */
   readonly onWaiting?: ExchangeOptions<T>['onWaiting']
   /**
    * Stops the background work that outlasts the exchange: this member keeps confirming the others' broadcasts, so that

@@ -38,7 +38,7 @@ export interface AttackContext {
   aggregateOf(phase: string): Aggregate
 }
 
-/** The part of the context that the attacks in sending-attacks.ts need. */
+/** Tells an attack which messages it may withhold, delay or replace. */
 export type AttackedTags = Pick<AttackContext, 'isAttacked'>
 
 /** Returns the position of `peer` among the colluders, which are sorted by peer id. The first position is 0. */

@@ -1,4 +1,4 @@
-/** Types and helpers for defining the entries of the table of built-in attacks, one helper for each kind of attack. */
+/** Types and helpers for defining the built-in attacks (attack-table.ts). Each kind of attack has its own helper. */
 import type { Mesh } from '../mesh/mesh.ts'
 import type { ParameterSet, ParameterValues } from '../util/parameter.ts'
 import type { IdleReason } from './attack-conditions.ts'
@@ -51,8 +51,8 @@ type ForgingRow = <P extends ParameterSet>(
 ) => AttackRow
 
 /**
- * Creates a table entry for an attack in which all attackers send the same vector. That vector depends only on the
- * honest vectors.
+ * Defines a built-in attack in which all attackers send the same vector. That vector depends only on the honest
+ * vectors.
  */
 export const commonVector: ForgingRow = (...row) => forging(true, ...row)
 

@@ -1,6 +1,6 @@
 /**
- * Errors about attacks: an attack's text is invalid, the attack would have no effect, or its script fails to load or
- * run.
+ * Errors about attacks: a specification such as `alie:tau=1.5` is invalid, the attack would have no effect, or its
+ * script fails to load or run.
  */
 import { createErrorFactory, printable, type Sentences } from '../util/coded-error.ts'
 

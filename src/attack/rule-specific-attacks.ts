@@ -39,8 +39,8 @@ export function signNoise(scale: number): VectorAttack {
 }
 
 /**
- * `antiClustering` keeps the angle between neighbouring forged vectors this far below the smallest angle between honest
- * vectors. In radians; the value is from the Blades library.
+ * A safety margin for `antiClustering`, in radians. The attack spaces its forged vectors by the smallest angle between
+ * honest vectors, minus this margin. The value is from the Blades library.
  */
 const angleMargin = 0.1
 /** A tiny addition to `angleMargin`, in radians, as in the Blades library. */

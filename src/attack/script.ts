@@ -1,6 +1,6 @@
 /**
- * Adversaries as scripts: one async function that controls attackers. In a simulated swarm the script controls all
- * attackers, in a daemon only this daemon.
+ * Adversaries as scripts: one async function that controls attackers. In the simulator, the script controls all
+ * attackers. In a real swarm, it controls only the peer that runs it.
  *
  * A script can:
  * - receive everything that honest members publish to all: at once in the simulator, on arrival in a daemon;
@@ -11,8 +11,8 @@
  * - take an attacker off the network, and bring it back.
  *
  * A script cannot send in another member's name, change or delay messages between honest members, read messages that
- * are not for all, or stop the clock. It has only handles of its own attackers, a clock, and copies of received
- * messages. Other members get copies of the messages that it sends.
+ * are not for all, or stop the clock. It acts only through its own attackers. All messages that it sends or receives
+ * are copies, so it cannot change the memory of other members.
  */
 
 import type { Clock, Mesh, PeerId, Tag, TagPattern } from '../mesh/mesh.ts'
@@ -47,7 +47,7 @@ export interface AdversaryWorld {
  */
 export type ScriptClock = Pick<Clock, 'now' | 'sleep'>
 
-/** The handle of one attacker. */
+/** Lets a script act as one attacker: send messages, leave the network, and join it again. */
 export interface Attacker {
   readonly self: PeerId
   /**
@@ -272,8 +272,8 @@ async function* onlyHonest(
 }
 
 /**
- * Returns the messages of honest members under `tag` that arrive within `rushMs`, in the order of the roster. Returns
- * earlier once all have arrived.
+ * Waits until every honest member has published its message under `tag`, but no longer than `rushMs`. Returns the
+ * messages that arrived, in roster order.
  */
 export async function overhearAll(
   world: AdversaryWorld,

@@ -90,8 +90,8 @@ const searches = {
 }
 
 /**
- * Returns from + factor * direction, with the most harmful factor that the search finds. All attackers send this
- * vector.
+ * Searches along a ray for the most harmful vector, assuming that all attackers send the same vector. The candidates
+ * are `from + factor * direction`. `rayOf` computes `from` and `direction`, given the honest mean.
  */
 function worstOnRay(
   { honest, attackers, aggregate }: AttackView,

@@ -90,8 +90,8 @@ export function replayingMesh(mesh: Mesh, age: number, { isAttacked }: AttackedT
 }
 
 /**
- * Returns a mesh that sends each message normally, and then resends its counterpart from at least `age` steps ago, with
- * the old tag. Honest members drop the outdated message.
+ * Returns a mesh that follows each message with an outdated one, at least `age` steps old. For example, with `age` 6 it
+ * sends the gradient of step 10, and then that of step 4 under its old tag. Honest members drop the outdated message.
  *
  * @param age must exceed the window, because a mesh refuses to send the same tag twice within its window
  */

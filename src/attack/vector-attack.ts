@@ -4,11 +4,11 @@ import type { Random } from '../util/prng.ts'
 /** The information available to an attacker when it forges a vector. Attacks must not modify it. */
 export interface AttackView {
   /**
-   * The honest vectors that the attacker has received in this round, sorted by peer id, each [d]. If no vector
-   * has arrived, the list contains only `own`.
+   * The honest vectors that the attacker has received in this round, sorted by peer id. If no vector has arrived, the
+   * list contains only `own`.
    */
   readonly honest: readonly Float32Array[]
-  /** The vector that the attacker would send if it were honest: [d]. */
+  /** The vector that the attacker would send if it were honest. */
   readonly own: Float32Array
   /**
    * The vectors that the attackers would send if they were honest. Contains `own`, and those of fellow attackers if
@@ -29,9 +29,7 @@ export interface AttackView {
 
 export type Vector = Float32Array | Float64Array
 
-/**
- * A rule as attacks call it: takes n vectors, [n][d], and returns the aggregate, [d]. Forged vectors may be float64.
- */
+/** A rule as attacks call it: combines vectors of equal length into one. Forged vectors may be float64. */
 export type Aggregate = (vectors: readonly Vector[]) => ArrayLike<number>
 
 /** Turns a rule on float32 vectors into an `Aggregate`. It rounds forged vectors first, as sending them would. */
@@ -40,8 +38,8 @@ export function roundingAggregate(rule: (vectors: readonly Float32Array[]) => Fl
 }
 
 /**
- * Returns the vector that an attacker sends instead of its own: [d]. The result depends only on `view`, except for
- * attacks that learn from round to round and keep state in their closure.
+ * Returns the vector that an attacker sends instead of its own. The result depends only on `view`, except for attacks
+ * that learn from round to round and keep state in their closure.
  */
 export type VectorAttack = (view: AttackView) => Float32Array
 

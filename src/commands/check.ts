@@ -74,7 +74,7 @@ interface PhaseReport {
   readonly of: string | null
   /** Where to find the proof of `factor`; null if nothing is proven. */
   readonly source: string | null
-  /** The number of rounds of the agreement in the first and in the last step. */
+  /** How many exchanges this phase needs in the first training step, and how many in the last. */
   readonly rounds: { readonly first: number; readonly last: number }
   readonly standing: PhaseGuarantee['standing']
   readonly sentence: string

@@ -127,7 +127,7 @@ export function describeReach(addresses: readonly ReachableAddress[], say: Say):
   else say('warning', 'only from this machine. Listen on another address with --listen.')
 }
 
-/** The number of model-sized vectors that the memory estimate assumes if received vectors are stored on disk. */
+/** The memory estimate normally adds one vector per member. If received vectors go to disk, it adds this many. */
 const ownCopies = 10
 
 /** @throws DAEMON_TOO_LITTLE_MEMORY */

@@ -42,7 +42,7 @@ export async function rememberFlags(data: string, flags: RememberedFlags): Promi
 }
 
 /**
- * Fills in the options that `given` lacks with those that the last start saved in the state directory `data`.
+ * Reads the options of the last start from the state directory `data`, and uses them as defaults for `given`.
  *
  * @throws COMMAND_BAD_OPTION if the saved options are damaged. Falling back to the defaults could open a port that the
  *   operator kept closed

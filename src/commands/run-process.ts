@@ -6,17 +6,17 @@ import { type ArmResult, runArm } from '../lab/run-arm.ts'
 import { selectRuns } from '../lab/runs.ts'
 import { readScenarioFile } from '../lab/scenario-file.ts'
 
-/** A run that the parent requests: one arm with one seed. */
+/** Asks a child process of `medoid simulate` to run one arm with one seed. */
 export interface RunRequest {
   /** The scenario file. */
   readonly path: string
   readonly arm: number
   readonly seed: number
-  /** The file for the trace, if one is requested. */
+  /** The file to which the log of all message deliveries is written. If absent, no log is written. */
   readonly trace?: string | undefined
 }
 
-/** A message to the parent: progress, and at the end of a run its result or its error. */
+/** A child process's message to `medoid simulate`: the progress of a run, its result, or its error. */
 export type RunReply =
   | { readonly kind: 'step'; readonly step: number }
   | { readonly kind: 'point'; readonly point: CurvePoint }

@@ -40,7 +40,7 @@ export interface SimulateFlags extends RunSelection {
   readonly trace?: string
   /** A part of the runs, such as `3/20`: every 20th run, starting with the third. */
   readonly shard?: string
-  /** Whether to record the sweep and serve its page. @default false */
+  /** Whether to record the runs and serve a web page that shows them. @default false */
   readonly page?: boolean
 }
 

@@ -124,9 +124,9 @@ export async function sweepFiles(scenario: Scenario, results: readonly RunResult
 }
 
 /**
- * Sorts the results in the journal in the order of the scenario's runs, and returns them. Results that do not belong to
- * the scenario go to the end. The caller must hold the directory's lock, because lines that another process adds
- * meanwhile may be lost.
+ * Sorts `runs.jsonl` so that its results have the same order as the scenario's runs. Returns the results. Results that
+ * do not belong to the scenario go to the end. The caller must hold the directory's lock, because lines that another
+ * process adds meanwhile may be lost.
  */
 export async function sortJournal(
   directory: string,

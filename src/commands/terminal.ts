@@ -35,7 +35,7 @@ export class Screen {
     this.#draw()
   }
 
-  /** Makes the lines that `show` displayed last permanent. Later output goes below them. */
+  /** Keeps the temporary lines from the last `show` on the screen. Later output goes below them. */
   settle(): void {
     this.#live = []
   }

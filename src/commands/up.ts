@@ -39,7 +39,7 @@ export interface UpFlags extends OriginFlags, NetworkFlags {
   readonly trainerTimeout?: number
   /** The number of threads that compute the rules. @default a thread for each processor */
   readonly threads?: number
-  /** The kernels that compute the rules. @default the fastest kernels that work here */
+  /** The implementation of the rules' arithmetic: `simd` or `reference`. @default the fastest that works here */
   readonly kernels?: Kernels['name']
   readonly stream?: boolean
   readonly attack?: string

@@ -32,7 +32,7 @@ const phase = 'data'
 const meetingTag: Tag = { step: 0, phase, kind: 'word', round: 0 }
 
 export interface MeetingOptions {
-  /** How many members may be attackers, counted over all roles. */
+  /** How many members may be attackers, including servers. */
   readonly f: number
   readonly timeoutMs: Milliseconds
   readonly onWaiting: (missing: readonly PeerId[]) => void
@@ -75,7 +75,7 @@ export interface DataAgreementOptions {
   readonly trainers: readonly PeerId[]
   readonly f: number
   readonly deadlineMs: Milliseconds
-  /** Called with the members whose summary is missing, whenever this list changes. */
+  /** Called with the members whose data summary has not arrived yet, whenever this list changes. */
   readonly onWaiting?: ((missing: readonly PeerId[]) => void) | undefined
   readonly signal: AbortSignal
 }
@@ -117,7 +117,7 @@ export function describeDataAgreement(members: readonly PeerId[], f: number): De
   return (tag) => (formatTag(tag) === formatTag(meetingTag) ? meeting : describeSummaries(tag))
 }
 
-/** Returns an upper bound on an honest member's traffic during the data agreement, if n members have data. */
+/** Returns the most that an honest member publishes for `meetForData` and `agreeOnData`, if n members have data. */
 export function dataAgreementTraffic(n: number, f: number): Traffic {
   const views = 2 * f + 3
   return { messages: views + 3, bytes: maxSummaryBytes + views * n * sha256Bytes + sha256Bytes + 1 }

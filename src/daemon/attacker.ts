@@ -19,7 +19,7 @@ import type { Cleanup } from '../util/cleanup.ts'
 import type { ResolvedSwarm } from './resolve-swarm.ts'
 
 export interface AttackChoice {
-  /** A result of `parseAttack`, `ownAttack` or `ownAdversary`. */
+  /** The attack to carry out: built in (`parseAttack`), or written by the user (`ownAttack`, `ownAdversary`). */
   readonly kind: Attack
   /** The other attackers that cooperate with this peer. */
   readonly colluders: readonly PeerId[]

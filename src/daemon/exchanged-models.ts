@@ -12,8 +12,8 @@ export interface ExchangedModelsOptions {
   /** Returns the tag under which members exchange the models of `step`. */
   readonly models: (step: Step) => Tag
   /**
-   * The protocol's own way to bring a returning member up to date. Local steps have one. Undefined for protocols whose
-   * members exchange models in every step.
+   * The protocol's own way to bring a returning member up to date, as in the local-steps protocol. Undefined for
+   * protocols whose members exchange models in every step.
    */
   readonly catchUp: CatchUp | undefined
   /** The number of the last step, as the settings say. */
@@ -84,7 +84,7 @@ export class ExchangedModels implements ModelSource {
   }
 
   /**
-   * Returns how many members' messages show that the swarm has completed a step:
+   * Returns how many members must have sent their message before a step counts as complete:
    * - if the messages are models: `quorum`;
    * - if they are updates of local steps: 2f + 1, capped at `quorum`. That protocol can go on with 2f + 1 members.
    */

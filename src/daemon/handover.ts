@@ -14,14 +14,14 @@ import type { StepModel } from './model-source.ts'
 import { dataFactsPath, firstModelPath } from './state-directory.ts'
 import type { SwarmSettings } from './swarm-schema.ts'
 
-/** The size of the header of the file `latest-model`. The header is the step number, as a little-endian u32. */
+/** A model that is handed to another member starts with its step number: a little-endian u32 of this many bytes. */
 const stepBytes = 4
 
-/** The size of the file `latest-model`. */
+/** The number of bytes needed to send a model: its step number, and `dimension` float32 parameters. */
 export const modelBytes = (dimension: number): number =>
   stepBytes + dimension * Float32Array.BYTES_PER_ELEMENT
 
-/** Reads the file `latest-model`. Returns undefined if it is invalid. */
+/** Decodes a model from another member: its step number, then its parameters. Undefined if `bytes` are invalid. */
 export function decodeModel(bytes: Uint8Array, dimension: number): StepModel | undefined {
   const decoded = f32(dimension).decode(bytes.subarray(stepBytes))
   if ('fault' in decoded) return undefined
@@ -50,8 +50,8 @@ export function startTimeoutMs(
 }
 
 /**
- * Returns a function that reads the files that this member hands over to others. `data` is this member's state
- * directory.
+ * Returns a reader for the files that other members can request: the initial model, the agreed facts about the data,
+ * and the latest model. `data` is this member's state directory.
  */
 export function handoverFiles(data: string, latest: () => StepModel | undefined): ReadFile {
   return (name, start) => {

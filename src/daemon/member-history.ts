@@ -22,7 +22,7 @@ export class MemberHistories {
   /** Whether a member is connected. A member has an entry from its first connection on. */
   readonly #isPresent = new Map<PeerId, boolean>()
 
-  /** Records a step: the influence of each vector that arrived, and the members whose vectors did not. */
+  /** Records for one step whether each member's vector was counted by the rule, ignored by it, or missing. */
   addStep(influences: ReadonlyMap<PeerId, Influence>, missing: readonly PeerId[]): void {
     for (const [peer, { distance, weight }] of influences) {
       const isIgnored = weight === undefined ? distance > farDistance : weight < smallShare / influences.size

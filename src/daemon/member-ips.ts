@@ -14,10 +14,11 @@ import { readMemberIps, writeMemberIps } from './state-directory.ts'
 const saveIntervalMs = 5_000
 
 /**
- * Loads the members' saved IP addresses into `work`, and from then on saves changes periodically. Returns a function
- * that saves once more and stops.
+ * Restores the members' saved IP addresses, and from then on saves changes periodically. Returns a function that saves
+ * once more and stops.
  *
  * @param data the state directory
+ * @param work the rate limiter, which needs the addresses to tell members from strangers
  */
 export async function keepMemberIps(data: string, work: WorkBudget): Promise<() => Promise<void>> {
   const stored = await readMemberIps(data)

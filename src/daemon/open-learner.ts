@@ -1,6 +1,6 @@
 /**
- * Opens the learner of one member: the caller's own learner, or a learner that trains the swarm's model on the
- * member's share of the data.
+ * Sets up a member's learner, the object that holds the model and computes gradients. The caller may supply its own.
+ * Otherwise medoid starts a learner that trains the swarm's model on this member's data.
  */
 import type { Attack } from '../attack/parse-attack.ts'
 import { type DataSettings, mnistSettings } from '../data/data-settings.ts'
@@ -48,7 +48,7 @@ export interface OpenLearnerOptions {
 
 /** A model that members received as an ONNX file, and the data for training it. */
 export interface FileModel {
-  /** The path of the file in this member's state directory. */
+  /** The path of the ONNX file, which is in this member's state directory. */
   readonly path: string
   /** The path of this member's own data. */
   readonly source: string
@@ -161,10 +161,10 @@ export function trainingOptions({ settings }: ResolvedSwarm): Omit<LearnerOption
 }
 
 /**
- * Returns the backend that the protocol needs. In some protocols, members compare gradients that several of
- * them compute from the same data. These protocols need `wasm`, which computes the same bits on every machine.
+ * Returns the backend to use, normally `choice`. In some protocols, several members compute the same gradient and the
+ * results must match exactly. These protocols get `wasm`, which computes the same bits on every machine.
  *
- * @throws DAEMON_WRONG_BACKEND if the caller chose another backend
+ * @throws DAEMON_WRONG_BACKEND if `wasm` is needed, but the caller chose another backend
  */
 export function requiredBackend({ protocol }: ResolvedSwarm, choice: BackendChoice): BackendChoice {
   if (protocol.data === 'own') return choice

@@ -12,13 +12,13 @@ import type { CompleteOptions } from './options.ts'
 import { keyPath, makeStateDirectory, readMembership, takeLock } from './state-directory.ts'
 import { FaultCounter, type PeerFault } from './throttled-warnings.ts'
 
-/** The values that all parts of a run share. */
+/** The resources that a peer uses from start to shutdown, such as its state directory, key, log and libp2p host. */
 export interface PeerContext {
   readonly options: CompleteOptions
   /** The absolute path of the state directory. */
   readonly data: string
   readonly identity: Identity
-  /** The path of the control socket. */
+  /** The path of the local socket through which commands such as `medoid status` reach this peer. */
   readonly socket: string
   readonly log: Log
   /** What other peers did wrong. */

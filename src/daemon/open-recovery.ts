@@ -24,7 +24,7 @@ import { floorUnder, mergeReservations } from './reservation.ts'
 import { checkpointPath, type Membership, readFloor, writeFloor, writeMembership } from './state-directory.ts'
 import type { StatusTracker } from './status-tracker.ts'
 
-/** The parts that a peer needs to return to its run after an interruption. */
+/** Lets a peer save its progress while it trains, and rejoin the run after an interruption. */
 export interface Recovery {
   /**
    * The mesh to train on. Before publishing in a step, it records on disk that the step is used. This keeps the peer
@@ -40,8 +40,8 @@ export interface Recovery {
    */
   readonly result: StepModel | undefined
   /**
-   * The model with which all members started the run, [d]. Set only if the protocol itself brings a returning member up
-   * to date (`Protocol.catchUp`), as local steps do.
+   * The model parameters with which all members started the run. Set only if the protocol itself brings a returning
+   * member up to date (`Protocol.catchUp`), as local steps do.
    */
   readonly firstModel: Float32Array | undefined
   /** The step after which the loaded model was saved; 0 for the initial model. */
@@ -55,8 +55,8 @@ export interface Recovery {
 /** The state that a running peer carries over from one roster to the next. */
 export interface KeptState {
   /**
-   * The model with which all members started the run, [d]. Set only if the protocol itself brings a returning member up
-   * to date (`Protocol.catchUp`), as local steps do.
+   * The model parameters with which all members started the run. Set only if the protocol itself brings a returning
+   * member up to date (`Protocol.catchUp`), as local steps do.
    */
   firstModel?: Float32Array
   /** The model after the last complete step. */

@@ -17,8 +17,9 @@ export interface DaemonOptions {
   /** Where the peer gets the description of its swarm. */
   readonly origin: Origin
   /**
-   * Your own learner, with your own model and data. Its `dimension` must equal the setting `model` of the
-   * swarm. The daemon applies `training.momentum` for you. It does not close the learner at the end of the run.
+   * Your own learner, with your own model and data. In the swarm file, set `model` to the number of parameters
+   * (`learner.dimension`). The daemon applies `training.momentum` for you. It does not close the learner at the end of
+   * the run.
    * @default a learner that trains the swarm's model on `dataset`, in a thread
    */
   readonly learner?: Learner | undefined

@@ -90,8 +90,9 @@ export async function checkOwnData(
 }
 
 /**
- * Checks that this peer has enough training samples for one batch. Skips text data, which has no fixed number of
- * samples, and protocols with servers, because a server needs no samples.
+ * Checks that this peer has enough training samples for one batch. The check is skipped:
+ * - for text, which has no fixed number of samples
+ * - in protocols with servers, because a server needs no samples
  *
  * @throws DAEMON_UNFIT_DATA
  */

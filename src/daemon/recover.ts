@@ -25,7 +25,7 @@ export interface RecoveryOptions {
   /** Whether a member that returns after an absence requests the current model from others (`Protocol.handsOver`). */
   readonly handsOver: boolean
   readonly role: 'peer' | 'server' | 'worker'
-  /** The step after which the model that is loaded in `learner` was saved. */
+  /** `learner` starts with the model that was saved after this step. */
   readonly savedStep: Step
   /** The total number of steps in the run, from the settings. */
   readonly steps: Step
@@ -41,8 +41,8 @@ export interface RecoveryOptions {
   readonly onModel: (model: StepModel) => void
   readonly onWait: (from: Step, why: WaitReason) => void
   /**
-   * Called when this peer starts or resumes training at `step`. `missed` says how often, during the preceding wait, it
-   * adopted the other members' model instead of training.
+   * Called when this peer starts or resumes training at `step`. A peer that waits to train can copy the other members'
+   * model instead; `missed` counts these copies since the previous call.
    */
   readonly onLearn: (step: Step, missed: number) => void
   /**
@@ -223,8 +223,8 @@ class Recovery {
   /**
    * Records the model of a completed step.
    *
-   * If `handsOver` is set, returning members can request this model. To let them know, this peer sends a hello with the
-   * completed step. Workers never do so. Other members do:
+   * If `handsOver` is set and this peer is not a worker, it also offers the model to returning members. It advertises
+   * the completed step in a hello:
    * - every `blockSteps` steps, and after the last step;
    * - when another member is waiting to rejoin at the next step.
    */

@@ -20,7 +20,7 @@ import type { Milliseconds, PeerId, Step } from '../mesh/mesh.ts'
  */
 export const blockSteps = 8
 
-/** The timeout for a stalled step doubles each time it expires. This is its limit in swarms without servers. */
+/** The timeout for a stalled step doubles each time it expires, up to this limit. Swarms with servers have no limit. */
 const maxPatienceMs: Milliseconds = 10 * 60_000
 
 /**
@@ -55,7 +55,10 @@ export interface RecoverySettings {
   readonly deadlineMs: Milliseconds
   /** How long members wait for each other before the first step. */
   readonly readyTimeoutMs: Milliseconds
-  /** How many steps a member reserves with one disk write. @default 8 */
+  /**
+   * Before a member publishes in a step, it marks the step as used, on disk. One write marks this many steps.
+   * @default 8
+   */
   readonly blockSteps?: number
 }
 
@@ -118,7 +121,10 @@ export class RecoveryRules {
   readonly #from = new Map<PeerId, Step>()
   /** For each member, the latest step of a message that it has signed. */
   readonly #spoke = new Map<PeerId, Step>()
-  /** The latest step for which another member holds a message from this member, according to the hellos. */
+  /**
+   * The latest step in which this member published a message, according to the other members' hellos. Used to detect
+   * that this member's state on disk is out of date.
+   */
   #shown: Step = 0
   /** The connected members that have sent a hello since they connected. */
   #present: ReadonlySet<PeerId> = new Set()
@@ -131,7 +137,7 @@ export class RecoveryRules {
    * this member skips ahead too (rule LEAVE in docs/RECOVERY.md).
    */
   #stalledSince: Milliseconds | undefined
-  /** When enough members became ready to resume training. This member then waits a little longer for the rest. */
+  /** The time at which enough members were ready to resume training. This member waits a little longer for the rest. */
   #readySince: Milliseconds | undefined
   /** True once this waiting member has obtained the model that it needs to resume. Reset when a new wait begins. */
   #hasCaughtUp = false
@@ -369,8 +375,8 @@ export class RecoveryRules {
   }
 
   /**
-   * Returns when this member will give up a step that is stuck because other members have skipped ahead (rule LEAVE in
-   * docs/RECOVERY.md). Returns undefined if the step is not stuck in this way.
+   * A step can get stuck because other members have skipped ahead. Returns the time at which this member will give up
+   * such a step (rule LEAVE in docs/RECOVERY.md), or undefined if the step is not stuck in this way.
    */
   #leaveAt(now: Milliseconds): Milliseconds | undefined {
     const { members, readyTimeoutMs } = this.#settings
@@ -393,8 +399,9 @@ export class RecoveryRules {
   }
 
   /**
-   * Whether this member is a worker that has entered a new block without a hello or a message. It waits for the models
-   * of the servers, while servers that skip to this block wait for its hello.
+   * Whether this member is a worker that has begun a new block of steps, but has not told anyone yet. This risks a
+   * deadlock: the worker waits for the servers' models, while servers that resume at this block wait for the worker's
+   * hello.
    */
   #isUnannouncedWorker(): boolean {
     const servers = this.#settings.servers?.members ?? []

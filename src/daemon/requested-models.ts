@@ -15,15 +15,15 @@ export interface RequestedModelsOptions {
   readonly fetchFile: FetchFile
   /** The members that hold the model: the servers, or all peers. */
   readonly holders: readonly PeerId[]
-  /** The bound on attackers among `holders`. */
+  /** The largest number of attackers among the members that can be asked for the model (`holders`). */
   readonly f: number
   /** The number of the run's last step (`training.steps`). */
   readonly steps: Step
   /** How long members wait for each other's messages during training (`synchrony.deadlineMs`). */
   readonly deadlineMs: Milliseconds
   /**
-   * Warns that this member, returning at the end of the run, received only 2f fully trained models. The median needs 2f
-   * + 1 models, so an outdated model fills the gap.
+   * Called if this member returns at the end of the run and receives only 2f fully trained models. The median needs one
+   * more, so an outdated model fills the gap.
    */
   readonly onFewFinalModels: (received: number) => void
 }
@@ -46,7 +46,7 @@ export class RequestedModels implements ModelSource {
   /** How many members had finished training at the last call of `#pause`. */
   #finishedBefore = 0
   #isPausing = false
-  /** The arguments of `watch`, once it has been called. */
+  /** Set by `watch`. `onNews` tells the caller to check again for a newer model, and `signal` cancels any pause. */
   #watcher: { readonly onNews: () => void; readonly signal: AbortSignal } | undefined
 
   constructor(options: RequestedModelsOptions) {
@@ -93,8 +93,8 @@ export class RequestedModels implements ModelSource {
   }
 
   /**
-   * Fetches the others' model only if `step` is the last step of the run. Otherwise returns `own`, because `refresh`
-   * will fetch the latest model just before training resumes.
+   * Fetches the fully trained model if `step` is the last step of the run. For an earlier step, returns this member's
+   * `own` model: `refresh` will update it just before training resumes.
    */
   async adopt(step: Step, own: StepModel, signal: AbortSignal): Promise<StepModel> {
     const { steps, f, onFewFinalModels } = this.#options
@@ -112,8 +112,10 @@ export class RequestedModels implements ModelSource {
   }
 
   /**
-   * Returns the median of the members' latest models if it is newer than `own`, and otherwise `own`. In a protocol with
-   * servers, a worker always keeps `own`, because the servers will send it the model anyway.
+   * Brings this member's model, `own`, up to date. Returns the median of the members' latest models, or `own` if no
+   * newer median is available.
+   *
+   * In a protocol with servers, a worker always keeps `own`, because the servers will send it the model anyway.
    */
   async refresh(own: StepModel, signal: AbortSignal): Promise<StepModel> {
     const { mesh, holders } = this.#options
@@ -128,10 +130,11 @@ export class RequestedModels implements ModelSource {
   }
 
   /**
-   * Asks the members for their latest models, and returns the 2f + 1 newest, or fewer if too few answer in time. `own`
-   * is a candidate too, if this member is one of the `holders`.
+   * Asks the members for their latest models. Returns the 2f + 1 newest, or fewer if too few answer in time.
    *
-   * @param wanted models from before this step are a last resort: the request waits longer in order to replace them
+   * @param own this member's model. It counts like an answer, unless this member is a worker
+   * @param wanted the step that the models should have reached. The request waits longer for such models, but may still
+   *   return older ones
    */
   async #request(own: StepModel, wanted: Step, parent: AbortSignal): Promise<StepModel[]> {
     const { mesh, greeter, fetchFile, holders, f, deadlineMs } = this.#options

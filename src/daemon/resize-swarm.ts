@@ -19,8 +19,8 @@ export function canChangeRoster(swarm: ResolvedSwarm): boolean {
 }
 
 /**
- * Returns `swarm` resized to n members, with a lower f if n members cannot tolerate the old one. The new f is the
- * largest for which the guard says `proven` or repeats its verdict on the old swarm. If there is none, f is 0.
+ * Returns `swarm` resized to n members, with a lower f if n members cannot tolerate the old one. Lowers f, at most to
+ * 0, until the guard's verdict is either `proven` or the same as before resizing.
  */
 export function resizeSwarm<Swarm extends ResolvedSwarm>(swarm: Swarm, n: number): Swarm {
   if (n === swarm.settings.n) return swarm

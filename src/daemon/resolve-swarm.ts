@@ -1,7 +1,4 @@
-/**
- * Checks the settings of a swarm, and derives the protocol, its plan and the roles from them. This happens
- * once, when a peer starts.
- */
+/** Checks a swarm's settings, and derives what a peer needs to run: the protocol, its parameters and the roles. */
 import { fitsBuiltInModels, predictsClass } from '../data/data-settings.ts'
 import type { PeerId } from '../mesh/mesh.ts'
 import { parseBuiltInModel } from '../model/built-in/built-in-models.ts'
@@ -94,7 +91,11 @@ function completeSettings(value: unknown): SwarmSettings {
   throw daemonError({ code: 'SWARM_BAD_VALUE', field: field || 'the swarm file', value: given, allowed })
 }
 
-/** @throws SWARM_BAD_VALUE, MODEL_UNKNOWN, MODEL_BAD_PARAMETER, MODEL_BAD_VALUE */
+/**
+ * Decides from the settings how the swarm gets its model.
+ *
+ * @throws SWARM_BAD_VALUE, MODEL_UNKNOWN, MODEL_BAD_PARAMETER, MODEL_BAD_VALUE
+ */
 function modelKindOf({ task, model, weights, data, training }: SwarmSettings): ModelKind {
   if (typeof model === 'number') {
     if (weights === 'none') return 'own'

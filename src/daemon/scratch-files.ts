@@ -16,8 +16,9 @@ import { allFinite, copyBytes } from '../util/typed-array.ts'
 import { daemonError } from './errors.ts'
 
 /**
- * Garbage collection is forced after this many new bytes or new files. A file is freed when its object is collected,
- * but the garbage collector does not see how much disk space the file takes.
+ * Garbage collection is forced after this many new bytes or new files. A temporary file is freed only when its
+ * JavaScript object is collected. These objects are tiny, so the disk could fill up before the collector runs by
+ * itself.
  */
 const collectAfter = { bytes: 2 ** 29, files: 256 }
 

@@ -19,7 +19,7 @@ export interface StatusSources {
   readonly link?: (peer: PeerId) => Link | undefined
   readonly faults: () => readonly FaultCount[]
   readonly bytesByPeer?: () => ReadonlyMap<PeerId, ReturnType<StatusSources['bytes']>>
-  /** The last measurement that each member has published. */
+  /** Each member's latest test result, if the member shares it with `--publish-metrics`. */
   readonly published?: ReadonlyMap<PeerId, DaemonStatus['members'][number]['published']>
 }
 

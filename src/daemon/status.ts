@@ -183,7 +183,7 @@ export const statusSchema = z.object({
       proposals: z.array(change.extend({ signers: z.array(z.string()) })),
       /** For each member, the index of its share of the data. */
       shares: z.record(z.string(), z.number()),
-      /** The members whose equivocation this peer can prove. Their removal needs no votes. */
+      /** The members that have provably signed conflicting messages. Their removal needs no votes. */
       equivocators: z.array(z.string()),
     })
     .optional(),

@@ -47,7 +47,7 @@ export interface AdmittedPeer extends GatheredSwarm {
   readonly rosters: RosterService
 }
 
-/** The parts of a run that are kept when the roster changes. */
+/** The state that a member keeps for the whole run, even when the roster changes, such as its learner. */
 interface Run extends AdmittedPeer, OpenedAggregator {
   readonly kept: KeptState
   readonly durations: StepDurations
@@ -158,7 +158,7 @@ function recordStart({ data, fail }: PeerContext, membership: Membership, mesh: 
   })
 }
 
-/** Updates the connected members in the status until the roster changes or the run ends. */
+/** Tells the status tracker which members are connected, until the roster changes or the run ends. */
 function watchPresence(
   { log, cleanup }: PeerContext,
   { protocol, settings }: KnownSwarm,
@@ -203,8 +203,10 @@ function currentMesh(run: Run, first: Term): Pick<Mesh, 'self' | 'listen'> {
 }
 
 /**
- * Returns this member's shard of the data set after a roster change, as number `index` of `members` shards. The number
- * of shards stays the swarm's original n. Undefined if the roster never changed, or if this member has no shard.
+ * Returns which shard of the data set this member trains on after a roster change. For example, `{ members: 4, index: 0
+ * }` is the first of four shards. The number of shards stays the swarm's original n.
+ *
+ * Returns undefined if the roster never changed, or if this member has no shard.
  */
 function shareIn({ members, latest }: ChangedRoster, { peer, swarm }: Run) {
   const own = members.find((member) => member.peer === peer.identity.peer)

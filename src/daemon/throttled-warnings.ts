@@ -15,7 +15,7 @@ export interface PeerFault {
   readonly message: string
   /** Text that names the step and the message in which the fault was found. */
   readonly evidence?: string | undefined
-  /** @default false */
+  /** True if `peer` is a member, false if it is a stranger. @default false */
   readonly isMember?: boolean
 }
 

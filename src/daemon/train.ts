@@ -2,8 +2,8 @@
  * Training. A member waits for the others, takes all steps, evaluates and saves the model, and stays until the others
  * have finished.
  *
- * Members whose model is the run's result (`Protocol.resultRole`, for example the server) also evaluate and save during
- * training.
+ * Members that hold the run's result, such as a server (`Protocol.resultRole`), evaluate and save at intervals as well
+ * as at the end.
  */
 
 import type { AgreementWait } from '../agreement/averaging-agreement.ts'

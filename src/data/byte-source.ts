@@ -15,7 +15,7 @@ import { freeArray } from '../util/typed-array.ts'
 import { dataError, reasonOf } from './errors.ts'
 
 export interface ByteSource {
-  /** The file that error messages name. */
+  /** The file name to show in error messages. */
   readonly file: string
   readonly size: number
   /** Returns exactly `length` bytes from `position` on, in a new array. */

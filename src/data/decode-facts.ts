@@ -23,7 +23,7 @@ function parseSummary(value: unknown): Summary {
   }
 }
 
-/** Decodes a summary. Returns undefined if `payload` is not a valid summary. */
+/** Decodes statistics about training data, as members send them. Returns undefined if `payload` is invalid. */
 export function decodeSummary(payload: Uint8Array): Summary | undefined {
   if (payload.length > maxSummaryBytes) return undefined
   try {

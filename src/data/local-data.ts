@@ -10,7 +10,7 @@ export interface PartSurvey {
   readonly samples: number
   /** The number of samples of each class; empty if the task predicts no class. */
   readonly classes: ReadonlyMap<string, number>
-  /** A note on each surveyed column of a table; empty for other kinds of data. */
+  /** For each examined table column: its type, and how many values are missing or invalid. Empty for other data. */
   readonly columns: readonly ColumnNote[]
   /** The highest pixel value (0 to 255) found in a spot check of the pictures. Absent for other kinds of data. */
   readonly brightest?: number

@@ -42,11 +42,10 @@ export interface Figures {
 
 export interface MetricsAccumulator {
   /**
-   * Adds a batch.
-   *
-   * @param outputs the model's outputs for `size` samples. For classes: logits, [size][classes]. For two classes, a
-   *   model may return only the logit of the second class, [size]. For tokens: logits, [size][window][vocabulary]. For
-   *   quantities: [size]
+   * Adds a batch. `outputs` holds the model's outputs, sample after sample. Each sample has:
+   * - for classification: one logit per class. With two classes, the logit of the second class alone is enough
+   * - for token prediction: logits over the whole vocabulary, for each token of the sample
+   * - for regression: one number
    */
   add(outputs: Float32Array, targets: Tensor): void
   /** The measures over all batches that were added. @throws if no batch was added */
@@ -144,7 +143,7 @@ const bins = 4096
 
 class ClassMetrics implements MetricsAccumulator {
   readonly #classes: readonly string[]
-  /** The number of samples: [true class][predicted class]. */
+  /** The confusion matrix, row by row. Row i, column j counts the samples of class i that were predicted as class j. */
   readonly #confusion: Uint32Array
   /** For each class c, a histogram of the predicted log-odds of c, over the samples whose true class is c. */
   readonly #own: readonly Uint32Array[]

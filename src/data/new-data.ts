@@ -21,7 +21,7 @@ export interface NewDataOptions extends StoreOptions {
   readonly id?: string | undefined
 }
 
-/** A part of the new samples, such as one file of a table. */
+/** Unlabelled samples that are opened together for prediction, such as the rows of one CSV file. */
 export interface NewPart {
   readonly samples: Dataset
   /** Returns a name for a sample: its file, its id, or its row number. */
@@ -29,8 +29,8 @@ export interface NewPart {
 }
 
 /**
- * Yields the samples at `path` in parts, so that only one file of a table is open at a time. The caller closes the
- * samples of each part.
+ * Opens the samples at `path` for prediction, and yields one or more data sets. For example, a folder of CSV files
+ * yields one data set per file, so that only one file is open at a time. The caller must close each data set.
  *
  * @param onUnreadable called with the name of each picture that cannot be read and is left out
  * @throws DATA_*

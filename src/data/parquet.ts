@@ -59,7 +59,10 @@ export async function openParquet(source: ByteSource): Promise<TableReader> {
   }
 }
 
-/** An error in a column that does not match would end the process: docs/upstream/hyparquet-unhandled.md. */
+/**
+ * Whether the row group has exactly the columns of `schema`. Check this before reading: a damaged column outside the
+ * schema makes the library hyparquet crash the process (docs/upstream/hyparquet-unhandled.md).
+ */
 function matchesSchema({ columns }: RowGroup, schema: SchemaTree): boolean {
   const leavesOf = ({ children, path }: SchemaTree): string[] =>
     children.length === 0 ? [JSON.stringify(path)] : children.flatMap(leavesOf)

@@ -100,8 +100,8 @@ function placesOf(root: string, files: readonly string[]): ReadonlyMap<string, s
 }
 
 /**
- * Reads file names and classes from a table. The classes are in the column `target`. The file names are taken from the
- * column whose first rows name the most existing pictures.
+ * Reads file names and classes from a table. The classes are in the column `target`. To find the column with the file
+ * names, looks up the first rows' values in `places`. The column with the most matches wins.
  *
  * @param places the path of each existing picture, by name
  */

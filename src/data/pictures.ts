@@ -9,7 +9,7 @@ export interface PictureSize {
   readonly channels: 1 | 3
 }
 
-/** Pixels that are already decoded: [height][width][channels]. */
+/** A decoded picture. The pixels are stored row by row, and each pixel has one byte for each colour channel. */
 export interface RawPicture extends PictureSize {
   readonly pixels: Uint8Array
 }
@@ -29,7 +29,10 @@ const decodedAtOnce = 16
 /** The pictures of one data set, which are read by position. */
 export interface PictureSource {
   readonly count: number
-  /** Returns the pixels of the pictures at `indices`: [indices][height][width][channels]. */
+  /**
+   * Returns the pictures at `indices`, one after another. Each is stored row by row, and each pixel has one byte for
+   * each colour channel.
+   */
   read(indices: ArrayLike<number>): Promise<Uint8Array>
   close(): Promise<void>
 }
@@ -133,8 +136,10 @@ export async function forEachPicture(
 }
 
 /**
- * Returns pictures as a model takes them: [size][channels][height][width]. Values are from 0 to 1, or normalised with
- * the mean and deviation of each channel.
+ * Reads the pictures at `indices` as a batch for a model, with the axes picture, channel, row and column. Pixel values
+ * are scaled to the range 0 to 1.
+ *
+ * @param scales the mean and deviation with which each channel is then normalised; empty for no normalisation
  */
 export async function pictureTensor(
   source: PictureSource,

@@ -72,7 +72,7 @@ function addTrigger(tensor: Tensor, indices: ArrayLike<number>, value: number): 
 
 interface Fill {
   readonly indices: ArrayLike<number>
-  /** The position in each sample of the first number to overwrite. @default 0 */
+  /** How many numbers to skip at the start of each sample. @default 0 */
   readonly start?: number
   readonly count: number
   readonly value: number
@@ -81,8 +81,8 @@ interface Fill {
 }
 
 /**
- * Sets `count` consecutive numbers to `value` in each poisoned sample of a batch. A sample is poisoned if its index in
- * the data set, given by `indices`, is even.
+ * Overwrites part of each poisoned sample: `count` consecutive numbers become `value`. `indices` gives each sample's
+ * index in the data set. Only samples with an even index are poisoned.
  */
 function fillRows(tensor: Tensor, { indices, start = 0, count, value, rowLength = count }: Fill): void {
   for (let row = 0; row < indices.length; row++) {

@@ -74,7 +74,7 @@ export function sizeOf({ shape }: Pick<TensorSpec, 'shape'>): number {
 }
 
 /**
- * Returns the class of each sample: [size].
+ * Returns the class of each sample, as an index into `target.classes`.
  *
  * @throws DATA_BAD_TARGET if the data set has no classes
  */

@@ -24,7 +24,7 @@ export interface Summary {
 export const emptySummary: Summary = { numbers: new Map(), terms: new Map(), words: new Map() }
 
 /**
- * Combines the summaries of n members, of which at most f are attackers:
+ * Combines the members' summaries of their data into one summary. At most f of them may come from attackers:
  *
  * - a column or colour channel is kept if a majority lists it as numeric, or a majority lists it as categorical;
  * - mean and deviation are medians over the summaries, so they lie between values of honest members;
@@ -80,13 +80,16 @@ function commonTerms(lists: readonly (readonly string[])[], f: number): string[]
   return inOrder([...counts].filter(([, count]) => count > f).map(([term]) => term))
 }
 
-/** Sorts terms in the same order on every machine: by value if all are numbers, otherwise by code units. */
+/**
+ * Sorts texts, such as category names, in the same order on every machine: by value if all are numbers, otherwise by
+ * UTF-16 code units.
+ */
 export function inOrder(terms: readonly string[]): string[] {
   const areNumbers = terms.every((term) => term.trim() !== '' && Number.isFinite(Number(term)))
   return terms.toSorted((a, b) => (areNumbers && Number(a) - Number(b)) || (a < b ? -1 : 1))
 }
 
-/** Size limit for the summary of its data (means, categories, words) that a member sends to the others. */
+/** Each member sends the others a summary of its data (means, categories, words). This is the size limit. */
 export const maxSummaryBytes = 2 ** 20
 
 /** Maximum length of a category's name. A text column with a longer value counts as free text, not as categories. */

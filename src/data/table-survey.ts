@@ -63,8 +63,8 @@ export async function surveyTable(
 }
 
 /**
- * A text column is assumed to hold ids, not categories, if its number of distinct values exceeds both this number and
- * half of its filled cells.
+ * A text column with mostly distinct values is assumed to hold ids. Columns with at most this many distinct values are
+ * exempt, so that a tiny table keeps its categories.
  */
 const minIdentifiers = 10
 

@@ -15,7 +15,8 @@ export interface VectorFile {
   readonly n: number
   readonly d: number
   /**
-   * Yields blocks: [n][k], the next k coordinates of each of the n vectors. The file is open only during the iteration.
+   * Reads all vectors side by side, one range of coordinates at a time. Each yielded block has one slice of every
+   * vector. The file is open only during the iteration.
    */
   blocks(): AsyncGenerator<Float32Array[], void, undefined>
 }

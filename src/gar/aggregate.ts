@@ -16,7 +16,8 @@ export type ParametersOf<Name extends RuleName> = keyof RuleTable[Name]['paramet
   : ParameterInputs<RuleTable[Name]['parameters']>
 
 /**
- * Options that select the rule `Name`, alone or as the last stage of a pipeline, and pass its parameters as an object.
+ * Options that select the rule `Name` and pass its parameters as an object. Pre-aggregators may precede the rule, as in
+ * `nnm>krum`.
  */
 type OptionsOf<Name extends RuleName> = {
   readonly rule: Name | `${string}>${Name}`
@@ -33,7 +34,7 @@ interface TextOptions {
 }
 
 /**
- * The rule, its parameters, and the maximum number f of arbitrary vectors:
+ * The rule, its parameters, and f, the maximum number of vectors that may come from attackers:
  *
  *     { rule: 'krum', f: 2, params: { neighbors: 'n-f-1' } }
  *     { rule: 'arc>nnm>geomed', f: 2, params: { nu: 0.1, T: 3 } }    parameters of the last stage
@@ -65,7 +66,7 @@ export function parseRuleOptions({ rule, params = {} }: RuleOptions): Pipeline {
   return parseRule(withParameters(rule, written))
 }
 
-/** Adds parameters, each `name=value`, to the last stage of a rule's text. */
+/** Appends parameters to a rule's text. For example, `nnm>geomed` and `['T=3']` give `nnm>geomed:T=3`. */
 export function withParameters(rule: string, written: readonly string[]): string {
   if (written.length === 0) return rule
   const last = rule.slice(rule.lastIndexOf('>') + 1)
@@ -78,9 +79,9 @@ export function extraInputsOf({ seed, own, start, valid }: CallOptions): ExtraIn
 }
 
 /**
- * Aggregates n vectors [n][d] to one [d], synchronously on the calling thread. The same vectors in the same order and
- * the same options give the same bits on every machine. So members of a swarm that need equal results must sort the
- * vectors by the senders' ids. The function never writes to `vectors`.
+ * Aggregates vectors of equal length into one vector, synchronously on the calling thread. The same vectors in the same
+ * order and the same options give the same bits on every machine. So members of a swarm that need equal results must
+ * sort the vectors by the senders' ids. The function never writes to `vectors`.
  *
  * @throws what `parseRuleOptions` throws; GAR_BAD_F, GAR_TOO_FEW_VECTORS, GAR_TOO_MANY_SUBSETS, GAR_NO_VECTORS,
  * GAR_EMPTY_VECTORS, GAR_WRONG_ARRAY, GAR_UNEQUAL_LENGTHS, GAR_NOT_GIVEN, GAR_BAD_GIVEN; GAR_NOT_FINITE

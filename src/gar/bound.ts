@@ -1,17 +1,17 @@
 /** Bounds: how many vectors n a rule needs to withstand f arbitrary vectors among them. */
 
-/** The condition n >= slope f + offset. An infinite slope means that no n is enough if f > 0. */
+/** The condition n >= slope * f + offset. An infinite slope means that no n is enough if f > 0. */
 interface Line {
   readonly slope: number
   readonly offset: number
 }
 
-/** A requirement on n and f. It holds if every inequality n >= slope f + offset in `lines` holds. */
+/** A requirement on n and f. It holds if every inequality n >= slope * f + offset in `lines` holds. */
 export interface Bound {
   readonly lines: readonly Line[]
 }
 
-/** The bound n >= slope f + offset. */
+/** The bound n >= slope * f + offset. */
 export function atLeast(slope: number, offset: number): Bound {
   return { lines: [{ slope, offset }] }
 }

@@ -37,8 +37,8 @@ export interface MeasuredDistances {
   /** Number of pre-aggregators that ran before the measurement: 0 if the original inputs were measured. */
   readonly stage: number
   /**
-   * For m vectors: [m * m] distances between pairs, or [m] distances to a point. If an iterative rule was given a
-   * `start` vector, that vector is included, after the inputs.
+   * Distances to a point have one entry for each vector. Distances between pairs form a square matrix, stored row by
+   * row. If an iterative rule was given a `start` vector, it counts as the last vector.
    */
   readonly distances: Float64Array
 }
@@ -67,8 +67,8 @@ export function explain(vectors: readonly Float32Array[], options: AggregateOpti
 }
 
 /**
- * Wraps `plan` so that `onWeights` gets the weight of each input in the result, [n]. `onWeights` is not called if the
- * weights differ between coordinates.
+ * Wraps `plan` to tell `onWeights` how much each of the n input vectors contributes to the result. `onWeights` is not
+ * called if the weights differ between coordinates, as for a median.
  */
 export function* watchWeights(plan: Plan, n: number, onWeights: (weights: Float64Array) => void): Plan {
   const pass = yield* plan

@@ -23,28 +23,27 @@ export type Rule = (context: StageContext) => Generator<Reduction, Decision, Flo
 export type PreAggregator = (context: StageContext) => Generator<Reduction, Mix, Float64Array>
 
 /**
- * A rule or pipeline that is ready to run: [n][d] to [d]. The inputs must be finite, and sorted by the
- * senders' peer ids. The function never writes to the inputs. The result depends on the arguments alone, to
- * the bit.
+ * A rule or pipeline that is ready to run. It combines vectors of equal length into one, and never writes to them. The
+ * vectors must be finite, and sorted by the senders' peer ids. Equal arguments give the same result, bit for bit.
  */
 export type AggregateFunction = (
   vectors: readonly Float32Array[],
   f: number,
   given?: ExtraInputs,
   /**
-   * An existing vector [d] to fill with the result and return. Reusing a vector is faster, because allocating one takes
-   * as long as reading the inputs.
+   * A vector to fill with the result and return. It must have the same length as each input. Reusing a vector is
+   * faster, because allocating one takes as long as reading the inputs.
    */
   into?: Float32Array,
 ) => Float32Array
 
 /** Inputs that some rules need besides the vectors. Other rules ignore them. */
 export interface ExtraInputs extends Pick<StageContext, 'own' | 'random'> {
-  /** The starting point of centeredclipping: [d]. */
+  /** The vector from which the rule `centeredclipping` starts to iterate. It has the same length as each input. */
   readonly start?: Float32Array | undefined
   /**
-   * For each vector, a bitmap of the coordinates that are present. Coordinate k is present if bit k % 8 of byte floor(k
-   * / 8) is set. Used by the rules `average-nan` and `median-nan`.
+   * For each vector, a bitmap of the coordinates that are present. Used by the rules `average-nan` and `median-nan`.
+   * Coordinate k is present if bit `k % 8` of byte `floor(k / 8)` is set.
    */
   readonly valid?: readonly Uint8Array[] | undefined
 }
@@ -53,11 +52,11 @@ export interface ExtraInputs extends Pick<StageContext, 'own' | 'random'> {
 export interface StageContext {
   /** Number of rows that this stage gets. Rows are the input vectors, or the outputs of the previous stage. */
   readonly n: number
-  /** The largest number of rows that may be Byzantine. */
+  /** The largest number of vectors that may come from attackers. */
   readonly f: number
   /** The index of this member's own vector. Some rules, such as `monna`, use that vector as a trusted reference. */
   readonly own?: number | undefined
-  /** True if an extra row follows the n vectors: the point from which centeredclipping starts to iterate. */
+  /** True if the n vectors are followed by one more: the starting point for the rule `centeredclipping`. */
   readonly hasStart?: boolean
   /**
    * Source of random numbers, for example for the permutation of bucketing. Peers that need equal results
@@ -65,72 +64,73 @@ export interface StageContext {
    */
   readonly random?: Random | undefined
   /**
-   * Draws a random direction [d], with standard normal coordinates from `random`, and returns its dot product with each
-   * input. Only the rules `smea-power1` and `caf:powerIters=1` need this function, to reproduce published runs.
+   * Draws a vector of standard normal numbers from `random`, and returns its dot product with each input. Only the
+   * rules `smea-power1` and `caf:powerIters=1` need this function, to reproduce published runs.
    */
   readonly drawProjection?: (() => Projection) | undefined
 }
 
 /** The input vectors, each reduced to one number by projecting it onto the same direction. */
 export interface Projection {
-  /** The dot product of each input with the direction of the projection: [n]. */
+  /** For each input vector, its dot product with the projection's direction. */
   readonly products: Float64Array
   /** The Euclidean length of the direction on which the inputs were projected. */
   readonly length: number
 }
 
-/** A request for sums over all coordinates: one sum for each row x_i, or for each pair of rows. */
+/** The squared distances that a rule or pre-aggregator asks its caller to compute. */
 export type Reduction =
-  /** |x_i - x_j|^2 for all pairs: [n * n], row by row, symmetric, zeros on the diagonal. */
+  /** The squared distances between all n vectors, as a full n-by-n matrix. The pair (i, j) is at index i * n + j. */
   | { readonly kind: 'squared-distances' }
-  /** |x_i - p|^2 for every row, where p is `point`: [n]. */
+  /** The squared distance from each vector to `point`. */
   | { readonly kind: 'squared-distances-to'; readonly point: Point }
 
 /**
- * A recipe for a point, such as the median of the rows, to which a rule measures distances. The point is never stored:
+ * Describes a point to which a rule measures distances, such as the median of the vectors. The point is never stored:
  * each coordinate is computed in float64 when it is needed.
  */
 export type Point =
   | { readonly kind: 'zero' }
-  /** In each coordinate, the mean of `sortedValues.slice(from, to)`: a median or a trimmed mean. */
+  /** A median or trimmed mean: sorts each coordinate's values, and averages those at indices `from` to `to` - 1. */
   | { readonly kind: 'ranks'; readonly from: number; readonly to: number }
-  /** The weighted sum of the rows, added in the order of the rows. */
+  /** The weighted sum of the vectors, added first to last. */
   | { readonly kind: 'weights'; readonly weights: Float64Array }
 
-/** How a pre-aggregator computes new rows from old rows, coordinate by coordinate. Each value is rounded to float32. */
+/** A pre-aggregator's recipe for turning its input vectors into output vectors. Outputs are rounded to float32. */
 export type Mix =
   /**
-   * New row i is the mean of the old rows whose indices `of[i]` lists, summed in that order in float64.
+   * Each output vector is a mean of input vectors. `of[i]` lists the indices of the inputs to average for output i.
+   * They are summed in that order, in float64.
    *
-   * `regroups` is true if row i no longer belongs to member i, as in bucketing. Later stages then cannot identify the
-   * caller's own vector.
+   * `regroups` is true if output i no longer belongs to member i, as in bucketing. Later stages then cannot identify
+   * the caller's own vector.
    */
   | { readonly kind: 'means'; readonly of: readonly (readonly number[])[]; readonly regroups?: true }
-  /** New row i is old row i times `by[i]`. */
+  /** Output vector i is input vector i times `by[i]`. */
   | { readonly kind: 'scales'; readonly by: Float64Array }
 
 /**
- * A rule's return value: a recipe for combining the vectors, such as "average rows 0, 2 and 3". The recipe is applied
- * to each coordinate separately. Sums are float64, and the result is float32.
+ * A rule's return value: a recipe for combining the vectors, such as "average vectors 0, 2 and 3". The recipe is
+ * applied to each coordinate separately. Sums are float64, and the result is float32.
  */
 export type Decision = Combination & {
   /**
-   * Transformations of the rows that run after the rule has decided, and before the rows are combined into the result.
-   * Bulyan uses them to keep only the rows that its first phase selected.
+   * Extra steps that transform the vectors just before they are combined. For example, Bulyan keeps only the vectors
+   * that its first phase selected.
    */
   readonly after?: readonly Mix[]
-  /** The score of each row, which `explain` reports. The lowest score is best. */
+  /** The score of each vector, which `explain` reports. The lowest score is best. */
   readonly scores?: Float64Array
 }
 
 export type Combination =
-  /** An exact copy of the row at `position`. */
+  /** An exact copy of the vector at `position`. */
   | { readonly kind: 'copy'; readonly position: number }
-  /** The mean of the rows at `positions`, summed in this order. */
+  /** The mean of the vectors at `positions`, summed in this order. */
   | { readonly kind: 'mean'; readonly positions: readonly number[] }
-  /** The weighted sum of the rows, added in the order of the rows. */
+  /** The weighted sum of the vectors, added first to last. */
   | { readonly kind: 'weighted'; readonly weights: Float64Array }
-  /** In each coordinate, the mean of `sortedValues.slice(from, to)`. */
+  /** A median or trimmed mean: sorts each coordinate's values, and averages those at indices `from` to `to` - 1. */
   | { readonly kind: 'rank-mean'; readonly from: number; readonly to: number }
   /**
    * In each coordinate, the mean of the `keep` values nearest to a centre. The centre is the mean of

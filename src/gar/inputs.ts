@@ -135,7 +135,10 @@ function checkPresentCoordinates(vector: Float32Array, bitmap: Uint8Array, posit
     throw garError({ code: 'GAR_NOT_FINITE', position, coordinate, value: vector[coordinate] as number })
 }
 
-/** Returns the context (n, f and the optional inputs) for the first stage of a rule, such as `nnm` in `nnm>trmean`. */
+/**
+ * Returns the argument for a rule's first stage, such as `nnm` in `nnm>trmean`. It holds n, f, and the extra inputs
+ * that some rules need, such as a source of random numbers.
+ */
 export function stageContextOf(
   vectors: readonly Vector[],
   f: number,

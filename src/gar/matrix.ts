@@ -4,7 +4,7 @@
  * Torgerson 1952).
  */
 
-/** A symmetric matrix [n * n], row by row. */
+/** A symmetric matrix with n rows and n columns, stored row by row. */
 export interface Matrix {
   readonly n: number
   readonly values: Float64Array
@@ -66,7 +66,7 @@ export function dot(u: Float64Array, v: Float64Array): number {
 
 export interface Eigenpair {
   readonly value: number
-  /** The eigenvector, with length 1. */
+  /** The eigenvector, scaled to a Euclidean norm of 1. */
   readonly vector: Float64Array
 }
 

@@ -21,7 +21,7 @@ interface OwnRuleOptions {
   readonly sameForAll?: SameForAll
 }
 
-/** Computes one vector [d] from n vectors [d], of which at most f are arbitrary. */
+/** Combines `vectors` into one vector of the same length as each input. Up to `f` inputs may come from attackers. */
 export type VectorFunction = (vectors: readonly Float32Array[], f: number) => Float32Array
 
 /** A rule as a plain function. */

@@ -37,7 +37,7 @@ export interface ReadyRule {
   readonly bound: string
   /** Whether members with the same vectors get the same result. */
   readonly sameForAll: SameForAll
-  /** True for rules made by `ownRule`. Nothing is proven for them, even if they have the name of a known rule. */
+  /** True for a user-defined rule (`ownRule`). Nothing is proven for it, even if it is named like a built-in rule. */
   readonly isOwn?: boolean
   /** The smallest n that the rule accepts for f; Infinity if there is none. */
   minimum(f: number): number
@@ -50,8 +50,8 @@ export interface ReadyRule {
 }
 
 /**
- * A rule that consists of stages. Unlike a plain function, it can also run on other threads, with other kernels, or on
- * vectors that are not in memory.
+ * A rule and the pre-aggregators that run before it: `nnm>trmean` has two such stages. A pipeline can also run on
+ * several threads, or on vectors that are not in memory.
  */
 export interface Pipeline extends ReadyRule {
   readonly stages: readonly StageInfo[]
@@ -90,8 +90,8 @@ export interface Pipeline extends ReadyRule {
     extra?: Pick<ExtraInputs, 'own' | 'start'>,
   ): { readonly plan: Plan; readonly start: Float32Array | undefined }
   /**
-   * Sets up an aggregation of vectors that may be stored in files, without running it. It takes the vectors themselves,
-   * whereas `prepareStreamed` takes only their lengths. So it supports more rules, such as `caf:powerIters=1`.
+   * Sets up an aggregation without running it, for vectors that may be stored in files. Unlike `prepareStreamed`, it
+   * supports rules that need random numbers, such as `caf:powerIters=1`.
    */
   prepareStored(
     vectors: readonly Vector[],
@@ -204,7 +204,10 @@ class StagedPipeline implements Pipeline {
 
   readonly aggregate: AggregateFunction = this.withKernels()
 
-  /** Validates the arguments. Returns the extra inputs, without `start` or `valid` if the rule does not use them. */
+  /**
+   * Validates the arguments, and returns the extra inputs to pass to the rule. The starting vector (`start`) and the
+   * bitmaps of present coordinates (`valid`) are kept only for rules that use them.
+   */
   #usedInputs(vectors: readonly Sized[], f: number, { start, valid, ...rest }: ExtraInputs): ExtraInputs {
     this.check(vectors, f)
     const used = {
@@ -217,7 +220,7 @@ class StagedPipeline implements Pipeline {
   }
 }
 
-/** Runs one pre-aggregator, such as `nnm`. It turns n vectors into m vectors of the same length. */
+/** Runs one pre-aggregator, such as `nnm`. It may change the number of vectors, but not their length. */
 export type PreAggregate = (
   vectors: readonly Float32Array[],
   f: number,

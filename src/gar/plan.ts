@@ -56,7 +56,7 @@ export function* planPasses(
   return scores === undefined ? pass : { ...pass, scores }
 }
 
-/** Returns the context for the rule or pre-aggregator that receives the output vectors of `mix`. */
+/** Returns the arguments for the next rule or pre-aggregator, once `mix` has transformed the vectors. */
 function contextAfter(mix: Mix, { own, ...current }: StageContext): StageContext {
   const isRegrouped = mix.kind === 'means' && mix.regroups === true
   return {
@@ -99,7 +99,7 @@ function withStartRow(mixes: readonly Mix[], n: number): Mix[] {
   })
 }
 
-/** The number of squared distances in the result of a pass. */
+/** Returns how many squared distances a pass produces. */
 export function sumCount({ reduction, rows }: ReductionPass): number {
   return reduction.kind === 'squared-distances' ? rows * rows : rows
 }

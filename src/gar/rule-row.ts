@@ -48,7 +48,7 @@ export interface ConfiguredPreAggregator {
 
 export interface Row<Kind, P extends ParameterSet, Made> {
   readonly kind: Kind
-  /** The accepted parameters, in the order in which a rule's canonical text lists them. */
+  /** The accepted parameters. When the rule is formatted as text, they appear in this order. */
   readonly parameters: P
   make(values: ParameterValues<P>): Made
 }

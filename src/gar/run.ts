@@ -10,12 +10,12 @@ export interface RunInputs extends Pick<ExtraInputs, 'start' | 'valid'> {
   readonly vectors: readonly Float32Array[]
   /** @default `defaultKernels()` */
   readonly kernels?: Kernels | undefined
-  /** Receives the result: [d]. @default a new vector */
+  /** Receives the result. It must be as long as an input vector. @default a new vector */
   readonly into?: Float32Array | undefined
 }
 
 /**
- * Aggregates the input vectors, [n][d], into one vector, [d]. `plan` is the rule with its pre-aggregators.
+ * Aggregates the input vectors into one vector of the same length. `plan` is the rule with its pre-aggregators.
  *
  * @throws GAR_NOT_FINITE
  */
@@ -32,7 +32,7 @@ export function runPlan(plan: Plan, inputs: RunInputs): Float32Array {
 }
 
 /**
- * Runs a pre-aggregator on the input vectors, [n][d], and returns its output vectors, [m][d].
+ * Runs a pre-aggregator on the input vectors, and returns its output vectors. There may be fewer outputs than inputs.
  *
  * @throws GAR_NOT_FINITE
  */
@@ -57,7 +57,8 @@ function combinationsOf(mix: Mix): Combination[] {
 }
 
 /**
- * Computes the squared distances that `reduction` asks for: between all pairs of vectors, [n * n], or to a point, [n].
+ * Computes the squared distances that `reduction` asks for. Distances between all pairs of vectors form a square
+ * matrix, stored row by row. Distances to a point are one value for each vector.
  */
 export function reduceVectors(
   reduction: Reduction,

@@ -28,7 +28,7 @@ export function diameter(vectors: readonly Float32Array[]): number {
   return Math.sqrt(distances.reduce((most, squared) => Math.max(most, squared), 0))
 }
 
-/** The range of each coordinate, maximum minus minimum: [d]. O(n d). */
+/** Returns the range of each coordinate: its maximum minus its minimum. O(n d) for n vectors of length d. */
 export function ranges(vectors: readonly Float32Array[]): Float64Array {
   checkVectors(vectors)
   checkFinite(vectors)

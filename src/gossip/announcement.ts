@@ -50,7 +50,7 @@ export interface Announcement {
 /** Makes an Ed25519 signature with this peer's key. */
 export type Sign = (message: Uint8Array) => Uint8Array
 
-/** The size of the largest signed part in bytes: fixed fields, the longest peer id and the longest tag. */
+/** The maximum size of an announcement's signed part (its envelope and signature), in bytes. */
 export const maxSignedBytes =
   1 + 2 * sha256Bytes + 8 + 1 + maxPeerIdLength + 1 + maxTagLength + signatureBytes
 
@@ -63,7 +63,7 @@ const prefix = Buffer.from(prefixes.announcement, 'latin1')
 const payloadFollows = 1
 const peerIdGrammar = /^[A-Za-z0-9]+$/
 
-/** Returns the signed part of an announcement. */
+/** Encodes `envelope` and appends its signature. These bytes are the "signed part" of an announcement. */
 export function signEnvelope(envelope: Envelope, sign: Sign): Uint8Array {
   const { rosterDigest, from, tag, digest, byteLength } = envelope
   const length = u64(byteLength)

@@ -175,7 +175,7 @@ const wordBits = 32
  * key, and treats all older counters as replays.
  */
 export class ReplayWindow {
-  /** One bit per counter, at index `counter % replayWindow`. */
+  /** A ring of bits. Bit `counter % replayWindow` is 1 if the datagram with that counter has been received. */
   readonly #received = new Uint32Array(replayWindow / wordBits)
   #highest = -1
 

@@ -2,6 +2,9 @@
  * Frames of the pull protocol. A client opens a stream and sends one request, and the server answers the request. Each
  * frame starts with its length, as a varint.
  *
+ * A "pull" requests a payload that was announced. An "ask" requests a message by its tag, without an earlier
+ * announcement. Below, each field is listed with its size in bytes.
+ *
  *     request  1      kind: 1 pull, 2 ask
  *              1 + s  one byte with the length s, then the peer id of the message's sender
  *              1 + t  one byte with the length t, then the tag

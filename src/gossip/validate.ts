@@ -26,16 +26,14 @@ import {
 import { type ChunkHashes, hashPayload, payloadDigest, sameBytes } from './chunks.ts'
 import { type DatagramContent, decodeDatagramContent } from './datagram.ts'
 
-/**
- * Checks whether `signature` is the signature of `from` for `message`. Returns `stranger` if `from` is not a member.
- */
+/** Checks whether the peer `from` has signed `message`. Returns `stranger` if that peer is not a member. */
 export type VerifySignature = (
   from: PeerId,
   message: Uint8Array,
   signature: Uint8Array,
 ) => 'valid' | 'invalid' | 'stranger'
 
-/** The values and functions that all checks of one mesh use. */
+/** The settings and callbacks that a peer needs to check incoming announcements. */
 export interface ValidationContext {
   readonly rosterDigest: Uint8Array
   /** The size in bytes of the largest payload that an announcement may contain. */
@@ -137,7 +135,7 @@ export function verifyAnnouncement(
 
 /**
  * Checks the decrypted content of a datagram. If the content is valid, registers the message in the inbox, which can
- * still refuse it. The key proves that `from` sent the datagram, so `from` is to blame for every fault in it.
+ * still refuse it. Successful decryption proves that `from` sent the datagram, so `from` is to blame for any fault.
  */
 export function validateDatagram(
   describe: DescribeTag,

@@ -101,7 +101,7 @@ class Search {
     this.#harmOf = harmOf
   }
 
-  /** Measures the attack with all defaults. */
+  /** Measures the harm that the attack does with its default parameters. */
   async start(): Promise<void> {
     await this.#try(new Map())
   }
@@ -180,7 +180,7 @@ export interface Bounds {
   readonly to: number
 }
 
-/** Number of values for each power of ten in the first, coarse pass of the search. */
+/** How many parameter values the coarse search tries per power of ten. With 1, it tries 0.01, 0.1, 1, and so on. */
 const pointsEachDecade = 1
 
 /** The number of golden-section steps that refine the grid search's result. Each narrows the range to 62 %. */

@@ -94,8 +94,10 @@ function drawError(
 }
 
 /**
- * Returns the test error of a cell, or 1 if a run ended early. Returns null if the cell has no accuracy, or if the
- * error is 0, because a log axis cannot show 0.
+ * Returns the test error (1 - accuracy) of one protocol under one attack. Special cases:
+ * - 1 if a run ended early
+ * - null if no accuracy was measured
+ * - null if the error is 0, which a log axis cannot show
  */
 function errorOf(cell: ComparisonCell | undefined): number | null {
   if (cell?.kind === 'lost') return 1

@@ -27,8 +27,8 @@ export type ComparisonCell =
       readonly loss: number | null
       readonly spread: number | null
       /**
-       * How many steps left a member's model unchanged. This is the mean over the seeds and over the honest members
-       * that hold the run's result. Members that crash are left out.
+       * How many steps left a member's model unchanged, averaged over seeds and members. Counts only honest members
+       * that never crash and whose final models are evaluated.
        */
       readonly refusedSteps: number
     }
@@ -191,7 +191,7 @@ export interface SystemRow {
 /** The settings that never create a new row in a comparison: `attack` selects the column, and `f` the table. */
 const axisSettings = new Set(['attack', 'f'])
 
-/** Table rows with the same name are told apart by appending their settings. These settings are never appended. */
+/** The settings that are left out when a table row's name is made unique by appending settings. */
 const unnamedSettings = new Set([...axisSettings, 'label'])
 
 /** Groups arms with the same f into rows. The arms of a row differ only in their attack. */

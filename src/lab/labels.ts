@@ -39,7 +39,7 @@ export function formatSetting(value: unknown): string {
   return typeof value === 'string' ? value : JSON.stringify(value)
 }
 
-/** Paths of all settings, in the order in which labels name the settings. */
+/** Returns the path of every setting, such as `agreement.rule`. An arm's label lists settings in this order. */
 export function settingPaths(): string[] {
   const leaves = scenarioRows().flatMap(({ path, allowed }) => (allowed === undefined ? [] : [path]))
   return [...new Set([...first, ...leaves])]

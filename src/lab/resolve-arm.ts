@@ -4,7 +4,7 @@ import { resolvePlan } from '../settings/agreement.ts'
 import type { ArmSettings } from './scenario-schema.ts'
 
 /**
- * Converts the settings of an arm to the plan that a protocol needs.
+ * Extracts from an arm the settings that a protocol needs, such as n, f and the rule.
  *
  * @param dimension the number of trained parameters, from `readDimension`. The default is only an estimate: it ignores
  *   the shape of the real data and frozen parameters, and is 1 for an ONNX file

@@ -41,26 +41,29 @@ export interface RunResult {
   /** The measurements before the last step, in the order of the steps. */
   readonly curve: readonly CurvePoint[]
   /**
-   * The number of steps that the slowest member completed. A member counts only if it is honest, never crashes, and its
-   * model is the run's result (for example, a server rather than its workers).
+   * The number of steps that the slowest member completed. Leaves out attackers, members that crash, and members that
+   * do not hold the trained model, such as a server's workers.
    */
   readonly steps: number
   /**
-   * The number of exchanges in which too many vectors were missing for the proof to hold. Summed over the honest
-   * members that count for `steps`.
+   * The number of exchanges that lacked more vectors than the proof allows. Summed over the honest members that hold
+   * the trained model and never crash.
    */
   readonly unprovenRounds: number
   /**
    * The number of exchanges in which trimmed mean replaced the rule because too few vectors arrived. Summed over the
-   * honest members that count for `steps`.
+   * honest members that hold the trained model and never crash.
    */
   readonly fallbackRounds: number
-  /** How often a step left the model unchanged. Summed over the honest members that count for `steps`. */
+  /**
+   * How often a step left the model unchanged. Summed over the honest members that hold the trained model and never
+   * crash.
+   */
   readonly refusedSteps: number
   /**
-   * How much aggregation shrank the differences between honest members' gradients, and between their models. Covers the
-   * same members as `steps`. An entry is null if the run ended early, or if fewer than two of these members contribute
-   * vectors.
+   * How much closer aggregation brought the members' gradients, and their models. Covers the honest members that hold
+   * the trained model and never crash. An entry is null if the run ended early, or if there were fewer than two vectors
+   * to compare.
    */
   readonly contraction: Readonly<Record<'gradient' | 'model', MeasuredContraction | null>>
   /**
@@ -92,8 +95,8 @@ export interface CurvePoint extends Measurement {
 }
 
 /**
- * Version of the line format. It changes with the fields of a line or their meaning. Lines of other versions are kept,
- * but not read.
+ * The format version of the journal, the file with one result per line. Raise the version when the fields or their
+ * meaning change. Lines of other versions are kept, but not read.
  */
 export const journalFormat = 4
 
@@ -143,9 +146,9 @@ const fields = z.strictObject({
   traceHash: z.string().nullable(),
 }) satisfies z.ZodType<RunResult>
 
-/** The fields of a line in the current format. */
+/** The schema of one line in the results file, for the current format version. */
 const ownLine = fields.extend({ format: z.literal(journalFormat) })
-/** The fields that lines of all formats have. */
+/** The fields that every line in the results file has, whatever its format version. */
 const anyLine = z.looseObject({ digest: z.string(), format: z.int().optional() })
 
 export interface JournalLine {
@@ -157,8 +160,9 @@ export interface JournalLine {
 }
 
 /**
- * Returns the lines of a journal, by the digests of their runs. The result is empty if there is no file. A last line
- * without a line feed comes from an interrupted write and is removed from the file.
+ * Reads a journal (a file with one run's result per line). Returns a map from each run's digest to its line, or an
+ * empty map if there is no file. If an interrupted write left the last line incomplete, removes that line from the
+ * file.
  *
  * @throws SCENARIO_BAD_JOURNAL if a complete line is not a result
  */

@@ -24,11 +24,11 @@ import { type RunCounts, runSimulatedSwarm, type SimulatedSwarmOptions } from '.
 export interface RunArmOptions {
   /** Called after every step but the last. */
   readonly onStep?: (step: number) => void
-  /** Called after every measurement but the last. */
+  /** Called with each new point of the learning curve, except the last. */
   readonly onPoint?: (point: CurvePoint) => void
   /** Called after a complete run, once for each honest member that ends with a trained model. */
   readonly onTrained?: (position: number, learner: Learner) => Promise<void>
-  /** Receives the trace of the run, line by line. */
+  /** Receives the log of all message deliveries, line by line. */
   readonly onTrace?: TraceSink
 }
 

@@ -79,7 +79,10 @@ const task = z
   })
   .prefault({})
 
-/** The section `agreement` of swarm files, except that in TypeScript a rule can also be an object. */
+/**
+ * The same `agreement` settings as in a swarm file. In addition, a scenario written in TypeScript may give a rule as an
+ * object instead of a name.
+ */
 const agreement = agreementSchema
   .extend({
     rule: setting('The rule that aggregates gradients.', aRule('arc>caf').default('arc>caf')),
@@ -87,7 +90,10 @@ const agreement = agreementSchema
   })
   .prefault({})
 
-/** The section `synchrony`. With the default deadline and the default network, no honest member is late. */
+/**
+ * The settings for how members wait for each other. With the default deadline and the default simulated network, no
+ * honest member is late.
+ */
 const synchrony = synchronySchema({ maxMembers, late: 0, deadlineMs: 1000 }).prefault({})
 
 const position = whole(0, maxMembers - 1)
@@ -265,5 +271,5 @@ export type ArmSettings = z.infer<typeof armSchema>
 /** The settings of one arm as written in a scenario, before defaults are applied. */
 export type ArmInput = z.input<typeof armSchema>
 
-/** Returns the rows of the settings table. */
+/** Lists every setting of a simulated run, with its meaning, allowed values and default. */
 export const scenarioRows = (): SettingRow[] => rowsOf(armSchema)

@@ -14,7 +14,7 @@ import { expandCombinations, isSection, mergeSections, type Section } from './sw
 
 type Leaf = string | number | boolean | AgreementRule | Attack
 
-/** Like T, but each setting can also be a list of values, even inside sections. */
+/** Like T, but each setting, however deeply nested, can also be a list of values to try: `n: [7, 11]`. */
 export type Sweepable<T> = [T] extends [Leaf]
   ? T | readonly T[]
   : T extends readonly unknown[]

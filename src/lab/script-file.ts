@@ -101,8 +101,8 @@ export interface WithScripts {
 }
 
 /**
- * Replaces every path of a script in a scenario by the attack or the rule that the script exports. Paths are relative
- * to the scenario file at `path`. Throws like `readScriptFile` and `readRuleFile`.
+ * Loads the scripts that a scenario refers to, and replaces each script's path with the exported attack or rule. Paths
+ * are relative to the scenario file at `path`. Throws like `readScriptFile` and `readRuleFile`.
  */
 export async function withScripts(scenario: unknown, path: string): Promise<WithScripts> {
   const sources = new Map<string, string>()

@@ -1,8 +1,8 @@
 /**
  * A whole swarm in the simulator: the daemon's own protocol code, rules and attacks, in virtual time, from one seed.
  *
- * Attackers run the protocol behind a wrapped mesh (`attacks`), or one script controls them (`adversary`). The servers
- * of the protocol, if any, have the first positions; the members that train follow.
+ * Attackers either run the normal protocol with altered messages (`attacks`), or follow one script (`adversary`).
+ * Servers, if the protocol has any, get the lowest member indices; the members that train follow.
  */
 import type { AgreementWait } from '../agreement/averaging-agreement.ts'
 import type { ProfileOptions } from '../agreement/profile.ts'
@@ -62,7 +62,10 @@ export interface SimulatedSwarmOptions extends WorldOptions, Partial<ProfileOpti
    * @default the function given as `learner`
    */
   readonly restartedLearner?: (position: number) => Learner
-  /** How to measure the distance between honest members' vectors. Members that crash are left out. @default both */
+  /**
+   * How to measure the distance between honest members' vectors. Members that crash are left out.
+   * @default `both`: the largest pairwise distance, and the diagonal of the bounding box
+   */
   readonly measure?: SpreadMeasure
   /** Called after each step of each honest member. Virtual time stands still until a returned promise settles. */
   readonly onStep?: (position: number, report: StepReport) => Promise<void> | void

@@ -20,7 +20,7 @@ import type { Clock, Milliseconds, PeerId } from './mesh.ts'
 export const reserveMs: Milliseconds = 10_000
 
 /**
- * Every member may be this late without penalty. This covers differences in network delay, which dominate in rounds
+ * The delay that every member is always allowed. It covers differences in network latency, which dominate in rounds
  * with almost no computation.
  */
 const minAllowanceMs: Milliseconds = 100
@@ -140,8 +140,11 @@ export class AdaptiveDeadline {
   }
 
   /**
-   * Times one exchange of a protocol that gathers messages without `collect`. The exchange lasts until `signal` aborts.
-   * Once a quorum has answered, call the returned function after every change, with the members that are still awaited.
+   * Runs the deadline timer for one exchange, which lasts until `signal` aborts. For protocols that gather messages
+   * themselves instead of using `collect`.
+   *
+   * Returns a function that takes the list of members that are still awaited. Call it when a quorum has answered, and
+   * again whenever the list changes.
    *
    * @param senders the members that are expected to answer
    * @param onTime called when the deadline has passed

@@ -40,8 +40,8 @@ export class Attendance {
   }
 
   /**
-   * Records that an exchange did not wait for `peer`. This counts like a timely message, so that exchanges eventually
-   * wait for a silent member again.
+   * Records that an exchange did not wait for `peer`. Each call forgives a fraction of one missed deadline, so
+   * exchanges eventually try waiting for `peer` again, even if it stays silent.
    *
    * Use this method only with adaptive deadlines. With a fixed deadline, each such retry could waste the full deadline.
    */

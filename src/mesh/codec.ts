@@ -62,7 +62,7 @@ export function u64(length: number): Codec<BigUint64Array> {
   return vectorCodec('u64', BigUint64Array, length)
 }
 
-/** Any number of bytes. */
+/** The codec for raw bytes of any length. It passes them through unchanged. */
 export const bytes: Codec<Uint8Array> = {
   name: 'bytes',
   encode: (value) => value,

@@ -30,7 +30,7 @@ export type WaitPolicy =
   | { readonly policy: 'everyone'; readonly deadlineMs: Milliseconds }
   | SynchronousPolicy
 
-/** The wait policy `synchronous`, including the state that a peer keeps between exchanges. */
+/** The policy of waiting for all responsive members until a deadline. `attendance` remembers who missed deadlines. */
 export interface SynchronousPolicy {
   readonly policy: 'synchronous'
   readonly deadlineMs: Milliseconds

@@ -41,7 +41,7 @@ export interface Claim {
   readonly identity: string
   readonly byteLength: number
   readonly tagText?: string
-  /** The signed announcement. Datagrams have none. */
+  /** The signed announcement, kept as evidence in case the sender equivocates. Absent for unsigned messages. */
   readonly proof?: Uint8Array
 }
 

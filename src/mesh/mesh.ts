@@ -86,7 +86,7 @@ export interface Member {
 }
 
 export interface PublishOptions {
-  /** @default all members */
+  /** The recipients. @default all members */
   readonly to?: readonly PeerId[]
   /**
    * True if the message can get lost. A lossy message is not sent again, not relayed, and not available to `ask`.
@@ -159,8 +159,11 @@ export interface TagDescription {
    */
   readonly isPublic?: boolean
   /**
-   * How many payloads of one member a mesh with `scratch` fetches before the protocol listens for their step. All tags
-   * with such a limit count together.
+   * Keeps a sender from filling the disk. The mesh downloads at most this many of its payloads in advance. Further
+   * payloads wait until the protocol listens for their step.
+   *
+   * All tags that set this limit share one count per sender. Applies only if the mesh stores payloads on disk
+   * (`scratch`).
    * @default no limit
    */
   readonly maxPrefetched?: number

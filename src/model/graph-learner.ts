@@ -1,7 +1,4 @@
-/**
- * The learner for models that are graphs. It trains a `GraphNetwork` with an optimiser, on its share of the
- * data.
- */
+/** Trains a neural network, given as a graph of ONNX operations, on one member's data. */
 import {
   type DrawKind,
   drawBalancedBatch,

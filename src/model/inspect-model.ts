@@ -18,7 +18,7 @@ export interface InspectOptions {
   readonly selection: Selection
   /** Number of samples in a batch. If the model file fixes this number, the option is ignored. */
   readonly batch: number
-  /** The size of each dynamic axis except the batch axis, by the name of the axis in the model file. */
+  /** Sizes for the model's dynamic axes, by axis name, such as `height` => 64. The batch axis needs no entry. */
   readonly sizes: ReadonlyMap<string, number>
 }
 

@@ -29,8 +29,8 @@ export interface Learner {
   /** The number of parameters, d. All vectors of this interface have this length. */
   readonly dimension: number
   /**
-   * Returns the gradient of the mean loss over one batch, [d]. The model does not change. The caller may
-   * overwrite the returned vector.
+   * Returns the gradient of the mean loss over one batch, with one value for each parameter. The model does not change.
+   * The caller may overwrite the returned vector.
    */
   gradient(options: GradientOptions): Promise<Float32Array>
   /**
@@ -39,7 +39,7 @@ export interface Learner {
    * formula.
    */
   apply(direction: Float32Array, step: number): Promise<void>
-  /** Returns a copy of the parameters, [d]. */
+  /** Returns a copy of the parameters, as one flat vector. */
   parameters(): Promise<Float32Array>
   /** Replaces the parameters. */
   load(parameters: Float32Array): Promise<void>

@@ -51,7 +51,8 @@ export async function writeModel(
 }
 
 /**
- * Writes a file, which can be given in parts. After a crash, `path` contains either the new file or the previous one.
+ * Writes one buffer, or a sequence of buffers, to a file. After a crash, `path` contains either the new file or the
+ * previous one.
  *
  * @throws MODEL_FILE_FAILED
  */

@@ -28,8 +28,8 @@ export function withMomentumAt(
  * is the momentum, which starts at 0. Each call updates m, so call `gradient` exactly once in each step.
  *
  * A member that restarts or was away loses its momentum, and resumes with m = g. Starting from 0 again would give
- * (1 - beta) * g, which is much shorter than the other members' vectors.
- * For 1 / (1 - beta) steps after a return, m is the plain mean of the new gradients, which has the least variance.
+ * (1 - beta) * g, which is much shorter than the other members' vectors. For 1 / (1 - beta) steps after the member
+ * resumes, m is the plain mean of the new gradients, which has the least variance.
  *
  * @param beta the momentum coefficient, 0 <= beta < 1. With 0, `gradient` returns plain gradients
  */

@@ -17,7 +17,7 @@ export interface OpenedSamples {
   readonly test: Dataset
   /** The test samples that all members have, if the option `commonTest` names any. */
   readonly common: Dataset | undefined
-  /** The format of the samples as text, for the metadata of model files. */
+  /** A text that describes the samples' format. Model files store it in their metadata. */
   readonly format: string
   close(): Promise<void>
 }
@@ -25,8 +25,7 @@ export interface OpenedSamples {
 /**
  * Opens the training and test data.
  *
- * @param parsed the data settings (`samples`), if the caller has already parsed them. This thread then need not load
- *   the parser, which takes 7 MB of memory
+ * @param parsed the result of `parseDataSettings(samples)`. Pass it to avoid loading the parser, which takes 7 MB
  * @throws DATA_*
  */
 export async function openSamples(

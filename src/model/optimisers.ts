@@ -67,7 +67,7 @@ export function initialState(optimiser: Optimiser, dimension: number): Optimiser
 }
 
 export interface Update {
-  /** The vector theta of all parameters. A step overwrites this vector and the vectors of the state. */
+  /** The vector theta of all parameters. A step updates it in place, like the vectors in `OptimiserState`. */
   readonly parameters: Float32Array
   /** The vector g along which the optimiser steps: a gradient or an aggregate. */
   readonly direction: Float32Array

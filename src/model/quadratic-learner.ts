@@ -11,7 +11,7 @@ import { learningRate, type Schedule } from './schedule.ts'
 export interface QuadraticLearnerOptions {
   /** The parameters at which this peer's loss is smallest. Different centers simulate peers with different data. */
   readonly center: Float32Array
-  /** The first parameters. @default zeros */
+  /** The initial values of the parameters. @default zeros */
   readonly start?: Float32Array
   readonly schedule: Schedule
   /**
@@ -26,7 +26,10 @@ export interface QuadraticLearnerOptions {
   readonly noise?: { readonly deviation: number; readonly seed: number; readonly member: number }
 }
 
-/** Returns a quadratic learner. Its noise depends only on the noise's seed, the member and the step. */
+/**
+ * Returns a learner for tests, whose loss is half the squared distance from its parameters to `center`. The noise in
+ * its gradients depends only on `noise` and the step.
+ */
 export function quadraticLearner(options: QuadraticLearnerOptions): Learner {
   const { center, schedule, weightDecay = 0, noise } = options
   const dimension = center.length

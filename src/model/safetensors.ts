@@ -34,8 +34,8 @@ export interface TensorFile {
 export const encodeSafetensors = (file: TensorFile): Uint8Array => Buffer.concat(safetensorsParts(file))
 
 /**
- * Returns the file in parts: the header, and a view of each tensor's memory. Spaces fill the header up to a multiple of
- * 8 bytes.
+ * Encodes a file without copying its tensors. Returns byte arrays to write in order: the header, then a view of each
+ * tensor. The header is padded with spaces to a multiple of 8 bytes.
  */
 export function safetensorsParts({ tensors, metadata }: TensorFile): Uint8Array[] {
   const header: Record<string, unknown> = { __metadata__: metadata }

@@ -65,8 +65,8 @@ function transpose(values: Float32Array, [rows = 0, columns = 0]: readonly numbe
 }
 
 /**
- * Converts weights that medoid 0.1 wrote for `mlp` and `cnn` from [height][width][inputs][outputs] to PyTorch's layout,
- * [outputs][inputs][height][width]. Returns the weights of all other files unchanged.
+ * Converts old weight files to PyTorch's axis order, [outputs][inputs][height][width]. medoid 0.1 saved its models
+ * `mlp` and `cnn` as [height][width][inputs][outputs]. Returns the weights of all other files unchanged.
  */
 function inputsFirstToLast({ tensors, metadata }: TensorFile): readonly NamedTensor[] {
   if (metadata.format !== undefined || !/^(?:mlp|cnn)$/.test(metadata.model ?? '')) return tensors

@@ -30,7 +30,7 @@ export const figureNames = (all: readonly Figures[]): string[] => [...new Set(al
 export const mean = (values: readonly number[]): number =>
   values.reduce((sum, value) => sum + value, 0) / values.length
 
-/** Returns the mean of each figure, over the entries that have it. */
+/** Averages each measured quantity, such as the loss, over the entries that contain it. */
 export function meanFigures(all: readonly Figures[]): Figures {
   return Object.fromEntries(
     figureNames(all).map((name) => [name, mean(all.flatMap((one) => one[name] ?? []))]),
@@ -38,8 +38,8 @@ export function meanFigures(all: readonly Figures[]): Figures {
 }
 
 /**
- * Merges points that have the same curve and step. If several of them have a value for the same figure, the last value
- * wins.
+ * Merges chart points that have the same curve and step. If several of them measure the same quantity, such as the
+ * loss, the last value wins.
  */
 export function mergePoints(points: readonly CurvePoint[]): CurvePoint[] {
   const merged = new Map<string, CurvePoint>()

@@ -4,7 +4,7 @@
  *
  *     GET /TOKEN/              the page, built from src/page/browser
  *     GET /TOKEN/events        server-sent events: one `history`, then an `update` every second
- *     GET /TOKEN/runs/3        state and points of a recorded run, as JSON; 3.csv for a table
+ *     GET /TOKEN/runs/3        state and learning curve of a recorded run, as JSON; 3.csv for a table
  *     GET /TOKEN/metrics       metrics for Prometheus
  */
 import { randomBytes, timingSafeEqual } from 'node:crypto'
@@ -54,7 +54,10 @@ const headers = {
 /** Maximum number of open connections. Each open page uses one of them for its events. */
 const maxConnections = 48
 
-/** Maximum number of connections without the token. A new one replaces the oldest, so they cannot block the page. */
+/**
+ * Maximum number of connections that have not yet sent the page's secret token. At the limit, a new connection replaces
+ * the oldest, so clients without the token cannot occupy all connections.
+ */
 const maxUnprovenSockets = 16
 
 /**
@@ -69,7 +72,7 @@ const closeMs = 1000
 export async function servePage({ watcher, before }: PageOptions): Promise<PageServer> {
   const token = before?.token ?? randomBytes(16).toString('hex')
   const unfinished = new Set<ServerResponse>()
-  /** The sockets that have not shown the token, the oldest first. */
+  /** The sockets that have not yet sent a request with the page's secret token, oldest first. */
   const unproven = new Set<Socket>()
   const server = createServer((request, response) => {
     for (const [name, value] of Object.entries(headers)) response.setHeader(name, value)
@@ -126,7 +129,7 @@ async function listen(server: ReturnType<typeof createServer>, port: number): Pr
 interface Exchange {
   readonly request: IncomingMessage
   readonly response: ServerResponse
-  /** The parts of the path after the token. */
+  /** The URL's path segments after the secret token. `/TOKEN/runs/3` gives `['runs', '3']`. */
   readonly path: readonly string[]
   readonly watcher: RunWatcher
 }

@@ -22,7 +22,7 @@ export interface SweepArm {
   readonly endedRuns: number
   /** The share of the arm's steps that are done, from 0 to 1. */
   readonly progress: number
-  /** Means over the completed runs. */
+  /** The final measurements, such as loss and accuracy, averaged over the completed runs. */
   readonly figures: Figures
   /** Notes that say whether a proof covers the arm, and why any runs ended early. */
   readonly notes: readonly string[]
@@ -64,8 +64,8 @@ export interface RecordedRun {
 }
 
 /**
- * The latest state of a run, and the points of its curves. An `update` event contains only the points added since the
- * previous event.
+ * The latest state of a run, and the points of its curves. When the server sends the browser an update, `points` holds
+ * only the new points.
  */
 export interface RunContent {
   readonly state: RunState

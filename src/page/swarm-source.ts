@@ -1,4 +1,4 @@
-/** Turns the status of peers into the state and the curves of a run. */
+/** Supplies the page in the browser with data: the peers' current status, and new points for the charts. */
 import type { DaemonStatus } from '../daemon/status.ts'
 import { figuresOf, finiteFigures, type Measurement } from './figures.ts'
 import { shortPeer } from './member-view.ts'

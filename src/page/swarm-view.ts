@@ -15,8 +15,8 @@ export interface SwarmView {
   /** What the swarm is doing, in a few sentences. */
   readonly summary: string
   /**
-   * The status of the observer, the peer from whose point of view the swarm is shown. This is the first honest peer in
-   * the list that is still running, or else the first peer with a status.
+   * The status of the peer from whose viewpoint the swarm is shown. `viewSwarm` picks the first honest peer that is
+   * still running, or else the first peer with a status.
    */
   readonly status: DaemonStatus
   /**

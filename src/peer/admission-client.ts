@@ -40,9 +40,7 @@ import type { ProvenChange } from './roster-change.ts'
 import { type SwarmDocument, swarmIdOf, verifyDocument } from './swarm-document.ts'
 import { systemClock } from './system.ts'
 
-/**
- * The time limit for dialling a peer, and for the answer that contains the swarm document.
- */
+/** The time limit for dialling a peer, for fetching the swarm's signed settings, and for closing a stream. */
 const answerTimeoutMs: Milliseconds = 15_000
 
 /** How long to wait for a peer's list of protocols. The list is needed only to explain a version mismatch. */
@@ -62,7 +60,7 @@ export interface FetchDocumentOptions {
 }
 
 /**
- * Gets the swarm document from the member at `address` and checks it. Waits until the member can be reached.
+ * Gets the swarm's signed settings from the member at `address` and checks them. Waits until the member can be reached.
  *
  * @throws PEER_BAD_ADDRESS, PEER_WIRE_VERSION, PEER_BAD_ANSWER, PEER_WRONG_SWARM, PEER_FORGED_SWARM
  */
@@ -184,7 +182,7 @@ async function joinOnce(host: Libp2p, first: Multiaddr, options: JoinOptions): P
   throw peerError({ code: 'PEER_BAD_ANSWER', peer: peerOf(first), reason })
 }
 
-/** Asks the peer of an open connection once for the roster. Returns undefined if the peer has none. */
+/** Requests the roster from a connected peer, without retrying. Returns undefined if that peer has no roster. */
 export async function requestRoster(
   host: Libp2p,
   { remotePeer }: Connection,

@@ -10,7 +10,8 @@
  * 3. `announce` sends the roster to all joiners.
  *
  * From step 2 on, only a majority of the members can change the roster. A member that is new or returns gets
- * the roster from any other member. Strangers learn how many votes they need, or get PEER_SWARM_FULL.
+ * the roster from any other member. A stranger is told how many members must vote to admit it, or gets
+ * PEER_SWARM_FULL if the roster cannot change.
  *
  * Limits: the server reads one request of each peer at a time. Each request has at most
  * `maxAdmissionRequestBytes` and must arrive within `admissionRequestTimeoutMs`. At most as many joiners can
@@ -123,7 +124,10 @@ export class AdmissionServer {
     await this.#options.host.unhandle(protocolId('admission'))
   }
 
-  /** Resolves to the complete swarm when the founder has signed the roster, or when `settle` is called. */
+  /**
+   * Waits for the roster and the members' addresses. Resolves when this server signs a new roster, or gets an existing
+   * roster through `settle`.
+   */
   complete(): Promise<CompleteSwarm> {
     return this.#complete.promise
   }
@@ -135,7 +139,7 @@ export class AdmissionServer {
     this.#complete.resolve(swarm)
   }
 
-  /** Makes the server answer from `roster` as it changes, so that members added during the run are admitted too. */
+  /** Lets the server see changes of the roster, so that it also admits members that are added during the run. */
   follow(roster: ChangingRoster): void {
     this.#changing = roster
   }
@@ -304,7 +308,10 @@ export class AdmissionServer {
   }
 }
 
-/** The answer to `peer` when the swarm is complete. A removed member gets the roster too, as proof of its removal. */
+/**
+ * Answers a request to join after the roster was signed. Members get the roster. So do removed members, as proof of
+ * their removal. Strangers are refused, or told how many members must vote to admit them.
+ */
 function answerFor(swarm: CompleteSwarm, peer: PeerId, changing?: ChangingRoster): AdmissionAnswer {
   const { signed } = swarm
   const current = changing?.history.current

@@ -69,7 +69,10 @@ export class AnnouncementHandler {
     this.#options = { ...options, context: { ...options.context, mayVerifyOutsideWindow } }
   }
 
-  /** Handles an announcement. Returns what gossip should do with the announcement. */
+  /**
+   * Handles a received announcement. The result tells gossip to forward it (`accept`), to drop it (`ignore`), or to
+   * drop it and penalise the peer that relayed it (`reject`).
+   */
   handle(announcement: Uint8Array, arrival: Arrival): Effects['gossip'] {
     const { context, inbox } = this.#options
     const result = validateAnnouncement(context, inbox, announcement, arrival)

@@ -65,8 +65,8 @@ export class DatagramKeys {
   }
 
   /**
-   * Adds the key `bytes` for datagrams to the member at the other end of `connection`. `to` is the member's UDP
-   * endpoint.
+   * Stores the key that encrypts datagrams to a member. `connection` identifies the member, `bytes` is the raw key, and
+   * `to` is the member's UDP endpoint.
    */
   addSendingKey(connection: Connection, keyId: Uint8Array, bytes: Uint8Array, to: Endpoint): void {
     if (connection.status !== 'open') return

@@ -1,7 +1,7 @@
 /**
  * The datagrams that wait to be sent to one member. The queue sends them at an even rate, because a burst would
- * overflow the receiver's socket. It holds as many messages as an inbox accepts from one sender, which is enough for
- * any honest protocol.
+ * overflow the receiver's socket. Its capacity equals the receiver's limit on pending messages per sender, which is
+ * enough for any honest member.
  */
 import type { DatagramContent } from '../gossip/datagram.ts'
 import type { InboxLimits } from '../mesh/inbox.ts'

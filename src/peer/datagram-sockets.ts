@@ -246,8 +246,8 @@ export function endpointsToBind(listen: readonly string[]): readonly Endpoint[] 
 }
 
 /**
- * The endpoint for datagrams to the member at the other end of a connection. Undefined if the member or this peer has
- * no UDP port for the address family of that connection.
+ * Returns the IP address and UDP port at which a connected member receives datagrams. Returns undefined if the address
+ * cannot be resolved, or if either side has no UDP port for that IP version.
  *
  * @param remote the member's address on the connection
  * @param ports the member's UDP ports

@@ -179,7 +179,7 @@ export class Datagrams {
     this.#updateEndpoint(detail)
   }
 
-  /** Directs the datagrams for a member to the UDP address that belongs to its current encryption key. */
+  /** Updates the UDP address at which this peer reaches a member. The address can change with each key exchange. */
   #updateEndpoint({ remotePeer }: Connection): void {
     const peer: PeerId = remotePeer.toString()
     if (this.#others.has(peer)) this.#sockets?.setEndpoint(peer, this.#keys.sendingKey(peer)?.to)

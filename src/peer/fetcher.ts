@@ -78,7 +78,10 @@ export class Fetcher {
     })
   }
 
-  /** Like `fetch`, for a payload that this peer has not asked for. It may have to wait (prefetch-limit.ts). */
+  /**
+   * Like `fetch`, for a payload that this peer has not asked for. Delays the download if this peer has already fetched
+   * too many payloads in advance from the same sender (prefetch-limit.ts).
+   */
   async fetchAnnounced(envelope: Envelope, relay: PeerId): Promise<Payload> {
     const { from, tag } = envelope
     const limit = this.#options.scratch && this.#options.describe(tag)?.maxPrefetched
@@ -217,8 +220,8 @@ export async function fetchPayload(transfer: Transfer, options: FetchOptions): P
 }
 
 /**
- * Waits for `work` for at most `ms`. Returns false on a timeout, and true if `work` resolves or `signal` aborts first.
- * Rejects if `work` rejects.
+ * Awaits `work` with a timeout of `ms`. Returns false on a timeout, and true if `work` resolves or `signal` aborts
+ * first. Rejects if `work` rejects.
  */
 async function endsWithin(ms: Milliseconds, work: Promise<void>, signal: AbortSignal): Promise<boolean> {
   const ended = new AbortController()

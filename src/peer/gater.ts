@@ -173,9 +173,9 @@ export class Gater implements ConnectionGater {
   /**
    * Closes one unfinished handshake to make room for a new one from `address`. Returns false if none may be closed.
    *
-   * Closes the oldest handshake of the address that has the most. So an attacker that holds many sockets open blocks
-   * only peers at its own address. If `address` itself has the most, spares the connections that have already sent
-   * libp2p's opening bytes.
+   * Finds the address with the most unfinished handshakes, and closes its oldest one. So an attacker that holds many
+   * sockets open blocks only peers at its own address. If the new connection also comes from the busiest address,
+   * closes only a handshake that has not yet sent libp2p's opening bytes.
    */
   #makeRoomFor(address: string): boolean {
     const byAddress = Map.groupBy(this.#pending.keys(), hostAddressOf)

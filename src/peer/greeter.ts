@@ -45,8 +45,8 @@ export interface MemberState {
   /** The first step for which the member may still publish messages. */
   from: Step
   /**
-   * The step of the latest announcement that the member has received from this peer. The member sends that announcement
-   * back in its hello, so that this peer knows after a restart how far it had published.
+   * This peer has published at least up to this step. The member proves it in its hello, by sending back an
+   * announcement that this peer signed. A restarted peer learns from this how far it had got.
    */
   shown: Step
   /** The latest step for which the member has signed a message. */
@@ -116,8 +116,8 @@ export class Greeter {
   }
 
   /**
-   * Tells all connected members, and later each member that connects, that this peer publishes nothing for
-   * steps before `from`.
+   * Sends all members a hello, which says that this peer will publish nothing for steps before `from`. Absent members
+   * get the hello when they connect.
    *
    * @param again whether the members must send their stored announcements again
    */

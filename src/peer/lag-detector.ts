@@ -1,13 +1,13 @@
 /**
- * Detects that the swarm is too many steps ahead for this peer to catch up. Since attackers can claim any step, the
- * detector requires messages beyond this peer's window from more than f members of one role. At least one of them is
- * then honest.
+ * Detects that the swarm is too many steps ahead for this peer to catch up. A member counts as ahead if it has sent a
+ * message beyond this peer's window. Attackers can claim any step, so more than f members with the same role must be
+ * ahead. At least one of those members is honest.
  */
 import type { PeerId, Step } from '../mesh/mesh.ts'
 
 export interface LagDetectorOptions {
   readonly roleOf: (peer: PeerId) => string
-  /** The declared bound on the number of attackers among the members with `role`. */
+  /** Returns how many members with `role` may be attackers. */
   readonly f: (role: string) => number
   /** Called at most once, with a step that at least one honest member has reached. */
   readonly onTooFarBehind: (step: Step) => void

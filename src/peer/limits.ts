@@ -114,24 +114,28 @@ export const defaultHostLimits: HostLimits = {
 export const maxWorkCreditMs: Milliseconds = 2_000
 
 /**
- * Maximum processor time charged to the sender's budget for one socket read. The cap is needed because the measured
- * time can include unrelated work, such as garbage collection.
+ * This peer measures how long it takes to process each socket read, and charges the time to the sender
+ * (work-budget.ts). The charge is capped at this value, because the time can include unrelated work, such as garbage
+ * collection.
  */
 export const maxReadCostMs: Milliseconds = 1_000
 
 /**
- * Each MiB received costs the sender at least this much of its budget of processor time (work-budget.ts). Measuring
- * alone would undercharge large reads, because it misses work of the operating system and the garbage collector.
+ * The least processor time that this peer charges a sender for each MiB received (work-budget.ts). The measured time is
+ * too low for large reads, because it misses work of the operating system and the garbage collector.
  */
 export const minCostPerMebibyteMs: Milliseconds = 8
 
 /**
- * Each new message adds this much to every member's budget of processor time (work-budget.ts). The addition covers the
- * cost of receiving the message again, because any member may forward it.
+ * This peer limits the processor time that it spends on each member (work-budget.ts). Each new message raises every
+ * member's budget by this much, because any member may forward a copy that this peer must read.
  */
 export const workPerMessageMs: Milliseconds = 1
 
-/** The processor time that is added to a member's budget for each MiB of useful payload (work-budget.ts). */
+/**
+ * This peer limits the processor time that it spends on each member (work-budget.ts). Each MiB of useful payload raises
+ * the member's budget by this much.
+ */
 export const workPerMebibyteMs: Milliseconds = 30
 
 /**
@@ -143,13 +147,19 @@ export const fileAllowance: Allowance = { atOnce: 8, perSecond: 1 / 60 }
 /** The processor time allowed per second for decoding and answering mDNS packets. */
 export const mdnsWorkPerSecondMs: Milliseconds = 20
 
-/** Maximum size of a router's answer under UPnP. The longest answer, its description, has a few KiB. */
+/** Maximum size of a UPnP router's answer. The longest normal answer, the device description, has a few KiB. */
 export const maxRouterAnswerBytes = 128 * 1024
 
-/** Maximum number of descriptions that one search for a router fetches. Anybody in the local network can answer. */
+/**
+ * How many answers this peer follows up when it searches for a UPnP router. The limit is needed because anybody in the
+ * local network can answer.
+ */
 export const maxRouterCandidates = 16
 
-/** The processor time that is charged to an IP address for each socket accepted from it (work-budget.ts). */
+/**
+ * The processor time that accepting a socket is assumed to cost. It counts against the time that this peer is willing
+ * to spend on the remote IP address (work-budget.ts).
+ */
 export const workPerSocketMs: Milliseconds = 1
 
 /**
@@ -220,11 +230,11 @@ export interface Allowance {
 
 /** The resources that one connection may use. This peer closes a connection that uses more. */
 export interface PeerAllowance {
-  /** Streams that the other peer opens. Each costs this peer up to half a millisecond. */
+  /** The rate limit for streams that the other peer opens. Each stream costs this peer up to half a millisecond. */
   readonly streams: Allowance
   /** The rate limit for yamux pings. */
   readonly pings: Allowance
-  /** Received bytes, counted after decryption. */
+  /** The rate limit for received bytes, counted after decryption. */
   readonly bytes: Allowance
 }
 
@@ -255,7 +265,8 @@ export const strangerAllowance: PeerAllowance = {
 export const strangersTogether: Allowance = { atOnce: 512, perSecond: 64 }
 
 /**
- * Rate limit on signature checks for messages outside the window of steps, for each member that forwards them.
+ * Limits how often this peer checks the signature of a message whose step is outside the window. Each member that
+ * forwards such messages has its own limit.
  *
  * Such messages are discarded, but are still worth checking: they show which step their author has reached. A check
  * takes 100 microseconds.
@@ -300,12 +311,12 @@ export const maxOpenRequests = maxServedRequests / 2
  */
 export const maxPullStreams = 2 * maxServedRequests + 16
 
-/** Maximum number of streams on one connection for announcements that are sent directly, rather than by gossip. */
+/** How many streams a connection may have open for direct announcements, which bypass gossip. */
 export const maxDirectStreams = 32
 
 /**
- * Maximum number of streams on one connection for agreeing on the key that encrypts UDP datagrams. One stream is
- * enough, but older ones may still be closing.
+ * Members open a stream to agree on the key that encrypts their UDP datagrams. A connection may have this many such
+ * streams. One is enough, but older ones may still be closing.
  */
 export const maxDatagramStreams = 4
 
@@ -317,7 +328,7 @@ export const maxHelloStreams = 4
 /** The size in bytes of the largest hello. */
 export const maxHelloBytes = 4 * 1024
 
-/** Maximum number of streams with published metrics on one connection. A member sends one after each measurement. */
+/** How many streams a connection may have open for `--publish-metrics`. Each measurement uses one stream. */
 export const maxMetricsStreams = 2
 
 /** Maximum size in bytes of a message sent by `--publish-metrics`. Such a message has at most ten numbers. */
@@ -362,8 +373,8 @@ export const firstPauseMs: Milliseconds = 50
 export const lastPauseMs: Milliseconds = 2_000
 
 /**
- * Maximum number of entries of the fault log. The log has one entry for each member and kind of fault, so
- * this is enough for all kinds of faults by all members of the largest swarm.
+ * How many entries the fault log may hold. It needs one entry per member and kind of fault, so even the largest swarm
+ * cannot fill it.
  */
 export const maxCountedFaults = 8192
 
@@ -391,8 +402,8 @@ export const circuitAllowance: Allowance = { atOnce: 8, perSecond: 1 }
 export const circuitWindowBytes = 1 << 20
 
 /**
- * How many bytes of a member's relayed traffic count as useful. Useful traffic raises the processor time that this peer
- * will spend on the member (work-budget.ts). Relayed traffic is encrypted and could be junk, so only this much counts.
+ * This peer limits the processor time that it spends on each member, and grants extra time for relayed traffic
+ * (work-budget.ts). This rate limit caps the bytes that earn extra time, because the encrypted traffic could be junk.
  */
 export const relayedAllowance: Allowance = { atOnce: 64 << 20, perSecond: 8 << 20 }
 
@@ -434,15 +445,15 @@ export const admissionRequestTimeoutMs: Milliseconds = 10_000
 export const admissionCloseTimeoutMs: Milliseconds = 1_000
 
 /**
- * The size in bytes of the largest answer to a joiner. A roster of `maxMembers` members with all their addresses takes
- * 256 * (8 * 256 + 128) bytes.
+ * Maximum size in bytes of the answer that a joining peer receives. It has room for the largest roster: 256 members,
+ * each with 8 addresses of 256 bytes and 128 bytes of other data.
  */
 export const maxAdmissionAnswerBytes = 1024 * 1024
 
-/** Maximum number of addresses of one member in a frame of the admission protocol. */
+/** Maximum number of network addresses that one peer may advertise, for example when it asks to join. */
 export const maxAddresses = 8
 
-/** Maximum number of addresses in an invitation, and in the result of a search in the local network. */
+/** Maximum number of addresses in an invitation. Also limits how many peers an mDNS search collects. */
 export const maxInvitedAddresses = 12
 
 /**
@@ -476,7 +487,10 @@ export const maxDatagramFaults = 64
 /** The rate limit, in bytes, for useless datagrams on one UDP socket: those that are invalid, repeated or out of date. */
 export const uselessDatagramAllowance: Allowance = { atOnce: 32 << 20, perSecond: 4 << 20 }
 
-/** Each useless datagram counts as at least this many bytes, because even an empty one takes time to read. */
+/**
+ * The rate limit `uselessDatagramAllowance` counts each datagram as at least this many bytes, because even an empty one
+ * takes time to read.
+ */
 export const minDatagramCostBytes = 8 << 10
 
 /** How long a UDP socket stays closed after it has received too many useless datagrams. */
@@ -498,12 +512,17 @@ export const maxChangeBytes = 128 * 1024
 export const candidatePauseMs: Milliseconds = 4_000
 
 /**
- * Maximum number of open streams on one connection, for each of three kinds of request: roster changes, files, and
- * checks for a duplicate key.
+ * How many streams a connection may have open for each kind of request below:
+ * - exchanging roster changes;
+ * - downloading a file;
+ * - checking whether two processes use the same identity key.
  */
 export const maxCallStreams = 8
 
-/** The time limit for each frame when members exchange roster changes or files, or check for a duplicate key. */
+/**
+ * The time limit for each frame when members exchange roster changes or files, or check whether two processes use the
+ * same identity key.
+ */
 export const callTimeoutMs: Milliseconds = 30_000
 
 /** The size of the frames in which a file is sent. Even at 20 kbit/s, a frame arrives within `callTimeoutMs`. */

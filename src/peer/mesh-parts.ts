@@ -1,4 +1,4 @@
-/** The options of a libp2p mesh, and the parts that it consists of. */
+/** The options of the mesh that runs over libp2p, and its components, such as the inbox and the outbox. */
 
 import { Inbox, type InboxLimits } from '../mesh/inbox.ts'
 import type { DescribeTag, Fault, Member, PeerId, Step } from '../mesh/mesh.ts'
@@ -24,7 +24,7 @@ import { systemClock } from './system.ts'
 import { TransferTimer } from './traffic.ts'
 
 export interface Libp2pMeshOptions {
-  /** The host of this peer. Before the mesh opens, call `host.setMembers` with the members of the roster. */
+  /** This peer's network endpoint. Pass the roster's members to `host.setMembers` before you open the mesh. */
   readonly host: Host
   readonly roster: { readonly digest: Uint8Array; readonly members: readonly Member[] }
   readonly describe: DescribeTag
@@ -71,7 +71,7 @@ export interface MeshParts {
   readonly greeter: Greeter
   readonly asks: AskClient
   readonly transfers: TransferTimer
-  /** Undefined if the mesh does not use datagrams. */
+  /** Sends and receives messages over UDP. Undefined if the mesh does not use UDP. */
   readonly datagrams: Datagrams | undefined
 }
 

@@ -1,6 +1,7 @@
 /**
- * Enforces `TagDescription.maxPrefetched`. Some large messages are valid in every step, although honest members rarely
- * send them. Without this limit, an attacker could fill a disk with such messages for every step of the window.
+ * Limits prefetching: the download of payloads for which the protocol does not listen yet. Without this limit
+ * (`TagDescription.maxPrefetched`), an attacker could fill the disk by sending large, valid messages for every step of
+ * the window.
  */
 import type { PeerId, Step, Tag, TagPattern } from '../mesh/mesh.ts'
 import { matchesTag } from '../mesh/tag.ts'
@@ -12,14 +13,21 @@ export class PrefetchLimit {
   #wanted: TagPattern[] = []
   #change = Promise.withResolvers<void>()
 
-  /** Records that the protocol listens for `pattern`. A pattern without a step does not count. */
+  /**
+   * Exempts the tags that match `pattern` from the limit, because the protocol now listens for them. Does nothing if
+   * `pattern` names no step.
+   */
   want(pattern: TagPattern): void {
     if (pattern.step === undefined) return
     this.#wanted.push(pattern)
     this.#notify()
   }
 
-  /** Waits until the protocol listens for `tag`, or fewer than `limit` payloads of `from` are prefetched. */
+  /**
+   * Waits until a payload may be downloaded. One of two conditions must hold:
+   * - The protocol listens for `tag`.
+   * - Fewer than `limit` payloads of the sender `from` were downloaded in advance. This payload then counts as one.
+   */
   async waitForRoom(from: PeerId, tag: Tag, limit: number, signal: AbortSignal): Promise<void> {
     while (!this.#wanted.some((pattern) => matchesTag(pattern, tag))) {
       signal.throwIfAborted()
@@ -31,7 +39,7 @@ export class PrefetchLimit {
     }
   }
 
-  /** Frees the room of all steps before `first`. */
+  /** Forgets the steps before `first`, so that their payloads no longer count towards the limit. */
   forgetBefore(first: Step): void {
     this.#prefetched = this.#prefetched.filter(({ step }) => step >= first)
     this.#wanted = this.#wanted.filter(({ step = 0 }) => step >= first)

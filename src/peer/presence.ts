@@ -13,8 +13,9 @@ export class Presence {
   #present: ReadonlySet<PeerId>
 
   /**
-   * `onConnection` is called when a connection to a member opens. It is also called when a connection to a member
-   * closes while another connection to the same member stays open.
+   * Calls `onConnection` whenever a member may need missed messages to be sent again:
+   * - a connection to the member opens;
+   * - one of its connections closes, but another stays open.
    */
   constructor(host: Host, members: readonly Member[], onConnection: (peer: PeerId) => void) {
     this.#host = host

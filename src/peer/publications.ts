@@ -71,8 +71,9 @@ export class PublicationStore {
   }
 
   /**
-   * Lets `asker` read `answer` instead of earlier answers whose tags differ only in the step. An answer without readers
-   * is forgotten. Otherwise a member could keep a file for each step of the window on disk, just by asking.
+   * Stores a private answer for `asker`, and withdraws the answers that `asker` got to the same request in any step. An
+   * answer that nobody may read any more is deleted. Otherwise a member could fill this peer's disk by asking for a
+   * large payload in every step of the window.
    */
   replaceAnswer(answer: Publication, asker: PeerId): void {
     if (answer.readers === 'all') return
@@ -116,7 +117,7 @@ export interface PublisherOptions {
   readonly publications: PublicationStore
 }
 
-/** Turns this peer's payloads into publications. Hashes and signs each payload only once. */
+/** Prepares this peer's payloads for sending: hashes them and signs their announcements. Caches the results. */
 export class Publisher {
   readonly #options: PublisherOptions
   /** Caches the publication of each payload object, so that a message that is sent again is not signed again. */
@@ -129,8 +130,8 @@ export class Publisher {
   }
 
   /**
-   * Returns the publication for a payload from the outbox. The result is cached per payload, which is safe because
-   * outbox payloads never change.
+   * Returns an outgoing payload together with its signed announcement. The result is cached per payload object, so
+   * `payload` must never change.
    */
   publish(tag: Tag, payload: Content): Promise<Publication> {
     const known = this.#published.get(payload)

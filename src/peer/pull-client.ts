@@ -1,6 +1,6 @@
 /**
- * The client of the pull protocol: one stream, one request, one outcome. fetcher.ts and ask-client.ts decide which
- * member to ask next.
+ * Requests a payload or an announcement from one member, and reports how the request ended. Each request uses its own
+ * stream. fetcher.ts and ask-client.ts decide which member to ask next.
  */
 
 import type { Stream } from '@libp2p/interface'
@@ -42,8 +42,8 @@ export interface PullOptions {
   /** Called with the size in bytes of each valid chunk. */
   readonly onChunk: (bytes: number) => void
   /**
-   * Exempts a pull from `chunkTimeoutMs` when all pulls are slow. To be exempt, this pull must reach a third of the
-   * median speed of the pulls from other members.
+   * Compares this pull's speed with that of pulls from other members. If it reaches a third of their median speed, the
+   * pull may exceed `chunkTimeoutMs`. So a pull is not given up merely because all pulls are slow.
    */
   readonly meter?: PullMeter
   readonly signal: AbortSignal

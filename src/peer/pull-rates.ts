@@ -18,7 +18,7 @@ const minMeasuredBytes = 16 * 1024
 export interface PullMeter {
   add(bytes: number): void
   stop(): void
-  /** Whether this pull is still running, at no less than a third of the median speed of pulls from other members. */
+  /** Whether this pull is still running and fast enough: at least a third of the other members' median speed. */
   keepsPace(): boolean
 }
 

@@ -30,7 +30,7 @@ import {
 } from './stream-io.ts'
 import type { WorkBudget } from './work-budget.ts'
 
-/** The source of the server's answers. */
+/** Where `PullServer` looks up the payloads and announcements that other members request. */
 export interface PayloadSource {
   /**
    * The requested payload. Undefined if this peer does not have the complete payload, or if `asker` may not read it.

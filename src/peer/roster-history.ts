@@ -90,7 +90,8 @@ export class RosterHistory {
   }
 
   /**
-   * Adds a change if it is new and its proof is valid. Its predecessors (`change.after`) must already have been added.
+   * Adds a roster change if it is new and has a valid proof, such as a majority's signatures. The changes that it
+   * builds on (`change.after`) must be added first.
    */
   add(proven: ProvenChange): 'added' | 'known' | 'invalid' {
     const id = toHex(sha256(this.bytesOf(proven.change)))

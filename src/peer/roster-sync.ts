@@ -1,5 +1,5 @@
 /**
- * Sends the changes of the roster and this member's votes to the other members: when they change, and when a member
+ * Sends roster changes and this member's votes to the other members, whenever there are new ones or a member
  * connects. Removed members get the changes too, so that they learn of their removal. While there are no changes and no
  * votes, nothing is sent.
  *

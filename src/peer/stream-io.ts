@@ -24,7 +24,10 @@ export function sendFrames(
   return writeAll(stream, encode(frames), timeoutMs)
 }
 
-/** The bytes of one frame, as copies of at most `pieceBytes` bytes. Each copy is made only when it is needed. */
+/**
+ * Adds a length prefix to `frame`, and yields the result in pieces of at most `pieceBytes` bytes. Each piece is a copy,
+ * made only when it is needed.
+ */
 export function* framePieces(frame: Uint8Array, pieceBytes: number): Generator<Uint8Array, void> {
   const bytes = encode.single(frame)
   for (let start = 0; start < bytes.byteLength; start += pieceBytes)

@@ -17,9 +17,9 @@ export function socketOf(connection: MessageStream): Socket | undefined {
 /** Counts the bytes on all sockets of one host, including handshakes, framing and datagrams. */
 export class SocketMeter {
   readonly #openSockets = new Set<Socket>()
-  /** The bytes received, except on sockets that are still open. Includes datagrams. */
+  /** The bytes received through datagrams and now-closed sockets. Open sockets keep their own counts. */
   #bytesIn = 0
-  /** The bytes sent in datagrams, and on sockets that have since closed. */
+  /** The bytes sent through datagrams and now-closed sockets. Open sockets keep their own counts. */
   #bytesOut = 0
   /** The peer at the other end of each open socket whose handshake is complete. */
   readonly #peers = new Map<Socket, PeerId>()

@@ -64,11 +64,11 @@ interface AddressAccounts {
   readonly quiet: WorkAccount
 }
 
-/** The budgets that are charged for the processor time that this peer spends on one sender's traffic. */
+/** The accounts that pay, in processor time, for handling one sender's traffic. */
 interface Payers {
   /** The sender must wait while any of these accounts is overdrawn. */
   readonly limiting: readonly WorkAccount[]
-  /** These accounts are charged too, but never make the sender wait. */
+  /** Accounts that are charged like `limiting`, but do not make the sender wait when they are overdrawn. */
   readonly others?: readonly WorkAccount[]
 }
 
@@ -93,8 +93,8 @@ export interface Input {
 }
 
 /**
- * While a socket is paused because its time budget is used up, the budget is checked at least this often. New messages
- * add to a member's budget, so the pause may end earlier than predicted.
+ * The longest wait before checking whether a paused socket may be read again. Its sender has used up its budget of
+ * processor time, but may get extra credit at any moment (`rewardAll`).
  */
 const recheckMs: Milliseconds = 50
 
@@ -205,10 +205,7 @@ export class WorkBudget {
     if (this.#read !== undefined) this.#read.isFree = true
   }
 
-  /**
-   * Measures the processor time spent on the current event, including the microtasks that it triggers, and passes it to
-   * `charge`.
-   */
+  /** Calls `charge` with the processor time that the current event takes, including the event's microtasks. */
   #measure(charge: (costMs: Milliseconds) => void): void {
     if (this.#read !== undefined) return
     const read = { isFree: false }

@@ -24,7 +24,7 @@ export function gatherVectors(
 export interface CombineVectorsOptions extends Pick<RunOptions, 'combine' | 'onProgress'> {
   readonly rule: AgreementRule
   readonly f: number
-  /** The starting point of iterative rules, [d]: this member's own vector, or a server's previous aggregate. */
+  /** The vector from which iterative rules start: this member's own vector, or a server's previous aggregate. */
   readonly before: Float32Array
 }
 

@@ -1,4 +1,7 @@
-/** LEARN in the table of protocols. The protocol itself is agreement/learn.ts. */
+/**
+ * Describes the protocol LEARN to the rest of medoid: its roles, messages and costs. The algorithm is in
+ * agreement/learn.ts.
+ */
 import { assessLearn } from '../agreement/guard.ts'
 import { learn } from '../agreement/learn.ts'
 import { memberSetBytes } from '../agreement/member-set.ts'

@@ -1,5 +1,5 @@
 /**
- * The parts that all protocols with one server share. The server publishes its model, and each worker answers with a
+ * Shared code for all protocols with one server. The server publishes its model, and each worker answers with a
  * gradient.
  */
 import { computeGradient } from '../agreement/compute-gradient.ts'

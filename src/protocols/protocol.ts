@@ -21,9 +21,12 @@ export interface ProtocolPlan extends AgreementPlan {
 /** The options of a run. Every protocol takes the options of LEARN, and ignores the options that it does not need. */
 export type RunOptions = ProtocolPlan & LearnOptions & ReturnOptions
 
-/** How a member that was away starts again. Only for protocols with `catchUp`. */
+/**
+ * Options for a member that returns after an absence. Used only by protocols that fetch the current model themselves
+ * (`Protocol.catchUp`).
+ */
 export interface ReturnOptions {
-  /** The model with which all members started the run, [d]. @default the learner's model */
+  /** The model with which all members started the run. @default the learner's model */
   readonly firstModel?: Float32Array | undefined
   /**
    * True if the other members have trained on without this member, so that it needs their model. False if all members
@@ -132,7 +135,7 @@ export interface Protocol {
   readonly canRejoin?: boolean
   /** Whether the protocol can read a payload block by block from a file (`Delivery.stored`). */
   readonly canStream?: boolean
-  /** Whether members never change a vector after sending it. If so, the simulator does not copy sent vectors. */
+  /** True if members leave every vector unchanged after sending it, so that the simulator need not copy it. */
   readonly keepsSentVectors?: boolean
 
   /** Returns the guarantee for these settings, or the error that says why nothing is guaranteed. */
@@ -150,16 +153,19 @@ export interface Protocol {
   /** Returns the total traffic of all members in `step`, if nobody attacks or is missing. */
   cost(plan: ProtocolPlan, step: Step): Traffic
   /**
-   * Says where a member finds the others' models after an absence. The member combines n - f of them, and resumes.
+   * Tells a member that returns after an absence which messages contain the others' models. The member combines n - f
+   * of these models, and resumes.
    *
-   * `models(plan)(step)` is the tag under which members publish their models at the end of `step`. `models(plan)` is
-   * undefined if they publish none. A protocol with `catchUp` has to publish models only in the last step.
+   * Returns a function that gives the tag of each step's final models, or undefined if members publish no models. A
+   * protocol that fetches the model itself (`catchUp`) needs to publish models only in the last step.
    */
   readonly models?: (plan: ProtocolPlan) => ((step: Step) => Tag) | undefined
   readonly catchUp?: CatchUp
   /**
-   * True if a returning member requests the current model from the members with `resultRole`, instead of collecting it
-   * from an exchange (`models`). Set this only if a member needs nothing but the model to resume.
+   * True if a member that returns after an absence asks for the current model, instead of waiting for published models.
+   * It asks the servers, or the other peers if there are no servers.
+   *
+   * Set this only if a member needs nothing but the model to resume.
    */
   readonly handsOver?: boolean
   run(mesh: Mesh, learner: Learner, options: RunOptions): AsyncGenerator<StepReport, void, undefined>
@@ -176,7 +182,7 @@ export function canReturn({
   return protocol.handsOver === true || protocol.models?.(plan) !== undefined
 }
 
-/** A row of `protocolTable`. */
+/** A protocol that users can select by name in `protocolTable`. `make` creates it from its parameters' values. */
 export interface ProtocolRow {
   readonly about: string
   /** The protocol's parameters, in the order in which `Protocol.text` lists them. */

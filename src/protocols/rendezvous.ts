@@ -6,8 +6,8 @@
  * Start: each member announces when its data and model are loaded. It begins as soon as one of these holds:
  * - All members have announced.
  * - n - f members have announced, and the timeout has passed since its own announcement.
- * - An honest member has certainly begun: more members of one role (such as the servers) have sent messages of step 1
- *   than that role can have attackers. This keeps a slow member from waiting while the others train.
+ * - An honest member has certainly begun. For example, if at most one server may be an attacker, two servers must have
+ *   sent messages of step 1. Other roles count likewise. This keeps a slow member from waiting while the others train.
  *
  * Finish: after its last step, a member stays to help slower members. It leaves as soon as one of these holds:
  * - n - f members have finished, including itself and all members that are connected to it.
@@ -47,7 +47,11 @@ export function describeRendezvous({ phase, kind, round, origin, part }: Tag): T
     : undefined
 }
 
-/** Waits until the members are ready to start. Returns the members that are still not ready. */
+/**
+ * Waits until training can start, which normally means that all members are ready. After `timeoutMs`, n - f ready
+ * members suffice. The wait also ends once an honest member has certainly begun. Returns the members that are still
+ * missing.
+ */
 export async function waitForStart(mesh: Mesh, options: RendezvousOptions): Promise<readonly PeerId[]> {
   const { maxAttackers, timeoutMs, signal: parent } = options
   const wait = { policy: 'everyone', deadlineMs: timeoutMs } as const
@@ -61,7 +65,10 @@ export async function waitForStart(mesh: Mesh, options: RendezvousOptions): Prom
   })
 }
 
-/** Waits until the members have finished. Returns the members that are still working. */
+/**
+ * Waits for the other members to finish, for at most `timeoutMs`. Returns the members that have not reported finishing.
+ * If the whole timeout passes, returns all other members.
+ */
 export async function waitForFinish(
   mesh: Mesh,
   lastStep: Step,

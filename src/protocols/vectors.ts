@@ -3,7 +3,7 @@ import { isInMemory, type Vector } from '../util/stored.ts'
 /** Number of coordinates that are summed at a time, so that the sums stay in the processor's cache. */
 const blockLength = 1024
 
-/** Returns the sum of weight * vector, [d]. Only the final sum is rounded to float32. */
+/** Multiplies each vector by its weight, and adds the results. Only the final sum is rounded to float32. */
 export function weightedSum(
   terms: readonly { readonly weight: number; readonly vector: Float32Array }[],
   dimension: number,

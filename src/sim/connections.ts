@@ -11,8 +11,8 @@ const manuallyBroken = 0x8000
 export class Connections {
   readonly #peers: readonly PeerId[]
   /**
-   * The state of the connection between each pair of members, as a symmetric matrix, [n * n]. An entry is 0 if the
-   * connection works. Otherwise it counts the partitions that separate the pair, plus `manuallyBroken` after `break()`.
+   * A symmetric matrix, stored row by row, with one entry for each pair of members. An entry is 0 if their connection
+   * works. Otherwise it counts the partitions that separate the pair, plus `manuallyBroken` after `break()`.
    */
   readonly #broken: Uint16Array
   readonly #gone = new Set<number>()

@@ -26,9 +26,9 @@ export interface Packet {
 
 /** Carries messages between members. Members are given by their index in the member list; `via` is the sender. */
 export interface Transport {
-  /** Sends a packet, and calls `arrive` when it arrives. A lossy packet may never arrive. */
+  /** Sends a packet from member `via` to member `to`, and calls `arrive` on arrival. A lossy packet may get lost. */
   send(via: number, to: number, packet: Packet, arrive: () => void): void
-  /** Sends a packet to all `receivers`, and calls `arrive` for each one that the packet reaches. */
+  /** Sends a packet from member `via` to all `receivers`, and calls `arrive` for each receiver that gets it. */
   sendToMany(via: number, receivers: readonly number[], packet: Packet, arrive: (to: number) => void): void
 }
 

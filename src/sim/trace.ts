@@ -7,14 +7,14 @@
  * The fields are: virtual time in ms; sender>receiver; original sender; tag; variant; length in bytes; digest. The
  * variant is 0, unless the original sender sent different payloads under one tag: these are numbered 0, 1, and so on.
  *
- * The hash covers exactly the content of the lines, so equal hashes mean equal runs. `hashTrace` computes the hash of a
- * run from its lines.
+ * Each run also reports a hash of all its lines, so equal hashes mean equal runs. `hashTrace` recomputes this hash
+ * from a saved trace.
  */
 import type { Milliseconds, PeerId } from '../mesh/mesh.ts'
 import { RunningHash } from '../util/running-hash.ts'
 import { simError } from './errors.ts'
 
-/** Takes the trace line by line, without line ends. */
+/** Called with one line of text for each message that the simulator delivers. The line has no trailing newline. */
 export type TraceSink = (line: string) => void
 
 export interface TraceClock {

@@ -1,8 +1,8 @@
 /**
  * The log: one line per event, as text for people or JSON for programs.
  *
- * Levels: `error` if the operator must act; `warn` if another peer broke a rule, or if something works only in part;
- * `info` for milestones; `debug` for developers. Warnings, errors and other lines with a code have a rate limit.
+ * Levels: `error` if the operator must act; `warn` if another peer violated the protocol, or if something works only in
+ * part; `info` for milestones; `debug` for developers. Warnings, errors and other lines with a code have a rate limit.
  */
 import pino from 'pino'
 import { type CodedError, printable } from './coded-error.ts'

@@ -1,4 +1,4 @@
-/** Finds and loads module files: modules that users wrote, and medoid's own modules for workers. */
+/** Finds and loads module files: modules that users wrote, and the entry points of threads and child processes. */
 import { readFileSync } from 'node:fs'
 import { extname, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'

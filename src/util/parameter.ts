@@ -99,7 +99,7 @@ export type ParameterProblem =
 export interface ParsedParameters<P extends ParameterSet> {
   /** The value of each parameter. Parameters that the text omits have their default value. */
   readonly values: ParameterValues<P>
-  /** The parameters that are in the text: name and value, as written. */
+  /** Only the parameters that the user wrote. Maps each name to its unparsed value. */
   readonly given: ReadonlyMap<string, string>
 }
 

@@ -44,7 +44,10 @@ export async function writeFileAtomic(
 /** Error codes that `link()` gives on file systems without hard links, such as exFAT and some network drives. */
 const noLinks = new Set(['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS', 'EINVAL', 'EACCES', 'EMLINK'])
 
-/** Hard-links `file` to `path`, or renames it if there are no hard links. Rejects with EEXIST if `path` exists. */
+/**
+ * Makes `file` available at `path`, but rejects with EEXIST if `path` exists. Creates a hard link if the file system
+ * supports them, and otherwise renames the file.
+ */
 async function moveToNewPath(file: string, path: string): Promise<void> {
   try {
     // Unlike rename, link fails if the path exists.

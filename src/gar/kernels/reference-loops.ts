@@ -202,7 +202,8 @@ function isPresent(bitmap: Uint8Array, coordinate: number): boolean {
 }
 
 /**
- * The range of each coordinate, maximum minus minimum, in float64: [n][d] to [d]. O(n d), with memory for two vectors.
+ * Returns the range of each coordinate: its maximum minus its minimum over all `vectors`. Takes linear time, and
+ * temporary memory for two vectors.
  */
 export function coordinateRanges(vectors: readonly Float32Array[]): Float64Array {
   const minimum = vectors[0]!.slice()

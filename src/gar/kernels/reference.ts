@@ -102,8 +102,8 @@ function addSquaredDistances(block: readonly Float32Array[], sums: Float64Array)
 }
 
 /**
- * Returns a function that computes one block of the coordinates of `point`, in float64. `point` describes a vector from
- * which a rule measures distances, such as the median of the rows.
+ * Some rules measure distances from a reference `point`, such as the median of the inputs. Returns a function that
+ * computes this point, one block of coordinates at a time. Each call overwrites the previous result.
  */
 function pointCoordinates(point: Point, rows: Rows): (block: readonly Float32Array[]) => Float64Array {
   const scratch = new Float64Array(blockLength)

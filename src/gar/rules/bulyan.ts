@@ -10,11 +10,11 @@ import { smallestPositions } from './positions.ts'
 /**
  * Bulyan as in the paper.
  *
- * - Formula: Krum selects theta = n-2f vectors, one after the other. Each selection scores the r remaining vectors
- *   anew, by the distances to their r-f-2 nearest neighbours, or to one neighbour if r-f-2 < 1. Coordinate k of the
- *   result is the mean of the theta-2f selected values at k that are nearest to their median. If scores are equal, the
- *   lowest position is selected. Equal scores are common when only one neighbour counts, so the result depends on the
- *   order of the inputs.
+ * - Formula: Krum selects theta = n-2f vectors, one after the other. Then, in each coordinate, Bulyan drops the 2f
+ *   selected values farthest from their median, and averages the rest.
+ * - Selection: each time, Krum scores the r remaining vectors anew, by the distances to their r-f-2 nearest neighbours
+ *   (at least one). Ties go to the lowest index. Ties are common when only one neighbour counts, so the result depends
+ *   on the order of the inputs.
  * - Cost: O(n^2 d + n^3 log n).
  * - Bound: n >= 4f+3. Then at most f of theta >= 2f+3 selected vectors are arbitrary, and at least 3 values are
  *   averaged.
@@ -68,7 +68,7 @@ export function bulyanMultikrum(even: EvenMedian): Rule {
   }
 }
 
-/** Returns the positions of the `count` nearest neighbours of row i. Ties go to the lowest position. */
+/** Returns the indices of the `count` other vectors that are nearest to vector i. Ties go to the lowest index. */
 function nearestOthers(distances: Float64Array, n: number, i: number, count: number): ReadonlySet<number> {
   const keys = distances.slice(i * n, (i + 1) * n).fill(Number.POSITIVE_INFINITY, i, i + 1)
   return new Set(smallestPositions(keys, count))

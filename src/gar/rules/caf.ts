@@ -13,8 +13,9 @@ export interface CafOptions {
    * - `exact` computes the eigenvector.
    * - `1` estimates it by one step of power iteration from a random vector, exactly as the library byzfl does.
    *
-   * `1` has a weakness. CAF lowers each input's weight by comparing the input with the worst outlier. With `1`, a huge
-   * outlier remains the reference even after its weight is 0, so smaller outliers lose almost no weight.
+   * `1` has a weakness: a huge outlier can hide smaller ones. CAF measures each input's deviation relative to the
+   * largest deviation. With `1`, that maximum includes inputs whose weight is already 0, so smaller outliers lose
+   * almost no weight.
    */
   readonly powerIters: 'exact' | '1'
 }

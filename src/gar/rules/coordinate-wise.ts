@@ -50,8 +50,7 @@ export function middleRanks(n: number, even: EvenMedian): { readonly from: numbe
 /**
  * Coordinate-wise trimmed mean.
  *
- * - Formula: coordinate k of the result is the mean of the n values at coordinate k without the f smallest and the f
- *   largest.
+ * - Formula: in each coordinate, drop the f smallest and the f largest values, and average the rest.
  * - Cost: O(d n log^2 n).
  * - Bound: n >= 2f+1. The kept values then lie within the range of the honest values. If peers use the rule to agree on
  *   models, it provably brings the models closer together (El-Mhamdi et al., "Collaborative Learning in the Jungle",
@@ -63,8 +62,7 @@ export const trmean = coordinateWise(({ n, f }) => ({ kind: 'rank-mean', from: f
 /**
  * Mean around median (MeaMed).
  *
- * - Formula: coordinate k of the result is the mean of the n-f values at coordinate k that are nearest to the median of
- *   all n values.
+ * - Formula: in each coordinate, find the median, and average the n-f values nearest to it.
  * - Cost: O(d n log^2 n).
  * - Bound: n >= 2f+1. The median then lies within the range of the honest values.
  * - Source: Xie, Koyejo, Gupta, "Generalized Byzantine-tolerant SGD", 2018.
@@ -76,8 +74,7 @@ export function meamed(even: EvenMedian): Rule {
 /**
  * Phocas.
  *
- * - Formula: coordinate k of the result is the mean of the n-f values at coordinate k that are nearest to the f-trimmed
- *   mean of all n values.
+ * - Formula: in each coordinate, find the trimmed mean (`trmean`), and average the n-f values nearest to it.
  * - Cost: O(d n log^2 n).
  * - Bound: n >= 2f+1.
  * - Source: Xie, Koyejo, Gupta, "Phocas: dimensional Byzantine-resilient stochastic gradient descent", 2018.

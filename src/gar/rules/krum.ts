@@ -6,15 +6,19 @@ import type { Rule, StageContext } from '../gar.ts'
 import { smallestPositions } from './positions.ts'
 
 export interface KrumOptions {
-  /** How many nearest other vectors count in a score: n-f-2 in the paper, n-f-1 in the libraries byzfl and Garfield. */
+  /**
+   * Krum scores each vector by its distances to this many nearest neighbours. The paper uses n-f-2. The libraries byzfl
+   * and Garfield use n-f-1.
+   */
   readonly neighbors: Count
   readonly distance: 'squared' | 'euclidean'
 }
 
 /**
- * Krum.
+ * Krum: selects the input that lies closest to its nearest neighbours.
  *
- * - Formula: a copy of the input with the smallest score (see `krumScores`). Ties go to the earlier input.
+ * - Formula: score each input by summing the distances to its nearest neighbours. Return a copy of the input with the
+ *   smallest score. Ties go to the earlier input.
  * - Cost: O(n^2 d).
  * - Bound: n >= 2f+3 for n-f-2 neighbours (see `neighbors` in count.ts for other numbers).
  * - Source: Blanchard, El Mhamdi, Guerraoui, Stainer, "Machine Learning with Adversaries", NeurIPS 2017.
@@ -31,7 +35,7 @@ export function krumBound({ neighbors }: KrumOptions): Bound {
   return neighbors.bound
 }
 
-/** Returns the Krum score of each input, [n]. Takes the matrix of squared distances, [n * n]. */
+/** Returns the Krum score of each input. `squared[i * n + j]` is the squared distance between inputs i and j. */
 export function scoreInputs(
   squared: Float64Array,
   { n, f }: Pick<StageContext, 'n' | 'f'>,
@@ -41,8 +45,8 @@ export function scoreInputs(
 }
 
 /**
- * Returns the Krum score of each vector: the sum of the distances to its `count` nearest neighbours. Takes the matrix
- * of distances, [n * n].
+ * Returns the Krum score of each vector: the sum of the distances to its `count` nearest neighbours.
+ * `distances[i * n + j]` is the distance between vectors i and j.
  */
 export function krumScores(distances: Float64Array, n: number, count: number): Float64Array {
   return Float64Array.from({ length: n }, (_, i) => {
@@ -53,12 +57,14 @@ export function krumScores(distances: Float64Array, n: number, count: number): F
 }
 
 export interface MultiKrumOptions extends KrumOptions {
-  /** Number of averaged vectors: 1 is Krum, n-f-2 is the paper's maximum, n-f is byzfl's choice. */
+  /**
+   * How many vectors to average. With 1, the rule is Krum. The paper allows up to n-f-2; the library byzfl uses n-f.
+   */
   readonly m: Count
 }
 
 /**
- * Multi-Krum.
+ * Multi-Krum: averages the m inputs that lie closest to their nearest neighbours.
  *
  * - Formula: the mean of the m inputs with the smallest Krum scores. Ties go to the earlier input.
  * - Cost: O(n^2 d).

@@ -21,9 +21,8 @@ export const checkMva = limitSubsets('mva', () => 10_000_000)
 /**
  * Minimum-variance averaging (MVA).
  *
- * - Formula: the mean of the n-f inputs whose squared deviations from their mean have the smallest sum. This sum equals
- *   the sum of the pairwise squared distances, divided by n-f. If several subsets have the
- *   same smallest sum, the first of them in lexicographic order wins.
+ * - Formula: score each subset of n-f inputs by summing its pairwise squared distances. The score is proportional to
+ *   the variance. Return the mean of the subset with the lowest score. Ties go to the lexicographically first subset.
  * - Cost: O(n^2 d), and a search over at most C(n, f) subsets.
  * - Bound: n >= 2f+1.
  * - Source: github.com/LPD-EPFL/robust-collaborative-learning.
@@ -36,7 +35,7 @@ export const mva: Rule = function* ({ n, f }) {
 /**
  * Finds the `size` vectors that together have the smallest variance, and returns their indices in ascending order.
  *
- * @param distances the squared distances between all vectors, [n * n]
+ * @param distances entry i * n + j is the squared distance between vectors i and j
  */
 export function leastVarianceSubset(distances: Float64Array, n: number, size: number): readonly number[] {
   if (size === n) return allPositions(n)
@@ -124,7 +123,7 @@ export const smea: Rule = function* ({ n, f }) {
 /**
  * Returns the indices of the `size` vectors that the rule `smea` averages, in ascending order.
  *
- * @param values the squared distances between all vectors, [n * n]
+ * @param values entry i * n + j is the squared distance between vectors i and j
  */
 export function leastEigenvalueSubset(values: Float64Array, n: number, size: number): readonly number[] {
   if (size === n) return allPositions(n)
@@ -134,8 +133,8 @@ export function leastEigenvalueSubset(values: Float64Array, n: number, size: num
 }
 
 /**
- * Measures how spread out the vectors of `subset` are. Returns the sum of their squared deviations from their mean,
- * along the direction in which they vary most.
+ * Measures how spread out the vectors of `subset` are. Takes their variance along the direction in which they vary
+ * most, and multiplies it by the number of vectors.
  */
 function largestEigenvalue(distances: Matrix, subset: readonly number[]): number {
   return largestEigenpair(gramOf(distances, subset)).value
@@ -216,8 +215,8 @@ export const smeaPower1: Rule = function* ({ n, f, drawProjection: project }) {
 }
 
 /**
- * Estimates the largest eigenvalue of the subset's covariance matrix C, by one step of power iteration. Returns |C r| /
- * |r| for a random vector r. `products` holds each input's inner product with r, and `length` is |r|.
+ * Estimates the largest eigenvalue of the subset's covariance matrix C, by one step of power iteration.
+ * Returns |C r| / |r| for a random vector r. `products` holds each input's inner product with r, and `length` is |r|.
  */
 function estimateEigenvalue(
   distances: Matrix,

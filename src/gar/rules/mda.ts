@@ -29,7 +29,7 @@ export const mda: Rule = function* ({ n, f }) {
 /**
  * Returns the indices, in ascending order, of the n-f inputs whose largest pairwise distance is smallest.
  *
- * @param distances the distances between all pairs of inputs, [n * n]
+ * @param distances element `i * n + j` is the distance between the inputs i and j
  */
 export function mostCompactSubset(distances: Float64Array, n: number, f: number): number[] {
   return firstSubset(conflictsBeyond(smallestDiameter(distances, n, f), distances, n), f)
@@ -55,8 +55,8 @@ function conflictsBeyond(diameter: number, distances: Float64Array, n: number): 
 }
 
 /**
- * Returns n-f inputs of which no two conflict, that is, lie too far apart. `conflicts` has an edge for each conflicting
- * pair. If there are several solutions, returns the lexicographically first.
+ * Returns the indices of n-f inputs that all lie close together. `conflicts` has an edge for each pair that lies too
+ * far apart. If there are several solutions, returns the lexicographically first.
  */
 function firstSubset(conflicts: Graph, f: number): number[] {
   const chosen: number[] = []
@@ -78,19 +78,18 @@ function firstSubset(conflicts: Graph, f: number): number[] {
   return chosen
 }
 
-/** A graph of n vertices as a symmetric matrix [n * n], row by row, with 1 for an edge. */
+/** An undirected graph with n vertices. `edges[i * n + j]` is 1 if an edge joins the vertices i and j. */
 export interface Graph {
   readonly n: number
   readonly edges: Uint8Array
 }
 
 /**
- * Returns whether at most `budget` vertices suffice to touch every edge of the graph (a vertex cover). Vertices that
- * are marked with 1 in `removed`, [n], are ignored, and so are their edges.
+ * Returns whether at most `budget` vertices suffice to touch every edge of the graph (a vertex cover). Vertex i and its
+ * edges are ignored if `removed[i]` is 1.
  *
  * The search is exact. It branches on the vertex of highest degree: either that vertex is in the cover, or all its
- * neighbours are. If no vertex has degree 3 or more, there is at most one branch for each cycle. The search visits at
- * most 1.47^budget nodes, and only a few in practice. Each node takes O(n^2).
+ * neighbours are. The search tree has at most 1.47^budget nodes, and only a few in practice. Each node takes O(n^2).
  */
 export function hasCover(graph: Graph, removed: Uint8Array, budget: number): boolean {
   const degrees = degreesOf(graph, removed)

@@ -7,7 +7,7 @@ import { smallestPositions } from './positions.ts'
 
 /**
  * Makes a rule that averages the `count` inputs nearest to the point that `pointOf` returns. Ties go to the input with
- * the lower index. The scores are the squared distances to the point. O(n d).
+ * the lower index. `explain` reports each input's squared distance to the point as its score. O(n d).
  */
 export function meanOfNearest(
   pointOf: (context: StageContext) => Point,
@@ -26,7 +26,7 @@ export function rowAsPoint(position: number, rows: number): Point {
 /**
  * Comparative gradient elimination (CGE).
  *
- * - Formula: the mean of the n-f inputs with the smallest norm. Of equal norms the lowest position wins.
+ * - Formula: the mean of the n-f inputs with the smallest norm. Ties go to the lower index.
  * - Cost: O(n d).
  * - Bound: n >= 2f+1. The rule looks only at norms, so it accepts even a reversed gradient that is short enough.
  * - Source: Gupta, Liu, Vaidya, "Byzantine fault-tolerant distributed machine learning using stochastic gradient

@@ -30,7 +30,7 @@ export interface BucketingOptions {
 /**
  * Bucketing: averages random groups, whose means differ less than the inputs do.
  *
- * - Formula: new vector i is the mean of the i-th group of s inputs in a random permutation: [n][d] to [ceil(n/s)][d].
+ * - Formula: permute the n inputs at random, split them into groups of s, and return each group's mean.
  * - Cost: O(n d).
  * - Bound: the next stage gets only ceil(n/s) vectors, and must still withstand f bad ones.
  *   Attackers must not know the permutation before they send. Therefore each peer of a swarm draws its own permutation

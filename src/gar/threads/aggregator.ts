@@ -15,9 +15,9 @@ import { WorkerPool } from './worker-pool.ts'
 export const maxThreads = 64
 
 /**
- * The smallest input, in values (n * d), for which worker threads are used. Smaller inputs run on the calling thread,
- * because waking the workers costs 0.05 ms for each pass. Two threads beat one above 0.3 million values for
- * `nnm>trmean`, and above 1 million for the median.
+ * Worker threads are used only if the input vectors together have at least this many values. Smaller inputs run on the
+ * calling thread, because waking the workers costs 0.05 ms for each pass. A second thread starts to save time at 0.3
+ * million values for `nnm>trmean`, and at 1 million for the median.
  */
 export const fewValues = 2 ** 20
 
@@ -60,10 +60,10 @@ export interface Aggregator extends AsyncDisposable {
    */
   release(vectors: readonly Float32Array[]): void
   /**
-   * Aggregates [n][d] to [d]. Vectors can come from `allocate`, or be ordinary arrays, which are copied while the
-   * threads work. Do not write to the vectors before the promise settles. Calls run one after the other, in the order
-   * in which they were made. The exception is a small call, with n * d below 2^20: it runs immediately, on the
-   * calling thread.
+   * Aggregates n vectors of length d into one. Vectors can come from `allocate`, or be ordinary arrays, which are
+   * copied while the threads work. Do not write to the vectors before the promise settles. Calls run one after the
+   * other, in the order in which they were made. The exception is a small call, with n * d below 2^20: it runs
+   * immediately, on the calling thread.
    *
    * Rejects with the errors of `aggregate`, and with:
    * - AGGREGATOR_NOT_ALLOCATED if an input is in the shared memory but is not an allocated vector;
@@ -183,7 +183,7 @@ class ThreadedAggregator implements Aggregator {
     return result
   }
 
-  /** Keeps a call's vectors in shared memory from being freed, until the returned function is called. */
+  /** Marks a call's vectors as in use. Their shared memory is not freed until the returned function is called. */
   #beginUse(inputs: readonly Float32Array[], into: Float32Array | undefined): () => void {
     const addresses = inputs.flatMap((vector, position) =>
       this.#arena.contains(vector) ? [this.#addressOf(vector, position)] : [],

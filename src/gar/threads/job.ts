@@ -34,9 +34,9 @@ export interface Job {
   /** Number of coordinates of each vector that this job processes. */
   readonly length: number
   /**
-   * The address of the output:
-   * - for `combine`, `length` coordinates of the result vector;
-   * - for `reduce`, the partial sums of each stripe (slice of coordinates), [stripes][size] float64.
+   * The address at which the threads write the output:
+   * - a `combine` task writes `length` coordinates of the result vector;
+   * - a `reduce` task writes `task.size` float64 sums for each stripe (slice of coordinates), stripe after stripe.
    */
   readonly target: number
   /**
@@ -76,8 +76,9 @@ export function stripesOf(length: number): number {
 }
 
 /**
- * Returns how many stripes (slices of coordinates) a thread claims at once. A `reduce` job claims one, because each
- * stripe has its own output sums. A `combine` job may claim several, which is faster.
+ * Returns how many stripes (slices of coordinates) a thread claims at once:
+ * - one if the job computes sums (`reduce`), because each stripe is summed separately;
+ * - possibly several if the job computes the result vector (`combine`), because that is faster.
  */
 function stripesAtOnce({ task, threads }: Job, stripes: number): number {
   if (task.kind === 'reduce') return 1
@@ -99,7 +100,10 @@ function work(job: Job, buffer: SharedArrayBuffer, kernels: Kernels, first: numb
   return kernels.reduce(task.reduction, rows, from, to, sums)
 }
 
-/** Returns a view of the `size` partial sums for one stripe (slice of coordinates). Stripe 0 starts at `target`. */
+/**
+ * Returns a view of the sums computed for one stripe (slice of coordinates). Each stripe has `size` sums. They are
+ * stored stripe after stripe, starting at the address `target`.
+ */
 export function sumsOf(
   buffer: SharedArrayBuffer,
   target: number,

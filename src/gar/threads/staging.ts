@@ -45,7 +45,7 @@ export class Staging {
     return { placeOf: ({ from }) => vector.byteOffset + from * Float32Array.BYTES_PER_ELEMENT }
   }
 
-  /** Makes a bitmap readable for the threads. Each byte has the bits of eight coordinates. */
+  /** Gives the worker threads access to a bitmap, which marks the coordinates of a vector that have arrived. */
   bitmapOf(bitmap: Uint8Array): Row {
     return this.#copied(bitmap, 8)
   }

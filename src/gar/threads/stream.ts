@@ -16,7 +16,7 @@ export type StreamOptions = RuleOptions &
   Pick<CallOptions, 'own' | 'start'> & {
     /** Size of each yielded block, in units of 8,192 coordinates. @default 8, which is 256 KiB of each vector */
     readonly stripes?: number
-    /** @default the fastest that this machine has */
+    /** Which implementation does the arithmetic: `simd` or `reference`. @default the fastest that this machine has */
     readonly kernels?: Kernels['name'] | undefined
   }
 
@@ -156,16 +156,17 @@ export interface VectorSource {
   readonly n: number
   readonly d: number
   /**
-   * Reads all coordinates once, from 0 to d - 1, as blocks [n][k]. The number k of coordinates can differ from block to
-   * block. `blocks` is called once for each pass. The source may overwrite a block as soon as the next block is
-   * requested.
+   * Reads the vectors from start to end. Each block has one array for each vector, holding its next coordinates. The
+   * arrays of a block must be equally long, but blocks may differ in length.
+   *
+   * Called again for each pass over the vectors. The source may overwrite a block as soon as the next one is requested.
    */
   blocks(): AsyncIterable<readonly Float32Array[]>
 }
 
-/** The same range of coordinates of all vectors. */
+/** A slice through all vectors, for example the first 1,000 coordinates of each. */
 export interface Block {
-  /** The coordinates of each vector in this range: [n][k]. */
+  /** One array for each vector, holding the coordinates that this block covers. */
   readonly rows: readonly Float32Array[]
   /** The first coordinate of the range. */
   readonly from: number

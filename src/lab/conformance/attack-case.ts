@@ -43,16 +43,16 @@ export function runAttackCase(one: Case): Float32Array {
 }
 
 /**
- * Returns ALIE's factor z for each pair of n and f in the case. The attack ALIE moves the mean of the honest vectors by
- * z standard deviations.
+ * The attack ALIE shifts the mean of the honest vectors by z standard deviations. Returns z for each pair (n, f) that
+ * the test case lists.
  */
 export function alieTable({ rows = [] }: Case): readonly number[] {
   return rows.map(({ n, f }) => alieZ(n, f, 'honest'))
 }
 
 /**
- * Translates a test case into medoid's notation for its attack, such as `ipm:tau=2`. The keys are the attacks' names in
- * the case files. A function throws if the case sets a parameter to a value that medoid does not support.
+ * For each attack name in the test case files, a function that translates a case into medoid's notation, such as
+ * `ipm:tau=2`. The translation throws if medoid does not support a parameter's value.
  */
 const attackTexts: Readonly<Record<string, (one: Case) => string>> = {
   mimic: (one) => `mimic:target=${readParameter(one, 'epsilon', z.int())}`,
@@ -113,7 +113,7 @@ function rejectSearch(): never {
 }
 
 /**
- * Aggregates vectors [n][d] to one vector [d], entirely in float64. Some attacks search for their most harmful vector
+ * Aggregates `vectors` into one vector, entirely in float64. Some attacks search for their most harmful vector
  * in steps that are too small for float32. Meant for small test cases: it keeps all intermediate vectors in memory.
  *
  * Does not check the bound on n and f, because some cases attack plain averaging.

@@ -32,7 +32,11 @@ const ignoredParameters = new Set([
 /** Rules that run without parameters. Any parameters in their test cases are only documentation. */
 const rulesWithoutParameters = new Set(['bulyan', 'bulyan-multikrum'])
 
-/** @throws CONFORMANCE_BAD_CASE */
+/**
+ * Translates a test case into medoid's notation for its rule, with any extra inputs that the rule needs.
+ *
+ * @throws CONFORMANCE_BAD_CASE
+ */
 export function ruleCallOf(one: Case): RuleCall {
   if (rulesWithoutParameters.has(one.rule)) return { text: one.rule, extra: {}, calls: 1 }
   const parameters: string[] = []
@@ -88,8 +92,8 @@ function parameterText(one: Case, name: string): string {
 }
 
 /**
- * Returns a random source that replays `values` as normal deviates. The source throws after the last value, and on any
- * other request.
+ * Returns a fake random source whose `normal()` returns `values`, one by one. It throws when the values run out, or if
+ * any other method is called.
  */
 export function recordedNormals(values: readonly number[]): Random {
   let drawn = 0

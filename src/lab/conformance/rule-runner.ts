@@ -1,4 +1,4 @@
-/** Runs rules with the requested kernels and number of threads. */
+/** Runs rules with a chosen implementation (plain TypeScript or WebAssembly SIMD) and number of threads. */
 
 import type { ExtraInputs } from '../../gar/gar.ts'
 import { defaultKernels, kernelsByName } from '../../gar/kernels/default-kernels.ts'
@@ -20,7 +20,7 @@ export interface RuleRunnerOptions {
 export interface RuleRunner {
   /** The name in reports: `simd, 2 threads`. */
   readonly name: string
-  /** The kernels for work on the calling thread. */
+  /** The implementation of the rules' inner loops that this runner uses: plain TypeScript or WebAssembly SIMD. */
   readonly kernels: Kernels
   /**
    * Runs a rule on the requested number of threads, even for few coordinates. Must not be called again before the
@@ -37,7 +37,8 @@ export interface RuleRunner {
 }
 
 /**
- * Creates a runner. Throws if the requested kernels or threads are not available; there is no fallback.
+ * Creates a runner for aggregation rules. Throws if the requested kernels or threads are not available; there is no
+ * fallback.
  *
  * @throws GAR_NO_SIMD, AGGREGATOR_BAD_THREADS
  */

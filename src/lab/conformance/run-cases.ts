@@ -113,7 +113,7 @@ export function isAccepted(one: Case, ours: Answer): boolean {
   return isRows(ours) ? agreesOnRows(one, ours) : agreesOnVector(one, ours)
 }
 
-/** Converts an answer to plain numbers for reports. */
+/** Converts the result of a test case to ordinary arrays of numbers, for reports. */
 export function toNumbers(answer: Answer): readonly number[] | readonly (readonly number[])[] {
   return isRows(answer) ? answer.map((row) => Array.from(row)) : Array.from(answer)
 }

@@ -11,8 +11,8 @@ interface Picture {
 }
 
 /**
- * Returns the only input of a task as pictures, [batch, channels, height, width]. If the input has no axis for
- * channels, the pictures get one channel.
+ * Adds the task's only input to the model, as a tensor whose axes are batch, channels, height and width. If the input
+ * has no axis for channels, the pictures get one channel.
  *
  * @throws MODEL_UNFIT_DATA if the height or width is less than `smallest`
  */

@@ -44,7 +44,7 @@ export interface EngineComparison {
   readonly engines: readonly EngineResult[]
   /** The comparison with TensorFlow.js, if it was requested. */
   readonly check?: EngineResult
-  /** The Euclidean norm of the gradient of each parameter, by the parameter's name. */
+  /** Maps each parameter tensor's name to the Euclidean norm of its gradient. */
   readonly lengths: ReadonlyMap<string, number>
 }
 

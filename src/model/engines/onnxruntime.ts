@@ -92,8 +92,8 @@ const programOf = (name: string, runtime: Runtime, session: ort.InferenceSession
 })
 
 /**
- * Like `programOf`, but for the WebAssembly runtime. This runtime can only write to its own memory, so outputs
- * are copied.
+ * Wraps a session of the WebAssembly runtime as a `Program`. This runtime can only write to its own memory, so outputs
+ * are copied into the caller's tensors.
  */
 const copyingProgram = (name: string, runtime: Runtime, session: ort.InferenceSession): Program => {
   const program = programOf(name, runtime, session)

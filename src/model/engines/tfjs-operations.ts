@@ -76,7 +76,11 @@ function spread(x: Tensor, steps: readonly number[]): Tensor {
   }, x)
 }
 
-/** A convolution without padding. `x` is [batch, channels, ...], and `filter` is [outputs, channels / groups, ...]. */
+/**
+ * A convolution without padding.
+ * - The axes of `x` are: sample, input channel, then the image dimensions.
+ * - The axes of `filter` are: output channel, input channel within its group, then the kernel dimensions.
+ */
 function convolve(x: Tensor, filter: Tensor, strides: readonly number[], groups: number): Tensor {
   if (groups > 1) {
     const [images, filters] = [tf.split(x, groups, 1), tf.split(filter, groups, 0)]

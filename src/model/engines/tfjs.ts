@@ -151,8 +151,8 @@ function interpret(
 }
 
 /**
- * Returns `node` with the type and shape of each input. Inputs that are not constants count as float32. Constants of up
- * to 4096 elements also carry their values.
+ * Describes `node` for the function that executes it, by adding the type and shape of each input. Constants of up to
+ * 4096 elements also include their values. Inputs that are not constants are described as float32.
  */
 function callOf({ initializers }: Graph, node: Node, tensors: readonly (tf.Tensor | undefined)[]): Call {
   const inputs = node.inputs.map((name, index): Value | undefined => {

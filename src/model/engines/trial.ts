@@ -1,6 +1,6 @@
 /**
- * Measures engines on one gradient of a model. This code runs in a separate process, because some models crash
- * the native code of the runtimes.
+ * Measures how fast each engine (a backend such as ONNX Runtime) computes a model's gradient. This code runs in a
+ * separate process, because some models crash an engine's native code.
  */
 import { Worker } from 'node:worker_threads'
 import { isCodedError } from '../../util/coded-error.ts'
@@ -45,7 +45,10 @@ export interface TrialFailure {
   readonly reason: string
 }
 
-/** Measures engines for the parent process, which sends the input tensors and then one `TrialRequest`. */
+/**
+ * Runs in a child process, and times one gradient on each requested engine. The parent sends the input tensors and then
+ * one `TrialRequest`, and receives one result per engine.
+ */
 export function serveTrials(open: (name: EngineName) => Promise<Engine>): void {
   const feeds = new Map<string, Tensor>()
   process.on('message', async (message: TrialFeed | TrialRequest) => {

@@ -14,7 +14,10 @@ import { first, Recorder } from './recorder.ts'
 import { fromFront, type Value } from './shapes.ts'
 import { type Window, windowAttributes } from './window.ts'
 
-/** A value, or a number. A number becomes a constant with the element type of the other operand. */
+/**
+ * An argument of an operation: a tensor in the graph, or a plain number. In `add(x, 1)`, the 1 becomes a constant with
+ * the element type of `x`.
+ */
 export type Operand = Value | number
 
 const isNumber = (operand: Operand, number: number) =>
@@ -214,7 +217,7 @@ export class Builder extends Recorder {
     )
   }
 
-  /** Converts a number to a constant of the given type. If the operand is already a value, returns it unchanged. */
+  /** Turns a plain number into a scalar constant in the graph. Returns any other operand unchanged. */
   operand(operand: Operand, type: ElementType): Value {
     return typeof operand === 'number' ? this.numbers(type, [operand], []) : operand
   }

@@ -94,10 +94,10 @@ export interface Graph {
   readonly nodes: readonly Node[]
   /** Weights and constants by name, in the order of the model file. */
   readonly initializers: ReadonlyMap<string, Tensor>
-  /** The values that the caller passes to each run. Initializers are not inputs. */
+  /** The values that the caller passes each time the graph runs. Stored weights and constants are not listed. */
   readonly inputs: readonly Signature[]
   readonly outputs: readonly Signature[]
-  /** Entries that medoid adds to the model file, by key, such as the format of the samples. */
+  /** Metadata that medoid stores in the model file, such as the format of the samples. */
   readonly notes?: ReadonlyMap<string, string>
 }
 

@@ -10,7 +10,7 @@ import { graphError } from './errors.ts'
 import type { Graph, Node, Tensor } from './graph.ts'
 
 export interface Parameter {
-  /** The name of the parameter's initializer in the model file. */
+  /** The parameter's name in the ONNX file. */
   readonly name: string
   /** The parameter's name in PyTorch's `state_dict`. If that name is unknown, the same as `name`. */
   readonly originalName: string
@@ -21,7 +21,7 @@ export interface Parameter {
 }
 
 /**
- * Selects the parameters to train, by patterns for their original names. In a pattern such as `*lora*`, `*`
+ * Selects the parameters to train, by patterns for their PyTorch names. In a pattern such as `*lora*`, `*`
  * stands for any text.
  */
 export interface Selection {

@@ -193,8 +193,8 @@ export const bytesField = (field: number, ...parts: readonly Uint8Array[]): Uint
   Buffer.concat(fieldParts(field, parts))
 
 /**
- * Encodes a field like `bytesField`, but returns its parts without joining them. Joining would copy a large tensor once
- * for each level of nested messages.
+ * Encodes a field that holds a message or raw bytes. Returns a list of byte arrays: the header, then the content
+ * (`parts`). Concatenating them here would copy a large tensor again at each level of nesting.
  */
 export const fieldParts = (field: number, parts: readonly Uint8Array[]): Uint8Array[] => [
   varint((field << 3) | 2),

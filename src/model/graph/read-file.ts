@@ -12,6 +12,8 @@ const maxModelBytes = 2 ** 31 - 1
 const maxReadBytes = 2 ** 30
 
 /**
+ * Reads an ONNX model, including any weights in separate files beside it.
+ *
  * @throws MODEL_ONNX_DAMAGED, MODEL_ONNX_TOO_LARGE, MODEL_ONNX_UNSUPPORTED, MODEL_FOREIGN_OPERATION,
  *   MODEL_WEIGHTS_MISSING, and file system errors for `path` itself
  */

@@ -21,7 +21,7 @@ import {
 import { damaged, Message } from './protobuf.ts'
 import { notePrefix } from './write.ts'
 
-/** The place of a tensor's bytes in a file beside the model. */
+/** Where to find a tensor that is stored in a separate file (ONNX external data). */
 export interface ExternalPiece {
   readonly file: string
   readonly offset: number

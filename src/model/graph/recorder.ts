@@ -41,7 +41,7 @@ const opset = 18
  */
 const defaultMaxBytes = 2 ** 36
 const maxSteps = 200_000
-/** Operations on constants are computed during recording, but only for tensors with at most this many elements. */
+/** Constant folding (computing results while the graph is built) is limited to tensors of this many elements. */
 const maxKnownNumbers = 4096
 
 /** Whether the operation needs a name for every output, even unused ones. Without these names ONNX Runtime crashes. */
@@ -70,7 +70,7 @@ export class Recorder {
     this.#maxBytes = maxBytes
   }
 
-  /** The size of all values together, in bytes: an upper bound on the memory of one run. */
+  /** The total size of the graph's tensors in bytes: an upper bound on the memory for running the graph once. */
   get bytes(): number {
     return this.#bytes
   }

@@ -14,7 +14,7 @@ export interface Kind {
   readonly shape: readonly number[]
 }
 
-/** A value of a graph that is being built. */
+/** Describes a tensor, such as an operation's output, while the computation graph is being built. */
 export interface Value extends Kind {
   readonly name: string
   /**
@@ -138,7 +138,7 @@ const argument: ShapeRule = (call, { shape }) => {
   }
 }
 
-/** Returns table entries with the same rule for all operations in `names`. */
+/** Maps each operation in the space-separated list `names` to `rule`, which computes its output shapes. */
 const each = (names: string, rule: ShapeRule) =>
   Object.fromEntries(names.split(' ').map((name) => [name, rule]))
 

@@ -31,7 +31,7 @@ export interface Task {
   readonly hasOffsets?: boolean
   /** Names of the weight tensors (ONNX initializers) to train. */
   readonly trained: ReadonlySet<string>
-  /** Names of untrained weight tensors that the caller passes in as inputs. Other untrained tensors are constants. */
+  /** Names of frozen weight tensors that become inputs of the graph. All other frozen tensors become constants. */
   readonly fed?: ReadonlySet<string>
   /** Whether Dropout is active. @default true */
   readonly dropout?: boolean

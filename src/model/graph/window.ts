@@ -15,10 +15,7 @@ export interface Window {
   readonly ceil: boolean
 }
 
-/**
- * Returns the window that the attributes of an operation describe. The attribute `kernel_shape` must be
- * present.
- */
+/** Reads a convolution's or pooling's sliding window from its ONNX attributes. `kernel_shape` must be present. */
 export function windowOf(node: Attributed): Window {
   const kernel = intsOf(node, 'kernel_shape') ?? []
   const pads = intsOf(node, 'pads') ?? kernel.flatMap(() => [0, 0])
@@ -66,8 +63,8 @@ export function outputSizes(window: Window, sizes: readonly number[]): number[] 
 }
 
 /**
- * Returns the window of a node from a model file. Converts `auto_pad` to numbers and fills in missing
- * attributes.
+ * Returns the sliding window of an ONNX convolution or pooling. Converts `auto_pad` to explicit padding, and fills in
+ * missing attributes.
  *
  * @param sizes the sizes of the image, without batch and channels
  * @param filter the sizes of the filter, for a convolution without `kernel_shape`

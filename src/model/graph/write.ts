@@ -6,7 +6,7 @@ import { bytesField, fieldParts, floatField, textField, varintField } from './pr
 /** Returns the ONNX file's `ir_version`. Old operator sets get version 8, so that older programs can read the file. */
 const fileVersion = (opset: number) => (opset < 18 ? 8 : 9)
 
-/** `joinSmallParts` joins parts below this size in bytes. */
+/** Byte arrays shorter than this are concatenated before they are written to a file. */
 const minLargeBytes = 65_536
 
 /** Prefix for the keys of medoid's notes in the metadata of a file. Other programs have their own keys there. */
@@ -18,7 +18,10 @@ export const notePrefix = 'medoid.'
  */
 export const writeGraph = (graph: Graph): Uint8Array => Buffer.concat(graphParts(graph))
 
-/** Returns the ONNX file in parts. Large tensors are not copied: their parts are views of the graph's memory. */
+/**
+ * Encodes a graph as an ONNX file. Returns byte arrays that the caller writes one after another. Large tensors are not
+ * copied: their arrays share memory with the graph.
+ */
 export function graphParts({ opset, nodes, initializers, inputs, outputs, notes }: Graph): Uint8Array[] {
   const graph = [
     ...nodes.map((node, index) => bytesField(1, ...writeNode(node, index))),
@@ -39,7 +42,7 @@ export function graphParts({ opset, nodes, initializers, inputs, outputs, notes 
   ])
 }
 
-/** Joins neighbouring small parts, so that writing a file takes few system calls. */
+/** Concatenates neighbouring short byte arrays, so that writing them to a file takes few system calls. */
 function joinSmallParts(parts: readonly Uint8Array[]): Uint8Array[] {
   const joined: Uint8Array[] = []
   let small: Uint8Array[] = []

@@ -88,7 +88,12 @@ function Name({ member, relay }: { readonly member: MemberView; readonly relay: 
   )
 }
 
-/** Draws a bar for each step: upwards if the vector counted, downwards if it was ignored, a dot if it was missing. */
+/**
+ * Draws what the rule did with one member's vectors. `letters` has one letter for each step:
+ * - `c`: the vector counted, drawn as a bar upwards
+ * - `i`: it was ignored, a bar downwards
+ * - `m`: it was missing, a dot
+ */
 function Steps({ letters }: { readonly letters: string }) {
   const bars = (letter: string, top: number, height: number) =>
     [...letters].map((one, i) => (one === letter ? `M${6 * i},${top}h4v${height}h-4z` : '')).join('')

@@ -79,7 +79,7 @@ export interface Column<Row> {
 interface TableProps<Row> {
   readonly rows: readonly Row[]
   readonly keyOf: (row: Row) => string | number
-  /** The first column names the row. */
+  /** The columns, from left to right. The cells of the first column are the row headers. */
   readonly columns: readonly Column<Row>[]
 }
 

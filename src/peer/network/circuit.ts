@@ -17,11 +17,11 @@ import { limitWindow } from './internals.ts'
 const readBytes = 64 * 1024
 
 /**
- * The receiving side of a relayed connection (a circuit). Like a socket, it can be paused, and emits each read as a
- * separate event.
+ * The receiving side of a relayed connection (a circuit). Like a socket, it can be paused.
  *
- * Separate events let this peer charge the processing time to the real sender. Otherwise the relay would be charged,
- * and throttled for another member's flood.
+ * This peer throttles senders whose data takes too long to process. So the data is emitted in a separate task of the
+ * event loop, where the time counts against the real sender. Otherwise the relay would be throttled for another
+ * member's flood.
  */
 class CircuitInput extends EventEmitter<{ data: [Uint8ArrayList]; close: [] }> {
   destroyed = false
@@ -124,7 +124,7 @@ const pollMs: Milliseconds = 10
  * receiver.
  *
  * @param receiver the connection that carries `to`. Its queue is checked too, because a hostile receiver can defeat the
- *   stream's flow control by granting a huge window.
+ *   stream's flow control by claiming to have room for a huge amount of data.
  */
 export function forward(
   from: Stream,

@@ -80,8 +80,8 @@ export function answerPunches(node: Node, gater: Gater, closing: AbortSignal): P
 }
 
 /**
- * The pending identify request on each connection to a relay. Concurrent hole punches share the request, because libp2p
- * allows only one at a time on a connection.
+ * Pending requests that ask a relay for this peer's public address (libp2p's identify protocol). Concurrent hole
+ * punches share a request, because libp2p allows only one at a time on a connection.
  */
 const observations = new WeakMap<Connection, ReturnType<Identify['identify']>>()
 

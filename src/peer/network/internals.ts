@@ -1,6 +1,6 @@
 /**
- * Parts of libp2p that its public interface hides. The versions of libp2p and yamux are pinned, and the tests of this
- * folder fail if one of these fields moves.
+ * Gives medoid's network code access to private fields of libp2p. The versions of libp2p and yamux are pinned, and the
+ * tests of this folder fail if one of these fields moves.
  */
 import type {
   ComponentLogger,

@@ -35,7 +35,7 @@ export async function mapPorts(host: Host): Promise<() => Promise<void>> {
   }
 }
 
-/** Maps the port of `address`, and renews the mapping until the returned function is called. */
+/** Asks the router to forward the port of `address`, and renews the request until the returned function is called. */
 async function keepMapped({ forwarded }: Host, address: Multiaddr): Promise<() => Promise<void>> {
   const own = endpointOf(address)
   // A router that has restarted may have another URL, so each renewal searches again.

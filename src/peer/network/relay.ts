@@ -40,8 +40,8 @@ type Leg = typeof hop
 
 const statusOk = 100
 /**
- * Each piece of relayed data counts as at least this many bytes in `Relay.#reward`, because even a tiny piece takes CPU
- * time to handle.
+ * A member is credited with CPU time for the bytes that it relays. Smaller pieces of data are rounded up to this size,
+ * because even a tiny piece takes time to handle.
  */
 const minCountedBytes = 8 * 1024
 
@@ -55,7 +55,7 @@ export interface RelayOptions {
 /** The relayed connections (circuits) from one member to another, tracked to limit their number and rate. */
 interface Pair {
   readonly usage: Usage
-  /** Oldest first. */
+  /** One stream for each open relayed connection, the oldest first. */
   readonly streams: Set<Stream>
 }
 
@@ -111,8 +111,8 @@ export class Relay {
   }
 
   /**
-   * Raises the CPU budget of `neighbour`, which has sent `bytes` of relayed traffic, so that handling this traffic does
-   * not exhaust the budget. `relayedAllowance` caps the raise, because the encrypted traffic could be junk.
+   * Credits `neighbour` with CPU time for `bytes` of relayed traffic, so that this peer does not throttle it for
+   * relaying. The credit is limited (`relayedAllowance`), because the encrypted traffic could be junk.
    */
   #reward(neighbour: PeerId, bytes: number): void {
     const usage = this.#rewarded.get(neighbour) ?? new Usage()

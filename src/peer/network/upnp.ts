@@ -1,7 +1,7 @@
 /**
- * A client for the port mappings of a router (UPnP IGD 2). Anybody in the local network can answer a search, so all
- * answers are bounded, and requests go only to the IP address that answered. docs/upstream/ssdp-uncaught.md says why no
- * library is used.
+ * Asks a router to forward ports (UPnP IGD 2). The router is found by a multicast search, which anybody in the local
+ * network can answer. So all answers are limited in size, and requests go only to the IP address that answered.
+ * docs/upstream/ssdp-uncaught.md says why no library is used.
  */
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
@@ -63,7 +63,10 @@ export async function findRouter(
   })
 }
 
-/** Creates or renews a mapping to `own`, and returns its public end. The router may choose another port than `wantedPort`. */
+/**
+ * Asks the router to forward a public port to the local endpoint `own`, or to renew this mapping. Returns the public
+ * address and port. The port may differ from `wantedPort`.
+ */
 export async function addMapping(
   router: URL,
   own: Endpoint,
@@ -89,12 +92,20 @@ export async function deleteMapping(router: URL, port: number, signal: AbortSign
   await call(router, 'DeletePortMapping', mappingKey(port), signal)
 }
 
-/** Returns the URL of the description in an answer to a search. `sender` is the IP address that answered. */
+/**
+ * Parses a router's answer to a UPnP search. Returns the URL at which the router describes its services.
+ *
+ * @param sender the IP address that answered
+ */
 export function decodeSearchAnswer(text: string, sender: string): URL | undefined {
   return atHost(URL.parse(/^location:(.{1,512})$/im.exec(text)?.[1] ?? ''), sender)
 }
 
-/** Returns the control URL in the description that was fetched from `location`. */
+/**
+ * Returns the URL at which a router accepts requests to forward ports (its control URL).
+ *
+ * @param xml the router's description of its services, fetched from `location`
+ */
 export function decodeDescription(xml: string, location: URL): URL | undefined {
   const entry = xml.split('</service>').find((part) => textOf(part, 'serviceType') === service)
   const path = textOf(entry ?? '', 'controlURL')

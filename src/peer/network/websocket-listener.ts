@@ -23,7 +23,7 @@ import { WebSocketConnection, webSocketOptions } from './websocket.ts'
 
 export interface WebSocketListenerOptions {
   readonly upgrader: Upgrader
-  /** Undefined for a self-signed certificate. */
+  /** The TLS certificate. If undefined, the listener uses a self-signed certificate. */
   readonly certificate: Certificate | undefined
   readonly blockList: BlockList
   readonly log: Logger

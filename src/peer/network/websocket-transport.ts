@@ -7,7 +7,11 @@ import type { WebSocketListenerOptions } from './websocket-listener.ts'
 const webSocketsAmong = (addresses: Multiaddr[]) =>
   addresses.filter((address) => transportFor(address) === 'websocket')
 
-/** Returns the transport for a host that listens on `listen`. */
+/**
+ * Returns a factory for libp2p's WebSocket transport.
+ *
+ * @param listen the addresses on which this peer listens. Without a WebSocket address, the transport can only dial
+ */
 export async function webSockets(
   listen: readonly string[],
   options: Pick<WebSocketListenerOptions, 'certificate' | 'blockList'>,

@@ -11,9 +11,9 @@
  *   coordinate only by a distance proportional to 1/sqrt(d), for d parameters. f silent workers cannot stop the run.
  * How, at each step t:
  *   1. publish the model theta
- *   2. gather gradients: from all workers that usually answer, or after the deadline from at least n - f workers
- *   3. fill gaps by the fill policy (fill.ts), and apply the rule
- *   4. take the step: theta = theta - eta(t) rule(gradients). If too much was lost, refuse the step
+ *   2. wait for the gradients of all responsive workers. After the deadline, n - f gradients are enough
+ *   3. handle the lost parts of gradients as the fill policy says (fill.ts), and apply the rule
+ *   4. take the step: theta = theta - learning rate * rule(gradients). If too much was lost, keep theta
  *   After the last step, publish the trained model.
  * Why n - f: f workers may be silent forever. Why missing workers count as attackers: aggregation.ts.
  * Changes from the paper: docs/protocols/aggregathor.md.

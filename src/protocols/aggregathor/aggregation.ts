@@ -4,8 +4,8 @@
  * aggregate is 0 there.
  *
  * Assumes: missing workers + attackers <= f.
- * Why gaps are safe: with k workers missing, at most f - k attackers are present. A rule that tolerates f attackers
- *   with all vectors still tolerates at least f - k with k vectors fewer.
+ * Why gaps are safe: with k workers missing, at most f - k attackers are present. The rule still tolerates that
+ *   many, because each missing vector lowers its tolerance by at most one attacker.
  */
 import { combineGathered } from '../../agreement/combine-gathered.ts'
 import { fallbackRule } from '../../agreement/guard.ts'
@@ -19,13 +19,13 @@ export interface AggregateOptions {
   readonly rule: AgreementRule
   readonly n: number
   readonly f: number
-  /** The starting point for iterative rules, [d]. */
+  /** The starting point for iterative rules, with one value for each model parameter. */
   readonly start: Float32Array
   readonly combine?: Combine | undefined
 }
 
 export interface SliceAggregate {
-  /** The aggregate, [d]. It is 0 in coordinates for which too few values arrived. */
+  /** The whole aggregated gradient. It is 0 in coordinates for which too few values arrived. */
   readonly vector: Float32Array
   /** True if some coordinates had too few values to run the rule at all, so that trimmed mean was used there. */
   readonly isFallback: boolean

@@ -34,7 +34,7 @@ export interface GatherChunksOptions
   extends Pick<CollectOptions<unknown>, 'from' | 'quorum' | 'onWaiting' | 'signal'> {
   readonly chunking: Chunking
   readonly deadlineMs: Milliseconds
-  /** If present, it decides when the wait ends, in place of `deadlineMs`. */
+  /** A deadline that adapts to the pace of the swarm. If set, it replaces the fixed `deadlineMs`. */
   readonly adaptive?: AdaptiveDeadline | undefined
   readonly attendance: Attendance
 }

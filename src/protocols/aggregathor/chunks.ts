@@ -31,7 +31,7 @@ export function chunkRange({ dimension, length }: Chunking, part: number): Range
 
 export class PartialVector {
   readonly chunking: Chunking
-  /** The vector, [d], with 0 in the gaps. Read-only. */
+  /** The vector at its full length, with 0 for each coordinate that has not arrived. Read-only. */
   readonly values: Float32Array
   /** Chunk i has arrived if bit i % 8 of byte floor(i / 8) is set. */
   readonly #bitmap: Uint8Array

@@ -1,5 +1,6 @@
 /**
- * Fill policies: how a rule is applied to vectors with gaps. A vector that cannot be used counts as missing.
+ * Workers send their vectors in chunks, and a lost chunk leaves a gap. A fill policy says how a rule handles such gaps.
+ * A vector that cannot be used counts as missing.
  *
  *   `stale`: a gap is filled with the values that the same worker sent last. A worker counts as missing until each of
  *     its chunks has arrived at least once. It also counts as missing in a step in which none of its chunks arrives.
@@ -39,8 +40,8 @@ export function dropsIncomplete(policy: FillPolicy, isCoordinateWise: boolean): 
 }
 
 /**
- * Returns a function that prepares workers' vectors with lost chunks for the rule, according to `policy`. Call the
- * function only once per step: the policy `stale` fills gaps with values from earlier calls.
+ * Lost chunks leave gaps in the workers' vectors. Returns a function that handles these gaps as `policy` says, so that
+ * the rule can run. Call the function only once per step: the policy `stale` fills gaps with values from earlier calls.
  */
 export function createGapFiller(
   policy: FillPolicy,

@@ -59,9 +59,8 @@ export const allreduceRow = protocolRow(
 )
 
 /**
- * Returns the traffic to a single peer in one step.
- * In the ring a peer sends 2(n-1) of the n parts of a vector to the next peer. In the butterfly it sends two parts to
- * each other peer.
+ * Returns the most traffic that one peer sends to another in a step. Each message carries 1/n of a vector. The ring
+ * sends 2(n-1) messages to the next peer, and the butterfly two to every other peer.
  */
 function trafficToOnePeer(n: number, dimension: number): Readonly<Record<AllreduceShape['shape'], Traffic>> {
   return {
@@ -104,7 +103,7 @@ export async function* allreduce(
  *   2. The last of these peers holds the sum of part i over all peers, and divides it by n.
  *   3. Gather, in n - 1 rounds: each averaged part is passed on until every peer has it.
  *
- * Returns the mean of the vectors `own` of all peers, [d].
+ * Each peer passes its vector as `own`. Returns the mean of these vectors, or the reason for a failure.
  */
 async function ringMean(
   { send, receive }: PartExchange,
@@ -153,7 +152,7 @@ async function ringMean(
  *   2. compute part i of the mean, from part i of all vectors
  *   3. send this part of the mean to all others, and receive part j of the mean from peer j, for all j
  *
- * Returns the mean of the vectors `own` of all peers, [d].
+ * Each peer passes its vector as `own`. Returns the mean of these vectors, or the reason for a failure.
  */
 async function butterflyMean(
   { send, receive }: PartExchange,

@@ -1,7 +1,7 @@
 /**
  * Decentralised parallel SGD: each peer takes a step of its own, and averages its model with those of its neighbours in
  * a graph (Lian, Zhang, Zhang, Hsieh, Zhang, Liu, "Can decentralized algorithms outperform centralized algorithms?",
- * NeurIPS 2017). A baseline without a defence.
+ * NeurIPS 2017). A baseline without a defence. Below, eta(t) is the learning rate at step t.
  *
  * Assumes: no peer is Byzantine; all start from the same model and compute the same connected graph
  *   (topology/graph.ts).

@@ -12,7 +12,7 @@ import type { RunOptions } from '../protocol.ts'
 import { describeRendezvous } from '../rendezvous.ts'
 import { type AveragingWait, averagingWait } from './guard.ts'
 
-/** The kind of vector that a part is cut from: an intermediate `sum` of gradients, or their final `mean`. */
+/** Whether an all-reduce message carries a slice of an intermediate `sum` of gradients, or of their final `mean`. */
 export type PartKind = 'sum' | 'mean'
 
 export interface FailedReduce {
@@ -25,7 +25,10 @@ export function hasFailed(result: object): result is FailedReduce {
 }
 
 export interface PartExchange {
-  /** Sends a part. If `vector` is not finite, returns a failure instead, because receivers would blame the sender. */
+  /**
+   * Sends one slice of the summed or averaged gradients. `part` is the index of the slice, and `vector` its values.
+   * Returns a failure instead of sending NaN or Infinity, for which receivers would blame this member.
+   */
   send(
     kind: PartKind,
     round: number,
@@ -42,9 +45,8 @@ export interface PartExchange {
 }
 
 /**
- * Creates the functions that send and receive parts in one step.
- * The mean needs every part, so the step fails if a part misses the deadline. Without a deadline, members wait until
- * all parts have arrived.
+ * Creates the functions with which a member sends and receives slices of vectors during one all-reduce step. The mean
+ * needs every slice, so the step fails if one misses the deadline. Without a deadline, the member keeps waiting.
  */
 export function createPartExchange(
   mesh: Mesh,
@@ -101,8 +103,8 @@ export function describeParts(n: number, dimension: number): DescribeTag {
 }
 
 /**
- * Returns the first coordinate of a part, and the first coordinate after the part. The lengths of the `count` parts
- * differ by at most 1.
+ * Divides `dimension` coordinates into `count` slices, whose lengths differ by at most 1. Returns the start (inclusive)
+ * and the end (exclusive) of slice number `part`.
  */
 export function partRange(part: number, count: number, dimension: number): readonly [number, number] {
   return [Math.floor((part * dimension) / count), Math.floor(((part + 1) * dimension) / count)]

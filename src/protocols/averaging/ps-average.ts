@@ -8,7 +8,7 @@
  * How, at each step t:
  *   1. the server publishes its model theta
  *   2. each worker sends the server its gradient at theta (one-server.ts)
- *   3. the server applies the mean of the gradients received: theta = theta - eta(t) mean
+ *   3. the server applies the mean of the gradients received: theta = theta - learning rate(t) * mean
  *   After the last step the server publishes the trained model.
  */
 import { combineGathered, reportExchange } from '../../agreement/combine-gathered.ts'

@@ -9,17 +9,18 @@
  *   Honest models are bit-identical after each step. No honest peer is banned.
  *   A step is applied, or it bans at least one attacker and leaves the model unchanged. So at most f steps are refused.
  * Terms: in each step, m peers are validators, which check the others' work. The other c peers are contributors, which
- *   compute gradients. Each gradient is cut into c parts. Column j is the aggregate of all contributors' parts j.
+ *   compute gradients. Each gradient is cut into c parts. Aggregating part j of every gradient gives column j.
  * How, at each step: a random value r, which all peers know from the previous step, selects the validators.
  *   1. Contributors compute the gradient of the batch that r assigns, and cut it into c parts. All peers draw a nonce.
  *      Everybody publishes the hashes of its parts and of its nonce.
  *   2. Contributors send part j to contributor j, the owner of column j.
- *   3. Owner j aggregates the parts j by CenteredClip and publishes the result, column j. The owner recomputes missing
- *      parts itself and reports their senders.
+ *   3. Owner j aggregates these parts by CenteredClip, a robust mean, and publishes the result, column j. The owner
+ *      recomputes missing parts itself and reports their senders.
  *   4. All peers reveal their nonces. The nonces give new public randomness r'. Nobody knew r' while the hashes and
  *      columns could still be changed.
- *   5. For each column j, every contributor compares its part j with the column. It publishes two scalars: the inner
- *      product of the clipped difference with a random direction drawn from r', and the length of the difference.
+ *   5. To check column j, every contributor subtracts the column from its own part j. It publishes two scalars: the
+ *      length of this difference and, after clipping, its projection on a random direction drawn from r'. If the column
+ *      is correct, the projections sum to about zero.
  *   6. Validators recompute the gradient of the contributor that r' assigns. Owners recompute the scalars of the parts
  *      that they received. Validators and owners accuse contributors that published other hashes or scalars.
  *   7. Everybody recomputes the disputed values and bans the guilty peers (verification.ts). If nobody is banned, the
@@ -78,9 +79,9 @@ export interface BtardOptions extends RunOptions, ColumnLimits {
 /**
  * Runs BTARD at this peer.
  *
- * @param learner peers check each other by recomputing gradients, so all peers must create their learners with the same
- *   data, model, seed and `member` option. A gradient may depend only on the model and the batch number, so momentum is
- *   not allowed.
+ * @param learner must give the same gradients at every peer, because peers recompute each other's gradients to check
+ *   them. So all need the same data, model, seed and `member` option. Momentum is not allowed: a gradient may depend
+ *   only on the model and the batch number.
  * @throws AGREEMENT_BTARD_*, AGREEMENT_DIVERGED, AGREEMENT_WRONG_POLICY
  */
 export async function* btard(

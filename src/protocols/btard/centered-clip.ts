@@ -22,11 +22,11 @@ export interface ClipOptions {
 }
 
 /**
- * Returns a robust mean v of the vectors x_i, [d]. v starts at the coordinate-wise median. Each iteration clips the
- * differences x_i - v to a length of at most `tau`, and adds their mean to v. Stops when v converges, or after
- * `iterations` iterations.
+ * Returns a robust mean of the vectors. The estimate starts at their coordinate-wise median. Each iteration subtracts
+ * the estimate from every vector, clips these differences to a length of at most `tau`, and moves the estimate by their
+ * mean. Stops when the estimate converges, or after `iterations` iterations.
  *
- * @param vectors [n][d], n >= 1
+ * @param vectors one or more vectors of equal length
  */
 export function centeredClip(
   vectors: readonly Float32Array[],
@@ -94,9 +94,9 @@ export function drawDirections(
 /**
  * Returns the numbers that this peer publishes so that others can check the aggregation.
  *
- * @param parts this peer's gradient, cut into c parts: [c][d/c]
- * @param columns the aggregate of each part over all peers: [c][d/c]
- * @param directions a random direction for each part: [c][d/c]
+ * @param parts this peer's gradient, cut into slices
+ * @param columns for each slice, its aggregate over all peers
+ * @param directions for each slice, a random vector of the same length
  */
 export function computeScalars(
   parts: readonly Float32Array[],

@@ -82,11 +82,14 @@ export interface GatherPartsOptions {
 export interface GatheredParts {
   readonly parts: ReadonlyMap<PeerId, Float32Array>
   /**
-   * The members that did not send this peer a valid part of their gradient, so that this peer recomputed it. A valid
-   * part is well-formed and matches the hash that its sender published.
+   * The members whose gradient slice this peer had to recompute. Their slice was missing, was malformed, or did not
+   * match the hash that they published.
    */
   readonly recomputed: readonly PeerId[]
-  /** The members in `recomputed` that are proven attackers: their published hash does not match the recomputed part. */
+  /**
+   * The members that provably cheated: this peer recomputed a slice of their gradient, and the slice does not match the
+   * hash that they published.
+   */
   readonly attackers: readonly PeerId[]
 }
 

@@ -3,8 +3,8 @@ import { abortable, withChildSignal } from '../../util/signal.ts'
 
 export interface Receiver {
   /**
-   * Resolves when `condition` holds, or when the mesh's clock reaches `deadlineMs`. Rejects when the signal aborts or
-   * `handle` throws. Only one call may be pending.
+   * Resolves when `condition` holds, or when the mesh's clock reaches `deadlineMs`. Only one call may be pending.
+   * Rejects if the signal given to `receiveUntil` aborts, or if the message handler throws.
    */
   waitUntil(condition: () => boolean, deadlineMs: Milliseconds): Promise<void>
 }

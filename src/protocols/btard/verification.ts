@@ -90,9 +90,11 @@ export async function judge(
 }
 
 /**
- * Recomputes all gradients, and the parts of the aggregate whose indices are in `suspects`. Returns a ban for each
- * member that published a wrong value. The result can be empty, because a correct part can look suspicious too, for
- * example if CenteredClip did not converge.
+ * Looks for cheaters by recomputing all gradients and the suspicious slices of the aggregate. Returns a ban for each
+ * member that published a wrong value. The result can be empty: a correct slice can look suspicious too, for example if
+ * the iterative rule CenteredClip did not converge.
+ *
+ * @param suspects the indices of the suspicious slices
  */
 async function recomputeColumns(
   transcript: Transcript,

@@ -50,7 +50,7 @@ interface ByzsgdSettings {
   readonly servers: number
   /** The bound on Byzantine servers. `most` stands for the largest number that the paper allows. */
   readonly serverF: number | 'most'
-  /** T: servers exchange models after every T steps. */
+  /** The servers exchange their models once in this many steps (T in the paper). */
   readonly gather: number
   readonly contract: 'median' | 'trmean'
   readonly paper: Omit<PaperBounds, 'isSynchronous'>

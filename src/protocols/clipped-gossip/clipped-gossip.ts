@@ -1,14 +1,14 @@
 /**
  * Self-centred gossip: peers exchange models with their neighbours in a graph, and limit how far neighbours can pull
- * them. ClippedGossip (He, Karimireddy, Jaggi, "Byzantine-robust decentralized learning via ClippedGossip", 2022), CS+
- * and GTS (Gaucher, Dieuleveut, Hendrikx, "Unified breakdown analysis for Byzantine robust gossip", ICML 2025) share
- * this loop and differ in the limit (clipping.ts).
+ * them. Three published methods share this loop, and differ only in the limit (clipping.ts):
+ * - ClippedGossip (He, Karimireddy, Jaggi, "Byzantine-robust decentralized learning via ClippedGossip", 2022);
+ * - CS+ and GTS (Gaucher, Dieuleveut, Hendrikx, "Unified breakdown analysis for Byzantine robust gossip", ICML 2025).
  *
  * Assumes: n peers start from the same model and compute the same connected graph. Each honest peer has at most
  *   `maxAttackers` attackers among its neighbours, and the honest peers are connected even without the attackers. For
  *   the proof, no honest model is late.
  * Guarantees: each exchange brings the honest models closer to their mean, if the factor that contraction-factor.ts
- *   computes is below 1. For most sparse graphs it is not, and nothing is proven.
+ *   computes is below 1. For most sparse graphs the factor is 1 or more, and nothing is proven.
  * In each step, a peer does the following:
  *   1. update its own model with one gradient step, using momentum
  *   2. send the model to the neighbours, and gather their models

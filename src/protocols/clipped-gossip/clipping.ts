@@ -1,5 +1,6 @@
 /**
- * How far a peer lets its neighbours pull its model. ClippedGossip, CS+ and GTS differ only in the factors c_j:
+ * Clipping limits how far a peer moves its model towards each neighbour's model. The three rules ClippedGossip, CS+ and
+ * GTS differ only in the factors c_j:
  *
  *     theta_i = theta_i' + sum_j W_ij c_j (theta_j' - theta_i'),     c_j in [0, 1]
  *
@@ -13,7 +14,7 @@ import { garError } from '../../gar/errors.ts'
 import { ownRule } from '../../gar/own-rule.ts'
 import { rowAsPoint } from '../../gar/rules/nearest-mean.ts'
 
-/** The distances and weights of the m models that a peer has, including its own model. */
+/** The weight of each neighbour's model, and its distance from this peer's model. The peer itself is also listed. */
 export interface NeighbourDistances {
   /** The weight of each model when this peer averages them. */
   readonly weights: Float64Array
@@ -22,7 +23,7 @@ export interface NeighbourDistances {
   readonly attackerWeight: number
 }
 
-/** Returns a factor for each model that scales its pull on this peer's model: 1 is unclipped, 0 is ignored. */
+/** Returns one factor for each model. The model's weight is multiplied by it: 1 means unclipped, 0 means ignored. */
 export type ClipFactors = (neighbourhood: NeighbourDistances) => Float64Array
 
 /** The rounding error that is allowed when sums of weights are compared. */

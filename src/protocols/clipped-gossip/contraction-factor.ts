@@ -16,8 +16,8 @@ export interface WeightBounds {
 }
 
 /**
- * Bounds how far clipping and attackers can push peer i's new model from its ideal value. This error grows with the
- * distances between the honest models. The function returns the factor c in
+ * Bounds the error that clipping and attackers cause in peer i's new model, compared with averaging only honest models.
+ * The error grows with the distances between the honest models. The function returns the factor c in
  *
  *     |error|^2 <= c * (sum of W_ij |x_i - x_j|^2 over the honest neighbours j)
  *
@@ -33,9 +33,8 @@ export const clippedGossipError: ErrorBound = ({ attackers, heaviest }) =>
   (1.25 * Math.sqrt(attackers) + Math.sqrt(attackers + heaviest)) ** 2
 
 /**
- * Returns an upper bound on the weight that a peer clips or drops beyond the attackers' weight. The excess arises
- * because a neighbour cannot be split. For example, covering an attackers' weight of 0.3 may take two neighbours of
- * weight 0.2: an excess of 0.1.
+ * A peer clips or drops its farthest neighbours until their weights add up to a target. Returns the most by which the
+ * sum can overshoot. For example, a target of 0.3 takes two neighbours of weight 0.2: an excess of 0.1.
  */
 function excessWeight({ heaviest, areEqual }: WeightBounds): number {
   return areEqual ? 0 : heaviest

@@ -113,7 +113,7 @@ interface Factor {
   readonly column: number
   /** This column after Gram-Schmidt: made orthogonal to the columns processed before it, and scaled to length 1. */
   readonly direction: ComplexVector
-  /** How much of each earlier factor's `direction` was subtracted from this column, to make the column orthogonal. */
+  /** Gram-Schmidt coefficients: entry j is this column's component along the j-th orthonormal `direction`. */
   readonly components: readonly Complex[]
   readonly length: number
 }

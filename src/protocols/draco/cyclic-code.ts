@@ -17,7 +17,7 @@ import {
 export interface CyclicCode {
   readonly n: number
   readonly s: number
-  /** c_j: the weight that a worker gives to the gradient of its j-th batch, [2s+1]. */
+  /** A worker sends a weighted sum of its gradients. These are the weights, one for each of its batches. */
   readonly weights: readonly Complex[]
   /**
    * The factor by which encoding can amplify relative rounding errors when a worker's gradients are all equal. It is

@@ -103,7 +103,7 @@ const projectionCount = 2
 
 /**
  * Recovers the mean gradient from the workers' encoded gradients.
- * @param rows each worker's encoded gradient, [n][d]; undefined if it is missing
+ * @param rows each worker's encoded gradient; undefined if it is missing
  * @param random draws the directions along which the rows are checked for errors. They are drawn after all rows have
  *   arrived, so that attackers cannot adapt to them
  * @returns undefined if more than `code.s` rows are missing or wrong
@@ -135,9 +135,9 @@ export function decodeRows(
 }
 
 /**
- * Returns the weights, [n], that decode the workers' encoded gradients: their weighted sum is n times the mean
- * gradient. `leftOut` must list all workers with a wrong or missing answer; they get the weight 0.
- * Derivation: docs/protocols/draco.md#decoding.
+ * Returns one weight for each worker, such that the weighted sum of the encoded gradients is n times the mean gradient.
+ * `leftOut` must list all workers with a wrong or missing answer; they get the weight 0. Derivation:
+ * docs/protocols/draco.md#decoding.
  */
 export function decodingWeights(code: CyclicCode, leftOut: ReadonlySet<number>): ComplexVector {
   const { n, s } = code

@@ -27,9 +27,10 @@ import {
 import type { CyclicCode } from './cyclic-code.ts'
 
 /**
- * Keeps `fitRecurrence` from fitting rounding noise. Its least-squares matrix has one column for each possible
- * attacker. If fewer workers attack, some columns are redundant. A column is ignored if it differs from a combination
- * of the others by at most this fraction of the longest column.
+ * Keeps `fitRecurrence` from fitting rounding noise. Its least-squares fit ignores a column that is almost a linear
+ * combination of the others. This is the tolerance, relative to the largest column norm.
+ *
+ * Such redundant columns occur when fewer workers attack than the code tolerates.
  */
 const rankCutoff = 1e-9
 
@@ -76,7 +77,7 @@ export function locateErrors(
 }
 
 /**
- * Estimates, for each worker in `leftOut`, how far its number in `word` is from the correct number. A large error
+ * Returns the estimated error of each worker in `leftOut`: how far `word[worker]` is off. A large error
  * reveals an attacker, while a tiny error may be due to rounding.
  *
  * @param word one number for each worker: its encoded gradient, projected onto a random direction
@@ -94,8 +95,8 @@ function estimateErrors(
 }
 
 /**
- * Returns the columns of the code's parity-check matrix for the given workers. A worker's column holds the 2s
- * parity-check values (syndromes) that result if its value is too large by 1 and all others are correct.
+ * Returns the parity-check matrix's column for each given worker. The column shows how an error of 1 by that worker
+ * changes the parity-check values (syndromes). It has 2s entries, where s is the maximum number of attackers.
  */
 export function syndromeColumns({ n, s }: CyclicCode, workers: Iterable<number>): readonly ComplexVector[] {
   const scale = 1 / Math.sqrt(n)

@@ -47,7 +47,7 @@ export interface DracoServerOptions extends DracoOptions {
    * wait for one worker's sum of gradients before asking the next worker.
    */
   readonly deadlineMs: Milliseconds
-  /** If present, it decides when the wait ends, in place of `deadlineMs`. */
+  /** A deadline that follows the workers' pace. If present, the server uses it in place of `deadlineMs`. */
   readonly adaptive?: AdaptiveDeadline | undefined
   readonly attendance: Attendance
 }

@@ -63,7 +63,8 @@ export class GroupVote {
   }
 
   /**
-   * The result of the vote; undefined until a digest has s+1 votes. `outvoted` lists the workers that voted otherwise.
+   * The result of the vote; undefined until a majority of the group has voted for the same digest. `outvoted` lists the
+   * workers that voted otherwise.
    */
   get winner():
     | { readonly digest: string; readonly voters: readonly number[]; readonly outvoted: readonly number[] }

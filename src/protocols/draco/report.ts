@@ -34,6 +34,6 @@ export interface RecoveryContext extends Pick<DracoOptions, 'f' | 'onProgress' |
   readonly dimension: number
   readonly timer: StepTimer
   readonly deadlineMs: Milliseconds
-  /** If present, it decides when the wait ends, in place of `deadlineMs`. */
+  /** A deadline that adapts to the pace of the swarm. If set, it replaces the fixed `deadlineMs`. */
   readonly adaptive?: AdaptiveDeadline | undefined
 }

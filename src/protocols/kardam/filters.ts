@@ -20,7 +20,7 @@ import { distance } from '../vectors.ts'
 export interface FilterSizes {
   readonly n: number
   readonly f: number
-  /** M: number of gradients in an update, at most n - 3f. */
+  /** How many gradients the server collects before it updates the model; at most n - 3f. */
   readonly perUpdate: number
 }
 
@@ -103,8 +103,8 @@ export class GradientFilters {
   }
 
   /**
-   * Judges the gradient `candidate`, and returns the decision. Must not be called when the update is full. The
-   * filters keep `candidate`, so the caller must not change it.
+   * Runs both filters on the gradient `candidate`. Must not be called once enough gradients are accepted (`isFull`).
+   * The filters keep `candidate`, so the caller must not change it.
    */
   judge(candidate: WorkerGradient, change: ModelChange): Decision {
     this.#lipschitz.add(candidate)
@@ -143,8 +143,8 @@ export class GradientFilters {
   }
 
   /**
-   * Accepts rejected gradients after all, if n - f workers have answered and too few gradients have passed to update
-   * the model. Takes those that failed only the Lipschitz filter, clips them to the median norm, and returns them.
+   * Keeps training from stalling when too few gradients pass the filters. Once n - f workers have answered, fills the
+   * gap with gradients that failed only the Lipschitz filter. Returns these gradients, clipped to the median norm.
    */
   #fallBack(): AcceptedGradient[] {
     const { n, f } = this.#sizes

@@ -40,14 +40,17 @@ import {
 
 export const dampenings = ['exponential', 'inverse', 'none'] as const
 
-/** How the weight of a gradient depends on its staleness: the number of updates since the model it was computed at. */
+/**
+ * How the weight of a gradient depends on its staleness. A staleness of 3 means that the worker used a model that is
+ * now three updates old.
+ */
 export interface Dampening {
   readonly dampening: (typeof dampenings)[number]
   /** With `exponential` dampening, a gradient's weight is exp(-alpha * staleness). */
   readonly alpha: number
 }
 
-/** Returns Lambda(staleness), the weight of a gradient whose model is `staleness` updates old. */
+/** Returns the weight of a gradient whose model is `staleness` updates old (Lambda in the paper). */
 export function dampeningFactor({ dampening, alpha }: Dampening, staleness: number): number {
   switch (dampening) {
     case 'exponential':
@@ -62,14 +65,14 @@ export function dampeningFactor({ dampening, alpha }: Dampening, staleness: numb
 }
 
 export interface KardamOptions extends RunOptions, Dampening {
-  /** M: number of gradients in an update. */
+  /** The number of gradients that the server combines into one update (M in the paper). */
   readonly perUpdate: number
 }
 
 /** A gradient that the server accepted, with its weight in the update of the model. */
 export interface WeightedGradient extends Pick<AcceptedGradient, 'worker' | 'step' | 'isFallback'> {
   readonly weight: number
-  /** The gradient, [d]. Read-only. */
+  /** The gradient, one value for each parameter. Read-only. */
   readonly vector: Float32Array
 }
 

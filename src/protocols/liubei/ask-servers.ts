@@ -21,7 +21,10 @@ export interface ServerQueryOptions {
 
 export interface Answer {
   readonly server: PeerId
-  /** The model that the server sent, [d]. Undefined if it is invalid; the server is then reported as faulty. */
+  /**
+   * The server's model: one value for each parameter. Undefined if the server sent an invalid model, which is reported
+   * as a fault.
+   */
   readonly theta: Float32Array | undefined
 }
 

@@ -16,11 +16,11 @@ export interface LocalStep {
   readonly gradient: Float32Array
   /** The worker's prediction of the next model: its current model minus the learning rate times `gradient`. */
   readonly guess: Float32Array
-  /** The length of the step: the distance from the worker's current model to `guess`. */
+  /** The length of the step: the distance from the worker's current model to its predicted next model (`guess`). */
   readonly length: number
   /**
-   * A reference length: a server's model must lie within a multiple of this distance from `guess`. It is set to
-   * `length` in the first step, and again after each model exchange among the servers.
+   * The length of the worker's first step since it started or since the servers last exchanged models. A server's model
+   * may differ from the worker's prediction only by a multiple of this length.
    */
   readonly reach: number
 }

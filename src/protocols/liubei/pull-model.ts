@@ -8,8 +8,8 @@
  *      servers have sent, because at least one of them is honest.
  *   3. If no model was accepted, ask all servers. Wait for all but `serverF` of them, and aggregate their models. If
  *      too few answer in time, the worker guesses the model by taking a gradient step alone.
- * Why step 3: the checks also reject about `serverF` / servers of the honest models. Honest servers have nearly equal
- *   models, so sometimes all of them are rejected.
+ * Why step 3: the checks also reject some honest models, about one in five with five servers and `serverF` = 1. Honest
+ *   servers have nearly equal models, so sometimes all of them are rejected.
  * Why guess: honest servers that have fallen behind cannot answer for this step. No attacker can influence the guess.
  */
 import type { AgreementReport } from '../../agreement/step-report.ts'

@@ -23,7 +23,7 @@ const vectorTags = { ...updateTags, kind: 'value' } as const satisfies TagPatter
 export class AttackedDifferences implements AttackedVectors {
   readonly #mesh: Mesh
   readonly #bits: Bits
-  /** The attacker's model at the start of the current round, [d]. */
+  /** The attacker's model at the start of the current round: one value for each parameter. */
   #model: Float32Array = new Float32Array()
   /** The published positions of the members. Undefined until the attacker has read its first model. */
   #positions: PublishedPositions | undefined
@@ -127,8 +127,8 @@ export class AttackedDifferences implements AttackedVectors {
   }
 
   /**
-   * Decodes an update from `peer` for the attack. Returns the bytes of w - p, where w is the attacker's model and p is
-   * the model that `peer` has published with this update.
+   * Converts an update from `peer` to the vector that the attack sees: the attacker's model minus the new position of
+   * `peer`. Returns the vector as bytes.
    */
   #vectorOf(peer: PeerId, tag: Tag, payload: Uint8Array): Uint8Array | undefined {
     const position = this.#positionOf(peer, tag, payload)

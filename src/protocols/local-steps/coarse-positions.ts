@@ -10,11 +10,12 @@ import { distance, subtract } from '../vectors.ts'
 import { type Bits, dequantise, quantise } from './quantisation.ts'
 
 /**
- * Chooses the model to continue with after many members have restarted. Their `aggregate` then has a large rounding
- * error, while this member's `own` model is exact but may be outdated.
+ * Chooses the model to continue with after many members have restarted:
+ * - `aggregate` is up to date but imprecise, because a first update after a restart is coarsely rounded.
+ * - `own`, this member's model, is exact but may be outdated.
  *
- * Returns `own` if the two are close, and `aggregate` otherwise. Close means within twice the error of quantising `own
- * - first`.
+ * Returns `own` if their distance is at most twice the rounding error, and `aggregate` otherwise. The rounding error is
+ * estimated by quantising `own - first`.
  *
  * @param first the model with which the run began
  */

@@ -12,7 +12,8 @@
  *   2. publish the update q: the difference u - p, rounded to few bits. p is my own published position
  *   3. p_j = p_j + q_j for every update q_j that arrived in time, including my own
  *   4. w = w - rule(x_1, x_2, ...) for x_j = w - p_j
- *   After the last round, the peers run LEARN's averaging agreement on their models; on request also in between.
+ *   After the last round, the peers run LEARN's averaging agreement on their models. The option `every` adds such
+ *   agreements during the run.
  * Why members publish u - p and not u - w:
  *   - u - p corrects the rounding error of the previous update, so rounding errors never add up.
  *   - An attacker can drive the honest models apart by sending different updates to different peers. The effect does
@@ -44,7 +45,7 @@ import { omitRepeatedModels } from './repeated-models.ts'
 export interface LocalStepsOptions {
   readonly local: number
   readonly bits: Bits
-  /** The number of exchanges in an agreement on models. */
+  /** How many times in a row members exchange and aggregate their models to reach one agreement. */
   readonly exchanges: number
   /** Number of rounds from one agreement on models to the next. With 0, members agree only after the last round. */
   readonly every: number

@@ -45,8 +45,9 @@ export const positionTags = { phase: 'gradient', kind: 'position', round: 0 } as
 export const updateWindow = 8
 
 /**
- * The minimum number of steps between two requests for the same member's position, unless this member cannot continue
- * without it. Requests are expensive: with 4-bit quantisation, a position is as large as 8 updates.
+ * How many steps this member waits before it requests the same peer's position again. Requests are expensive: with
+ * 4-bit quantisation, a position is as large as 8 updates. The pause is skipped if this member has too few positions to
+ * finish the step.
  */
 const requestPauseSteps = 16
 
@@ -62,7 +63,7 @@ export class PublishedPositions {
   readonly #first: DatedPosition
   readonly #positions: Map<PeerId, DatedPosition>
   readonly #updates: ReadonlyMap<PeerId, Map<Step, Update>>
-  /** This member's last request for each peer's whole position. */
+  /** For each peer, this member's latest request to fetch that peer's published model after missed updates. */
   readonly #requests = new Map<PeerId, { readonly step: Step; readonly end: AbortController }>()
   #arrival = Promise.withResolvers<void>()
 

@@ -16,7 +16,7 @@ import { LenientAttendance } from '../lenient-attendance.ts'
 export interface PullerOptions<T> {
   readonly codec: Codec<T>
   readonly deadlineMs: Milliseconds
-  /** If present, it decides when the wait ends, in place of `deadlineMs`. */
+  /** Decides how long to wait for the members' answers. If absent, the fixed `deadlineMs` applies. */
   readonly adaptive?: AdaptiveDeadline | undefined
   /**
    * Tracks the members that are often silent. The puller still asks them, but stops waiting for them once it has

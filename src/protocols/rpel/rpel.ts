@@ -6,7 +6,7 @@
  * Guarantees: with probability 1 - delta, no honest peer ever draws more than b_hat attackers in one step. sampling.ts
  *   computes the bound b_hat for a given number of steps. So the model rule only has to tolerate b_hat attackers among
  *   s + 1 models: the peer's own model and s pulled models.
- * How, at each step t:
+ * How, at each step t, with this peer's model theta and the learning rate eta(t):
  *   1. theta' = theta - eta(t) m, where m is the momentum of my gradients; offer theta' to others
  *   2. draw s other peers uniformly, and pull their models
  *   3. theta = model rule of theta' and the received models, for b_hat attackers. If too few models arrived, keep

@@ -1,8 +1,8 @@
 import type { Mesh, PeerId } from '../../mesh/mesh.ts'
 
 /**
- * Draws the peers to pull from.
- * A real peer uses the system's random numbers, so nobody can predict the draw.
+ * Picks `count` other members at random, whose models this peer will request. Outside the simulator, the random numbers
+ * come from the operating system, so nobody can predict the draw.
  */
 export function drawPeers(
   { members, self, random }: Pick<Mesh, 'members' | 'self' | 'random'>,
@@ -22,11 +22,11 @@ export function drawPeers(
 
 export interface SamplingPlan {
   readonly n: number
-  /** b: number of attackers among the n members. */
+  /** The number of attackers among the n members (b in the paper). */
   readonly attackers: number
-  /** s: number of peers from which each peer pulls in a step. */
+  /** How many other peers each peer asks for their models in a step (s in the paper). */
   readonly pulls: number
-  /** T: number of steps that the guarantee must cover. */
+  /** The number of steps that the guarantee must cover (T in the paper). */
   readonly horizon: number
   /** The accepted probability that, within `horizon` steps, any honest peer pulls from too many attackers at once. */
   readonly delta: number

@@ -1,5 +1,6 @@
 /**
- * Computes on the workers' vectors X, [n][d], of which each server holds only an additive secret share.
+ * Lets two servers compute on the workers' vectors without seeing them. The vectors are the rows of a matrix X. Each
+ * server holds a secret share, and the two shares add up to X.
  *
  * Both servers know E = X - U, where U is a random mask that hides X (correlated-randomness.ts). The rows of X and E
  * are zero for workers that do not take part. A term that both servers know must enter a sum only once, so only the

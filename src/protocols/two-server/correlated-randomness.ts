@@ -4,12 +4,11 @@
  * products of them. Each server gets a share of each value; the two shares add up to the value. Every step needs new
  * masks, because a second use would reveal differences between vectors.
  *
- * For n workers with vectors of length d, the masks are:
- *
- *     mask               hides                       product              needed for
- *     U [n][d]           the workers' vectors        K = U U^T [n * n]    the distances
- *     u [n]              the vectors' weights        w = u^T U [d]        the weighted sum
- *     v [n][proof]       the workers' range proofs   v^2                  the check of norms (range-check.ts)
+ * There are three masks:
+ * - The matrix U hides the workers' vectors, one row for each. Computing their distances needs the product K = U U^T.
+ * - The vector u hides the workers' weights. Computing the weighted sum needs the product w = u^T U.
+ * - The matrix v hides the workers' proofs that their norms are small enough (range-check.ts). Checking these proofs
+ *   needs the element-wise squares of v.
  *
  * Only u is not split into shares: the second server chooses the weights, so it may know their mask.
  *
@@ -33,24 +32,28 @@ export interface Sizes {
  * to the value.
  */
 export interface ServerRandomness {
-  /** Returns this server's share of the random mask that hides the vector of worker i, [d]. */
+  /** Returns this server's share of the random mask that hides worker i's vector, one value for each coordinate. */
   row(i: number): Words
   /**
-   * Returns this server's share of the random mask for worker i's range proof, [`Sizes.proof`]. A range proof shows
-   * that the norm of the worker's vector is small enough.
+   * Returns this server's share of the random mask for worker i's range proof. The share has `Sizes.proof` values. A
+   * range proof shows that the norm of the worker's vector is small enough.
    */
   mask(i: number): Words
   /** Like `mask`, but returns shares of the mask's element-wise squares. */
   squares(i: number): Words
-  /** This server's share of a matrix, [n * n]. Entry i, j is the inner product of the masks of vectors i and j. */
+  /**
+   * This server's share of a square matrix, stored row by row. Entry i, j is the inner product of two masks: those that
+   * hide the vectors of workers i and j.
+   */
   readonly gram: Words
-  /** This server's share of a weighted sum of the masks of all workers' vectors, [d]. The weights are `weightMask`. */
+  /** This server's share of a sum over all workers i: `weightMask[i]` times the mask that hides worker i's vector. */
   readonly weighted: Words
 }
 
 export interface SecondServerRandomness extends ServerRandomness {
   /**
-   * The second server chooses a weight for each worker. This random mask hides the weights from the first server, [n].
+   * The second server chooses a weight for each worker. This random mask hides the weights from the first server. It
+   * has one value for each worker.
    */
   readonly weightMask: Words
 }

@@ -10,8 +10,9 @@
  *     share/seed                     worker -> first server     a seed for the first share of its vector
  *     share/rest                     worker -> second server    the second share
  *     share/have/p=i                 second -> first server     confirms the second share of worker i
- *     share/challenge                first server -> all        a seed for random signs, and the workers that take part
- *     check/seed, rest, have/p=i     like share/...             shares of the range proof
+ *     share/challenge                first server -> all        a seed for the range proof, and a list of the workers
+ *     check/seed, check/rest         worker -> each server      the two shares of the range proof
+ *     check/have/p=i                 second -> first server     confirms the second share of worker i's proof
  *     check/proven                   first -> second server     the workers whose proof has arrived
  *     check/opened, check/digest     server <-> server          masked bits, and digests of values that must be zero
  *     distance/opened/p=i            server <-> server          the masked vector of worker i

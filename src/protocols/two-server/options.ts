@@ -21,7 +21,7 @@ export interface TwoServerOptions
    */
   readonly checksRange?: boolean
   readonly wait: TwoServerWait
-  /** The arithmetic modulo 2^64. @default the WebAssembly implementation if it is available */
+  /** The code that computes with vectors of integers modulo 2^64. @default WebAssembly, if it is available */
   readonly ring?: Ring
 }
 

@@ -107,7 +107,7 @@ export function proofLength(bits: number): number {
  * times, and shows that each sum fits into `bits` bits.
  *
  * @param seed the seed of the random signs
- * @returns for each sum s, the binary digits of s + 2^(bits-1), lowest first, [80 * bits]
+ * @returns for each sum s, the `bits` binary digits of s + 2^(bits-1), lowest first
  */
 export function proveRange(ring: Ring, vector: Words, seed: Uint8Array, bits: number): Words {
   const [sums = new Uint32Array()] = ring.project(seed, signedSumCount, [vector])
@@ -124,7 +124,7 @@ export function proveRange(ring: Ring, vector: Words, seed: Uint8Array, bits: nu
 /**
  * One server's inputs for checking a worker's proof (`proveRange`).
  * - `sums`: 80 sums of the worker's coordinates, each with different random signs.
- * - `proof`: the binary digits of these sums, as the worker claims them, [80 * bits].
+ * - `proof`: the binary digits of these sums, as the worker claims them. Each sum has `VectorRange.bits` digits.
  * - `mask`: a random number for each digit, to hide the digit.
  * - `squares`: the square of each number in `mask`.
  * - `opened`: `proof` minus `mask`.

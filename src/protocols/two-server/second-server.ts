@@ -133,8 +133,8 @@ async function sendWeights(
 }
 
 /**
- * Returns the matrix of squared distances between the vectors of m selected workers, [m * m]. Impossible distances
- * (below 0 or above `maxDistance`) become Infinity.
+ * Returns the squared distances between the selected workers' vectors, as a square matrix stored row by row.
+ * Impossible distances (below 0 or above `maxDistance`) become Infinity.
  *
  * @param pairs squared distances of all pairs of n workers, in the order of `pairIndex`
  * @param positions indices of the selected workers in the list of all n workers

@@ -33,9 +33,9 @@ export interface SelectionOptions {
 }
 
 /**
- * Returns the weight of each of n vectors in the rule's result, [n].
+ * Runs the rule, and returns one weight for each vector: how much that vector contributes to the aggregate.
  *
- * @param distances squared distances between the vectors, [n * n]
+ * @param distances the squared distances between all pairs of vectors: a square matrix, stored row by row
  * @throws AGREEMENT_TWO_SERVER_COORDINATES if the rule needs more than distances
  */
 export function selectWeights(distances: Float64Array, { rule, f, random }: SelectionOptions): Float64Array {
@@ -56,7 +56,7 @@ interface RuleInput {
   readonly distances: Float64Array
 }
 
-/** A weighted mean of the n secret vectors, represented by the weight of each vector: [n]. */
+/** A weighted mean of the secret vectors. Only the weights are stored, one for each vector. */
 type Mean = Float64Array
 
 function applyMixes({ n, rule }: RuleInput, mixes: readonly Mix[]): readonly Mean[] {

@@ -13,7 +13,7 @@ export const roleNames = {
 } as const
 
 export interface RoleAssignment {
-  /** The workers, in the order of the member list. A worker's position is also its row in every matrix. */
+  /** The workers, in the order of the member list. In the protocol's matrices, row i belongs to `workers[i]`. */
   readonly workers: readonly PeerId[]
   /** The first server. It sees the aggregated vector, and keeps the model. */
   readonly first: PeerId
@@ -79,7 +79,10 @@ export class StepChannel {
     return wordsOf(await this.receive(tag, from, codec))
   }
 
-  /** Reveals a shared vector to both servers. Each server sends its share to the other, and adds both shares. */
+  /**
+   * Reveals a secret vector to both servers. The vector is the sum of two shares, and each server holds one. Sends this
+   * server's `share` to the `other` server, receives the other share, and returns the sum.
+   */
   async open(tag: Tag, share: Words, other: PeerId, codec: Codec<BigUint64Array>): Promise<Words> {
     await this.send(tag, bytesOf(share), other)
     return this.context.ring.add(share, await this.receiveWords(tag, other, codec))

@@ -1,6 +1,9 @@
 /**
  * Two-server secure aggregation (He, Karimireddy, Jaggi, "Secure Byzantine-Robust Machine Learning", arXiv 2006.04747).
  *
+ * Two servers aggregate the workers' gradients without seeing them. Each server holds only a "share" of a gradient: one
+ * of two random vectors that add up to the gradient. A third party, the dealer, supplies the servers with random masks.
+ *
  * Assumes: n workers, of which at most f are attackers or late, with n and f as the rule requires. Two servers and a
  *   dealer follow the protocol, and no two of them combine their knowledge. Nobody else can read their messages.
  * Guarantees: each step uses the result of the rule on the workers' clipped vectors, up to rounding to fixed point. The

@@ -19,7 +19,7 @@ const maxStreams = 32
  * - there are more than `maxStreams` vectors.
  */
 export class InputTable {
-  /** The address of the table. */
+  /** The address of an array with one pointer for each input vector. Kernels find their inputs through it. */
   readonly table: number
   readonly #kernel: Kernel
   readonly #space: Workspace
@@ -104,8 +104,8 @@ export class InputTable {
 }
 
 /**
- * The place to which kernels write a chunk of the result. They write directly to the result if it is in the workspace's
- * memory and the chunk needs no padding. Otherwise they write to a buffer, which is then copied to the result.
+ * Collects the kernels' output in the result vector, chunk by chunk. Kernels write directly to that vector if it is in
+ * the WebAssembly memory and the chunk needs no padding. Otherwise they write to a buffer, which is then copied.
  */
 export class OutputBuffer {
   readonly #space: Workspace

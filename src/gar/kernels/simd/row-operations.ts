@@ -1,4 +1,7 @@
-/** Operations on chunks of rows: scaling or averaging the rows (`Mix`), and sorting each column. */
+/**
+ * Scales or averages vectors, and sorts their values in each coordinate. The vectors are processed one chunk of
+ * coordinates at a time. A "row" is one vector's chunk.
+ */
 
 import type { Mix } from '../../gar.ts'
 import { sortingNetwork } from '../sorting.ts'
@@ -6,8 +9,8 @@ import type { Binary } from './binary.ts'
 import { paddedBytes, Workspace } from './workspace.ts'
 
 /**
- * Scales or averages rows of `length` coordinates. `rows` is the address of an array of pointers to the input rows.
- * Returns the address of such an array for the output rows.
+ * Scales or averages rows of `length` coordinates. `rows` points to an array that holds the address of each input row.
+ * The result points to a similar array for the output rows.
  */
 export type Mixer = (rows: number, length: number) => number
 
@@ -78,7 +81,7 @@ const maxSortedCoordinates = 512
  * workspace.
  */
 export class RowSorter {
-  /** The address of a table of pointers to the sorted rows, smallest values first. */
+  /** Points to an array that holds the address of each sorted row. The row with the smallest values comes first. */
   readonly table: number
   /** The address of the first sorted row. */
   readonly sorted: number

@@ -203,8 +203,8 @@ class SimdKernels implements Kernels {
   }
 
   /**
-   * Returns a function, `write`, that computes `combination` for one chunk of coordinates and stores the result.
-   * `readsAll` is true if `write` reads all `count` input vectors.
+   * Returns a function, `write`, that computes and stores one chunk of a rule's result. `combination` says how, for
+   * example as a weighted sum. `readsAll` is true if `write` reads all `count` input vectors.
    */
   #writer(combination: WholeCombination, count: number): { readsAll: boolean; write: Writer } {
     const { kernel } = this.#binary

@@ -18,7 +18,10 @@ const maxVectorBytes = 2 ** 20
 const passesOfOneMember = 3
 
 interface Copy extends VectorPlace {
-  /** The cache's `#generation` when this copy was made. Two generations later, the copy's memory is reused. */
+  /**
+   * How often the cache had switched between its two halves when this copy was made. After two more switches, the
+   * copy's memory is reused.
+   */
   readonly generation: number
 }
 

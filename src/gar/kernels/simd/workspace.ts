@@ -62,12 +62,12 @@ export class Workspace {
     return this.#floats
   }
 
-  /** Writes 32-bit addresses, or other whole numbers, to `table`. */
+  /** Writes addresses, or other unsigned integers, as a uint32 array that starts at the address `table`. */
   setAddresses(table: number, addresses: ArrayLike<number>): void {
     this.#addresses.set(addresses, table / Uint32Array.BYTES_PER_ELEMENT)
   }
 
-  /** Reads the address at `index` of a table. */
+  /** Returns element `index` of the uint32 array that starts at the address `table`. */
   addressAt(table: number, index: number): number {
     return this.#addresses[table / Uint32Array.BYTES_PER_ELEMENT + index]!
   }
@@ -102,7 +102,7 @@ export class Workspace {
 /** Kernels read and write multiples of this many coordinates. */
 const laneCoordinates = 16
 
-/** The place of a vector in the memory of the kernels. */
+/** Where a vector is stored in WebAssembly memory. */
 export interface VectorPlace {
   /** The address of the first coordinate. */
   readonly address: number
@@ -115,7 +115,7 @@ export function paddedBytes(length: number): number {
   return Math.ceil(length / laneCoordinates) * laneCoordinates * Float32Array.BYTES_PER_ELEMENT
 }
 
-/** Whether `length` coordinates need no padding. */
+/** Whether `length` is a multiple of 16, so that kernels can read a vector of this length without zero padding. */
 export function isUnpadded(length: number): boolean {
   return length % laneCoordinates === 0
 }

@@ -21,7 +21,7 @@ export interface Backward extends Call {
  * Returns the gradients of an operation's inputs, in their order. An undefined or missing entry stands for 0.
  *
  * The function can leave two tasks to its caller, `differentiate.ts`:
- * - summing the gradient of a broadcast input from the output's shape down to the input's shape;
+ * - undoing broadcasting: summing a gradient over the broadcast axes, so that it has its input's shape;
  * - dropping the gradients of inputs that do not depend on a trained parameter.
  */
 export type Gradient = (at: Backward, ...inputs: Value[]) => readonly (Value | undefined)[]

@@ -1,6 +1,6 @@
 /**
  * Gradients of matrix products. In the comments, Y is the product of A and B, and G is the gradient of the loss
- * with respect to Y. In the code, these matrices are `y`, `u`, `v` and `g`.
+ * with respect to Y. In the code, A is `u`, B is `v`, and G is `g`.
  */
 import { floatOf, intOf, sizeOf, stringOf } from '../graph.ts'
 import { broadcast, type Value } from '../shapes.ts'

@@ -91,8 +91,8 @@ export const rearranging: Gradients = {
 }
 
 /**
- * Returns the gradient of the input of a Slice along one axis. The gradient is 0 at positions that the Slice
- * left out.
+ * Backpropagates through a Slice along one axis. `slope` is the output's gradient. Returns the input's gradient, which
+ * is 0 at the positions that the Slice left out.
  */
 function sliceGradient(
   b: Builder,

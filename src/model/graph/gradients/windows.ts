@@ -91,9 +91,10 @@ function coveredPadding(window: Window, sizes: readonly number[], outputs: reado
 }
 
 /**
- * Returns the gradient of a filter, [outputs, channels / group, ...kernel]. It is a convolution of the input
- * `x` with the gradient `g` of the output. In this convolution, the axes for batch and channels are exchanged,
- * and so are strides and dilations.
+ * Returns the gradient of a convolution's filter, in the same shape as the filter.
+ *
+ * It is computed by convolving the input `x` with the output's gradient `g`. For this, the batch and channel axes swap
+ * places, and so do strides and dilations.
  */
 function filterGradient(b: Builder, x: Value, g: Value, window: Window, group: number): Value {
   const { kernel, strides, dilations, before } = window

@@ -27,7 +27,10 @@ export const attention: Translation = (layer, query, key, value) => {
   return b.reshape(b.transpose(result, [0, 2, 1, 3]), [batch, length, count * (v.shape[3] ?? 1)])
 }
 
-/** Separates the heads: [batch, length, heads * d] -> [batch, heads, length, d]. */
+/**
+ * Gives the heads their own axis. Shape [batch, length, heads * d] becomes [batch, heads, length, d], where d is the
+ * size of one head.
+ */
 function splitHeads(b: Builder, x: Value, heads: number): Value {
   if (x.shape.length === 4) return x
   const [batch = 1, length = 1, width = 1] = x.shape

@@ -3,7 +3,7 @@ import type { Builder } from '../builder.ts'
 import { graphError } from '../errors.ts'
 import type { Call, Value } from '../shapes.ts'
 
-/** An operation of an ONNX file, with the context needed to add it to medoid's own computation graph. */
+/** An ONNX operation to translate, with the settings for translating it and the graph builder `b` to add it to. */
 export interface Layer extends Call {
   readonly b: Builder
   /** The ONNX opset of the model file. */

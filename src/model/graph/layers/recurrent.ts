@@ -56,13 +56,14 @@ const gates = (b: Builder, x: Value, count: number) =>
   b.split(x, Array<number>(count).fill((x.shape[1] ?? 0) / count), 1) as unknown as Gates
 
 /**
- * Applies `cell` to each time step of a sequence. Returns the outputs of all time steps,
- * [length, directions, batch, hidden], followed by the final states.
+ * Applies `cell` to each time step of a sequence. Returns one tensor with the outputs of all time steps, followed by
+ * the final states.
  *
- * The last argument contains three tensors:
- * - the sequence, [length, batch, features]
- * - the weights for the input of a step, [directions, gates * hidden, features]
- * - the weights for the output of the previous step, [directions, gates * hidden, hidden]
+ * For T time steps, D directions (1 or 2) and H hidden units, the shapes are:
+ * - `x`, the sequence: [T, batch size, features]
+ * - `input`, the weights for a step's input: [D, gateCount * H, features]
+ * - `recurrent`, the weights for the previous step's output: [D, gateCount * H, H]
+ * - the outputs: [T, D, batch size, H]
  */
 function unroll(
   layer: Layer,

@@ -1,6 +1,6 @@
 /**
- * The ring Z_2^64 in plain TypeScript, on 32-bit words. It is slow. The WebAssembly implementation must give the same
- * results.
+ * Vector arithmetic modulo 2^64 in plain TypeScript, on 32-bit words. It is slow. The WebAssembly implementation must
+ * give the same results.
  */
 import { lengthOf, type Ring, type Words } from './ring.ts'
 

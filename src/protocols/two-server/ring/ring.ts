@@ -9,8 +9,8 @@
 export type Words = Uint32Array
 
 /**
- * The operations on vectors of the ring. All are pure: they return new vectors and leave their arguments unchanged. The
- * two arguments of `add`, `subtract` and `multiply` must have equal lengths. All rows of one call must have equal
+ * Arithmetic on vectors of integers modulo 2^64. All operations return new vectors and leave their arguments unchanged.
+ * The two arguments of `add`, `subtract` and `multiply` must have equal lengths. All rows of one call must have equal
  * lengths.
  */
 export interface Ring {
@@ -26,15 +26,15 @@ export interface Ring {
   subtract(a: Words, b: Words): Words
   multiply(a: Words, b: Words): Words
   /**
-   * Returns the inner product of each of the n rows of `a` with each of the m rows of `b`, [n * m]. The product of rows
-   * i and j is at i * m + j. O(n m d) for rows of d elements.
+   * Returns all inner products between the n vectors `a` and the m vectors `b`. The product of `a[i]` and `b[j]` is
+   * element i * m + j. Takes O(n m d) time for vectors of length d.
    */
   products(a: readonly Words[], b: readonly Words[]): Words
-  /** Returns the sum of n rows of d elements, [d]. Row i is multiplied by element i of `weights`. O(n d). */
+  /** Returns the weighted sum of the vectors `rows`, with one weight for each. O(n d) for n vectors of length d. */
   weigh(weights: Words, rows: readonly Words[]): Words
   /**
-   * Returns the inner products of each of the n rows with `count` random vectors, [n][count]. O(n count d) for rows of
-   * d elements.
+   * Projects the rows onto `count` random vectors, and returns `count` inner products for each row. Takes O(n count d)
+   * time for n rows of length d.
    *
    * Random vector j comes from stream j of `seed` (see `expand`). Each of its elements takes two bits of the stream,
    * lowest bits first: 01 means 1, 10 means -1, and 00 and 11 mean 0.
@@ -45,17 +45,17 @@ export interface Ring {
 /** Length of a seed in bytes. A seed is a ChaCha20 key. */
 export const seedBytes = 32
 
-/** Returns 64-bit integers as a vector of the ring, without copying them. */
+/** Returns a view of `elements` in which each 64-bit integer is two 32-bit words. Nothing is copied. */
 export function wordsOf(elements: BigUint64Array): Words {
   return new Uint32Array(elements.buffer, elements.byteOffset, 2 * elements.length)
 }
 
-/** Returns a vector of the ring as bytes, without copying it. */
+/** Returns a view of `words` as bytes. Nothing is copied. */
 export function bytesOf(words: Words): Uint8Array {
   return new Uint8Array(words.buffer, words.byteOffset, words.byteLength)
 }
 
-/** Returns the number of ring elements; 0 for undefined. */
+/** Returns how many 64-bit integers `words` holds; 0 for undefined. */
 export function lengthOf(words: Words | undefined): number {
   return (words?.length ?? 0) / 2
 }

@@ -186,8 +186,8 @@ class WasmRing implements Ring {
   }
 
   /**
-   * Copies the elements `from` to `to - 1` of each row into WebAssembly memory. Row i goes to the byte address `address
-   * + i * stripeBytes`. Returns the number of bytes copied per row.
+   * Copies the elements `from` to `to - 1` of each row into WebAssembly memory. The copies start at `address`, and lie
+   * `stripeBytes` apart. Returns the number of bytes copied per row.
    */
   #put(rows: readonly Words[], { from, to }: Stripe, address: number): number {
     for (const [i, row] of rows.entries())
