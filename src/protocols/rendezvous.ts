@@ -67,7 +67,6 @@ export async function waitForStart(mesh: Mesh, options: RendezvousOptions): Prom
 
 /**
  * Waits for the other members to finish, for at most `timeoutMs`. Returns the members that have not reported finishing.
- * If the whole timeout passes, returns all other members.
  */
 export async function waitForFinish(
   mesh: Mesh,
@@ -77,8 +76,13 @@ export async function waitForFinish(
   const { timeoutMs, signal: parent } = options
   const wait: WaitPolicy = { policy: 'synchronous', deadlineMs: timeoutMs / 2, attendance: new Attendance(1) }
   return withChildSignal(parent, async (signal) => {
-    const timeout = mesh.clock.sleep(timeoutMs, { signal }).then(() => otherPeers(mesh))
-    return Promise.race([announceAndWait(mesh, 'done', lastStep, wait, { ...options, signal }), timeout])
+    let missing: readonly PeerId[] = otherPeers(mesh)
+    const onWaiting: RendezvousOptions['onWaiting'] = (waitingFor, stalled) => {
+      missing = waitingFor
+      options.onWaiting?.(waitingFor, stalled)
+    }
+    const timeout = mesh.clock.sleep(timeoutMs, { signal }).then(() => missing)
+    return Promise.race([announceAndWait(mesh, 'done', lastStep, wait, { ...options, onWaiting, signal }), timeout])
   })
 }
 

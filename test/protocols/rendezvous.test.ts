@@ -89,7 +89,8 @@ seeded(
     for (const here of meshes.slice(0, 2))
       for (const gone of meshes.slice(2)) network.disconnect(here.self, gone.self)
     const run = meshes.slice(0, 2).map((mesh) => waitForFinish(mesh, 1, options(1000)))
-    await clock.until(Promise.all(run))
+    const gone = meshes.slice(2).map(({ self }) => self)
+    assert.deepEqual(await clock.until(Promise.all(run)), [gone, gone])
     assert.equal(clock.now(), 1000)
   },
 )
