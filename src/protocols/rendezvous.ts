@@ -82,7 +82,10 @@ export async function waitForFinish(
       options.onWaiting?.(waitingFor, stalled)
     }
     const timeout = mesh.clock.sleep(timeoutMs, { signal }).then(() => missing)
-    return Promise.race([announceAndWait(mesh, 'done', lastStep, wait, { ...options, onWaiting, signal }), timeout])
+    return Promise.race([
+      announceAndWait(mesh, 'done', lastStep, wait, { ...options, onWaiting, signal }),
+      timeout,
+    ])
   })
 }
 
