@@ -145,9 +145,9 @@ function exchangeVectors(
 }
 
 /**
- * Reports how well an exchange went:
- * - `late`: how many honest members may have been late. Counts all that sent nothing, but is 0 under reliable broadcast
- * - `factor`: the largest fraction of the honest vectors' spread that the trimmed mean would leave (contraction.ts)
+ * Returns what is proven for one exchange:
+ * - `late`: the number of members from which nothing arrived. Always 0 under reliable broadcast.
+ * - `factor`: how much trimmed mean shrinks the differences between honest vectors. 0.5 means at least by half.
  */
 function assessExchange(
   n: number,

@@ -91,7 +91,7 @@ export function reportExchange(
 /** Vectors count as equal if they differ by at most this fraction of their norm. Float32 rounds at about 1e-7. */
 const roundingFloor = 1e-6
 
-/** Returns true if the members' vectors are equal up to rounding: their `spread` is tiny relative to |`vector`|. */
+/** Whether the members' vectors are equal up to rounding: `spread` is tiny compared with the norm of `vector`. */
 export function isSettled(spread: number, vector: Float32Array): boolean {
   return spread <= roundingFloor * Math.sqrt(vector.reduce((sum, x) => sum + x * x, 0))
 }

@@ -29,7 +29,10 @@ export interface Contraction {
   readonly bound: string
   /** The smallest n that satisfies `bound`. */
   readonly needed: number
-  /** One exchange leaves at most this fraction of the spread of the honest vectors. Below 1 if n >= `needed`. */
+  /**
+   * How fast honest vectors converge: 0.5 means that each exchange at least halves their differences. Below 1 if the
+   * swarm has at least `needed` members.
+   */
   readonly factor: number
   /** How the spread is measured: as the range of each coordinate, or as the largest L2 distance of honest vectors. */
   readonly measure: 'coordinate range' | 'diameter'

@@ -105,7 +105,10 @@ export function claimsContraction(
   return phase === 'model' ? profile !== 'single' : profile === 'proven' && halvings !== 0
 }
 
-/** Returns what the profile guarantees if all bounds hold, as a sentence for log, status and report. */
+/**
+ * Returns a sentence for users that says what a profile, such as `practical` or `proven`, guarantees. Does not check
+ * whether the swarm has enough members for that guarantee.
+ */
 export function describeGuarantee({ profile, halvings = 'log2' }: ProfileOptions): string {
   switch (profile) {
     case 'practical':

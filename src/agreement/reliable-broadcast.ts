@@ -145,13 +145,13 @@ export interface MissingPayload {
   /** Members that echoed the digest, and so claim to have the payload. */
   readonly holders: ReadonlySet<PeerId>
   /**
-   * Whether to request the payload at once. True if the origin sent this member a payload with a different digest, so
-   * the right one will not arrive by itself.
+   * Whether to request the payload at once. True if its original sender has already sent this member a different
+   * payload, so waiting for the right one is pointless.
    */
   readonly isUrgent: boolean
 }
 
-/** The state of one origin's broadcast at one member. This class sends no messages. */
+/** Tracks the payload and the votes that this member has received for one sender's broadcast. Sends no messages. */
 export class BroadcastInstance {
   readonly #thresholds: Thresholds
   readonly #votes: Readonly<Record<Vote, Map<string, Set<PeerId>>>> = { echo: new Map(), ready: new Map() }

@@ -40,7 +40,10 @@ export interface AgreementReport {
    * in memory.
    */
   readonly spreadBefore: number
-  /** Like `spreadBefore`, for the vectors of the last exchange. Undefined if there was only one exchange. */
+  /**
+   * How far apart the vectors of the last exchange were, measured like `spreadBefore`. Undefined if there was only one
+   * exchange.
+   */
   readonly spreadAfter: number | undefined
   /**
    * Whether the members' vectors came closer together between the first and the last exchange, or differ only by

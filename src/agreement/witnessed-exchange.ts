@@ -34,8 +34,8 @@ export interface WitnessedOptions<T> {
    */
   readonly onWaiting?: ExchangeOptions<T>['onWaiting']
   /**
-   * Stops the background work that outlasts the exchange: this member keeps confirming the others' broadcasts, so that
-   * slower members can finish.
+   * After the exchange returns, this member keeps confirming the others' broadcasts, so that slower members can finish.
+   * This signal stops that help.
    */
   readonly helpSignal: AbortSignal
   readonly signal: AbortSignal

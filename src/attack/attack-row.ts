@@ -14,7 +14,7 @@ export interface AttackRow {
   /** The attack's parameters, in the order in which they are printed in a text such as `ipm:tau=0.5`. */
   readonly parameters: ParameterSet
   readonly poison?: Poison
-  /** Whether the attack changes messages. Only such attacks take a schedule (`from`, `every`). */
+  /** Whether the attack changes messages. Only such attacks can be limited to some steps, as in `ipm:from=10`. */
   readonly changesMessages: boolean
   /**
    * Whether one forged vector serves all attackers. If so, the simulator forges the vector once, and the attackers run
@@ -32,7 +32,11 @@ export interface ConfiguredAttack {
    * recipients get different vectors, or if the attack changes only how messages are sent.
    */
   readonly forge?: () => VectorAttack
-  /** Like `forge`, for protocols in which a vector has a single recipient. @default `forge` */
+  /**
+   * Creates a function that forges the attacker's gradient before the protocol sees it. Used where the sent messages
+   * are not plain vectors, such as secret shares.
+   * @default `forge`
+   */
   readonly forgeForOne?: () => VectorAttack
   /**
    * Returns why the attack has no effect under a given protocol, or undefined if it has an effect. Omit this function

@@ -23,8 +23,10 @@ export interface InterceptedMessage {
    */
   readonly means: 'all' | 'some' | 'asked'
   /**
-   * Sends `payload` in place of the honest payload. `to` and `tag` default to those of the honest message. With a
-   * different `tag`, the payload is published at once, without waiting for a member to request it.
+   * Sends `payload` in place of the honest payload. `to` and `tag` default to those of the honest message.
+   *
+   * Some honest messages are sent only on request, and so are their replacements. A payload with a different `tag` is
+   * always published at once.
    */
   send(payload: Uint8Array, options?: { readonly to?: readonly PeerId[]; readonly tag?: Tag }): Promise<void>
 }

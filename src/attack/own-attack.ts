@@ -36,7 +36,11 @@ export function ownAdversary(name: string, script: Script): Attack {
   }
 }
 
-/** @throws ATTACK_SCRIPT_FAILED, unless the script failed because the run is over */
+/**
+ * Runs a user's attack script. `name` identifies the script in error messages.
+ *
+ * @throws ATTACK_SCRIPT_FAILED, unless the script failed because the run is over
+ */
 async function runNamedScript(name: string, script: Script, world: AdversaryWorld): Promise<void> {
   try {
     await script(world)

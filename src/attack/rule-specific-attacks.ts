@@ -2,7 +2,7 @@
 import { permutation } from '../util/prng.ts'
 import { mean, norm, type VectorAttack } from './vector-attack.ts'
 
-/** `antiCge` shortens its vector by this fraction, so that it stays below its length limit despite float32 rounding. */
+/** `antiCge` shortens the forged vector by this fraction, so that float32 rounding cannot make it too long. */
 const lengthMargin = 1e-6
 
 /**
@@ -23,9 +23,9 @@ export const antiCge: VectorAttack = ({ honest, attackers }) => {
 }
 
 /**
- * An attack on rules that count signs, such as SignGuard. Shuffles the signs of the honest mean's coordinates, so their
- * counts look honest. Each sign gets a magnitude drawn uniformly from 0 to `scale`. The Blades library has this attack
- * with scale 1.
+ * An attack on rules that count signs, such as SignGuard. The forged vector has as many positive and negative
+ * coordinates as the honest mean, but at random positions. Their magnitudes are drawn uniformly from 0 to `scale`. The
+ * Blades library has this attack with scale 1.
  */
 export function signNoise(scale: number): VectorAttack {
   return ({ honest, random }) => {

@@ -114,11 +114,11 @@ function worstOnRay(
  * example where the forged vector is so far out that the rule discards it.
  */
 export interface LineSearch {
-  /** The budget of the search: how many factors it tries. */
+  /** How many attack strengths (scale factors) the search tries. */
   readonly evaluations: number
-  /** The first factor that the search tries. */
+  /** The attack strength (scale factor) that the search tries first. */
   readonly start: number
-  /** The initial step size: the second factor that the search tries is `start + step`. */
+  /** The initial step size. The search tries the attack strength `start` first, and `start + step` second. */
   readonly step: number
 }
 

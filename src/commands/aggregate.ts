@@ -35,6 +35,8 @@ export interface AggregateContext {
 }
 
 /**
+ * Reads vectors from `path` and prints their aggregate. Reads standard input if `path` is undefined or `-`.
+ *
  * @throws COMMAND_BAD_OPTION, COMMAND_CONFLICT, COMMAND_NOT_WRITTEN, AGGREGATOR_BAD_THREADS, GAR_NO_SIMD, and the
  *   errors of `readVectors` and `aggregate`
  */

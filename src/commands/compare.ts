@@ -155,7 +155,7 @@ function costsOf({ steps, cost }: ComparedSystem): string[] {
  * Returns the footnotes of the table. A row gets a footnote if:
  *
  * - its protocol skipped the model update in some steps; or
- * - its traffic and time come from runs under another attack than `referenceAttack`, which is normally `none`.
+ * - its traffic and time were not measured in the usual runs, normally those without an attack (`referenceAttack`).
  */
 function notesOf({ attacks, systems }: ComparisonPoint): string[] {
   return systems.flatMap(({ system, cells, cost, steps }) => {

@@ -9,7 +9,7 @@ import { firstProblem } from '../util/settings-table.ts'
 import { commandError } from './errors.ts'
 
 export interface DataFlags {
-  /** A file or a directory. */
+  /** The file or directory with the data to check. */
   readonly path: string
   /** The swarm file whose task the data must fit. */
   readonly swarm?: string

@@ -69,8 +69,8 @@ export interface StartOptions {
 }
 
 /**
- * Starts the peer's daemon, with this program's own code. The log goes to the peer's directory. When this process
- * ends, its IPC channel to the daemon closes, and the daemon ends too.
+ * Runs `medoid up` for the peer in a child process, which logs to the peer's directory. If the demo exits, the child
+ * sees its IPC channel close and exits too.
  */
 export function startPeer({ peer, origin, colluders, backend }: StartOptions): DemoProcess {
   const cli = fileURLToPath(siblingModule(import.meta.url, '../cli'))

@@ -200,7 +200,7 @@ async function watch(
 }
 
 const tickMs = 1_000
-/** The number of status updates per printed line when the output is not a terminal. */
+/** If the output is not a terminal, the demo prints only one in this many status updates. */
 const updatesPerLine = 5
 const divergenceMs = 3_000
 

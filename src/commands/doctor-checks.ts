@@ -127,7 +127,10 @@ export function describeReach(addresses: readonly ReachableAddress[], say: Say):
   else say('warning', 'only from this machine. Listen on another address with --listen.')
 }
 
-/** The memory estimate normally adds one vector per member. If received vectors go to disk, it adds this many. */
+/**
+ * For estimating the memory of a peer that stores received vectors on disk. The estimate uses this fixed number of
+ * vectors instead of one for each member.
+ */
 const ownCopies = 10
 
 /** @throws DAEMON_TOO_LITTLE_MEMORY */

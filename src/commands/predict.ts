@@ -26,7 +26,11 @@ export interface PredictContext {
   readonly signal: AbortSignal
 }
 
-/** @throws COMMAND_BAD_OPTION, COMMAND_NOT_WRITTEN, MODEL_*, DATA_* */
+/**
+ * Runs `medoid predict`: prints a trained model's predictions, or writes them to the file `flags.out`.
+ *
+ * @throws COMMAND_BAD_OPTION, COMMAND_NOT_WRITTEN, MODEL_*, DATA_*
+ */
 export async function predict(flags: PredictFlags, { print, warn, signal }: PredictContext): Promise<void> {
   const { predictor, format } = await openTrained(flags, false)
   try {

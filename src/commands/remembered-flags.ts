@@ -44,7 +44,7 @@ export async function rememberFlags(data: string, flags: RememberedFlags): Promi
 /**
  * Reads the options of the last start from the state directory `data`, and uses them as defaults for `given`.
  *
- * @throws COMMAND_BAD_OPTION if the saved options are damaged. Falling back to the defaults could open a port that the
+ * @throws COMMAND_BAD_OPTION if the saved options are damaged. Starting without them could open a port that the
  *   operator kept closed
  */
 export async function recallFlags<Flags extends RememberedFlags>(data: string, given: Flags): Promise<Flags> {

@@ -36,7 +36,7 @@ export interface SimulateFlags extends RunSelection {
   readonly out?: string
   /** The number of parallel processes. @default one process for each processor */
   readonly jobs?: number
-  /** The file for the trace. Only a single run can have a trace. */
+  /** The file that gets a line for each delivered message. Allowed only if there is exactly one run. */
   readonly trace?: string
   /** A part of the runs, such as `3/20`: every 20th run, starting with the third. */
   readonly shard?: string

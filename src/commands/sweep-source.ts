@@ -14,9 +14,9 @@ export class SweepSource implements RunSource {
   readonly #arms: ReadonlyMap<Arm, readonly Run[]>
   readonly #steps = new Map<Run, number>()
   readonly #endings = new Map<Run, RunEnding>()
-  /** Measurements such as loss and accuracy. The outer key is the arm and the step, the inner key is the seed. */
+  /** Each seed's metrics, kept so that the chart can show their mean. The outer key is "<arm> <step>". */
   readonly #figures = new Map<string, Map<number, Figures>>()
-  /** The points of the curves that have changed since the last call of `sample`, by arm and step. */
+  /** New or updated chart points, which the next call of `sample` hands to the page. The key is "<arm> <step>". */
   readonly #points = new Map<string, CurvePoint>()
 
   /** @param settings the sweep, described in one line */

@@ -123,8 +123,8 @@ interface OutputStream {
 const gone = new Set(['EPIPE', 'ERR_STREAM_DESTROYED'])
 
 /**
- * Calls `onFailed` when a write fails. Its argument is undefined if the reading program has merely closed the pipe, as
- * `head` does.
+ * Calls `onFailed(error)` when a write fails. `error` is undefined if the reading program has merely closed the pipe,
+ * as `head` does.
  */
 export function onOutputFailure(
   streams: readonly Pick<OutputStream, 'on'>[],

@@ -172,7 +172,7 @@ function openLog({ logLevel, log: format }: UpFlags, screen: Screen, stderr: Los
 
 /**
  * Fills in the settings that a founder with a training script may leave out of the swarm file:
- * - `model` (the number of parameters) and `firstModel` come from the script's model;
+ * - `model` (the number of parameters) and `firstModel` (the hash of the initial model) come from the script;
  * - the protocol `local-steps` gets `local=1`, so that each round calls the script once.
  *
  * If this peer joins or resumes a swarm instead of founding it, `origin` is returned unchanged.
@@ -191,7 +191,7 @@ function withModelOf({ dimension, firstModel: found }: ExternalLearner, origin: 
   return { kind: 'found', swarm: resolveSwarm({ ...settings, model, firstModel, agreement }) }
 }
 
-/** @throws ATTACK_* */
+/** Loads the attack that `--attack` names: a built-in attack or a script file. @throws ATTACK_* */
 async function attackOf(text: string, colluders: readonly string[]): Promise<AttackChoice> {
   const kind = isScriptPath(text) ? (await readScriptFile(text)).attack : parseAttack(text)
   return { kind, colluders }

@@ -13,7 +13,7 @@
  *
  * Why 4f+1: with n = 4f, an attacker that controls the order of messages can leave honest members with different facts.
  *
- * No agreement is needed if the swarm's settings list the classes and the data have no other categories.
+ * Members skip the agreement if their data need no shared facts, such as text that is read as bytes (`needsFacts`).
  */
 import { decodeSummary } from '../data/decode-facts.ts'
 import { combineSummaries, encodeSummary, maxSummaryBytes, type Summary } from '../data/shared-facts.ts'
@@ -28,7 +28,7 @@ import { sha256Bytes } from '../util/digest.ts'
 import { withChildSignal } from '../util/signal.ts'
 
 const phase = 'data'
-/** The tag of the message that announces that a member has read its data. */
+/** A member sends a message with this tag once it has read its data. */
 const meetingTag: Tag = { step: 0, phase, kind: 'word', round: 0 }
 
 export interface MeetingOptions {
@@ -117,7 +117,10 @@ export function describeDataAgreement(members: readonly PeerId[], f: number): De
   return (tag) => (formatTag(tag) === formatTag(meetingTag) ? meeting : describeSummaries(tag))
 }
 
-/** Returns the most that an honest member publishes for `meetForData` and `agreeOnData`, if n members have data. */
+/**
+ * Returns how many messages and bytes an honest member publishes at most, in `meetForData` and `agreeOnData` together.
+ * `n` counts the members that have data.
+ */
 export function dataAgreementTraffic(n: number, f: number): Traffic {
   const views = 2 * f + 3
   return { messages: views + 3, bytes: maxSummaryBytes + views * n * sha256Bytes + sha256Bytes + 1 }

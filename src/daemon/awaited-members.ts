@@ -5,7 +5,7 @@ import { Channel, untilAborted } from '../util/channel.ts'
 export class AwaitedMembers {
   readonly #watchers = new Set<Channel<ReadonlySet<PeerId>>>()
   readonly #onReturn: (peer: PeerId) => void
-  /** The members that have announced their return for a later step. */
+  /** Members that have announced their return. `onReturn` is called for each when it takes part again. */
   readonly #returning = new Set<PeerId>()
   #current: ReadonlySet<PeerId>
 

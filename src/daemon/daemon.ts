@@ -1,6 +1,6 @@
 /**
- * The daemon: one peer of one swarm, from reading its key to saving the trained model. The function `run` calls
- * all parts of a run in order.
+ * The daemon: one peer of one swarm, from reading its key to saving the trained model. Start reading at `run`, which
+ * finds the swarm, admits the members, and then trains.
  */
 
 import { requireEngine } from '../model/engines/require-engine.ts'
@@ -57,9 +57,12 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
 }
 
 /**
- * At the founder, creates the initial model file, and returns `options.origin` with the file's digest in its settings.
+ * Creates the founder's initial model file. Returns `options.origin`, with the file's digest added to the settings.
  *
- * Changes nothing at other peers, with a custom learner, or if the model needs no file.
+ * Changes nothing in these cases:
+ * - This peer is not the founder.
+ * - The caller supplies its own learner.
+ * - The model needs no file.
  */
 async function settleModel({ options, data, signal }: PeerContext): Promise<Origin> {
   const { origin, dataset, backend, learner } = options

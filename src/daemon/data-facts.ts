@@ -161,8 +161,8 @@ export async function shareFacts(mesh: Mesh, options: FactsOptions): Promise<Sum
 }
 
 /**
- * Returns the file that stores this member's sent messages while the members agree on the statistics of their data.
- * Each roster has its own file.
+ * Returns the path where this member saves its messages about data statistics, so that it can repeat them after a
+ * restart. Each roster has its own file.
  */
 function sentPath(factsPath: string, { members }: Mesh): string {
   const roster = toHex(sha256(...members.map(({ peer }) => peer)))

@@ -33,7 +33,7 @@ const leastMemory = (dimension: number) => 4 * bytesPerParameter * dimension
  */
 const leastDisk = (dimension: number) => 4 * bytesPerParameter * dimension
 
-/** The memory of a peer that trains a tiny model. */
+/** The memory in bytes that a peer uses even if its model is tiny. */
 const baseMemory = 300e6
 
 /** Estimates a peer's memory use in bytes, including one vector from each member. */

@@ -19,7 +19,7 @@ const smallShare = 1 / 4
 
 export class MemberHistories {
   readonly #histories = new Map<PeerId, History>()
-  /** Whether a member is connected. A member has an entry from its first connection on. */
+  /** Whether each member was connected at the last check, to detect reconnections. No entry means never connected. */
   readonly #isPresent = new Map<PeerId, boolean>()
 
   /** Records for one step whether each member's vector was counted by the rule, ignored by it, or missing. */

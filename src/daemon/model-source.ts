@@ -11,7 +11,7 @@ export interface StepModel {
 }
 
 export interface ModelSource {
-  /** Calls `onNews` to tell the caller that it should check `latest` again. Stops when `signal` aborts. */
+  /** Calls `onNews` when a newer model may be available; check with `latest`. Stops when `signal` aborts. */
   watch?(onNews: () => void, signal: AbortSignal): Promise<void>
   /**
    * Returns the latest step whose model this member can adopt from the others, or 0 if there is none.
@@ -20,8 +20,8 @@ export interface ModelSource {
    */
   latest(oldest: Step): Step
   /**
-   * Returns the other members' model of `step`. May return an older model, such as `own`, if the model of `step` has
-   * not arrived or will be fetched later.
+   * Returns the model that the other members had after `step`. If that model has not arrived or will be fetched later,
+   * may return an older one, such as this member's current model (`own`).
    */
   adopt(step: Step, own: StepModel, signal: AbortSignal): Promise<StepModel>
   /** Called just before this member resumes training. Returns a newer model from the other members, or else `own`. */

@@ -26,8 +26,8 @@ export interface MeshOptions {
   readonly addresses: AddressBook
   readonly swarm: ResolvedSwarm
   /**
-   * This peer's own id, set only if it is an attacker. Gossip echoes an attacker's forged messages back to it, and it
-   * must not report them as faults.
+   * This peer's own id, set only if this peer attacks. Keeps the peer from blaming itself when gossip brings its forged
+   * messages back.
    */
   readonly attacker?: PeerId
   /** The memory for received payloads. */

@@ -31,8 +31,8 @@ export interface PeerContext {
    */
   readonly openHost: () => Promise<Host>
   /**
-   * Stops recording a fault when a stranger uses a members-only protocol. Call it if the roster can change: an honest
-   * member that was just added or removed can look like a stranger.
+   * After this call, strangers are no longer blamed for trying a members-only protocol. Call it if the roster can
+   * change: an honest member that was just added or removed can look like a stranger.
    */
   readonly expectRosterChanges: () => void
   readonly cleanup: Cleanup

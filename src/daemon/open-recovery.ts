@@ -46,7 +46,7 @@ export interface Recovery {
   readonly firstModel: Float32Array | undefined
   /** The step after which the loaded model was saved; 0 for the initial model. */
   readonly savedStep: Step
-  /** Records the model after a complete step. */
+  /** Call this after each complete step. Keeps the model in memory, so that `save` can write it to disk. */
   readonly onModel: (model: StepModel) => void
   /** Saves the model of the last complete step, from which this peer continues after a restart. */
   readonly save: () => Promise<void>

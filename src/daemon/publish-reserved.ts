@@ -10,8 +10,8 @@ import { wrapMesh } from '../mesh/wrap-mesh.ts'
 import type { RecoveryRules } from './recovery-rules.ts'
 
 /**
- * Wraps `mesh` so that a step is recorded on disk before any of its messages is published. Drops the messages that
- * `rules` forbid, such as those of an interrupted step.
+ * Wraps `mesh` so that this peer cannot publish conflicting messages after a restart. Each step's number is recorded on
+ * disk before its messages are sent. Messages that `rules` forbid are dropped, such as those of an interrupted step.
  *
  * @param record writes to disk the highest step for which this process may publish. If it rejects, no more training
  *   messages are published, and `publish` rejects with the same error

@@ -25,7 +25,7 @@ export interface RecoveryOptions {
   /** Whether a member that returns after an absence requests the current model from others (`Protocol.handsOver`). */
   readonly handsOver: boolean
   readonly role: 'peer' | 'server' | 'worker'
-  /** `learner` starts with the model that was saved after this step. */
+  /** The step at which the checkpoint was saved. `learner` must already hold the checkpoint's model. */
   readonly savedStep: Step
   /** The total number of steps in the run, from the settings. */
   readonly steps: Step
@@ -41,8 +41,9 @@ export interface RecoveryOptions {
   readonly onModel: (model: StepModel) => void
   readonly onWait: (from: Step, why: WaitReason) => void
   /**
-   * Called when this peer starts or resumes training at `step`. A peer that waits to train can copy the other members'
-   * model instead; `missed` counts these copies since the previous call.
+   * Called when this peer starts or resumes training at `step`.
+   *
+   * @param missed how many times this peer skipped ahead to keep up with the others while it waited
    */
   readonly onLearn: (step: Step, missed: number) => void
   /**
@@ -89,9 +90,9 @@ class Recovery {
   /** The model after the last complete step. */
   #model: StepModel = { step: 0, parameters: new Float32Array() }
   #missedSteps = 0
-  /** The last step whose model this peer adopted from other members. */
+  /** The last step that this peer skipped while it waited to rejoin. Used to tell the protocol that it is behind. */
   #adopted: Step | undefined
-  /** The latest step to which the window of the mesh was moved. */
+  /** The step that the mesh's window has reached. Kept to move the window only forward, and to detect jumps. */
   #horizon: Step = 0
   #waitsSince: Milliseconds = 0
 
@@ -223,8 +224,8 @@ class Recovery {
   /**
    * Records the model of a completed step.
    *
-   * If `handsOver` is set and this peer is not a worker, it also offers the model to returning members. It advertises
-   * the completed step in a hello:
+   * Under some protocols (`handsOver`), returning members request the model, and must know who has a recent one. There,
+   * every member except a worker advertises its completed step in a hello:
    * - every `blockSteps` steps, and after the last step;
    * - when another member is waiting to rejoin at the next step.
    */

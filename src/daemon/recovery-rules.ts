@@ -65,8 +65,8 @@ export interface RecoverySettings {
 /** The state that a member finds on disk when its process starts. */
 export interface SavedState {
   /**
-   * The last step that this member reserved on disk; it has published nothing for later steps. 0 if it has reserved no
-   * step, and undefined if the record was lost.
+   * This member has certainly published nothing after this step, because it marks steps as used on disk before it
+   * publishes. 0 if no step is marked yet; undefined if the record was lost.
    */
   readonly floor: Step | undefined
   /** The step after which the model was saved; 0 for the initial model. */
@@ -119,14 +119,17 @@ export class RecoveryRules {
   #learnsFrom: Step = 0
   /** For each member, the first step in which it may publish messages, according to its hello. */
   readonly #from = new Map<PeerId, Step>()
-  /** For each member, the latest step of a message that it has signed. */
+  /** Tracks how far each member has got: the latest step for which it has signed a message. */
   readonly #spoke = new Map<PeerId, Step>()
   /**
    * The latest step in which this member published a message, according to the other members' hellos. Used to detect
    * that this member's state on disk is out of date.
    */
   #shown: Step = 0
-  /** The connected members that have sent a hello since they connected. */
+  /**
+   * The members that are connected and have sent a hello since connecting. Before this member resumes training, it
+   * gives them time to get ready too.
+   */
   #present: ReadonlySet<PeerId> = new Set()
   #isAwaitingVectors = false
   #patience: Milliseconds
@@ -142,7 +145,10 @@ export class RecoveryRules {
   /** True once this waiting member has obtained the model that it needs to resume. Reset when a new wait begins. */
   #hasCaughtUp = false
   #hasSatOut = false
-  /** Whether this process has published messages for any step yet. */
+  /**
+   * True once this process has published a message. Only before that does `decide` check whether the state on disk is
+   * out of date.
+   */
   #hasPublished = false
 
   constructor(settings: RecoverySettings, { floor, modelStep }: SavedState) {
@@ -299,7 +305,7 @@ export class RecoveryRules {
   }
 
   /**
-   * Returns what to do next, according to the first rule that applies. Call this function again after each
+   * Returns what to do next, according to the first recovery rule that applies. Call this function again after each
    * decision, and whenever something has changed.
    *
    * @param modelsOf the latest step for which n - f members have sent their resulting model; 0 if there is none

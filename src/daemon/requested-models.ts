@@ -29,8 +29,9 @@ export interface RequestedModelsOptions {
 }
 
 /**
- * The longest pause before this member requests the fully trained model. It must be short, because members that have
- * finished training soon leave: by default after 15 s (half of `limits.lingerMs`).
+ * A returning member may postpone its request for the final model, so that more members can finish training. This is
+ * the longest delay. It must be short, because finished members leave: by default after 15 s (half of
+ * `limits.lingerMs`).
  */
 const maxPauseMs: Milliseconds = 5_000
 
@@ -43,10 +44,16 @@ export class RequestedModels implements ModelSource {
   readonly #options: RequestedModelsOptions
   /** How many fully trained models this member must receive if it returns at the end of the run. */
   readonly #minFinal: number
-  /** How many members had finished training at the last call of `#pause`. */
+  /**
+   * How many members had finished training when this member postponed its request for the final model. As soon as one
+   * more finishes, the request may go ahead.
+   */
   #finishedBefore = 0
   #isPausing = false
-  /** Set by `watch`. `onNews` tells the caller to check again for a newer model, and `signal` cancels any pause. */
+  /**
+   * The arguments of `watch`. When a postponed request for the final model is due, `onNews` wakes the caller. `signal`
+   * cancels the timer.
+   */
   #watcher: { readonly onNews: () => void; readonly signal: AbortSignal } | undefined
 
   constructor(options: RequestedModelsOptions) {

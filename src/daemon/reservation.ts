@@ -31,7 +31,7 @@ export function floorUnder(reserved: Reservation, changes: number, modelStep: St
   return changes > reserved.changes ? modelStep : reserved.floor
 }
 
-/** Combines two records of how far a member may have published, by taking the higher value of each field. */
+/** Returns a reservation that covers both `a` and `b`: it has the later step and the newer roster of the two. */
 export function mergeReservations(a: Reservation, b: Reservation): Reservation {
   return { floor: Math.max(a.floor, b.floor), changes: Math.max(a.changes, b.changes) }
 }

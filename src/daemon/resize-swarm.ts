@@ -19,8 +19,11 @@ export function canChangeRoster(swarm: ResolvedSwarm): boolean {
 }
 
 /**
- * Returns `swarm` resized to n members, with a lower f if n members cannot tolerate the old one. Lowers f, at most to
- * 0, until the guard's verdict is either `proven` or the same as before resizing.
+ * Returns `swarm` resized to n members. Fewer members may tolerate fewer attackers, so f is lowered until one of these
+ * holds:
+ * - the guard's verdict is `proven`;
+ * - the verdict is the same as before resizing;
+ * - f is 0.
  */
 export function resizeSwarm<Swarm extends ResolvedSwarm>(swarm: Swarm, n: number): Swarm {
   if (n === swarm.settings.n) return swarm

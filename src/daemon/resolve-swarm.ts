@@ -18,12 +18,12 @@ import { type SwarmInput, type SwarmSettings, swarmSchema } from './swarm-schema
  *
  * - `reference`: one of the two models of the demo, for small pictures.
  * - `file`: an ONNX file that members receive. It contains a built-in model or the founder's own model.
- * - `own`: each member provides its own learner.
+ * - `own`: each member brings its own model and training code.
  */
 export type ModelKind = 'reference' | 'file' | 'own'
 
 export interface ResolvedSwarm {
-  /** The settings, with a value for every setting. */
+  /** The settings, with all defaults filled in. */
   readonly settings: SwarmSettings
   readonly modelKind: ModelKind
   readonly protocol: Protocol

@@ -249,8 +249,8 @@ export class RosterService implements RosterControl {
   }
 
   /**
-   * Writes the roster changes and the operator's open requests to disk. A failure is only logged, because the other
-   * members resend any change that this peer lacks after a restart.
+   * Saves the decided roster changes, and the operator's requests that are still undecided. A failure is only logged:
+   * after a restart, the other members resend any decided change that this peer lacks.
    */
   #store(): Promise<void> {
     const { store, history, log } = this.#options

@@ -9,8 +9,9 @@ import type { Mesh } from '../mesh/mesh.ts'
 import { wrapMesh } from '../mesh/wrap-mesh.ts'
 
 /**
- * Returns a mesh that holds back training messages (step 1 or later) until `record` has resolved. It calls `record`
- * once, at the first such message. If `record` rejects, `publish` rejects with the same error.
+ * Returns a mesh that holds back training messages (step 1 or later) until the start of training is noted on disk.
+ *
+ * @param record writes the note. Called once, at the first training message. If it rejects, so does `publish`
  */
 export function recordStartBeforePublishing(mesh: Mesh, record: () => Promise<void>): Mesh {
   let recorded: Promise<void> | undefined

@@ -174,7 +174,7 @@ export async function writeFloor(data: string, floor: z.infer<typeof floorSchema
 }
 
 export const changeRequestSchema = z.strictObject({ proposal: proposalSchema, outsideProof: z.boolean() })
-/** A request from the operator for this peer to vote for a roster change. */
+/** The operator's instruction to vote for a roster change. */
 export type ChangeRequest = z.infer<typeof changeRequestSchema>
 
 const storedChangesSchema = z.strictObject({

@@ -53,7 +53,7 @@ export class StatusTracker {
   #influencesOf: InfluenceObserver['of'] = () => undefined
   #roster: () => DaemonStatus['roster'] = () => undefined
   #last: StepReport | undefined
-  /** The last step whose model this peer took over from other members. */
+  /** The step that this peer last skipped to by copying other members' model. The status counts it as completed. */
   #adoptedStep: Step = 0
   #evaluation: DaemonStatus['evaluation']
   #unprovenRounds = 0

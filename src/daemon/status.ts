@@ -11,7 +11,7 @@ const agreement = z.object({
    * farthest vectors.
    */
   before: z.number(),
-  /** Like `before`, for the vectors received in the last round. Absent if there was only one round. */
+  /** How far apart the vectors of the last round were, measured like `before`. Absent if there was only one round. */
   after: z.number().optional(),
   rounds: z.number(),
   /**

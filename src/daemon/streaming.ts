@@ -57,7 +57,7 @@ export function streamingWarning(
   return `the vectors of members need about ${formatBytes(needed)} of disk, or ${formatBytes(underAttack)} under attack, and ${formatBytes(freeDisk)} are free. Make room`
 }
 
-/** The disk space that one attacker can take in addition to the space of an honest member. */
+/** Estimates how many more bytes this peer may have to keep on disk if one member attacks. */
 function attackerBytes(swarm: ResolvedSwarm): number {
   const { protocol, plan, window, settings } = swarm
   const { steps } = settings.training

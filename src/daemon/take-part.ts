@@ -47,7 +47,7 @@ export interface AdmittedPeer extends GatheredSwarm {
   readonly rosters: RosterService
 }
 
-/** The state that a member keeps for the whole run, even when the roster changes, such as its learner. */
+/** A member's state that survives roster changes, such as the model that it trains. */
 interface Run extends AdmittedPeer, OpenedAggregator {
   readonly kept: KeptState
   readonly durations: StepDurations
@@ -60,7 +60,7 @@ interface Run extends AdmittedPeer, OpenedAggregator {
 /** The resources that a run uses while one version of the roster is in effect. */
 interface Term {
   readonly roster: ChangedRoster
-  /** The swarm with the n and f of this roster. */
+  /** The swarm's settings, with n and f adjusted to the number of members in `roster`. */
   readonly swarm: KnownSwarm
   readonly mesh: Libp2pMesh
   readonly cleanup: Cleanup
@@ -203,8 +203,9 @@ function currentMesh(run: Run, first: Term): Pick<Mesh, 'self' | 'listen'> {
 }
 
 /**
- * Returns which shard of the data set this member trains on after a roster change. For example, `{ members: 4, index: 0
- * }` is the first of four shards. The number of shards stays the swarm's original n.
+ * Returns which shard of the data set this member trains on after a roster change.
+ * For example, `{ members: 4, index: 0 }` is the first of four shards. The number of shards stays the swarm's original
+ * n.
  *
  * Returns undefined if the roster never changed, or if this member has no shard.
  */

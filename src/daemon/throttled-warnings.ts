@@ -106,7 +106,7 @@ function entryOf(entries: Map<string, FaultEntry>, peer: string, code: string): 
   return entry
 }
 
-/** The shortest time between two warnings that a round missed too many vectors for the proof to hold. */
+/** The shortest time between two warnings about unproven rounds: rounds in which too many vectors were missing. */
 export const unprovenPauseMs = 60_000
 
 /** Logs rounds that no proof covers, because too many vectors were missing. */

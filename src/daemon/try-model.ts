@@ -1,4 +1,4 @@
-/** Opens a swarm's model on this machine and on this peer's own data, without joining the swarm. */
+/** Tests whether this machine can train a swarm's model on its own data, without joining the swarm. */
 import { openLocalData } from '../data/open-data.ts'
 import { combineSummaries } from '../data/shared-facts.ts'
 import type { BackendChoice, LearnerSummary, LocalData } from '../model/learner-options.ts'

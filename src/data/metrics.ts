@@ -138,16 +138,22 @@ class QuantityMetrics implements MetricsAccumulator {
 
 /** The width of a histogram bin, in log-odds. The AUC is computed from histograms, to avoid sorting all samples. */
 const binWidth = 1 / 64
-/** The number of bins in each class's histogram of scores. */
+/** The AUC is computed from histograms of the predicted log-odds. Each histogram has this many bins. */
 const bins = 4096
 
 class ClassMetrics implements MetricsAccumulator {
   readonly #classes: readonly string[]
   /** The confusion matrix, row by row. Row i, column j counts the samples of class i that were predicted as class j. */
   readonly #confusion: Uint32Array
-  /** For each class c, a histogram of the predicted log-odds of c, over the samples whose true class is c. */
+  /**
+   * One histogram per class, used to compute the AUC. It counts the scores (log-odds) that the model gave to the class,
+   * but only for samples that truly belong to the class.
+   */
   readonly #own: readonly Uint32Array[]
-  /** For each class c, a histogram of the predicted log-odds of c, over all samples. */
+  /**
+   * One histogram per class, used to compute the AUC. It counts the scores (log-odds) that the model gave to the class,
+   * for all samples.
+   */
   readonly #all: readonly Uint32Array[]
   #loss = 0
 

@@ -12,7 +12,7 @@ export interface PictureFiles {
   readonly files: readonly string[]
   /** The class of each file. */
   readonly labels: readonly string[]
-  /** Pictures that the table lists but that do not exist. */
+  /** Pictures that do not exist, although the data set's table of file names lists them. */
   readonly unreadable: PartSurvey['unreadable']
 }
 
@@ -54,8 +54,8 @@ export async function findPictures(
 }
 
 /**
- * Takes the class of each picture from the name of its top folder. A top folder named `train` or `test` is not a class,
- * so `cat/1.png` and `test/cat/2.png` both have the class `cat`.
+ * Labels each picture with a folder name. For example, `cat/1.png`, `train/cat/2.png` and `test/cat/3.png` all have the
+ * class `cat`.
  */
 function byFolder(root: string, { train, test }: FoundFiles): FoundPictures {
   const foldersOf = (file: string) => relative(root, file).split(sep).slice(0, -1)

@@ -41,8 +41,8 @@ function flipTargets(tensor: Tensor, { classes, cardinalities }: TargetSpec): Te
 export const backdoorTarget = 0
 
 /**
- * The backdoor attack marks pictures with a bright square, the trigger. This is its side length in pixels. The square
- * lies in the upper left corner, where MNIST's images are black.
+ * The side length, in pixels, of the bright square (the trigger) that the backdoor attack stamps on pictures. The
+ * square lies in the upper left corner, where MNIST's images are black.
  */
 const triggerSide = 5
 
@@ -76,7 +76,7 @@ interface Fill {
   readonly start?: number
   readonly count: number
   readonly value: number
-  /** How many numbers each sample has. @default count */
+  /** How many numbers each sample has. @default `count`, which fills the whole sample */
   readonly rowLength?: number
 }
 

@@ -62,8 +62,8 @@ function grouped<T>(maps: readonly ReadonlyMap<string, T>[]): [string, T[]][] {
 }
 
 /**
- * Limit on the magnitude of the means and deviations that members report. Larger values are clamped, because they would
- * overflow float32. Otherwise a single attacker could cause an error in the median, which rejects infinite inputs.
+ * The means and deviations that members report are clamped to this magnitude. Without the limit, one attacker could
+ * make the median throw, by sending a number that becomes infinite in float32.
  */
 const maxFloat32 = 3.4e38
 const clampToFloat32 = (value: number) => Math.max(-maxFloat32, Math.min(maxFloat32, value))

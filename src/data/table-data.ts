@@ -11,7 +11,11 @@ import { tableDataset, tableLayout } from './table-dataset.ts'
 import type { TableReader } from './table-reader.ts'
 import { surveyTable, type TableSurvey } from './table-survey.ts'
 
-/** @throws DATA_MISSING, DATA_UNREADABLE, DATA_TABLE_*, DATA_COLUMN_MISSING, DATA_NO_SPACE */
+/**
+ * Opens the table files at `path`, and collects statistics on their columns.
+ *
+ * @throws DATA_MISSING, DATA_UNREADABLE, DATA_TABLE_*, DATA_COLUMN_MISSING, DATA_NO_SPACE
+ */
 export async function openTableData(
   settings: DataSettings,
   path: string,

@@ -42,7 +42,11 @@ export interface SurveyOptions {
   readonly onRow?: (row: readonly Cell[]) => void
 }
 
-/** @throws DATA_UNREADABLE, DATA_TABLE_BAD_ROW */
+/**
+ * Reads a table once, and returns statistics for each of `columns`, such as its mean or its categories.
+ *
+ * @throws DATA_UNREADABLE, DATA_TABLE_BAD_ROW
+ */
 export async function surveyTable(
   table: TableReader,
   columns: readonly string[],
@@ -77,7 +81,7 @@ class ColumnCounter {
   #texts = 0
   #numbers = 0
   #mean = 0
-  /** Sum of the squared distances from the mean (Welford, 1962). */
+  /** The running sum of squared distances from the mean. It gives the column's standard deviation (Welford, 1962). */
   #squares = 0
 
   constructor(name: string, isCategory: boolean, isTarget: boolean) {

@@ -38,7 +38,7 @@ export interface MeasuredDistances {
   readonly stage: number
   /**
    * Distances to a point have one entry for each vector. Distances between pairs form a square matrix, stored row by
-   * row. If an iterative rule was given a `start` vector, it counts as the last vector.
+   * row. An iterative rule's `start` vector, if given, counts as the last vector.
    */
   readonly distances: Float64Array
 }

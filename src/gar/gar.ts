@@ -11,11 +11,11 @@
 import type { Random } from '../util/prng.ts'
 
 /**
- * A rule: computes one vector from n vectors. It yields requests for sums over all coordinates, such as the squared
- * distances between the vectors, and gets the sums back as float64.
+ * A rule: decides how to combine n vectors into one. It yields requests for squared distances, and the caller answers
+ * each with a Float64Array.
  *
- * A rule that selects inputs must break ties by the lowest position. Callers sort the vectors by the sender's peer id,
- * so peers with the same vectors compute the same bits.
+ * A rule that selects inputs must break ties by the lowest index. Callers sort the vectors by the sender's peer id, so
+ * peers with the same vectors compute the same bits.
  */
 export type Rule = (context: StageContext) => Generator<Reduction, Decision, Float64Array>
 
@@ -133,9 +133,10 @@ export type Combination =
   /** A median or trimmed mean: sorts each coordinate's values, and averages those at indices `from` to `to` - 1. */
   | { readonly kind: 'rank-mean'; readonly from: number; readonly to: number }
   /**
-   * In each coordinate, the mean of the `keep` values nearest to a centre. The centre is the mean of
-   * `sortedValues.slice(from, to)`. If two values are equally near, the smaller is kept. The kept values are summed
-   * from the smallest up.
+   * For each coordinate:
+   * 1. Sorts the values, and averages those at indices `from` to `to` - 1. This gives a centre, such as the median.
+   * 2. Selects the `keep` values nearest to the centre. Ties go to the smaller value.
+   * 3. Returns their mean, summed from the smallest up.
    */
   | { readonly kind: 'nearest-mean'; readonly from: number; readonly to: number; readonly keep: number }
   /** The mean of the values that are not missing, or 0 if all are missing. */

@@ -93,8 +93,8 @@ function tooFewVectorsError(n: number, f: number, rule: string, bound: Bound): E
 
 /**
  * Checks the inputs that some rules need besides the vectors:
- * - `own` must be the index of a vector;
- * - `start` must be a finite vector of the same length as the others;
+ * - `own`, the index of this member's vector, must be in range;
+ * - `start`, the starting point of an iterative rule, must be a finite vector of the same length as the others;
  * - `valid` must have one bitmap for each vector, which marks the coordinates that are present.
  *
  * @throws GAR_NOT_GIVEN if the rule needs `valid` and it is missing, GAR_BAD_GIVEN if a check fails
@@ -135,10 +135,7 @@ function checkPresentCoordinates(vector: Float32Array, bitmap: Uint8Array, posit
     throw garError({ code: 'GAR_NOT_FINITE', position, coordinate, value: vector[coordinate] as number })
 }
 
-/**
- * Returns the argument for a rule's first stage, such as `nnm` in `nnm>trmean`. It holds n, f, and the extra inputs
- * that some rules need, such as a source of random numbers.
- */
+/** Collects the arguments that a rule starts with: n, f, and extra inputs such as a source of random numbers. */
 export function stageContextOf(
   vectors: readonly Vector[],
   f: number,

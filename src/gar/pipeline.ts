@@ -50,8 +50,8 @@ export interface ReadyRule {
 }
 
 /**
- * A rule and the pre-aggregators that run before it: `nnm>trmean` has two such stages. A pipeline can also run on
- * several threads, or on vectors that are not in memory.
+ * A sequence of stages: any pre-aggregators, and then one rule. For example, `nnm>trmean` has two stages. A pipeline
+ * can also run on several threads, or on vectors that are not in memory.
  */
 export interface Pipeline extends ReadyRule {
   readonly stages: readonly StageInfo[]

@@ -15,7 +15,10 @@ interface Pass {
 /** A pass that computes squared distances: between all pairs of vectors, or from each vector to one point. */
 export interface ReductionPass extends Pass {
   readonly reduction: Reduction
-  /** The number of vectors to measure: those left after pre-aggregation, plus the starting point if `withStart`. */
+  /**
+   * The number of vectors whose distances are computed, counted after pre-aggregation. Includes the rule's starting
+   * point if `withStart` is true.
+   */
   readonly rows: number
 }
 
@@ -68,8 +71,10 @@ function contextAfter(mix: Mix, { own, ...current }: StageContext): StageContext
 }
 
 /**
- * Runs `stage`, a rule or pre-aggregator, and returns its result. Forwards the stage's requests for distances to the
- * caller, by yielding them together with `input`.
+ * Runs `stage`, a rule or pre-aggregator, and returns its result. Whenever `stage` needs distances, yields a request
+ * for the caller to compute them.
+ *
+ * @param input describes the vectors on which `stage` works
  */
 function* runStage<Decision>(
   input: Omit<ReductionPass, 'reduction'>,
@@ -99,14 +104,14 @@ function withStartRow(mixes: readonly Mix[], n: number): Mix[] {
   })
 }
 
-/** Returns how many squared distances a pass produces. */
+/** Returns the length of a distance computation's result: one entry per vector, or a full matrix for all pairs. */
 export function sumCount({ reduction, rows }: ReductionPass): number {
   return reduction.kind === 'squared-distances' ? rows * rows : rows
 }
 
 /**
- * Completes the result of a pass in place, and returns it. Kernels write only the upper triangle of a distance matrix,
- * so this function fills in the lower triangle. Other results stay unchanged.
+ * Completes the distance matrix `sums` in place, by copying its upper triangle to the lower one. Returns `sums`.
+ * Changes nothing if `sums` holds distances to a single point instead of a matrix.
  */
 export function mirrorDistances({ reduction, rows }: ReductionPass, sums: Float64Array): Float64Array {
   if (reduction.kind === 'squared-distances')

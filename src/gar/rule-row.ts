@@ -40,8 +40,9 @@ export interface ConfiguredPreAggregator {
   /** The number of vectors that the pre-aggregator returns for n input vectors. @default n */
   rowsOf?(n: number): number
   /**
-   * Given how many vectors the next stage needs, returns how many this stage needs. For example, bucketing needs more,
-   * because it averages several vectors into one. By default, both stages need equally many.
+   * Returns how many input vectors this pre-aggregator needs so that it outputs enough to satisfy `bound`. Bucketing,
+   * for example, needs more inputs than outputs, because it averages several vectors into one.
+   * @default returns `bound` unchanged
    */
   inputBound?(bound: Bound): Bound
 }

@@ -1,5 +1,5 @@
 /**
- * Datagrams. A lossy message from one member to another travels in one encrypted UDP datagram. Each connection between
+ * Datagrams. A message that is allowed to get lost travels in one encrypted UDP datagram. Each connection between
  * two members has one key for each direction. The format, with little-endian integers:
  *
  *     offset  bytes  field of a datagram

@@ -13,7 +13,7 @@
  *
  *     answer to a pull, first frame
  *              1      status: 0 here, 1 absent, 2 busy (the client has too many requests open)
- *              32 k   only for status 0: the hashes of all k chunks of the payload
+ *              ...    only for status 0: a 32-byte hash for each chunk of the payload
  *     answer to a pull, further frames
  *              one chunk each, from the requested chunk to the last chunk
  *

@@ -62,7 +62,7 @@ export interface NotAccepted {
 }
 
 export interface VerifiedAnnouncement extends Announcement {
-  /** The chunk hashes of the inline payload, if there is one. */
+  /** The hashes of the payload's chunks. Set only if the payload came inside the announcement. */
   readonly hashes?: ChunkHashes
 }
 

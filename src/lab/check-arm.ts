@@ -11,7 +11,11 @@ import { scenarioError } from './errors.ts'
 import type { ArmSettings } from './scenario-schema.ts'
 import { isScriptPath } from './script-file.ts'
 
-/** @throws SCENARIO_BAD_VALUE, SCENARIO_BAD_NAME */
+/**
+ * Checks that an arm's settings fit each other, for example that f < n. Returns them unchanged.
+ *
+ * @throws SCENARIO_BAD_VALUE, SCENARIO_BAD_NAME
+ */
 export function checkArm(settings: ArmSettings): ArmSettings {
   const { n, f, byzantine, attack, agreement } = settings
   const below = (field: string, value: number) => {

@@ -184,14 +184,14 @@ export interface SystemRow {
   /** The name of this row in the comparison table. No other row has the same name. */
   readonly system: string
   readonly settings: ArmSettings
-  /** At most one arm for each attack. */
+  /** The arms whose results fill this table row: at most one for each attack. */
   readonly arms: readonly Arm[]
 }
 
 /** The settings that never create a new row in a comparison: `attack` selects the column, and `f` the table. */
 const axisSettings = new Set(['attack', 'f'])
 
-/** The settings that are left out when a table row's name is made unique by appending settings. */
+/** Table rows with equal names are told apart by appending their settings. These settings are never appended. */
 const unnamedSettings = new Set([...axisSettings, 'label'])
 
 /** Groups arms with the same f into rows. The arms of a row differ only in their attack. */

@@ -61,7 +61,7 @@ export interface RunResult {
    */
   readonly refusedSteps: number
   /**
-   * How much closer aggregation brought the members' gradients, and their models. Covers the honest members that hold
+   * How much aggregation reduced the spread of gradients and of models. Covers the honest members that hold
    * the trained model and never crash. An entry is null if the run ended early, or if there were fewer than two vectors
    * to compare.
    */

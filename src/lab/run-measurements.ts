@@ -79,7 +79,7 @@ export class SpreadLog {
     return this.#tallies[phase].total()
   }
 
-  /** Adds the report of the member `self` on one step. */
+  /** Records a step that the honest member `self` has completed. */
   add(report: StepReport, self: PeerId): void {
     for (const agreement of [report.gradient, report.model]) {
       this.#unprovenRounds += agreement?.unprovenRounds ?? 0
@@ -140,8 +140,8 @@ export interface MeasuredContraction {
   /** The number of measured steps in which aggregation did not bring the honest vectors closer together. */
   readonly unshrunk: number
   /**
-   * The mean factor by which a step's aggregation changed the largest distance between two honest vectors: 0.5 means
-   * that it was halved. Null if `agreements` is 0.
+   * The largest distance between two honest vectors, as the ratio after / before aggregation: 0.5 means halved.
+   * Averaged over the measured steps; null if there are none.
    */
   readonly factor: number | null
   /** The largest L2 distance between two honest vectors in the last recorded step, before aggregation. */

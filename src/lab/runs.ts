@@ -25,7 +25,7 @@ export interface RunSelection {
 /**
  * Returns the selected runs in the order of the scenario: arm by arm, seed by seed.
  *
- * @param source the text of the scenario file, which can define custom rules and attacks
+ * @param source the text of the scenario file. Editing it invalidates stored results of custom rules and attacks
  * @throws SCENARIO_NO_SUCH_ARM
  */
 export function selectRuns(
@@ -85,7 +85,7 @@ export interface JournalMatch {
 /**
  * Finds the results of a scenario in `journal`, the log of past runs.
  *
- * @param source the text of the scenario file, as for `selectRuns`
+ * @param source the text of the scenario file. Editing it invalidates stored results of custom rules and attacks
  */
 export function matchJournal(
   { arms }: Scenario,

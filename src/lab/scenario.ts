@@ -45,7 +45,7 @@ export interface Scenario {
 export interface Arm {
   /** The arm's position in the scenario, counted from 1. */
   readonly number: number
-  /** Unique in the scenario. */
+  /** The arm's name in the results. No other arm of the scenario has the same name. */
   readonly label: string
   readonly seeds: readonly number[]
   /** The arm's settings, with `seed` set to the first of `seeds`. */
@@ -68,7 +68,7 @@ export function defineScenario(input: ScenarioInput): Scenario {
   return checkScenario(input)
 }
 
-/** Does the same as `defineScenario`, for a value of unknown type. */
+/** Checks an untyped scenario, such as parsed YAML, and fills in defaults. Throws the errors of `defineScenario`. */
 export function checkScenario(value: unknown): Scenario {
   if (!isSection(value))
     throw scenarioError({
@@ -143,8 +143,8 @@ function parse(combination: Section, position: number, arm: Section): ArmSetting
 }
 
 /**
- * Whether the nested object `value` contains a path, such as `['training', 'batch']`. Also true if the path runs into a
- * list or a plain value early, as in `{ training: 5 }`.
+ * Whether `value` sets the field at a path, such as `['training', 'batch']`. Also true if a parent of the field is set
+ * to a list or a plain value, as in `{ training: 5 }`.
  */
 function hasPath(value: unknown, [first, ...rest]: readonly string[]): boolean {
   if (first === undefined || !isSection(value)) return true

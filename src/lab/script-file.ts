@@ -32,7 +32,11 @@ export function isScriptPath(text: unknown): text is string {
   return typeof text === 'string' && isModulePath(text)
 }
 
-/** @throws ATTACK_SCRIPT_UNREADABLE, ATTACK_NO_SCRIPT */
+/**
+ * Reads an attack script from a module: its export `script`, or else its default export.
+ *
+ * @throws ATTACK_SCRIPT_UNREADABLE, ATTACK_NO_SCRIPT
+ */
 export async function readScriptFile(path: string): Promise<ScriptFile> {
   const { source, exported } = await loadModule(path, 'script', (reason, cause) =>
     attackError({ code: 'ATTACK_SCRIPT_UNREADABLE', path, reason }, { cause }),

@@ -101,8 +101,8 @@ export interface SimulatedRun extends RunCounts {
   readonly models: ReadonlyMap<number, Float32Array>
   readonly spreads: readonly SpreadRecord[]
   /**
-   * How much the agreements on gradients and on models reduced the largest distance between honest members' vectors.
-   * Null if this was not measured.
+   * How much closer together aggregation brought the honest members' vectors. Gradients and models each have an entry,
+   * which is null if it was not measured.
    */
   readonly contraction: Readonly<Record<'gradient' | 'model', MeasuredContraction | null>>
   readonly blames: readonly ReportedFault[]
@@ -111,7 +111,11 @@ export interface SimulatedRun extends RunCounts {
 
 const defaultDeadlineMs = 1000
 
-/** @throws errors of the protocol at an honest member, SIM_STALLED, SIM_BAD_LINK, SIM_BAD_CHOICE */
+/**
+ * Simulates one training run of a whole swarm. If the protocol throws at an honest member, rejects with that error.
+ *
+ * @throws SIM_STALLED, SIM_BAD_LINK, SIM_BAD_CHOICE
+ */
 export async function runSimulatedSwarm(options: SimulatedSwarmOptions): Promise<SimulatedRun> {
   const { adversary, attacks = new Map(), protocol = parseProtocol('learn'), onStep, crashes = [] } = options
   const { restartedLearner: renewed = options.learner } = options

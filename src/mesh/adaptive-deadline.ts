@@ -14,8 +14,8 @@
 import type { Clock, Milliseconds, PeerId } from './mesh.ts'
 
 /**
- * Each member's full time budget for occasional long delays. Being late drains the budget, and being punctual refills
- * it. Also replaces `synchrony.deadlineMs: auto` in code that needs a fixed deadline.
+ * The time budget that each member has for occasional long delays. Being late drains the budget, and being punctual
+ * refills it up to this value.
  */
 export const reserveMs: Milliseconds = 10_000
 

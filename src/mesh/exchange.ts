@@ -126,8 +126,8 @@ export async function collect<T>(
   }
   const awaited = () => senders.filter(isAwaited)
   /**
-   * The exchange no longer waits for the `senders` before this index. Checking them again after every message would
-   * cost O(n^2) per exchange.
+   * The index of the first sender that the exchange may still have to wait for. Remembering it avoids rescanning all
+   * `senders` after every message, which would cost O(n^2).
    */
   let settled = 0
   const isEnough = () => {

@@ -70,8 +70,8 @@ export class Inbox<D extends Delivery = Delivery> {
   readonly #limits: InboxLimits
   #step: Step = 0
   /**
-   * The accepted announcements, indexed by step, then tag, then sender. With this nesting, the text of a tag is stored
-   * once for all senders.
+   * The accepted announcements, kept to detect repeated or conflicting messages. Indexed by step, then tag, then
+   * sender, so that each tag's text is stored only once.
    */
   readonly #claims = new Map<Step, Map<string, TagClaims>>()
   readonly #undelivered = new Set<Claim>()

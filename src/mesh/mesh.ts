@@ -121,7 +121,7 @@ export interface Delivery {
 }
 
 /**
- * Names a message. A peer sends at most one message under a tag to one recipient. `tag.ts` has the text form:
+ * Names a message. A peer may use each tag only once per recipient. `tag.ts` has the text form:
  *
  *     12/gradient/value/0            step 12, gradient phase, a value, first round
  *     12/gradient/echo/0/o=12D3...   an echo of the value that 12D3... sent
@@ -159,7 +159,7 @@ export interface TagDescription {
    */
   readonly isPublic?: boolean
   /**
-   * Keeps a sender from filling the disk. The mesh downloads at most this many of its payloads in advance. Further
+   * How many payloads the mesh downloads in advance from one sender. This keeps a sender from filling the disk. Further
    * payloads wait until the protocol listens for their step.
    *
    * All tags that set this limit share one count per sender. Applies only if the mesh stores payloads on disk

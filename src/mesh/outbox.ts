@@ -1,6 +1,6 @@
 /**
- * The outbox holds the messages that this peer published or offers within a window of steps. It also answers
- * members that ask for a message.
+ * The outbox holds the messages that this peer has published, and those that it sends only on request (offers).
+ * It keeps them for a window of steps, and answers members that ask for a message.
  *
  * Invariants:
  * 1. At most one payload is published per tag and recipient.
@@ -29,8 +29,8 @@ interface OutboxEntry {
 export class Outbox {
   readonly #entries = new Map<Step, Map<string, OutboxEntry>>()
   /**
-   * The recipients of lossy messages, by step and tag. Kept separate from `#entries`, because a step can have thousands
-   * of lossy messages.
+   * The recipients of messages sent over a lossy channel such as UDP, by step and tag. Used to reject a second message
+   * with the same tag and recipient. Kept out of `#entries`, because a step can have thousands of these messages.
    */
   readonly #lossyRecipients = new Map<Step, Map<string, readonly PeerId[]>>()
   readonly #window: number

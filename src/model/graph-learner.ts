@@ -51,7 +51,7 @@ export class GraphLearner implements Learner {
   readonly #options: GraphLearnerOptions
   readonly #parameters: Float32Array
   #state: OptimiserState
-  /** The classes of the training samples. Determined when the first balanced batch is drawn. */
+  /** Caches which training samples belong to each class, for drawing class-balanced batches. Set on first use. */
   #ownClasses: Promise<LossClasses> | undefined
 
   /** Creates a learner that starts from the weights in the model file. */

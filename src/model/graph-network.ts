@@ -95,7 +95,7 @@ export class GraphNetwork {
   readonly estimatesStatistics: boolean
   readonly #model: Graph
   readonly #options: GraphNetworkOptions
-  /** The frozen tensors with more than `maxConstantLength` elements, by name. */
+  /** The large untrained tensors, by name. Each run gets them as inputs, so all compiled programs share one copy. */
   readonly #frozen: Values
   /** Compiled programs, by purpose (such as `gradient`) and input shapes. Each batch size needs its own program. */
   readonly #programs = new Map<string, Compiled>()

@@ -47,7 +47,11 @@ export interface Inspection {
  */
 const maxConstantLength = 65_536
 
-/** @throws MODEL_* if the model cannot be trained, including the errors of `compareEngines` */
+/**
+ * Lists a model's parameters and operations, and times one gradient on random inputs.
+ *
+ * @throws MODEL_* if the model cannot be trained, including the errors of `compareEngines`
+ */
 export async function inspectModel(
   file: Graph,
   options: InspectOptions,

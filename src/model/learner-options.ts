@@ -123,7 +123,10 @@ export interface LearnerSummary {
   readonly layout: Layout
   /** The engine with its device, such as `onnxruntime on cpu`. */
   readonly backend: string
-  /** The measurements of all compared engines. `reason` tells why an engine was not chosen. */
+  /**
+   * The engines that were considered, with the time for one gradient where it was measured. An entry's `reason` tells
+   * why that engine was not chosen.
+   */
   readonly engines: readonly EngineResult[]
   /** Number of training samples. */
   readonly samples: number

@@ -24,12 +24,11 @@ export function withMomentumAt(
 }
 
 /**
- * Returns a learner whose `gradient` returns m = beta * m + (1 - beta) * g. Here g is the gradient of `learner`, and m
- * is the momentum, which starts at 0. Each call updates m, so call `gradient` exactly once in each step.
+ * Adds momentum to a learner's gradients. `gradient` then returns a running mean m of the plain gradients g:
+ * m = beta * m + (1 - beta) * g, starting from m = 0. Each call updates m, so call `gradient` exactly once per step.
  *
- * A member that restarts or was away loses its momentum, and resumes with m = g. Starting from 0 again would give
- * (1 - beta) * g, which is much shorter than the other members' vectors. For 1 / (1 - beta) steps after the member
- * resumes, m is the plain mean of the new gradients, which has the least variance.
+ * After a restart or an absence, m is rebuilt: for 1 / (1 - beta) steps, it is the plain mean of the new gradients.
+ * Starting from 0 again would make this member's vector much shorter than the others.
  *
  * @param beta the momentum coefficient, 0 <= beta < 1. With 0, `gradient` returns plain gradients
  */
@@ -57,11 +56,10 @@ export function withMomentum(learner: Learner, beta: number): Learner {
 }
 
 /**
- * Returns a learner whose `apply` steps along m = beta * m + (1 - beta) * direction. Here m is the momentum,
- * which starts at 0. Use it for protocols in which members send plain gradients. If `direction` is the mean of
- * all gradients, the steps are the same as with `withMomentum`.
+ * Adds momentum to a learner's model updates, for protocols in which members send plain gradients. `apply` then uses a
+ * running mean m in place of its argument `direction`: m = beta * m + (1 - beta) * direction, starting from m = 0.
  *
- * @param beta the momentum coefficient, 0 <= beta < 1. With 0, `apply` steps along `direction`
+ * @param beta the momentum coefficient, 0 <= beta < 1. With 0, there is no momentum
  */
 export function withStepMomentum(learner: Learner, beta: number): Learner {
   if (beta === 0) return learner

@@ -14,8 +14,8 @@ import { GraphNetwork, type GraphNetworkOptions } from './graph-network.ts'
 export interface OpenedNetwork {
   readonly network: GraphNetwork
   /**
-   * The measurements of all compared engines, for the log and for `medoid status`. `reason` tells why an engine
-   * was not chosen.
+   * The engines that were considered, with the time for one gradient where it was measured. An entry's `reason` tells
+   * why that engine was not chosen.
    */
   readonly engines: readonly EngineResult[]
 }
@@ -38,8 +38,9 @@ export async function openNetwork(
 }
 
 /**
- * Like `openNetwork`, for a built-in model. Skips the test run in a separate process for the engines `cpu` and `wasm`,
- * because built-in models are known not to crash them. Without a graphics card, `auto` means `cpu`.
+ * Opens a built-in model on the engine `choice`. Without a graphics card, `auto` means `cpu`.
+ * - `cpu` and `wasm` are used directly, because built-in models are known to run safely there.
+ * - Other engines are first tested in a separate process, by `openNetwork`.
  *
  * @param readBatch reads a batch of the size that training uses
  * @throws MODEL_ENGINE_FAILED

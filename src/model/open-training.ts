@@ -1,4 +1,4 @@
-/** Opens what learners need for training: the samples, and the model on an engine. */
+/** Prepares training: opens the data sets, and loads the model into an engine such as ONNX Runtime. */
 import type { DataSettings } from '../data/data-settings.ts'
 import { openLocalData } from '../data/open-data.ts'
 import type { Dataset, TargetSpec } from '../data/samples.ts'
@@ -56,7 +56,7 @@ export async function openSamples(
 }
 
 /**
- * Opens a model. A built-in model gets the inputs and outputs that the samples need.
+ * Opens a model. A built-in model is sized to fit the data in `train`, for example with one output for each class.
  *
  * @throws MODEL_*
  */

@@ -19,7 +19,7 @@ interface Sgd {
   readonly kind: 'sgd'
   /** The momentum coefficient mu; 0 for none. */
   readonly momentum: number
-  /** The L2 coefficient lambda; 0 for none. */
+  /** The strength of L2 regularisation: `weightDecay` times the parameters is added to the gradient. 0 for none. */
   readonly weightDecay: number
 }
 

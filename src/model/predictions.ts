@@ -35,7 +35,7 @@ export class Predictor {
     this.#fixedBatch = typeof size === 'number' ? size : undefined
   }
 
-  /** Returns the model's first output for all samples, one sample after the other. */
+  /** Runs the model on `samples`. Returns its first output tensor as a flat array, one sample after the other. */
   async predict(samples: Samples): Promise<Float32Array> {
     return this.#network.predict(this.#parameters, samples)
   }

@@ -13,7 +13,7 @@ import type { TensorFile } from './safetensors.ts'
 interface Entry {
   /** The name of the tensor in the graph. */
   readonly initializer: string
-  /** The tensor's name in PyTorch's `state_dict`. Falls back to `initializer` if the ONNX export lost that name. */
+  /** The tensor's name in PyTorch's `state_dict`. If that name cannot be restored, its name in the ONNX graph. */
   readonly name: string
   /** The shape in the `state_dict`. */
   readonly shape: readonly number[]

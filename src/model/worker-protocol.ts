@@ -16,7 +16,7 @@ export type LearnerCall =
       readonly notes: Readonly<Record<string, string>>
     }
 
-/** The result of each method. */
+/** The value that the worker thread returns for each method in `LearnerCall`. */
 export interface LearnerAnswers {
   readonly gradient: Float32Array
   readonly apply: undefined

@@ -51,7 +51,7 @@ export function mergePoints(points: readonly CurvePoint[]): CurvePoint[] {
   return [...merged.values()]
 }
 
-/** Formats points as a table with a column for each figure (RFC 4180). */
+/** Formats chart points as CSV, with one row per point and a column for each measured quantity, such as the loss. */
 export function formatCsv(points: readonly CurvePoint[]): string {
   const names = figureNames(points.map(({ figures }) => figures)).sort()
   const rows = points.map(({ curve, step, timeMs, figures }) => [

@@ -28,7 +28,7 @@ export interface SwarmView {
   readonly nameOf: (peer: string) => string
 }
 
-/** Returns the view of the swarm; undefined until a peer has answered. */
+/** Computes the content of the browser page. Returns undefined until a peer has reported its status. */
 export function viewSwarm(peers: readonly WatchedPeer[]): SwarmView | undefined {
   const running = peers.flatMap(({ status, isStopped }) => (status && !isStopped ? [status] : []))
   const honest = running.filter(({ attack }) => attack === undefined)

@@ -193,8 +193,8 @@ export async function requestRoster(
 }
 
 /**
- * Asks one peer for admission, at its addresses `targets`. Returns the complete swarm, or the addresses of the founder
- * if the peer redirects the joiner to the founder.
+ * Asks the peer at the addresses `targets` for admission. Returns the signed roster and the members' addresses. If that
+ * peer redirects to the founder, returns the founder's addresses instead.
  */
 async function requestAdmission(
   host: Libp2p,

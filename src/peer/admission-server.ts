@@ -101,7 +101,7 @@ export class AdmissionServer {
    * Whether the members are fixed. Once the founder starts to sign the roster, no peer gets or loses a place.
    */
   #isSealed = false
-  /** The streams on which a request is being read. */
+  /** The stream of each peer's unfinished request. A new request aborts this stream, so requests cannot pile up. */
   readonly #reading = new Map<PeerId, Stream>()
   #heartbeat: NodeJS.Timeout | undefined
 

@@ -51,7 +51,7 @@ export interface AnnouncementHandlerOptions {
 
 export class AnnouncementHandler {
   readonly #options: AnnouncementHandlerOptions
-  /** The payload downloads in progress, one for each announced message. */
+  /** The payload downloads in progress. `handleAnswer` waits for these instead of downloading a payload twice. */
   readonly #fetching = new Map<Publication, Promise<Payload>>()
 
   /**
@@ -137,10 +137,7 @@ export class AnnouncementHandler {
     return gossip
   }
 
-  /**
-   * Checks the announcement that `peer` sent when asked for `tag`. Returns the kind of fault, or undefined if it is
-   * valid.
-   */
+  /** Checks the answer of `peer` to a request for `tag`. Returns the kind of fault, or undefined for a valid answer. */
   #answerFault({ envelope }: VerifiedAnnouncement, peer: PeerId, tag: Tag): FaultKind | undefined {
     if (envelope.from !== peer || formatTag(envelope.tag) !== formatTag(tag)) return 'PULL_BAD_FRAME'
     const description = this.#options.context.describe(tag)

@@ -11,8 +11,8 @@ import type { Presence } from './presence.ts'
 import { announcementOf, type Publication, type PublicationStore, type Publisher } from './publications.ts'
 
 /**
- * A resent announcement includes its payload only up to this size in bytes. The receiver may have the payload already,
- * but so few wasted bytes cost less than a pull.
+ * When an announcement is resent, a payload of up to this many bytes goes with it. Sending so few bytes is cheaper than
+ * making the receiver pull them.
  */
 const tinyPayloadBytes = 256
 
@@ -33,7 +33,10 @@ export class Broadcaster {
   readonly #options: BroadcasterOptions
   /** The publications that wait to be sent, by recipient. A queue exists only while a send to its member is running. */
   readonly #queues = new Map<PeerId, Publication[]>()
-  /** The members for which `catchUp` is running. The value is true if another catch-up must follow. */
+  /**
+   * The members to which `catchUp` is sending missed announcements. Prevents two concurrent runs for one member. The
+   * value is true if `catchUp` was called again meanwhile, so the run must repeat.
+   */
   readonly #catchingUp = new Map<PeerId, boolean>()
 
   constructor(options: BroadcasterOptions) {

@@ -52,9 +52,9 @@ type MuxedStream = Muxer['streams'][number]
 
 export class ConnectionGuard {
   readonly #options: ConnectionGuardOptions
-  /** The peer at the other end of each decrypted connection. */
+  /** The peer at the other end of each connection. Needed because members and strangers have different rate limits. */
   readonly #peers = new WeakMap<MessageStream, PeerId>()
-  /** The number of streams that all strangers together have opened. */
+  /** Limits how fast all strangers together may open streams. */
   readonly #strangers = new Usage()
 
   constructor(options: ConnectionGuardOptions) {
@@ -149,11 +149,11 @@ export class FrameUsage {
   #headerLength = 0
   /** The number of data bytes before the next header. */
   #dataRemaining = 0
-  /** The numbers of new streams and of pings that the last call of `add` counted. */
+  /** Counters for the rate limits: the opened streams and the pings in the data last passed to `add`. */
   #streams = 0
   #pings = 0
 
-  /** The number of new streams that the last call of `add` counted. */
+  /** How many streams the other peer opened in the data last passed to `add`. */
   get streams(): number {
     return this.#streams
   }

@@ -60,7 +60,10 @@ export class DatagramSockets {
   readonly #options: DatagramSocketsOptions
   readonly #shared: readonly ThrottledSocket[]
   readonly #members = new Map<PeerId, ThrottledSocket>()
-  /** The second socket of each member that sends from another address than it announced. */
+  /**
+   * Extra sockets for members that send from an address that they did not announce. Their datagrams would otherwise
+   * arrive at the shared socket, which anybody can flood.
+   */
   readonly #secondSockets = new Map<PeerId, ThrottledSocket>()
   #isClosed = false
 
@@ -122,7 +125,7 @@ interface Route {
   readonly remote?: Endpoint
 }
 
-/** A UDP socket that closes for a second when it receives too many useless datagrams. */
+/** A UDP socket that resists floods: it closes for a second after too many datagrams without a new, valid message. */
 class ThrottledSocket {
   /** The socket, while it is open and connected to a member. */
   connected: Socket | undefined

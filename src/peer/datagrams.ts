@@ -151,7 +151,7 @@ export class Datagrams {
     return this.#sockets?.reaches(peer) === true && fitsDatagram(tag, byteLength)
   }
 
-  /** Queues a datagram for `peer`. Drops the datagram if `peer` is away or the queue for `peer` is full. */
+  /** Queues a datagram for `peer`. Drops it if the queue is full, or if there is no encryption key for `peer`. */
   send(peer: PeerId, datagram: DatagramContent): void {
     if (this.#keys.sendingKey(peer) === undefined) this.#drop('away')
     else if (!this.#queueFor(peer).push(datagram)) this.#drop('crowded')

@@ -79,8 +79,8 @@ export class Fetcher {
   }
 
   /**
-   * Like `fetch`, for a payload that this peer has not asked for. Delays the download if this peer has already fetched
-   * too many payloads in advance from the same sender (prefetch-limit.ts).
+   * Like `fetch`, for a payload that the protocol may not need yet. Delays the download if too many payloads from the
+   * same sender were already fetched in advance. This keeps an attacker from filling the disk.
    */
   async fetchAnnounced(envelope: Envelope, relay: PeerId): Promise<Payload> {
     const { from, tag } = envelope

@@ -41,11 +41,11 @@ export class FrameCheck {
   /** The number of bytes of the current frame that are still to come. */
   #remaining = 0
   #proposals = 0
-  /** The number of frames that have begun. */
+  /** The number of frames so far, for rate limiting. A frame counts once its length prefix has been read. */
   frames = 0
   /**
-   * Whether to limit the sender's attempts to negotiate a protocol for this stream (proposals). Any frame that ends in
-   * a line break counts as a proposal, because libp2p's proposals end that way. False on gossip streams.
+   * Whether to limit how often the sender may propose a protocol for this stream. A proposal is recognised by its final
+   * line break. Must be false on gossip streams, where ordinary frames can end in the same byte.
    */
   countsProposals = true
 

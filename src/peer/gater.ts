@@ -33,7 +33,7 @@ export class Gater implements ConnectionGater {
   readonly #onRefused: (refusal: ConnectionRefusal) => void
   #isMember: ((peer: PeerId) => boolean) | undefined
   #isExpected: (peer: PeerId) => boolean = () => false
-  /** The open incoming connections whose handshake is complete, by peer. */
+  /** Each peer's open incoming connections that have completed the handshake. Used to enforce the connection limits. */
   readonly #inbound = new Map<PeerId, Set<MultiaddrConnection>>()
   /** The incoming connections whose handshake is not complete, oldest first. */
   readonly #pending = new Map<MultiaddrConnection, GreetingCheck>()
@@ -89,7 +89,10 @@ export class Gater implements ConnectionGater {
     return false
   }
 
-  /** Never denies an outgoing connection. Uses this libp2p hook only to start checking the first bytes that arrive. */
+  /**
+   * Always returns false, which allows the outgoing connection. This hook only starts `checkGreeting`, which closes the
+   * connection if the other side does not answer like a libp2p peer.
+   */
   readonly denyOutboundConnection = (_: Libp2pPeerId, connection: MultiaddrConnection): boolean => {
     checkGreeting(connection)
     return false
@@ -207,7 +210,10 @@ export class Gater implements ConnectionGater {
   }
 }
 
-/** Closes `connection` if its first bytes differ from the greeting: the fixed bytes with which libp2p selects Noise. */
+/**
+ * Closes `connection` unless the other side starts with the expected greeting. The greeting is the fixed byte sequence
+ * with which libp2p negotiates encryption (the Noise protocol).
+ */
 function checkGreeting(connection: MultiaddrConnection): GreetingCheck {
   const check = new GreetingCheck()
   inspectFirstBytes(connection, (piece) => {

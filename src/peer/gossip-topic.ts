@@ -32,7 +32,10 @@ export class GossipTopic {
   readonly #host: Host
   readonly #topic: string
   readonly #onSubscribed: (peer: PeerId) => void
-  /** The subscribers to which gossipsub does not relay yet. */
+  /**
+   * The subscribers to which gossipsub does not relay yet. They may miss messages, so `onSubscribed` is called again
+   * when relaying starts.
+   */
   readonly #ungrafted = new Set<PeerId>()
 
   constructor({ host, rosterDigest, handle, onSubscribed }: GossipTopicOptions) {

@@ -45,8 +45,8 @@ export interface MemberState {
   /** The first step for which the member may still publish messages. */
   from: Step
   /**
-   * This peer has published at least up to this step. The member proves it in its hello, by sending back an
-   * announcement that this peer signed. A restarted peer learns from this how far it had got.
+   * Tells this peer, after a restart, a step in which it has already published. As proof, the member sends back one of
+   * this peer's signed announcements in a hello. The highest proven step is kept.
    */
   shown: Step
   /** The latest step for which the member has signed a message. */
@@ -83,14 +83,17 @@ export class Greeter {
   /** This peer's last completed step, sent in its hellos. Returning members can request the model of this step. */
   completed: Step | undefined
   readonly #options: GreeterOptions
-  /** The latest announcement of each member, without its payload. */
+  /**
+   * Each member's latest announcement, without its payload. Hellos send it back, so that a restarted member learns how
+   * far it has published.
+   */
   readonly #latest = new Map<PeerId, { readonly step: Step; readonly signed: Uint8Array }>()
   /** The members to which a hello is being sent. The value is true if a newer hello must follow. */
   readonly #sending = new Map<PeerId, boolean>()
   readonly #mustAskAgain = new Set<PeerId>()
   /**
-   * The members to which this peer resent its announcements within the last `againMs`. The value is true if the member
-   * is waiting for another resend.
+   * Limits how often announcements are resent. After a resend, the member has an entry here for `againMs`. The value is
+   * true if the member has meanwhile asked for another resend.
    */
   readonly #resent = new Map<PeerId, boolean>()
   #from: Step | undefined
@@ -210,8 +213,8 @@ export class Greeter {
   }
 
   /**
-   * Returns the step of one of this peer's own announcements, which a member has sent back in base64. Returns 0 if the
-   * announcement is malformed, belongs to another roster, or lacks this peer's signature.
+   * Verifies a member's proof of how far this peer has published, and returns the proven step. The proof, `text`, is an
+   * announcement in base64. Returns 0 if it is malformed, belongs to another roster, or lacks this peer's signature.
    */
   #ownStep(text: string): Step {
     const { self, rosterDigest, verify } = this.#options

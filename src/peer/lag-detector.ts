@@ -25,7 +25,7 @@ export class LagDetector {
     this.#options = options
   }
 
-  /** Records that `peer` has sent a message for `step`. `lastStep` is the last step of this peer's window. */
+  /** Records that `peer` has sent a message for `step`. `lastStep` is the highest step in the local window. */
   observe(peer: PeerId, step: Step, lastStep: Step): void {
     const { roleOf, f, onTooFarBehind } = this.#options
     const role = roleOf(peer)

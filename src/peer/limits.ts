@@ -9,7 +9,10 @@ import { chunkBytes } from '../gossip/chunks.ts'
 import type { Milliseconds } from '../mesh/mesh.ts'
 import { peerError } from './errors.ts'
 
-/** Limits on the exchange of messages. A swarm file sets only `inlineLimit`, as `limits.inlineBytes`. */
+/**
+ * Limits on the exchange of messages. Only `inlineLimit` can be set in a swarm file, where it is called
+ * `limits.inlineBytes`.
+ */
 export interface WireLimits {
   /**
    * Payloads up to this size travel inside their announcement. Larger payloads are pulled separately. This saves
@@ -402,8 +405,8 @@ export const circuitAllowance: Allowance = { atOnce: 8, perSecond: 1 }
 export const circuitWindowBytes = 1 << 20
 
 /**
- * This peer limits the processor time that it spends on each member, and grants extra time for relayed traffic
- * (work-budget.ts). This rate limit caps the bytes that earn extra time, because the encrypted traffic could be junk.
+ * Limits how many relayed bytes can raise a member's budget of processor time (work-budget.ts). The limit is needed
+ * because relayed traffic is encrypted, so this peer cannot tell whether it is useful or junk.
  */
 export const relayedAllowance: Allowance = { atOnce: 64 << 20, perSecond: 8 << 20 }
 
@@ -503,8 +506,8 @@ export const maxRosterChanges = 1024
 export const maxOpenVotes = 16
 
 /**
- * The size in bytes of the largest roster change with its proof. It has room for `maxMembers` signatures and
- * `maxRosterChanges` ids.
+ * Maximum size of a roster change in bytes. There is room for the signatures of `maxMembers` members that approve it,
+ * and for the ids of `maxRosterChanges` earlier changes.
  */
 export const maxChangeBytes = 128 * 1024
 
@@ -520,8 +523,10 @@ export const candidatePauseMs: Milliseconds = 4_000
 export const maxCallStreams = 8
 
 /**
- * The time limit for each frame when members exchange roster changes or files, or check whether two processes use the
- * same identity key.
+ * The time limit for each frame of these exchanges between members:
+ * - passing on roster changes;
+ * - downloading a file;
+ * - checking whether two processes use the same identity key.
  */
 export const callTimeoutMs: Milliseconds = 30_000
 

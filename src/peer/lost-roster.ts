@@ -10,7 +10,10 @@ import type { CompleteSwarm } from './admission-frames.ts'
 import { admissionRequestTimeoutMs } from './limits.ts'
 import { systemClock } from './system.ts'
 
-/** The pause before each request for the roster. It limits the work that strangers can cause by connecting. */
+/**
+ * The pause before each request for the roster. A new connection leads to a request, so without the pause strangers
+ * could keep this peer busy by reconnecting.
+ */
 const pauseMs: Milliseconds = 1_000
 
 export interface LostRosterOptions extends Pick<JoinOptions, 'document' | 'roles' | 'signal'> {
@@ -21,8 +24,8 @@ export interface LostRosterOptions extends Pick<JoinOptions, 'document' | 'roles
 }
 
 /**
- * Asks the connected peers, one by one, for the roster that this founder signed. A roster is accepted once f + 1 of its
- * own members have sent it. So f attackers cannot pass off the roster of an old run. Rejects when `signal` aborts.
+ * Recovers a founder's lost roster by asking the connected peers, one by one. Accepts a roster once f + 1 peers listed
+ * in it have sent it. So f attackers cannot pass off the roster of an old run. Rejects when `signal` aborts.
  */
 export async function findLostRoster(host: Libp2p, options: LostRosterOptions): Promise<CompleteSwarm> {
   const asked = new WeakSet<Connection>()

@@ -44,8 +44,8 @@ export interface Libp2pMeshOptions {
   readonly scratch?: Scratch | undefined
   /**
    * Whether to use UDP for messages that are published with both `lossy` (may get lost) and `to` (specific recipients).
-   * This peer then listens for UDP at the same IP address and port number as for TCP.
-   * @default false: over streams, like all other messages
+   * If true, this peer listens for UDP on its TCP address and port. If false, all messages travel over libp2p streams.
+   * @default false
    */
   readonly datagrams?: boolean | DatagramOptions
   /** Called for each fault. Members can cause any number of calls, so the function must limit what it logs. */

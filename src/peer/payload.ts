@@ -41,7 +41,7 @@ export const heapMemory: PayloadMemory = {
   release: () => {},
 }
 
-/** The memory of payloads, by step. When a step is forgotten, all its memory is released. */
+/** Tracks the memory allocated for each step's payloads, so that `forgetBefore` can release it later. */
 export class StepMemory {
   readonly #memory: PayloadMemory
   readonly #allocated = new Map<Step, Uint8Array[]>()
@@ -51,7 +51,7 @@ export class StepMemory {
     this.#memory = memory
   }
 
-  /** Allocates memory for a payload of `step`. The memory is released when the step is forgotten. */
+  /** Allocates memory for a payload of `step`. It stays valid until `forgetBefore` is called with a later step. */
   allocate(step: Step, byteLength: number): Uint8Array {
     // Nobody would release memory for a forgotten step. So this memory comes from the heap. So does memory for step 0,
     // whose payloads no rule reads, because the aggregator's memory never shrinks after a large model file.
@@ -91,7 +91,10 @@ export class Transfer {
   readonly #scratch: Scratch | undefined
   #payload: (Payload & { readonly bytes: Uint8Array | ScratchFile }) | undefined
 
-  /** @param scratch if given, the payload is stored in a file instead of in memory, unless it belongs to step 0 */
+  /**
+   * @param scratch if given, the payload is stored in a temporary file. Payloads sent before training (step 0) always
+   *   stay in memory.
+   */
   constructor(envelope: Envelope, memory: StepMemory, scratch?: Scratch) {
     this.#scratch = envelope.tag.step > 0 ? scratch : undefined
     this.envelope = envelope

@@ -8,7 +8,7 @@ import { matchesTag } from '../mesh/tag.ts'
 import { abortable } from '../util/signal.ts'
 
 export class PrefetchLimit {
-  /** The payloads that were fetched before the protocol listened for them. */
+  /** The payloads that count towards their sender's limit, because they were fetched before they were needed. */
   #prefetched: { readonly from: PeerId; readonly step: Step }[] = []
   #wanted: TagPattern[] = []
   #change = Promise.withResolvers<void>()
@@ -26,7 +26,7 @@ export class PrefetchLimit {
   /**
    * Waits until a payload may be downloaded. One of two conditions must hold:
    * - The protocol listens for `tag`.
-   * - Fewer than `limit` payloads of the sender `from` were downloaded in advance. This payload then counts as one.
+   * - Fewer than `limit` payloads of the sender `from` were downloaded in advance. This payload adds to that count.
    */
   async waitForRoom(from: PeerId, tag: Tag, limit: number, signal: AbortSignal): Promise<void> {
     while (!this.#wanted.some((pattern) => matchesTag(pattern, tag))) {

@@ -71,9 +71,10 @@ export class PublicationStore {
   }
 
   /**
-   * Stores a private answer for `asker`, and withdraws the answers that `asker` got to the same request in any step. An
-   * answer that nobody may read any more is deleted. Otherwise a member could fill this peer's disk by asking for a
-   * large payload in every step of the window.
+   * Stores a private answer for `asker`, in place of earlier answers whose tags differ at most in the step. `asker`
+   * loses access to those answers, and answers without any reader left are deleted.
+   *
+   * If all answers were kept, a member could fill this peer's disk by requesting a large payload for every step.
    */
   replaceAnswer(answer: Publication, asker: PeerId): void {
     if (answer.readers === 'all') return

@@ -42,8 +42,8 @@ export interface PullOptions {
   /** Called with the size in bytes of each valid chunk. */
   readonly onChunk: (bytes: number) => void
   /**
-   * Compares this pull's speed with that of pulls from other members. If it reaches a third of their median speed, the
-   * pull may exceed `chunkTimeoutMs`. So a pull is not given up merely because all pulls are slow.
+   * Keeps a slow pull alive when all pulls are slow. This pull may exceed `chunkTimeoutMs` as long as it is at least a
+   * third as fast as the median pull from other members.
    */
   readonly meter?: PullMeter
   readonly signal: AbortSignal

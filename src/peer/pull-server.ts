@@ -63,9 +63,12 @@ const backlogPauseMs: Milliseconds = 10
 
 export class PullServer {
   readonly #options: PullServerOptions
-  /** The number of requests being answered, by kind and peer. */
+  /** Counts each peer's open requests, to enforce `maxServedRequests`. Pulls and asks are counted separately. */
   readonly #running = new Map<string, number>()
-  /** How many bytes of each payload have been sent to each member. */
+  /**
+   * Counts the bytes sent, per payload and member, to detect repeated downloads. After two copies, further bytes are
+   * charged to the member's budget of processor time.
+   */
   readonly #sent = new WeakMap<Payload, Map<PeerId, number>>()
 
   constructor(options: PullServerOptions) {

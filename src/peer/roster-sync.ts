@@ -1,7 +1,7 @@
 /**
- * Sends roster changes and this member's votes to the other members, whenever there are new ones or a member
- * connects. Removed members get the changes too, so that they learn of their removal. While there are no changes and no
- * votes, nothing is sent.
+ * Sends roster changes and this member's votes to the other members. A transfer starts after each new change or vote,
+ * and whenever a member connects. Removed members get the changes too, so that they learn of their removal. Nothing is
+ * sent before the first change or vote.
  *
  * A request (->) is empty, or carries an approved change, or carries votes. All get the same kind of answer (<-):
  *

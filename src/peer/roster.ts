@@ -101,8 +101,8 @@ export interface RosterExpectation {
   readonly document: SwarmDocument
   readonly roles: SwarmRoles
   /**
-   * This peer's id, which the roster must contain. A peer that may have been added after the founder signed the roster
-   * passes undefined to skip this check.
+   * This peer's id, which the roster must contain. Pass undefined to skip this check if this peer may have joined after
+   * the founder signed the roster.
    */
   readonly self: PeerId | undefined
 }

@@ -24,7 +24,7 @@ export const digestSchema = z.string().regex(/^[0-9a-f]{64}$/)
 /** A signature in base64. */
 export const signatureSchema = z.base64().max(128)
 
-/** The form of a document on the network and on disk. `verifyDocument` checks the signature. */
+/** Validates the fields of a received or stored `SwarmDocument`. Use `verifyDocument` to check its signature. */
 export const documentSchema = z.strictObject({
   description: z.string().max(maxDescriptionLength),
   founder: peerIdSchema,

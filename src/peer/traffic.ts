@@ -21,7 +21,7 @@ export class SocketMeter {
   #bytesIn = 0
   /** The bytes sent through datagrams and now-closed sockets. Open sockets keep their own counts. */
   #bytesOut = 0
-  /** The peer at the other end of each open socket whose handshake is complete. */
+  /** Maps each open socket to its remote peer, so that bytes can be counted per peer. Set after the handshake. */
   readonly #peers = new Map<Socket, PeerId>()
   /** For each member, the bytes transferred over sockets that have since closed. */
   readonly #closedOfMembers = new Map<PeerId, Bytes>()

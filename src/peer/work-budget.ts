@@ -93,8 +93,8 @@ export interface Input {
 }
 
 /**
- * The longest wait before checking whether a paused socket may be read again. Its sender has used up its budget of
- * processor time, but may get extra credit at any moment (`rewardAll`).
+ * A socket is paused when its sender has used up its budget of processor time. The budget is rechecked at least this
+ * often, because the sender may get extra credit at any moment (`rewardAll`).
  */
 const recheckMs: Milliseconds = 50
 
@@ -114,7 +114,9 @@ export class WorkBudget {
    * other addresses flood this peer.
    */
   readonly #memberAddresses = new Map<PeerId, string>()
-  /** The accounts of each IP address from which non-members connect, least recently used first. */
+  /**
+   * Tracks how much processor time strangers may still use, by IP address. Least recently used addresses come first.
+   */
   readonly #addresses = new Map<string, AddressAccounts>()
   readonly #strangers: WorkAccount
   readonly #quietStrangers: WorkAccount
@@ -139,8 +141,8 @@ export class WorkBudget {
   }
 
   /**
-   * Returns whether to accept a new socket from an IP address. An accepted socket is charged to the work budget of that
-   * address.
+   * Returns true if this IP address may open another socket, because its budget of processor time is not overdrawn.
+   * Each accepted socket costs `workPerSocketMs` of this budget.
    */
   admit(address: string): boolean {
     const now = availableMs()
@@ -272,8 +274,8 @@ export function dropBeyondShare<Args extends unknown[]>(share: number, handle: (
 }
 
 /**
- * Returns the processor time that this thread has used. On Node.js 22.18, which cannot measure this, it falls back to
- * the event loop's active time. That time also grows while other programs occupy the processor.
+ * Returns the processor time that this thread has used. Node.js 22.18 lacks `threadCpuUsage`, so the event loop's
+ * active time serves as an estimate. The estimate is too high while other programs occupy the processor.
  */
 function threadTimeMs(): Milliseconds {
   const usage = process.threadCpuUsage?.()

@@ -93,7 +93,10 @@ export function assessIfSynchronous<P extends Pick<AgreementPlan, 'policy'>>(
   return plan.policy === 'synchronous' ? assess(plan) : refusePolicy(plan.policy, synchronousOnly)
 }
 
-/** For protocols that cannot use reliable broadcast: refuses the policy `reliable`. */
+/**
+ * Returns a refusal if the wait policy is `reliable`, and otherwise calls `assess`. For protocols that cannot use
+ * reliable broadcast.
+ */
 export function assessUnlessReliable<P extends Pick<AgreementPlan, 'policy'>>(
   plan: P,
   assess: (plan: P) => Guarantee,

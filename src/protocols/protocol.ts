@@ -153,11 +153,10 @@ export interface Protocol {
   /** Returns the total traffic of all members in `step`, if nobody attacks or is missing. */
   cost(plan: ProtocolPlan, step: Step): Traffic
   /**
-   * Tells a member that returns after an absence which messages contain the others' models. The member combines n - f
-   * of these models, and resumes.
+   * Returns a function that gives the tag under which members publish their models at the end of a step. Returns
+   * undefined if members publish no models. A member that was away resumes from the aggregate of n - f such models.
    *
-   * Returns a function that gives the tag of each step's final models, or undefined if members publish no models. A
-   * protocol that fetches the model itself (`catchUp`) needs to publish models only in the last step.
+   * If the protocol has its own way to update a returning member (`catchUp`), only the last step's models are needed.
    */
   readonly models?: (plan: ProtocolPlan) => ((step: Step) => Tag) | undefined
   readonly catchUp?: CatchUp

@@ -6,8 +6,8 @@
  * Start: each member announces when its data and model are loaded. It begins as soon as one of these holds:
  * - All members have announced.
  * - n - f members have announced, and the timeout has passed since its own announcement.
- * - An honest member has certainly begun. For example, if at most one server may be an attacker, two servers must have
- *   sent messages of step 1. Other roles count likewise. This keeps a slow member from waiting while the others train.
+ * - An honest member has certainly begun. For example, two servers have sent messages of step 1, and at most one server
+ *   may be an attacker. This keeps a slow member from waiting while the others train.
  *
  * Finish: after its last step, a member stays to help slower members. It leaves as soon as one of these holds:
  * - n - f members have finished, including itself and all members that are connected to it.

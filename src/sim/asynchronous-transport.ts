@@ -167,7 +167,7 @@ function randomPlaces(seed: number, senders: number): (exchange: number, receive
 
 interface Read {
   readonly exchange: number
-  /** The member whose broadcast this message refers to, for example as a vote on it. Undefined for other messages. */
+  /** If the message is about a member's broadcast, such as a vote to confirm it: the member that broadcast. */
   readonly whose: PeerId | undefined
 }
 

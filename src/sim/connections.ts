@@ -11,8 +11,10 @@ const manuallyBroken = 0x8000
 export class Connections {
   readonly #peers: readonly PeerId[]
   /**
-   * A symmetric matrix, stored row by row, with one entry for each pair of members. An entry is 0 if their connection
-   * works. Otherwise it counts the partitions that separate the pair, plus `manuallyBroken` after `break()`.
+   * Records which connections are broken, and why. Each pair of members has an entry, which is 0 if their connection
+   * works. Each partition that separates the pair adds 1, and `break()` sets the bit `manuallyBroken`.
+   *
+   * The entries form a symmetric matrix, stored row by row.
    */
   readonly #broken: Uint16Array
   readonly #gone = new Set<number>()
@@ -111,7 +113,11 @@ export interface Partition {
   readonly untilMs: Milliseconds
 }
 
-/** @throws SIM_BAD_PARTITION */
+/**
+ * Checks a network partition and returns it. It must end after it starts, and list only existing members, none twice.
+ *
+ * @throws SIM_BAD_PARTITION
+ */
 export function checkPartition(partition: Partition, n: number): Partition {
   const { sides, fromMs, untilMs } = partition
   const wrong = (field: string, value: number, allowed: string) =>

@@ -114,7 +114,7 @@ function areEqual(a: Uint8Array, b: Uint8Array): boolean {
  */
 export class MemberSet {
   readonly #members: number
-  /** One bit for each member. Undefined in a new, empty set, and after `addAll`. */
+  /** Bit i is 1 if member i is in the set. Undefined in a new, empty set, and after `addAll`. */
   #bits: Uint32Array | undefined
   #reached = 0
 

@@ -98,10 +98,11 @@ export class VirtualClock {
   }
 
   /**
-   * Returns the clock for one member. Virtual time stands still while a member computes (`hold`). If several members
-   * compute at one instant, they continue in the order of the member list.
+   * Returns the clock for one member. A computation passed to its method `hold` takes `workMs()` of virtual time,
+   * however long it really runs. Computations that start and end together resume their members in the order of the
+   * member list.
    *
-   * @param workMs virtual time that each computation takes. @default 0
+   * @param workMs called once for each computation. @default 0
    */
   forMember(
     member: number,

@@ -22,7 +22,7 @@ export class LogLimit {
   readonly #counts = new Map<string, OmittedLines>()
   #minuteStart = Number.NEGATIVE_INFINITY
 
-  /** Counts a line, and returns whether it may be written. */
+  /** Counts a log line, and returns whether it may be written. `about` is the peer that the line concerns, if any. */
   allows(problem: string, about: string | undefined): boolean {
     const hasRoom = this.#counts.size < maxLimitedPairs || this.#counts.has(`${problem} ${about}`)
     const peer = hasRoom ? about : undefined

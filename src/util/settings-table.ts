@@ -57,8 +57,8 @@ export function rowsOf(schema: z.ZodObject, prefix = ''): SettingRow[] {
 export type SettingsProblem =
   | { readonly kind: 'unknown field'; readonly field: string; readonly known: readonly string[] }
   /**
-   * A setting has an invalid value, which `value` holds as JSON. `field` is empty if the settings as a whole are not a
-   * mapping.
+   * The setting `field` has an invalid `value`, given as JSON. `field` is empty if the whole input has the wrong type,
+   * such as a list instead of an object.
    */
   | {
       readonly kind: 'bad value'

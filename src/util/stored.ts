@@ -27,7 +27,7 @@ export interface Scratch {
 
 export type Content = Uint8Array | StoredBytes
 
-/** A vector that is in a file, or is computed from one. */
+/** A vector that is not kept in memory. Its coordinates are read from a file, or computed from a file's content. */
 export interface StoredVector {
   readonly length: number
   /** Fills `into` with coordinates, starting at index `from`. */

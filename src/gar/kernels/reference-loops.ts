@@ -16,8 +16,8 @@ export function isFiniteVector(vector: Float32Array): boolean {
 }
 
 /**
- * Writes to mean[k] the mean of the values row[offset + k] of all `rows`. Sums are float64, in the order of
- * the rows. The mean of zeros is +0.
+ * Averages the `rows`, coordinate by coordinate: `mean[k]` gets the mean at coordinate `offset + k`. Sums are float64,
+ * in row order. The mean of zeros is +0.
  *
  * The function multiplies the sum by 1/n, because a float64 division would cost more than all other
  * operations. The product can differ from the exact quotient in the last bit of float64. After rounding to

@@ -1,6 +1,6 @@
 /**
- * Sorting networks. A sorting network compares the same pairs of positions in every column, whatever the values are.
- * So it can sort many columns at once and without branches.
+ * Sorts each coordinate across several vectors with a sorting network: a fixed sequence of compare-and-swap steps. The
+ * steps do not depend on the values, so many coordinates can be sorted at once and without branches.
  */
 
 import { blockLength } from './kernels.ts'
@@ -64,7 +64,7 @@ function mergeExchange(n: number): [low: number, high: number][] {
   return pairs
 }
 
-/** Sorts the columns of a block of rows. It copies the block to its own memory and leaves the rows unchanged. */
+/** Sorts each coordinate (column) across several vectors (rows), as a median needs. Leaves its input unchanged. */
 export class BlockSorter {
   readonly #network: Int32Array
   readonly #rows: readonly Float32Array[]
@@ -73,8 +73,8 @@ export class BlockSorter {
   readonly #to: number
 
   /**
-   * Makes a sorter for n rows of at most `blockLength` coordinates. To save work, only the rows from..to-1 of the
-   * sorted result are correct (all by default). A median, for example, needs only the middle rows.
+   * Makes a sorter for n vectors, each with at most `blockLength` coordinates. To save work, it finds only the values
+   * of rank `from` to `to - 1` in each coordinate (all by default). A median, for example, needs only the middle ranks.
    */
   constructor(n: number, from = 0, to = n) {
     this.#network = sortingNetwork(n, from, to)

@@ -42,9 +42,11 @@ function poolScores(distances: Float64Array, n: number, pool: readonly number[],
 /**
  * Bulyan as in AggregaThor: it combines means instead of single vectors.
  *
- * - Formula: compute Krum's scores once. Then, for t = 0..n-2f-3, average the n-f-2-t remaining vectors with the
- *   smallest scores, and remove the best vector. Distances to a removed vector no longer count in the scores. This
- *   gives n-2f-2 means. In each coordinate, the result averages the n-4f-2 of them that are nearest to their median.
+ * - Formula:
+ *   1. Compute Krum's scores, and average the n-f-2 vectors with the smallest scores.
+ *   2. Remove the vector with the smallest score. Distances to it no longer count in the other scores.
+ *   3. Average the best remaining vectors, one fewer than last time. Repeat from 2 until there are n-2f-2 means.
+ *   4. In each coordinate, drop the 2f means that are farthest from the median, and average the rest.
  * - Cost: O(n^2 d + n^2 log n).
  * - Bound: n >= 4f+3.
  * - Source: Damaskinos et al., "AggregaThor", MLSys 2019.

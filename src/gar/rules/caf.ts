@@ -13,9 +13,8 @@ export interface CafOptions {
    * - `exact` computes the eigenvector.
    * - `1` estimates it by one step of power iteration from a random vector, exactly as the library byzfl does.
    *
-   * `1` has a weakness: a huge outlier can hide smaller ones. CAF measures each input's deviation relative to the
-   * largest deviation. With `1`, that maximum includes inputs whose weight is already 0, so smaller outliers lose
-   * almost no weight.
+   * With `1`, a huge outlier can hide smaller ones. CAF judges each input by comparing it with the worst outlier. `1`
+   * keeps comparing with that outlier even after filtering it out, so the smaller ones look harmless.
    */
   readonly powerIters: 'exact' | '1'
 }

@@ -59,7 +59,7 @@ function pairwiseSum(distances: Float64Array, n: number, subset: readonly number
  * The bound is the sum so far plus the additions of the r cheapest candidates.
  */
 function pairwiseCost(distances: Float64Array, n: number, size: number): SubsetCost {
-  /** nearest[j * n + r]: the sum of the distances from vector j to its r nearest neighbours. */
+  /** For the lower bound: entry j * n + r sums the squared distances from vector j to its r nearest neighbours. */
   const nearest = new Float64Array(n * n)
   for (let j = 0; j < n; j++) {
     const row = distances.slice(j * n, (j + 1) * n).sort()

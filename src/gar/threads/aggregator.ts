@@ -99,7 +99,7 @@ class ThreadedAggregator implements Aggregator {
   readonly #setup: ThreadSetup
   #pool: WorkerPool | undefined
   readonly #kernels: Kernels
-  /** Resolves when the last call has ended. */
+  /** Makes calls use the threads one at a time: the next call waits for this promise. Never rejects. */
   #last: Promise<unknown> = Promise.resolve()
   #isClosed = false
 

@@ -41,7 +41,10 @@ export class Arena {
   readonly memory: SharedMemory
   readonly #free = new FreeList()
   readonly #blocks = new Map<number, AllocatedBlock>()
-  /** Every buffer object that the memory has had. Growing creates a new one, but views of the old ones stay valid. */
+  /**
+   * Lets `contains` recognise views of this memory. Growing the memory creates a new buffer object, but views of the
+   * old buffers stay valid, so this set remembers those too.
+   */
   readonly #buffers = new WeakSet<ArrayBufferLike>()
   readonly #maxPages: number
   #usedBytes = 0

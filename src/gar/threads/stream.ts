@@ -168,7 +168,7 @@ export interface VectorSource {
 export interface Block {
   /** One array for each vector, holding the coordinates that this block covers. */
   readonly rows: readonly Float32Array[]
-  /** The first coordinate of the range. */
+  /** The index of the block's first coordinate in the whole vectors. */
   readonly from: number
 }
 

@@ -1,4 +1,7 @@
-/** Errors in reading a folder of conformance cases. A case that runs and fails is reported as a result instead. */
+/**
+ * Errors in reading conformance cases: tests that compare medoid with published implementations. A case that runs and
+ * fails is reported as a result, not as an error.
+ */
 import { createErrorFactory, printable, type Sentences } from '../../util/coded-error.ts'
 
 export type ConformanceProblem =

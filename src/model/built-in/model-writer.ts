@@ -31,7 +31,7 @@ export class ModelWriter {
   readonly #inputs: Signature[] = []
   readonly #initializers = new Map<string, Tensor>()
   readonly #nodes: Node[] = []
-  /** The size of all parameters so far, in bytes. */
+  /** The size of all parameters so far, in bytes. Used to refuse a model that is too large for an ONNX file. */
   #bytes = 0
 
   constructor(seed: number) {

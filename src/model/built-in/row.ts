@@ -1,4 +1,4 @@
-/** Types and helpers for the rows of the table in `built-in-models.ts`. */
+/** Types and helpers for defining built-in models. `built-in-models.ts` lists the models. */
 import { sizeOf, type TensorSpec } from '../../data/samples.ts'
 import type { ParameterSet, ParameterValues } from '../../util/parameter.ts'
 import { modelError } from '../errors.ts'

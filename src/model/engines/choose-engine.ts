@@ -42,7 +42,7 @@ export interface EngineComparison {
   readonly chosen: EngineName
   /** One result for each engine. The CPU's result comes first. */
   readonly engines: readonly EngineResult[]
-  /** The comparison with TensorFlow.js, if it was requested. */
+  /** The result of checking the CPU engine's gradient against TensorFlow.js. Present only with the option `check`. */
   readonly check?: EngineResult
   /** Maps each parameter tensor's name to the Euclidean norm of its gradient. */
   readonly lengths: ReadonlyMap<string, number>

@@ -49,7 +49,7 @@ export interface Program {
 
 /** The graph and the inputs for one gradient. Engines are compared on this task. */
 export interface GradientTask {
-  /** A graph with the outputs `gradient/NAME`, as `trainingGraph` returns it. */
+  /** A graph that computes gradients (see `trainingGraph`). For a parameter `w`, it has the output `gradient/w`. */
   readonly graph: Graph
   /** A tensor for every input of the graph. */
   readonly feeds: Values

@@ -61,7 +61,7 @@ export function onnxruntimeEngine({ device = 'cpu', threads = 1 }: OnnxruntimeOp
   return { name, compile: device === 'wasm' ? (...call) => oneAtATime(() => compile(...call)) : compile }
 }
 
-/** Settles when the latest call of the WebAssembly runtime has ended. */
+/** The last queued call to the WebAssembly runtime. The next call waits for it, so that calls never overlap. */
 let lastWasmCall: Promise<unknown> = Promise.resolve()
 
 /**

@@ -1,4 +1,7 @@
-/** Measures engines in a separate process, so that this process survives if a model crashes an engine. */
+/**
+ * Tries a model on each engine (a backend such as `cpu` or `cuda`). The trials run in a child process, so that this
+ * process survives if an engine crashes.
+ */
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { totalmem } from 'node:os'

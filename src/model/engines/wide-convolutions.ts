@@ -99,7 +99,10 @@ function isFaster(node: Node, x: Value, filter: Value): boolean {
   return sizeOf(sizes) <= maxPositions && product <= maxProduct
 }
 
-/** Adapts a convolution's dilation and padding to a wide image that consists of `batch` interleaved images. */
+/**
+ * Adapts a convolution to `batch` images that were merged column by column into one wide image. Neighbouring columns of
+ * an image are now `batch` apart, so the horizontal dilation and padding grow by this factor.
+ */
 function widen({ dilations, before, after, ...window }: Window, batch: number): Window {
   const along = ([height = 0, width = 0]: readonly number[]) => [height, width * batch]
   return { ...window, dilations: along(dilations), before: along(before), after: along(after) }

@@ -153,10 +153,7 @@ export class Builder extends Recorder {
     return this.record('Split', [x, this.numbers('int64', sizes)], { axis: { int: axis } }, sizes.length)
   }
 
-  /**
-   * The part of `x` from position `start` to position `end - 1` along `axis`. Takes only every `step`-th
-   * position.
-   */
+  /** Slices one axis of `x`, like `x[start:end:step]` in Python. `end` is excluded. */
   slice(x: Value, axis: number, start: number, end: number, step = 1): Value {
     if (start === 0 && end === x.shape[axis] && step === 1) return x
     return this.one('Slice', [

@@ -14,7 +14,7 @@ export interface Parameter {
   readonly name: string
   /** The parameter's name in PyTorch's `state_dict`. If that name is unknown, the same as `name`. */
   readonly originalName: string
-  /** Whether the exporter transposed the parameter. */
+  /** True if the ONNX file stores the transpose of PyTorch's tensor. */
   readonly transposed: boolean
   readonly shape: readonly number[]
   readonly trained: boolean
@@ -61,13 +61,13 @@ export function parametersOf(model: Graph, { train, freeze = [] }: Selection = {
   return parameters
 }
 
-/** A place where a value is used: a node, and the position of the value among the node's inputs. */
+/** One use of a tensor in the graph: `node` reads the tensor as its input number `input`. */
 interface Use {
   readonly node: Node
   readonly input: number
 }
 
-/** Returns the uses of each value, by its name. */
+/** Maps each tensor's name to the nodes that take this tensor as an input. */
 function usesOf({ nodes }: Graph): ReadonlyMap<string, readonly Use[]> {
   const all = nodes.flatMap((node) => node.inputs.map((name, input) => ({ name, node, input })))
   return Map.groupBy(all, ({ name }) => name)
@@ -79,7 +79,7 @@ const isWeight = ({ node: { operation }, input }: Use) =>
 
 const isStatistic = ({ node: { operation }, input }: Use) => operation === 'BatchNormalization' && input > 2
 
-/** Whether an exporter invented this name. */
+/** Whether the ONNX export generated this name, such as `onnx::MatMul_38` or `val_12`. */
 export const isGeneratedName = (name: string) => /^(?:onnx::|val_|\/)/.test(name)
 
 function isParameter(name: string, { type, shape }: Tensor, uses: readonly Use[]): boolean {
@@ -97,9 +97,9 @@ function reachedByGradient({ nodes, outputs }: Graph): ReadonlySet<string> {
 }
 
 /**
- * Recovers the PyTorch name of a linear layer's weight that the exporter renamed, for example to `onnx::MatMul_38`. The
- * result is `fc.weight` if the layer's bias is named `fc.bias`, or else if the layer is named `fc`. Other parameters
- * keep their names.
+ * Recovers the PyTorch name of a linear layer's weight, which the ONNX export replaces with a name such as
+ * `onnx::MatMul_38`. Derives the name from the layer's bias: `fc.bias` gives `fc.weight`. Without such a bias, uses the
+ * layer's name. Other parameters keep their names.
  */
 function originalOf(name: string, own: readonly Use[], uses: ReadonlyMap<string, readonly Use[]>) {
   const node = own.find(({ node }) => node.operation === 'MatMul')?.node

@@ -16,7 +16,7 @@ import { graphError } from './errors.ts'
 const maxFields = 1 << 18
 
 /**
- * A parsed message. The file may come from a stranger, so each length is checked before use. Nested messages
+ * A parsed protobuf message. The bytes may come from an attacker, so each length is checked before use. Nested messages
  * are parsed only on request.
  */
 export class Message {

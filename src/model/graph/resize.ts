@@ -98,8 +98,8 @@ function nearest(mode: string, place: number): number {
 }
 
 /**
- * Returns the weight of an input number at the given distance, in cubic convolution (Keys, 1981). `a` is the
- * coefficient of the kernel.
+ * Cubic interpolation (Keys, 1981): returns the weight of an input element that lies `distance` away from the
+ * interpolated point. `a` is the ONNX attribute `cubic_coeff_a`.
  */
 function cubic(distance: number, a: number): number {
   if (distance <= 1) return ((a + 2) * distance - (a + 3)) * distance * distance + 1

@@ -7,7 +7,7 @@ import { z } from 'zod'
 /** The version of this protocol. A script with another version is refused. */
 export const trainerVersion = 1
 
-/** Maximum number of parameters in a script's model. That many take 2 GB, the limit for a single read or write. */
+/** The most parameters that a script's model may have. Such a model takes 2 GB, the limit for one read or write. */
 export const maxTrainerParameters = 500_000_000
 
 /** The longest line that medoid reads, in characters. It lets a script's first message list about 50,000 tensors. */

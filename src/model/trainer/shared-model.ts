@@ -11,7 +11,7 @@ import { join } from 'node:path'
 const memoryFolder = '/dev/shm'
 
 export class SharedModel {
-  /** The path of the file, for the script. */
+  /** The file that the training script opens to read and write the model. */
   readonly path: string
   readonly #file: FileHandle
 
@@ -78,8 +78,9 @@ function bytesOf(model: Float32Array): Uint8Array {
 }
 
 /**
- * Returns the folder for the file: `memoryFolder` if it has enough space, otherwise the folder for temporary
- * files. In containers, `memoryFolder` is often small, and the system kills a script that fills this folder.
+ * Chooses where to put the model file that is shared with the training script. Prefers `memoryFolder`, and falls back
+ * to the system's temporary folder if space is short. In containers, `memoryFolder` is often small, and the system
+ * kills a script that fills it.
  */
 async function folderFor(bytes: number): Promise<string> {
   const space = await statfs(memoryFolder).catch(() => undefined)

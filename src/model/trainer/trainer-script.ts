@@ -72,7 +72,7 @@ export class TrainerScript {
   #memory: SharedModel | undefined
   /** The pending promise for the script's next message; undefined if no message is expected. */
   #waiting: PromiseWithResolvers<ScriptMessage> | undefined
-  /** Resolves when the latest call of `train` or `evaluate` has ended. It never rejects. */
+  /** Keeps calls of `train` and `evaluate` from overlapping: each new call waits for this promise. Never rejects. */
   #lastCall: Promise<unknown> = Promise.resolve()
   #failure: CodedError | undefined
   #onFailure: ((error: CodedError) => void) | undefined

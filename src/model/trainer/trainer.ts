@@ -74,7 +74,7 @@ class Trainer implements ExternalLearner {
   #model: Float32Array
   /** Resolves with the running script. During a restart, it resolves when the new script is ready. */
   #script: Promise<TrainerScript>
-  /** The running script if it is idle; otherwise undefined. */
+  /** The script, if `evaluate` and `close` may send it a request now. Undefined while it is busy or restarting. */
   #idle: TrainerScript | undefined
   #pauseMs: number
   #isClosed = false

@@ -7,7 +7,7 @@ import { Card } from './parts.tsx'
 
 const outerRadius = 140
 
-/** The most members whose labels fit the diagram. In a larger swarm, only members that the rule ignores get a label. */
+/** Up to this swarm size, every member gets a label. In a larger swarm, only members that the rule ignores get one. */
 const maxLabels = 12
 
 /**

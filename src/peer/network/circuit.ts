@@ -19,9 +19,9 @@ const readBytes = 64 * 1024
 /**
  * The receiving side of a relayed connection (a circuit). Like a socket, it can be paused.
  *
- * This peer throttles senders whose data takes too long to process. So the data is emitted in a separate task of the
- * event loop, where the time counts against the real sender. Otherwise the relay would be throttled for another
- * member's flood.
+ * `data` events are deferred with `setImmediate`, so that a flood gets its sender throttled and not the relay. This
+ * peer measures how long each connection's data take to process. Without the delay, that time would count against the
+ * connection to the relay.
  */
 class CircuitInput extends EventEmitter<{ data: [Uint8ArrayList]; close: [] }> {
   destroyed = false

@@ -28,8 +28,10 @@ export interface DialBack {
 }
 
 /**
- * Asks the member at the other end of `connection` to dial this peer back, once for each port among the addresses
- * `own`. Returns a result for each request that the member answered.
+ * Tests whether this peer is reachable, by asking the connected member to dial it. Returns a result for each request
+ * that the member answered.
+ *
+ * @param own this peer's addresses. One request is sent for each distinct port.
  */
 export async function requestDialBacks(connection: Connection, own: readonly string[]): Promise<DialBack[]> {
   const byPort = new Map(own.map((text) => multiaddr(text)).map((one) => [endpointOf(one).port, one]))

@@ -24,7 +24,11 @@ export function parseInvitation(text: string): Invitation {
   return { address, ...(swarmId !== undefined && { swarmId }) }
 }
 
-/** Returns the invitation, or undefined if no member has an address. `members` lists the addresses of each member. */
+/**
+ * Returns the text with which others can join: `medoid:<swarm id>,<addresses>`. Undefined if no member has an address.
+ *
+ * @param members one list of addresses for each member
+ */
 export function formatInvitation(
   swarmId: string,
   members: readonly (readonly string[])[],

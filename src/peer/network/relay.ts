@@ -40,8 +40,8 @@ type Leg = typeof hop
 
 const statusOk = 100
 /**
- * A member is credited with CPU time for the bytes that it relays. Smaller pieces of data are rounded up to this size,
- * because even a tiny piece takes time to handle.
+ * Relayed bytes raise the CPU time that this peer may spend on a member. Each piece of data counts as at least this
+ * many bytes, because even a tiny piece takes time to handle.
  */
 const minCountedBytes = 8 * 1024
 
@@ -76,7 +76,7 @@ export class Relay {
     await node.handle(stop.protocol, gater.membersOnly(this.#accept), limits)
   }
 
-  /** Connects to `peer` through `relay`. Rejects if the relay refuses, or connects this peer to anybody else. */
+  /** Connects to `peer` through `relay`. Rejects if the relay refuses, or if the other end is not `peer`. */
   async dial(relay: PeerId, peer: PeerId, signal: AbortSignal): Promise<Connection> {
     const { node } = this.#options
     const stream = await requestCircuit(directConnection(node, relay), hop, peer, signal)
@@ -111,8 +111,9 @@ export class Relay {
   }
 
   /**
-   * Credits `neighbour` with CPU time for `bytes` of relayed traffic, so that this peer does not throttle it for
-   * relaying. The credit is limited (`relayedAllowance`), because the encrypted traffic could be junk.
+   * Keeps relayed traffic from getting `neighbour` throttled. This peer has a CPU budget for each member, and raises
+   * the neighbour's budget in return for `bytes`. The increase is limited (`relayedAllowance`), because the encrypted
+   * traffic could be junk.
    */
   #reward(neighbour: PeerId, bytes: number): void {
     const usage = this.#rewarded.get(neighbour) ?? new Usage()

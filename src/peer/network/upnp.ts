@@ -31,7 +31,10 @@ ST: urn:schemas-upnp-org:device:InternetGatewayDevice:2
 
 `.replaceAll('\n', '\r\n')
 
-/** Searches the network of the local address `ip`. Returns a router's control URL, or undefined when `signal` aborts. */
+/**
+ * Searches for a router, from the local address `ip`. Returns the URL at which the router accepts requests to forward
+ * ports, or undefined when `signal` aborts.
+ */
 export async function findRouter(
   ip: string,
   signal: AbortSignal,

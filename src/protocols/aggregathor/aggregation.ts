@@ -72,8 +72,8 @@ export interface GatheredGradients {
 }
 
 /**
- * Returns the report of an aggregation. The field `before` normally holds a member's own vector. A server has none, so
- * here it holds the aggregate.
+ * Returns the report of an aggregation. Its fields `before` and `after` both hold the aggregate, because the server has
+ * no gradient of its own.
  */
 export function reportAggregate(
   { slices, invalid }: GatheredGradients,

@@ -33,7 +33,7 @@ export class PartialVector {
   readonly chunking: Chunking
   /** The vector at its full length, with 0 for each coordinate that has not arrived. Read-only. */
   readonly values: Float32Array
-  /** Chunk i has arrived if bit i % 8 of byte floor(i / 8) is set. */
+  /** Records which chunks have arrived. Chunk i sets bit i % 8 of byte floor(i / 8). */
   readonly #bitmap: Uint8Array
   #count = 0
 

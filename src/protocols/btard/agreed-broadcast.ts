@@ -1,6 +1,6 @@
 /**
- * The broadcast channel that BTARD assumes. Without this channel, an attacker could send different payloads to two
- * honest members, and these members would ban different peers.
+ * A broadcast in which all honest members agree on each sender's payload. The protocol BTARD needs it: otherwise an
+ * attacker could send different payloads to two honest members, and these members would ban different peers.
  *
  * Assumes: n >= 4f+1 members, at most f of them attackers. Messages between honest members arrive within a round.
  * Guarantees: all honest members end with the same payloads, and no honest sender's payload is missing. They finish at

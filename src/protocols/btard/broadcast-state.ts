@@ -21,7 +21,10 @@ export class BroadcastState {
   readonly #payloads = new Map<PeerId, { readonly payload: Uint8Array; readonly digest: string }>()
   readonly #views = new Map<number, Map<PeerId, View>>()
   readonly #proposals = new Map<number, View>()
-  /** The DONE messages received, by member. Each holds the hash of that member's final list of payload digests. */
+  /**
+   * The votes to end the broadcast (DONE messages), by member. A vote is the hash of the result that the member
+   * accepts. 2f+1 equal votes are needed.
+   */
   readonly #done = new Map<PeerId, string>()
   #hasClaimedDone = false
   #decided: View | undefined
@@ -75,8 +78,8 @@ export class BroadcastState {
   }
 
   /**
-   * Returns the members that claim to have the payload with `digest`. For an agreed digest, at least one of them is
-   * honest.
+   * Returns the members to ask for the payload of `sender`: all that reported receiving it with this `digest`. If the
+   * broadcast has decided on `digest`, at least one honest member makes such a report.
    */
   holdersOf(sender: PeerId, digest: string): readonly PeerId[] {
     const position = this.#group.senders.indexOf(sender)

@@ -7,9 +7,9 @@
  *   work, and their messages arrive, within the deadline.
  * Guarantees:
  *   Honest models are bit-identical after each step. No honest peer is banned.
- *   A step is applied, or it bans at least one attacker and leaves the model unchanged. So at most f steps are refused.
+ *   Each step either updates the model or bans at least one attacker. So attackers can cancel at most f steps.
  * Terms: in each step, m peers are validators, which check the others' work. The other c peers are contributors, which
- *   compute gradients. Each gradient is cut into c parts. Aggregating part j of every gradient gives column j.
+ *   compute gradients. Each gradient is cut into c parts. "Column j" means the aggregate of all j-th parts.
  * How, at each step: a random value r, which all peers know from the previous step, selects the validators.
  *   1. Contributors compute the gradient of the batch that r assigns, and cut it into c parts. All peers draw a nonce.
  *      Everybody publishes the hashes of its parts and of its nonce.
@@ -80,8 +80,8 @@ export interface BtardOptions extends RunOptions, ColumnLimits {
  * Runs BTARD at this peer.
  *
  * @param learner must give the same gradients at every peer, because peers recompute each other's gradients to check
- *   them. So all need the same data, model, seed and `member` option. Momentum is not allowed: a gradient may depend
- *   only on the model and the batch number.
+ *   them. So all learners need the same data and model, and must draw the same batches (equal `seed` and `member`).
+ *   Momentum is not allowed: a gradient may depend only on the model and the batch number.
  * @throws AGREEMENT_BTARD_*, AGREEMENT_DIVERGED, AGREEMENT_WRONG_POLICY
  */
 export async function* btard(
@@ -171,7 +171,7 @@ async function takeStep(mesh: Mesh, context: StepContext): Promise<StepOutcome> 
   return 'bans' in aggregated ? { ...aggregated, recomputed: 0 } : verifyStep(mesh, context, aggregated)
 }
 
-/** The state of a step after each part of the gradients has been aggregated, and before peers verify the results. */
+/** The intermediate result of a step: the gradients are aggregated, but nobody has verified the aggregate yet. */
 interface AggregatedStep {
   readonly nonce: Uint8Array
   readonly commitments: ReadonlyMap<PeerId, Commitment>

@@ -12,7 +12,10 @@
  */
 import { type PublicRandomness, publicRandom } from './public-randomness.ts'
 
-/** `centeredClip` stops when an iteration moves its result by at most `convergenceTolerance * min(1, tau)`. */
+/**
+ * `centeredClip` stops when an iteration moves its result by at most this distance. For a clipping radius `tau` below
+ * 1, the distance is multiplied by `tau`.
+ */
 const convergenceTolerance = 1e-6
 
 export interface ClipOptions {
@@ -76,8 +79,8 @@ function coordinateMedian(vectors: readonly Float32Array[]): Float64Array {
 }
 
 /**
- * The numbers that a peer publishes so that others can check the aggregation. For a gradient cut into c parts, the
- * array holds c inner products, then c distances. `computeColumnScalars` defines both.
+ * The numbers that a peer publishes so that others can check the aggregation. `computeColumnScalars` returns a
+ * `product` and a `distance` for each slice of the peer's gradient. The array holds all products, then all distances.
  */
 export type Scalars = Float64Array
 
@@ -135,7 +138,7 @@ export interface ColumnLimits {
   readonly tau: number
   /**
    * The numerical error allowed when an aggregate v is checked. Each of c peers reports a number, and for a correct v
-   * these numbers sum to 0. The check accepts a sum within `tolerance * c * (tau + |v|)` of 0.
+   * these numbers sum to 0. The sum may be off by `tolerance * c * (tau + |v|)`, where tau is the clipping radius.
    */
   readonly tolerance: number
   /**

@@ -11,10 +11,10 @@
  *   schedules deliveries can keep them apart (docs/protocols/byzsgd.md). With trimmed mean and 5 f_s + 1 servers the
  *   models come together even in the worst case.
  * How, at each step t:
- *   1. gather the models of at least servers - f_s servers, combine them (for example by the median), and load the
+ *   1. wait for models from all but f_s servers, combine them (for example by the median), and load the
  *      result; after the last step, this is the trained model
  *   2. compute a gradient at this model, and send the gradient to all servers
- * Why servers - f_s: f_s servers may be silent forever. Of the other servers at least f_s + 2 are honest, which is a
+ * Why not wait for all: f_s servers may be silent forever. Of the other servers at least f_s + 2 are honest, which is a
  *   majority.
  *
  * A worker takes every step in turn, since slow servers may need its gradient. If the worker is so late that the

@@ -33,8 +33,9 @@ export const clippedGossipError: ErrorBound = ({ attackers, heaviest }) =>
   (1.25 * Math.sqrt(attackers) + Math.sqrt(attackers + heaviest)) ** 2
 
 /**
- * A peer clips or drops its farthest neighbours until their weights add up to a target. Returns the most by which the
- * sum can overshoot. For example, a target of 0.3 takes two neighbours of weight 0.2: an excess of 0.1.
+ * A peer clips or drops its farthest neighbours until their weights add up to a target. Returns how far the sum can
+ * overshoot: by the weight of the heaviest member. If all weights are equal, the target is a multiple of that weight,
+ * so the result is 0.
  */
 function excessWeight({ heaviest, areEqual }: WeightBounds): number {
   return areEqual ? 0 : heaviest

@@ -27,10 +27,10 @@ import {
 import type { CyclicCode } from './cyclic-code.ts'
 
 /**
- * Keeps `fitRecurrence` from fitting rounding noise. Its least-squares fit ignores a column that is almost a linear
- * combination of the others. This is the tolerance, relative to the largest column norm.
+ * The relative tolerance below which a least-squares fit treats matrix columns as linearly dependent.
  *
- * Such redundant columns occur when fewer workers attack than the code tolerates.
+ * If fewer workers attack than the code tolerates, the matrix in `fitRecurrence` has such columns. The fit must ignore
+ * them, or it would fit rounding noise.
  */
 const rankCutoff = 1e-9
 

@@ -174,8 +174,9 @@ export async function* dracoWorker(
 }
 
 /**
- * Returns the number that identifies a batch.
- * Identical learners draw the same samples for the same batch number.
+ * Numbers the batches of the whole run, from 1. All workers draw the same samples for the same number.
+ *
+ * @param position the batch's index among the `n` batches of `step`
  */
 export function batchNumber(step: Step, position: number, n: number): number {
   return (step - 1) * n + position + 1

@@ -90,11 +90,14 @@ export interface VotingOptions extends RecoveryContext {
   readonly history: WorkerHistory
 }
 
-/** Remembers the workers that failed to send a correct sum. The server asks these workers last. */
+/** Remembers the workers that timed out or sent a wrong sum of gradients. The server asks these workers last. */
 export class WorkerHistory {
   readonly sentWrongSum = new Set<PeerId>()
   readonly timedOut = new Set<PeerId>()
-  /** How long each worker took to answer the last request for a sum. Measured only with adaptive deadlines. */
+  /**
+   * Each worker's latest response time, so that the server can ask fast workers first. Measured only with adaptive
+   * deadlines.
+   */
   readonly answerMs = new Map<PeerId, number>()
 
   /**
@@ -177,8 +180,9 @@ interface FetchOptions extends VotingOptions {
 }
 
 /**
- * Fetches the gradient sum whose hash is `digest`, by asking `voters` one at a time. A voter that sends a wrong sum is
- * dropped. Silent voters are retried, with the timeout doubling after each pass. Returns undefined if no voter is left.
+ * Fetches the gradient sum whose hash is `digest`. Asks `voters`, the workers that reported this hash, one at a time. A
+ * worker that sends a wrong sum is dropped. Silent workers are retried, and the timeout doubles after each pass.
+ * Returns undefined if no worker is left.
  */
 async function fetchSum(
   mesh: Mesh,

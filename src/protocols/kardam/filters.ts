@@ -74,7 +74,10 @@ export class GradientFilters {
   readonly #frequency: FrequencyFilter
   #lastAccepted: Float32Array | undefined
   // The state of the current update:
-  /** The norm of each worker's newest gradient. */
+  /**
+   * The norm of each worker's newest gradient for this update. Used to tell who has answered, and to clip gradients to
+   * the median norm.
+   */
   #norms = new Map<PeerId, number>()
   /** Gradients that failed only the Lipschitz filter. `#fallBack` may still accept them. */
   #rejected = new Map<PeerId, RejectedGradient>()
@@ -160,8 +163,8 @@ export class GradientFilters {
   }
 
   /**
-   * Returns the median norm of the gradients received for this update, one for each worker. Attackers cannot raise it
-   * above the largest honest norm.
+   * Returns the median gradient norm for this update. Only each worker's newest gradient counts, so attackers cannot
+   * raise the median above the largest honest norm.
    */
   #medianNorm(): number {
     const norms = Float64Array.from(this.#norms.values()).sort()
@@ -175,7 +178,7 @@ export class GradientFilters {
  */
 class FrequencyFilter {
   readonly #memory: number
-  /** The workers of the last 2f accepted gradients, the oldest first. */
+  /** The workers that are blocked for now, because they sent the last 2f accepted gradients. Oldest first. */
   readonly #recent: PeerId[] = []
 
   constructor(f: number) {
@@ -192,7 +195,10 @@ class FrequencyFilter {
   }
 }
 
-/** How many recent Lipschitz coefficients the server keeps for each worker, as in the code of Kardam's authors. */
+/**
+ * The server measures how fast each worker's gradient changes (the Lipschitz coefficient). It keeps this many recent
+ * measurements per worker, as the code of Kardam's authors does.
+ */
 const maxCoefficients = 26
 
 /**

@@ -19,8 +19,8 @@ export interface LocalStep {
   /** The length of the step: the distance from the worker's current model to its predicted next model (`guess`). */
   readonly length: number
   /**
-   * The length of the worker's first step since it started or since the servers last exchanged models. A server's model
-   * may differ from the worker's prediction only by a multiple of this length.
+   * The reference length for judging whether a server's model is too far from the worker's prediction. It is the length
+   * of one gradient step. The worker measures it at the start, and again whenever the servers have exchanged models.
    */
   readonly reach: number
 }
@@ -111,7 +111,7 @@ export interface LipschitzFilterOptions {
  */
 export class LipschitzFilter {
   readonly #options: LipschitzFilterOptions
-  /** The results of `lipschitzCoefficient` for the most recently checked models, oldest first. */
+  /** The Lipschitz coefficients of recent models, oldest first. The filter derives its threshold from them. */
   readonly #coefficients: number[] = []
 
   constructor(options: LipschitzFilterOptions) {

@@ -15,7 +15,7 @@
  * How, at each step:
  *   1. Send the gradient to all servers. Guess the next model by applying this gradient locally.
  *   2. Adopt a server's model that passes the filters (pull-model.ts). Exception: after the servers exchange models,
- *      and after the last step, wait for all but f_s servers and aggregate their models with the rule `contract`.
+ *      and after the last step, wait for all but f_s servers and aggregate their models (median or trimmed mean).
  *   3. Compute the gradient of the new model on the next batch.
  * Why a worker rotates among the servers: a Byzantine server can then mislead it only in some steps.
  * Source: El-Mhamdi, Guerraoui, Guirguis, "Fast machine learning with Byzantine workers and servers", 2019.
@@ -39,8 +39,8 @@ import { type PulledModel, type PullOptions, pullModel } from './pull-model.ts'
 export interface LiubeiOptions extends Omit<ReplicatedOptions, 'wait'>, Pick<FilterOptions, 'filters'> {
   readonly wait: Extract<WaitPolicy, { readonly policy: 'synchronous' }>
   /**
-   * A worker rejects a server's model if the gradient changes unusually fast (`LipschitzFilter`). This is the number of
-   * recent measurements from which it learns the usual rate of change.
+   * How many recent measurements `LipschitzFilter` keeps, to learn how fast the gradient usually changes. The filter
+   * rejects a server's model if that model changes the gradient unusually fast.
    */
   readonly coefficients: number
   /**

@@ -3,7 +3,8 @@
  * suffices.
  *
  * How:
- *   1. Ask the servers one after another, until `serverF` + 1 have sent a model. Skip silent servers.
+ *   1. Ask the servers one after another, and skip silent ones. Stop once a model is accepted or `serverF` + 1 models
+ *      are rejected.
  *   2. Accept the first model that passes the plausibility checks (filters.ts). Also accept a model that `serverF` + 1
  *      servers have sent, because at least one of them is honest.
  *   3. If no model was accepted, ask all servers. Wait for all but `serverF` of them, and aggregate their models. If
@@ -33,7 +34,8 @@ export interface PullOptions extends FilterOptions, ServerQueryOptions, Replicat
 /**
  * Where a worker's next model comes from.
  * - `one`: a single server's model that passed the plausibility checks (filters.ts).
- * - `alike`: a model that failed the checks, but that `serverF` + 1 servers sent, so at least one honest server did.
+ * - `alike`: `serverF` + 1 servers sent the same model. At least one of them is honest, so the model is accepted
+ *   although it failed the checks.
  * - `all`: the aggregate of the servers' models.
  * - `own`: the worker's own estimate of the model.
  */

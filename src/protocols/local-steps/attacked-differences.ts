@@ -25,9 +25,15 @@ export class AttackedDifferences implements AttackedVectors {
   readonly #bits: Bits
   /** The attacker's model at the start of the current round: one value for each parameter. */
   #model: Float32Array = new Float32Array()
-  /** The published positions of the members. Undefined until the attacker has read its first model. */
+  /**
+   * Tracks the members' positions, to turn their updates into the vectors that the attack sees. Undefined until the
+   * protocol reads the initial model from the learner.
+   */
   #positions: PublishedPositions | undefined
-  /** The attacker's position as each other member knows it. An equivocating attacker has several positions. */
+  /**
+   * The attacker's position as each member knows it. The next forged update for that member must start there. The
+   * positions differ if the attacker has sent different updates to different members.
+   */
   readonly #known = new Map<PeerId, Position & { readonly step: Step }>()
   #honest: { readonly tag: Tag; readonly payload: Uint8Array } | undefined
 

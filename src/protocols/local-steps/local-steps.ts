@@ -3,8 +3,8 @@
  *
  * Assumes: n peers start from the same model, and at most f are attackers. In every round at least 2f+1 peers publish
  *   an update.
- * Guarantees: an agreement after the last round brings the honest models closer together; the guard says by how much.
- *   That the rounds themselves resist attackers was measured, not proven.
+ * Guarantees: after the last round, peers exchange and aggregate whole models. This brings the honest models closer
+ *   together; the guard says by how much. The rounds themselves resist attackers in experiments, but there is no proof.
  * Symbols: w is my model. p_j is the published position of member j: the model that this member has announced so far
  *   (positions.ts).
  * How, in each round (a `step` in the code):

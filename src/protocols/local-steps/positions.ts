@@ -51,7 +51,7 @@ export const updateWindow = 8
  */
 const requestPauseSteps = 16
 
-/** How long to wait for one member's answer before also asking the next: 1 s per MB, and at least 1 s. */
+/** When fetching a position: how long to wait before also asking the next member. 1 s per MB, and at least 1 s. */
 const headStartMs = (bytes: number) => Math.max(1000, bytes / 1000)
 
 type UsedMesh = Pick<Mesh, 'self' | 'members' | 'clock' | 'listen' | 'blame' | 'offer' | 'ask' | 'scratch'>
@@ -105,8 +105,8 @@ export class PublishedPositions {
   }
 
   /**
-   * Waits until this peer has applied the updates up to `step` for at least `minimum` members. Returns the positions of
-   * all members that have reached `step`, in the order of the member list.
+   * Returns the members' positions after `step`, in the order of the member list. Waits until at least `minimum`
+   * positions are known. Members whose updates are still missing are left out.
    */
   async after(
     step: Step,

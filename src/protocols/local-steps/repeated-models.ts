@@ -15,7 +15,7 @@ import { updateWindow } from './positions.ts'
  * Returns a mesh that sends an empty payload in place of an unchanged model, and restores the full model on receipt.
  */
 export function omitRepeatedModels(mesh: Mesh): Mesh {
-  /** For each recipient, the step, round and digest of the last model sent. */
+  /** Identifies the last model sent to each recipient, to detect a repeat. The value is "<step>/<round>/<digest>". */
   const sent = new Map<PeerId, string>()
   return wrapMesh(mesh, {
     publish(tag, payload, options) {
@@ -55,7 +55,7 @@ export function publishFullModels(mesh: Mesh): Mesh {
  * held back until that model has arrived.
  */
 async function* restoreModels(deliveries: AsyncIterable<Delivery>, pattern: TagPattern) {
-  /** The payloads by step, sender and round. */
+  /** The received payloads, kept to look up the model that an empty payload repeats. By step, sender and round. */
   const steps = new Map<Step, Map<PeerId, Content[]>>()
   for await (const delivery of deliveries) {
     const { from, tag } = delivery

@@ -1,5 +1,6 @@
 /**
- * RPEL: robust pull-based epidemic learning (arXiv 2510.08311, 2025).
+ * RPEL: robust pull-based epidemic learning (arXiv 2510.08311, 2025). In each step, a peer draws s other peers at
+ * random, and combines their models with its own.
  *
  * Assumes: n peers start from the same model, and at most f are attackers. Members are authenticated, and nobody has
  *   several identities. The deadline covers about five steps of the slowest honest peer.
@@ -13,7 +14,7 @@
  *      theta'
  * Why pull and not push: an attacker cannot choose who receives its model. An attacker is drawn only as often as any
  *   other peer.
- * Why draw after step 1: the draw is unpredictable, and attackers learn about it only from the request. So attackers
+ * Why offer before drawing: the draw is unpredictable, and attackers learn about it only from the request. So attackers
  *   cannot adapt earlier messages to the draw.
  * Changes from the paper: docs/protocols/rpel.md.
  */
@@ -33,7 +34,7 @@ import { Puller } from './puller.ts'
 import { drawPeers } from './sampling.ts'
 
 export interface RpelOptions extends RunOptions {
-  /** s: number of peers whose models this peer pulls at each step. */
+  /** How many peers this peer asks for their models in each step (s in the paper). */
   readonly pulls: number
   /** How many of the models pulled in one step may come from attackers (b_hat in the paper). */
   readonly effectiveF: number

@@ -164,13 +164,12 @@ export function computeDistanceShares(
 }
 
 /**
- * The inputs from which a server computes its share of p^T X: the sum of the workers' vectors X with weights p.
+ * The inputs for computing the weighted sum of the workers' vectors without revealing them. Both servers know:
+ * - `opened`: the vectors minus their random masks;
+ * - `masked`: the weights minus their random masks.
  *
- * Both servers know:
- * - `opened`: E = X - U, the vectors minus their random masks U;
- * - `masked`: p - u, the weights minus their random masks u.
- *
- * The servers' shares add up to (p - u)^T (E + U) + u^T E + u^T U, which equals p^T X.
+ * Why it works: let X be the vectors, p the weights, U and u their masks, and E = X - U. The two servers' results add
+ * up to (p - u)^T (E + U) + u^T E + u^T U, which equals the weighted sum p^T X.
  */
 export interface WeightedSumInput {
   readonly opened: readonly Words[]

@@ -39,14 +39,20 @@ export interface ServerRandomness {
    * range proof shows that the norm of the worker's vector is small enough.
    */
   mask(i: number): Words
-  /** Like `mask`, but returns shares of the mask's element-wise squares. */
+  /**
+   * Returns this server's share of the squared values of a mask: the mask that hides worker i's range proof. The
+   * servers need these squares to check that the norm of the worker's vector is small enough.
+   */
   squares(i: number): Words
   /**
    * This server's share of a square matrix, stored row by row. Entry i, j is the inner product of two masks: those that
    * hide the vectors of workers i and j.
    */
   readonly gram: Words
-  /** This server's share of a sum over all workers i: `weightMask[i]` times the mask that hides worker i's vector. */
+  /**
+   * Lets the servers compute the weighted sum of the workers' vectors without seeing them. Holds this server's share of
+   * the same sum, computed with each vector and each weight replaced by its random mask.
+   */
   readonly weighted: Words
 }
 
@@ -109,8 +115,11 @@ export function cacheRows<R extends ServerRandomness>(randomness: R): R {
 }
 
 /**
- * Returns the shares that the second server cannot generate from its own seed: `gram`, `weighted` and `squares`,
- * concatenated. This needs both servers' seeds, which only a third party (the dealer) knows. O(n^2 d).
+ * Computes the products of the random masks, and returns the second server's shares of them: the values `gram`,
+ * `weighted` and `squares` of `ServerRandomness`, concatenated.
+ *
+ * Only the dealer, a third party, can do this, because it alone knows both servers' seeds. Takes O(n^2 d) time for n
+ * workers with vectors of length d.
  */
 export function computeCorrection(
   ring: Ring,

@@ -26,8 +26,8 @@ export interface TwoServerOptions
 }
 
 /**
- * The report of a step. It has no `gradient` and no `model`, because no member sees the individual vectors of other
- * members.
+ * The report of a step. Its fields `gradient` and `model` are undefined: they would hold statistics of the members'
+ * vectors, which this protocol keeps secret.
  */
 export interface TwoServerReport extends StepReport {
   /**

@@ -60,7 +60,10 @@ export class StepChannel {
     await this.context.mesh.publish(tag, payload, to === undefined ? {} : { to: [to] })
   }
 
-  /** Waits for the message of `from` under `tag`. Blames any other member that uses this tag. */
+  /**
+   * Waits for a valid message from the member `from` under `tag`, and decodes it. An invalid message, or a message from
+   * another member, is reported as a protocol violation.
+   */
   async receive<T>(tag: Tag, from: PeerId, codec: Codec<T>): Promise<T> {
     const { mesh, signal } = this.context
     for await (const delivery of mesh.listen(tag, { signal })) {

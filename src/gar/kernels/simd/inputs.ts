@@ -27,14 +27,14 @@ export class InputTable {
   readonly #places: readonly (VectorPlace | undefined)[]
   /** For each vector, the address of a scratch buffer. Chunks that cannot be read in place are copied there. */
   readonly #copies: readonly number[]
-  /** The indices of the vectors that are stored in the WebAssembly memory. */
+  /** The indices of the vectors that kernels can reach directly, because they are in the WebAssembly memory. */
   readonly #inside: readonly number[]
-  /** The indices of the vectors that are stored outside the WebAssembly memory. */
+  /** The indices of the vectors that must always be copied, because they are outside the WebAssembly memory. */
   readonly #outside: readonly number[]
   readonly #arePadded: boolean
   /**
-   * With more than `maxStreams` rows, each chunk is first copied to contiguous memory. `from` and `to` point to the
-   * lists of source and destination addresses for this copy.
+   * Used to copy the chunks of many vectors next to each other, where kernels read them faster. `from` points to the
+   * list of source addresses, and `to` to the list of destinations. Undefined for up to `maxStreams` vectors.
    */
   readonly #gathered: { readonly from: number; readonly to: number } | undefined
 

@@ -65,8 +65,8 @@ class SimdKernels implements Kernels {
   readonly #binary: Binary
   readonly #space: Workspace
   /**
-   * The current and earlier buffers of the WebAssembly memory. A vector lies in this memory if its buffer is in the
-   * set. Growing the memory creates a new buffer object, but existing vectors keep the old one.
+   * Tells whether a vector already lies in WebAssembly memory: it does if its buffer is in this set. There can be
+   * several buffers, because growing the memory creates a new buffer object while existing vectors keep the old one.
    */
   readonly #buffers = new WeakSet<ArrayBufferLike>()
   readonly #cache: VectorCache

@@ -19,8 +19,8 @@ const passesOfOneMember = 3
 
 interface Copy extends VectorPlace {
   /**
-   * How often the cache had switched between its two halves when this copy was made. After two more switches, the
-   * copy's memory is reused.
+   * Detects a stale copy. The cache fills two memory areas in turn, and starts a new generation at each switch. A copy
+   * made in generation g may be overwritten from generation g + 2 on.
    */
   readonly generation: number
 }
@@ -29,7 +29,7 @@ export class VectorCache {
   readonly #space: Workspace
   /** Maps a vector to its cached copy or, until it is cached, to the number of times it has been read. */
   readonly #met = new WeakMap<Float32Array, Copy | number>()
-  /** The addresses of the cache's two halves. A half has no address until it is first used. */
+  /** The addresses of the two memory areas that hold the cached vectors. Each is allocated on first use. */
   readonly #halves: number[] = []
   #generation = 0
   #taken = halfBytes

@@ -1,8 +1,8 @@
 /**
  * Gradients of convolutions and pooling, in any number of dimensions.
  *
- * Each output number depends on the input numbers under one window. `unfold` computes the gradient of the
- * input. `filterGradient` computes the gradient of the filter.
+ * Both operations slide a window, such as 3 x 3 pixels, over their input. `unfold` computes the input's gradient, and
+ * `filterGradient` computes the filter's gradient.
  */
 import { axesOf, type Builder, listOf } from '../builder.ts'
 import { intOf, sizeOf } from '../graph.ts'
@@ -41,7 +41,7 @@ export const windows: Gradients = {
   },
 }
 
-/** Returns the gradient of a bias from the gradient `g` of the output. A bias has one number for each channel. */
+/** Returns the bias gradient: sums the output's gradient `g` separately for each channel. */
 const channelSums = (b: Builder, g: Value) => b.sum(g, axesOf(g.shape.length).toSpliced(1, 1), false)
 
 /** Returns the part of `x` that starts at position 0 of each axis and has the given shape. */
@@ -49,10 +49,11 @@ const crop = (b: Builder, x: Value, shape: readonly number[]) =>
   shape.reduce((rest, size, axis) => b.slice(rest, axis, 0, size), x)
 
 /**
- * Returns the gradient of the input image of a convolution: the transposed convolution of `g` with `filter`.
+ * Backpropagates through a convolution, and returns the input image's gradient. This is the transposed convolution of
+ * `g` with `filter`.
  *
- * @param g the gradient of the output of the convolution
- * @param shape the shape of the image
+ * @param g the output's gradient
+ * @param shape the input image's shape
  */
 export function unfold(
   b: Builder,
@@ -124,8 +125,8 @@ function filterGradient(b: Builder, x: Value, g: Value, window: Window, group: n
 }
 
 /**
- * Returns how many numbers each window of an average pooling covers. Padding counts only if `withPadding` is
- * true.
+ * Returns the divisors for average pooling: how many elements the sliding window covers at each position. If
+ * `withPadding` is true, padded elements are included.
  */
 function countsOf(
   b: Builder,

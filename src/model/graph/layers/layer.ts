@@ -3,7 +3,7 @@ import type { Builder } from '../builder.ts'
 import { graphError } from '../errors.ts'
 import type { Call, Value } from '../shapes.ts'
 
-/** An ONNX operation to translate, with the settings for translating it and the graph builder `b` to add it to. */
+/** Everything needed to add one ONNX operation to medoid's graph: the operation, settings, and the builder `b`. */
 export interface Layer extends Call {
   readonly b: Builder
   /** The ONNX opset of the model file. */

@@ -56,8 +56,8 @@ const gates = (b: Builder, x: Value, count: number) =>
   b.split(x, Array<number>(count).fill((x.shape[1] ?? 0) / count), 1) as unknown as Gates
 
 /**
- * Applies `cell` to each time step of a sequence. Returns one tensor with the outputs of all time steps, followed by
- * the final states.
+ * Applies `cell` to each time step of a sequence. Returns a list of tensors: the outputs of all time steps, the final
+ * hidden state and, for an LSTM, the final cell state.
  *
  * For T time steps, D directions (1 or 2) and H hidden units, the shapes are:
  * - `x`, the sequence: [T, batch size, features]

@@ -55,7 +55,7 @@ export function withoutSign(x: v128): v128 {
   return i32x4.add(x, x)
 }
 
-/** Whether all values passed to `greater` were finite. `greatest` is the result of its last call. */
+/** Whether a series of values had no NaN or infinity. Pass their running maximum, as computed by `greater()`. */
 // @ts-expect-error: decorator
 @inline
 export function allFinite(greatest: v128): bool {
