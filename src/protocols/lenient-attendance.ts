@@ -39,6 +39,10 @@ export class LenientAttendance extends Attendance {
     this.#attendance.recordReceived(peer)
   }
 
+  override forgive(peer: PeerId): void {
+    this.#attendance.forgive(peer)
+  }
+
   override recordMissed(peer: PeerId): void {
     if (this.#silent.has(peer)) this.#attendance.recordMissed(peer)
     this.#silent.add(peer)

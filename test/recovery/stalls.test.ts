@@ -83,3 +83,16 @@ test('under reliable broadcast, members leave a step in which no broadcast can e
     swarm.at(2).start()
     await swarm.learnTogether(machines.slice(0, 3))
   }))
+
+test('under gts, a fast member that has run ahead during a partition lets the others catch up', () =>
+  play(async (swarm) => {
+    const machines = await swarm.gather(returningSwarms.gts)
+    for (const machine of machines) machine.gradientMs = 800
+    swarm.at(0).gradientMs = 400
+    await swarm.learnTogether(machines)
+    const heal = swarm.partition([swarm.at(0)])
+    await setTimeout(12_000)
+    heal()
+    await swarm.until(() => swarm.at(0).step >= swarm.at(1).step + 3)
+    await swarm.until(() => swarm.at(1).step >= swarm.at(0).step)
+  }))

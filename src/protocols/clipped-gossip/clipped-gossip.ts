@@ -61,6 +61,9 @@ export async function* clippedGossip(
   }
 }
 
+/** After this many steps without a model from an honest neighbour, a peer waits for all its neighbours again. */
+const maxLonelySteps = 8
+
 async function* runSteps(
   mesh: Mesh,
   learner: Learner,
@@ -73,6 +76,7 @@ async function* runSteps(
   // With a deadline no quorum is necessary. Without a deadline, up to `maxAttackers` neighbours can stay silent
   // forever.
   const quorum = wait.policy === 'quorum' ? Math.max(0, neighbours.length - maxAttackers) : 0
+  let lonelySteps = 0
 
   for (let step = firstStep; step <= steps; step++) {
     mesh.advance(step)
@@ -86,6 +90,12 @@ async function* runSteps(
       return gatherVectors(mesh, tag, gathering)
     })
     const gathered = includeOwn(mesh, own, others)
+
+    // A peer that hears no honest neighbour may have run ahead during a partition. It must let the others catch up.
+    const isLonely = others.received.length <= maxAttackers && others.missing.length > maxAttackers
+    lonelySteps = isLonely ? lonelySteps + 1 : 0
+    if (lonelySteps > maxLonelySteps && wait.policy === 'synchronous')
+      for (const peer of others.missing) wait.attendance.forgive(peer)
 
     reportWork(onProgress, { step, phase: tag.phase, doing: 'rule' })
     const receivedWeights = Float64Array.from(gathered.received, ({ peer }) => weights.get(peer) ?? 0)
