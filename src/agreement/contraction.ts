@@ -43,7 +43,7 @@ export interface Contraction {
  * Returns u, the number of honest vectors that the proofs must assume to be late. It depends on `policy`:
  * - `synchronous`: the setting `late`.
  * - `quorum`: the larger of `late` and f. A peer does not wait for the last f vectors, which may all be honest.
- * - `reliable`: 0, because any two honest members share at least n - f vectors.
+ * - `reliable`: 0. This policy guarantees what the proofs need: any two honest members have n - f vectors in common.
  */
 export function effectiveLate({ f, late, policy }: FaultModel): number {
   if (policy === 'reliable') return 0

@@ -136,8 +136,8 @@ export class RecoveryRules {
   #roundMs: Milliseconds = 0
   #startedAt: Milliseconds | undefined
   /**
-   * The time since which the current step has seemed stuck, because another member has skipped ahead. After a timeout,
-   * this member skips ahead too (rule LEAVE in docs/RECOVERY.md).
+   * When the current step began to look stuck. A step can get stuck if it needs a member that has skipped it. After a
+   * timeout, this member skips the step too (rule LEAVE in docs/RECOVERY.md).
    */
   #stalledSince: Milliseconds | undefined
   /** The time at which enough members were ready to resume training. This member waits a little longer for the rest. */

@@ -107,7 +107,8 @@ export function proofLength(bits: number): number {
  * times, and shows that each sum fits into `bits` bits.
  *
  * @param seed the seed of the random signs
- * @returns for each sum s, the `bits` binary digits of s + 2^(bits-1), lowest first
+ * @param bits the number of binary digits of a sum
+ * @returns the digits of each sum, lowest first. To avoid negative numbers, 2^(bits-1) is added to each sum
  */
 export function proveRange(ring: Ring, vector: Words, seed: Uint8Array, bits: number): Words {
   const [sums = new Uint32Array()] = ring.project(seed, signedSumCount, [vector])
