@@ -3,8 +3,8 @@ import { BlockList } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import type { Libp2p } from '@libp2p/interface'
 import { CODE_P2P, type Multiaddr, multiaddr } from '@multiformats/multiaddr'
-import { isInBlockList, loopback } from './admission-frames.ts'
 import { maxAddresses } from './limits.ts'
+import { isInBlockList, loopback } from './network/addresses.ts'
 import { componentsOf } from './network/internals.ts'
 
 /** Where an address can be reached from: anywhere, the same private network, or this machine only. */

@@ -18,8 +18,6 @@ import {
   answerSchema,
   BadFrameError,
   type CompleteSwarm,
-  dialableAddresses,
-  isOnThisMachine,
   type JoinerRequest,
   receiveJson,
   sendJson,
@@ -33,6 +31,7 @@ import {
   maxAdmissionAnswerBytes,
   maxRosterChanges,
 } from './limits.ts'
+import { dialableAddresses, isOnThisMachine } from './network/addresses.ts'
 import { dialFirst } from './network/dial-first.ts'
 import { parseAddress, parseAddresses } from './network/invitation.ts'
 import { type SwarmRoles, verifyRoster } from './roster.ts'

@@ -14,14 +14,11 @@
  *                   or  {"is":"refused","code":"PEER_SWARM_FULL"}
  */
 
-import { BlockList, isIPv6 } from 'node:net'
 import type { Stream } from '@libp2p/interface'
-import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { z } from 'zod'
 import type { PeerId } from '../mesh/mesh.ts'
 import { abortable } from '../util/signal.ts'
 import { maxAddresses, maxAdmissionRequestBytes, maxMembers } from './limits.ts'
-import { ownIps, transportFor } from './network/addresses.ts'
 import { rosterSchema, type SignedRoster } from './roster.ts'
 import { type ProvenChange, provenChangeSchema } from './roster-change.ts'
 import { isInvalidFrame, isTruncatedFrame, receiveFrames, sendFrame } from './stream-io.ts'
@@ -81,72 +78,6 @@ export const answerSchema = z.discriminatedUnion('is', [
   z.strictObject({ is: z.literal('refused'), code: z.enum(admissionRefusals) }),
 ])
 export type AdmissionAnswer = z.infer<typeof answerSchema>
-
-/** The loopback addresses. A peer that dials one reaches only its own machine. */
-export const loopback = new BlockList()
-loopback.addSubnet('127.0.0.0', 8)
-loopback.addAddress('::1', 'ipv6')
-
-/**
- * The IP addresses that this peer ignores in address lists: unspecified, link-local, multicast and reserved ones. For
- * example, a cloud's metadata service has a link-local address.
- *
- * DNS names are not compared with this list, even if they resolve to such an address.
- */
-const neverDialled = new BlockList()
-neverDialled.addSubnet('0.0.0.0', 8)
-neverDialled.addSubnet('169.254.0.0', 16)
-neverDialled.addSubnet('224.0.0.0', 3)
-neverDialled.addAddress('::', 'ipv6')
-neverDialled.addSubnet('fe80::', 10, 'ipv6')
-neverDialled.addSubnet('ff00::', 8, 'ipv6')
-
-/**
- * Returns the addresses in `texts` that this peer may dial, each ending in `/p2p/<peer>`.
- *
- * Only TCP and WebSockets at an IP address or a DNS name are allowed. Otherwise an attacker could make members connect
- * to local sockets. Loopback addresses are allowed only if the peer that sent `texts` runs on this machine
- * (`isSameMachine`).
- */
-export function dialableAddresses(peer: PeerId, texts: readonly string[], isSameMachine: boolean): string[] {
-  return texts.flatMap((text) => {
-    try {
-      const address = multiaddr(text)
-      const [host] = address.getComponents()
-      const id = address.getComponents().find(({ name }) => name === 'p2p')
-      if (host === undefined || transportFor(address) === undefined) return []
-      if (!mayDial(host.name, host.value ?? '', isSameMachine)) return []
-      if (id === undefined) return [address.encapsulate(`/p2p/${peer}`).toString()]
-      return id.value === peer ? [text] : []
-    } catch {
-      return []
-    }
-  })
-}
-
-/**
- * Matches the host names that this peer may dial. The last part, such as `org`, must start with a letter, because a
- * resolver could read a name like `127.1` as an IP address. The length limit ensures that the whole multiaddr fits into
- * a frame.
- */
-const hostName = /^(?=.{1,170}$)(?:[\w-]+\.)*[a-z][\w-]*\.?$/i
-
-function mayDial(protocol: string, host: string, isSameMachine: boolean): boolean {
-  if (protocol === 'dns' || protocol === 'dns4' || protocol === 'dns6')
-    return hostName.test(host) && (isSameMachine || !/(^|\.)localhost\.?$/i.test(host))
-  if (protocol !== 'ip4' && protocol !== 'ip6') return false
-  return !isInBlockList(neverDialled, host) && (isSameMachine || !isInBlockList(loopback, host))
-}
-
-export function isInBlockList(list: BlockList, ip: string): boolean {
-  return list.check(ip, isIPv6(ip) ? 'ipv6' : 'ipv4')
-}
-
-/** Whether a connection from or to `address` stays on this machine. */
-export function isOnThisMachine(address: Multiaddr): boolean {
-  const ip = address.getComponents()[0]?.value ?? ''
-  return isInBlockList(loopback, ip) || ownIps()?.has(ip) === true
-}
 
 /** The other side sent a frame that is too long or not part of the protocol. */
 export class BadFrameError extends Error {

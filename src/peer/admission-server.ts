@@ -32,8 +32,6 @@ import {
   type AdmissionAnswer,
   BadFrameError,
   type CompleteSwarm,
-  dialableAddresses,
-  isOnThisMachine,
   type JoinerRequest,
   receiveRequest,
   sendJson,
@@ -41,6 +39,7 @@ import {
 import { peerError } from './errors.ts'
 import { type Identity, isPeerId } from './identity.ts'
 import { admissionCloseTimeoutMs, admissionRequestTimeoutMs } from './limits.ts'
+import { dialableAddresses, isOnThisMachine } from './network/addresses.ts'
 import { assignRoles, memberCount, rosterOf, type SwarmRoles, signRoster } from './roster.ts'
 import { hasMember, type RosterHistory } from './roster-history.ts'
 import { closeWithin, endReading } from './stream-io.ts'

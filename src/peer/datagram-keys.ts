@@ -21,7 +21,9 @@ import type { Fault, Milliseconds, PeerId } from '../mesh/mesh.ts'
 import { endpointAt, type UdpEndpoint } from './datagram-sockets.ts'
 import { transportFor } from './network/addresses.ts'
 import { isPunched } from './network/hole-punch.ts'
+import { transportOf } from './network/internals.ts'
 import { IdleTimer, isInvalidFrame, receiveFrames, sendFrame } from './stream-io.ts'
+import { socketOf } from './traffic.ts'
 
 /** The key that decrypts the datagrams from one member. */
 export interface ReceivingKey {
@@ -188,7 +190,9 @@ export function invitationHandler({
       if (!sameBytes(invitation.rosterDigest, rosterDigest)) return reject('GOSSIP_WRONG_ROSTER')
       // A network that needs a relay, a punched hole or a WebSocket would drop the datagrams.
       const isOpen = transportFor(connection.remoteAddr) === 'tcp' && !isPunched(connection)
-      const to = isOpen ? await endpointAt(connection.remoteAddr, invitation.ports, ports) : undefined
+      // A DNS name is not resolved again, because its owner could now point it at another machine.
+      const ip = socketOf(transportOf(connection))?.remoteAddress
+      const to = isOpen && ip !== undefined ? endpointAt(ip, invitation.ports, ports) : undefined
       if (to !== undefined) {
         const key = randomBytes(datagramKeyBytes)
         sendFrame(stream, key)

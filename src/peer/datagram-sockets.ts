@@ -9,8 +9,8 @@
  *   its first valid datagram from there, the member gets a second socket for that address.
  */
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram'
-import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
+import { isIPv6 } from 'node:net'
 import { isDeepStrictEqual } from 'node:util'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import type { UdpPorts } from '../gossip/datagram.ts'
@@ -252,22 +252,18 @@ export function endpointsToBind(listen: readonly string[]): readonly UdpEndpoint
 }
 
 /**
- * Returns the IP address and UDP port at which a connected member receives datagrams. Returns undefined if the address
- * cannot be resolved, or if either side has no UDP port for that IP version.
+ * Returns the IP address and UDP port at which a connected member receives datagrams. Returns undefined if either side
+ * has no UDP port for that IP version.
  *
- * @param remote the member's address on the connection
+ * @param ip the member's IP address on the TCP connection
  * @param ports the member's UDP ports
  * @param own this peer's UDP ports
  */
-export async function endpointAt(
-  remote: Multiaddr,
-  ports: UdpPorts,
-  own: UdpPorts,
-): Promise<UdpEndpoint | undefined> {
-  const ipAddress = ipAddressIn(remote) ?? (await resolveName(remote))
-  if (ipAddress === undefined || ports[ipAddress.family] === 0 || own[ipAddress.family] === 0)
-    return undefined
-  return { ...ipAddress, port: ports[ipAddress.family] }
+export function endpointAt(ip: string, ports: UdpPorts, own: UdpPorts): UdpEndpoint | undefined {
+  // A socket that listens on both IP versions reports an IPv4 address as ::ffff:192.0.2.5.
+  const address = ip.replace(/^::ffff:(?=\d+\.)/i, '')
+  const family = isIPv6(address) ? 'ip6' : 'ip4'
+  return ports[family] === 0 || own[family] === 0 ? undefined : { family, address, port: ports[family] }
 }
 
 function ipAddressIn(address: Multiaddr): EndpointAddress | undefined {
@@ -277,24 +273,6 @@ function ipAddressIn(address: Multiaddr): EndpointAddress | undefined {
   const zone = componentOf(address, 'ip6zone')
   if (ip6 === undefined) return undefined
   return { family: 'ip6', address: zone === undefined ? ip6 : `${ip6}%${zone}` }
-}
-
-/**
- * The IP address that belongs to the host name in a multiaddr. Undefined if there is no host name or no such address.
- */
-async function resolveName(address: Multiaddr): Promise<EndpointAddress | undefined> {
-  const components = [
-    ['dns4', 4],
-    ['dns6', 6],
-    ['dns', 0],
-  ] as const
-  for (const [component, family] of components) {
-    const name = componentOf(address, component)
-    if (name === undefined) continue
-    const found = await lookup(name, { family }).catch(() => undefined)
-    return found && { family: found.family === 4 ? 'ip4' : 'ip6', address: found.address }
-  }
-  return undefined
 }
 
 function componentOf(address: Multiaddr, name: string): string | undefined {

@@ -27,6 +27,7 @@ import {
   maxConnections,
   maxConnectionsPerSecondPerHost,
 } from './limits.ts'
+import { lookupDialable } from './network/addresses.ts'
 import type { Certificate } from './network/certificate.ts'
 import { answerDialBacks } from './network/dial-back.ts'
 import { answerPunches } from './network/hole-punch.ts'
@@ -171,6 +172,7 @@ async function createNode(
 ) {
   const guard = new ConnectionGuard({ isMember: (peer) => gater.isMember(peer), work, onRefused })
   const listenOpts = { noDelay: true, blockList: work.blockList }
+  const dialOpts = { noDelay: true, lookup: lookupDialable }
   const node: Libp2p<Services> = await createLibp2p<Services>({
     ...quietLogging,
     start: false,
@@ -180,7 +182,10 @@ async function createNode(
       announce: [...announce],
       announceFilter: (given) => (announce.length > 0 ? given : ownAddresses(node, forwarded)),
     },
-    transports: [tcp({ listenOpts }), await webSockets(listen, { certificate, blockList: work.blockList })],
+    transports: [
+      tcp({ listenOpts, dialOpts }),
+      await webSockets(listen, { certificate, blockList: work.blockList }),
+    ],
     // Noise is the only choice, so a connection without encryption is refused.
     connectionEncrypters: [guard.encrypter],
     streamMuxers: [guard.muxer],

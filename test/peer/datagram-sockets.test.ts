@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { multiaddr } from '@multiformats/multiaddr'
 import { endpointAt, endpointsToBind } from '../../src/peer/datagram-sockets.ts'
 
 const binds: readonly [string, readonly string[], readonly (readonly [string, string, number])[]][] = [
@@ -34,20 +33,13 @@ for (const [title, listen, places] of binds)
   })
 
 const both = { ip4: 7, ip6: 8 }
-test('datagrams go to the address of the connection and the UDP port of its address family', async () => {
-  const remote = multiaddr('/ip4/192.0.2.5/tcp/50123')
-  assert.deepEqual(await endpointAt(remote, both, both), { family: 'ip4', address: '192.0.2.5', port: 7 })
-  const six = multiaddr('/ip6/2001:db8::5/tcp/50123/p2p/12D3KooWQ1nVYDnCu4HFhLqTpgLBLTrHkWNPyyyWHYLrRNyQnYKU')
-  assert.deepEqual(await endpointAt(six, both, both), { family: 'ip6', address: '2001:db8::5', port: 8 })
+test('datagrams go to the address of the connection and the UDP port of its address family', () => {
+  for (const ip of ['192.0.2.5', '::ffff:192.0.2.5'])
+    assert.deepEqual(endpointAt(ip, both, both), { family: 'ip4', address: '192.0.2.5', port: 7 })
+  assert.deepEqual(endpointAt('2001:db8::5', both, both), { family: 'ip6', address: '2001:db8::5', port: 8 })
 })
 
-test('the host name of a member is resolved to an IP address', async () => {
-  const endpoint = await endpointAt(multiaddr('/dns4/localhost/tcp/1'), both, both)
-  assert.deepEqual(endpoint, { family: 'ip4', address: '127.0.0.1', port: 7 })
-})
-
-test('there is no endpoint if one of the peers has no UDP port for the address family', async () => {
-  const remote = multiaddr('/ip4/192.0.2.5/tcp/50123')
-  assert.equal(await endpointAt(remote, { ip4: 0, ip6: 8 }, both), undefined)
-  assert.equal(await endpointAt(remote, both, { ip4: 0, ip6: 8 }), undefined)
+test('there is no endpoint if one of the peers has no UDP port for the address family', () => {
+  assert.equal(endpointAt('192.0.2.5', { ip4: 0, ip6: 8 }, both), undefined)
+  assert.equal(endpointAt('192.0.2.5', both, { ip4: 0, ip6: 8 }), undefined)
 })

@@ -1,5 +1,6 @@
-/** Helpers that extract the peer id, relay, host or transport from a multiaddr. */
-import { isIPv6 } from 'node:net'
+/** Takes multiaddrs apart, and decides which of them this peer may dial. */
+import dns, { type LookupAddress } from 'node:dns'
+import { BlockList, isIPv6, type LookupFunction } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import type { PeerId } from '../../mesh/mesh.ts'
@@ -65,4 +66,98 @@ export function circuitAddress(relay: PeerId, peer: PeerId): Multiaddr {
 export function relayOf({ remoteAddr }: { readonly remoteAddr: Multiaddr }): PeerId | undefined {
   const [relay, circuit] = remoteAddr.getComponents()
   return circuit?.name === 'p2p-circuit' ? relay?.value : undefined
+}
+
+/** The loopback addresses. A peer that dials one reaches only its own machine. */
+export const loopback = new BlockList()
+loopback.addSubnet('127.0.0.0', 8)
+loopback.addAddress('::1', 'ipv6')
+
+/**
+ * The IP addresses that this peer ignores in address lists: unspecified, link-local, multicast and reserved ones. For
+ * example, a cloud's metadata service has a link-local address.
+ */
+const neverDialled = new BlockList()
+neverDialled.addSubnet('0.0.0.0', 8)
+neverDialled.addSubnet('169.254.0.0', 16)
+neverDialled.addSubnet('224.0.0.0', 3)
+neverDialled.addAddress('::', 'ipv6')
+neverDialled.addSubnet('fe80::', 10, 'ipv6')
+neverDialled.addSubnet('ff00::', 8, 'ipv6')
+
+/**
+ * Returns the addresses in `texts` that this peer may dial, each ending in `/p2p/<peer>`.
+ *
+ * Only TCP and WebSockets at an IP address or a DNS name are allowed. Otherwise an attacker could make members connect
+ * to local sockets. Loopback addresses are allowed only if the peer that sent `texts` runs on this machine
+ * (`isSameMachine`). `lookupDialable` checks DNS names again when they are resolved.
+ */
+export function dialableAddresses(peer: PeerId, texts: readonly string[], isSameMachine: boolean): string[] {
+  return texts.flatMap((text) => {
+    try {
+      const address = multiaddr(text)
+      const [host] = address.getComponents()
+      const id = address.getComponents().find(({ name }) => name === 'p2p')
+      if (host === undefined || transportFor(address) === undefined) return []
+      if (!mayDial(host.name, host.value ?? '', isSameMachine)) return []
+      if (id === undefined) return [address.encapsulate(`/p2p/${peer}`).toString()]
+      return id.value === peer ? [text] : []
+    } catch {
+      return []
+    }
+  })
+}
+
+/**
+ * Matches the host names that this peer may dial. The last part, such as `org`, must start with a letter, because a
+ * resolver could read a name like `127.1` as an IP address. The length limit ensures that the whole multiaddr fits into
+ * a frame.
+ */
+const hostName = /^(?=.{1,170}$)(?:[\w-]+\.)*[a-z][\w-]*\.?$/i
+
+const localhostName = /(^|\.)localhost\.?$/i
+
+function mayDial(protocol: string, host: string, isSameMachine: boolean): boolean {
+  if (protocol === 'dns' || protocol === 'dns4' || protocol === 'dns6')
+    return hostName.test(host) && (isSameMachine || !localhostName.test(host))
+  return (protocol === 'ip4' || protocol === 'ip6') && mayDialIp(host, isSameMachine)
+}
+
+function mayDialIp(ip: string, allowsLoopback: boolean): boolean {
+  return !isInBlockList(neverDialled, ip) && (allowsLoopback || !isInBlockList(loopback, ip))
+}
+
+/** Debian and Ubuntu resolve a machine's own name to this address. Services on 127.0.0.1 do not answer there. */
+const debianOwnIp = '127.0.1.1'
+
+/**
+ * Resolves a DNS name for `net.connect`, and drops the IP addresses that a member may not name directly. Without this
+ * check, a member could point its own domain at loopback or at a cloud's metadata service. Fails if no address remains.
+ */
+export const lookupDialable: LookupFunction = (name, options, answer) => {
+  const isAllowed = ({ address }: LookupAddress) =>
+    mayDialIp(address, localhostName.test(name) || address === debianOwnIp)
+  dns.lookup(name, { ...options, all: true }, (error, found) => {
+    if (error) return answer(error, [])
+    const first = found.find(isAllowed)
+    if (first === undefined) return answer(refusedName(name, found), [])
+    if (options.all) answer(null, found.filter(isAllowed))
+    else answer(null, first.address, first.family)
+  })
+}
+
+function refusedName(name: string, [first]: readonly LookupAddress[]): Error {
+  return new Error(
+    `${name} resolves to ${first?.address}, a local or reserved address. If it is right, use it instead of the name`,
+  )
+}
+
+export function isInBlockList(list: BlockList, ip: string): boolean {
+  return list.check(ip, isIPv6(ip) ? 'ipv6' : 'ipv4')
+}
+
+/** Whether a connection from or to `address` stays on this machine. */
+export function isOnThisMachine(address: Multiaddr): boolean {
+  const ip = address.getComponents()[0]?.value ?? ''
+  return isInBlockList(loopback, ip) || ownIps()?.has(ip) === true
 }

@@ -6,12 +6,18 @@ import type { Identify } from '@libp2p/identify'
 import type { Connection, IdentifyResult, Libp2p, PeerId as Libp2pPeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
-import { dialableAddresses, isOnThisMachine } from '../admission-frames.ts'
 import { maxAddresses } from '../limits.ts'
 import { openConnection } from '../stream-io.ts'
 import { systemClock } from '../system.ts'
 import { socketOf } from '../traffic.ts'
-import { ownIps, relayOf, type TransportName, transportFor } from './addresses.ts'
+import {
+  dialableAddresses,
+  isOnThisMachine,
+  ownIps,
+  relayOf,
+  type TransportName,
+  transportFor,
+} from './addresses.ts'
 import { isPunched } from './hole-punch.ts'
 import { ping, transportOf } from './internals.ts'
 

@@ -11,9 +11,8 @@ import { AbstractMultiaddrConnection, type SendResult } from '@libp2p/utils'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Uint8ArrayList } from 'uint8arraylist'
 import { WebSocket } from 'ws'
-import { isInBlockList, loopback } from '../admission-frames.ts'
 import { maxWebSocketMessageBytes, webSocketOverheadBytes } from '../limits.ts'
-import { endpointOf, usesTls } from './addresses.ts'
+import { endpointOf, isInBlockList, lookupDialable, loopback, usesTls } from './addresses.ts'
 import { abortOnError } from './control-messages.ts'
 
 /**
@@ -105,7 +104,12 @@ export async function dialWebSocket(
   const url = `${usesTls(remoteAddr) ? 'wss' : 'ws'}://${isIPv6(host) ? `[${host}]` : host}:${port}/`
   const mayUseProxy = usesTls(remoteAddr) && !isInBlockList(loopback, host)
   const agent = mayUseProxy ? new Agent({ proxyEnv: process.env, timeout: proxyTimeoutMs }) : undefined
-  const webSocket = new WebSocket(url, { ...webSocketOptions, agent, rejectUnauthorized: false })
+  const webSocket = new WebSocket(url, {
+    ...webSocketOptions,
+    agent,
+    lookup: lookupDialable,
+    rejectUnauthorized: false,
+  })
   const terminate = () => webSocket.terminate()
   signal.addEventListener('abort', terminate)
   return new Promise<Connection>((resolve, reject) => {

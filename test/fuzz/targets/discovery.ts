@@ -1,8 +1,12 @@
 /** Packets of mDNS, answers of UPnP, and the binary addresses of hole punching and dial-backs. Nothing is sent beyond loopback. */
 import assert from 'node:assert/strict'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
-import { dialableAddresses } from '../../../src/peer/admission-frames.ts'
-import { endpointOf, transportFor, withEndpoint } from '../../../src/peer/network/addresses.ts'
+import {
+  dialableAddresses,
+  endpointOf,
+  transportFor,
+  withEndpoint,
+} from '../../../src/peer/network/addresses.ts'
 import { decodeMapping, decodeRouterDescription, decodeSearchAnswer } from '../../../src/peer/network/upnp.ts'
 import { loopbackMdns } from '../../peer/network/loopback-mdns.ts'
 import { oneOf } from '../target.ts'

@@ -7,13 +7,13 @@ import { parseScriptMessage } from '../../../src/model/trainer/messages.ts'
 import {
   answerSchema,
   BadFrameError,
-  dialableAddresses,
   joinerRequestSchema,
   parseFrame,
 } from '../../../src/peer/admission-frames.ts'
 import { processProtocol } from '../../../src/peer/duplicate-key.ts'
 import { helloSchema } from '../../../src/peer/greeter.ts'
 import { fileProtocol } from '../../../src/peer/member-files.ts'
+import { dialableAddresses } from '../../../src/peer/network/addresses.ts'
 import { parseInvitation } from '../../../src/peer/network/invitation.ts'
 import { measurementSchema } from '../../../src/peer/published-metrics.ts'
 import { RosterHistory } from '../../../src/peer/roster-history.ts'

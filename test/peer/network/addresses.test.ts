@@ -1,11 +1,17 @@
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import dns from 'node:dns'
+import { once } from 'node:events'
+import { type AddressInfo, createServer, isIP } from 'node:net'
+import { type TestContext, test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
+import { promisify } from 'node:util'
 import { multiaddr } from '@multiformats/multiaddr'
 import { readNetwork } from '../../../src/commands/network-options.ts'
-import { dialableAddresses } from '../../../src/peer/admission-frames.ts'
+import type { Host } from '../../../src/peer/host.ts'
 import { maxAddresses, maxInvitedAddresses } from '../../../src/peer/limits.ts'
+import { dialableAddresses, lookupDialable } from '../../../src/peer/network/addresses.ts'
 import { requestDialBacks } from '../../../src/peer/network/dial-back.ts'
+import { dialFirst } from '../../../src/peer/network/dial-first.ts'
 import { componentsOf } from '../../../src/peer/network/internals.ts'
 import { formatInvitation, parseInvitation } from '../../../src/peer/network/invitation.ts'
 import { directConnection } from '../../../src/peer/network/relay.ts'
@@ -94,4 +100,54 @@ test('--dial-only opens no port, and excludes the options that need one', async 
   await assert.rejects(readNetwork({ ...flags, certificate: import.meta.filename }), {
     code: 'COMMAND_BAD_OPTION',
   })
+})
+
+/** Makes every DNS name resolve to `ips`, as the owner of a domain can. */
+function resolveNamesTo(t: TestContext, ...ips: readonly string[]): void {
+  const found = ips.map((address) => ({ address, family: isIP(address) }))
+  t.mock.property(process, 'env', {})
+  t.mock.method(dns, 'lookup', (_: string, __: unknown, answer: (error: null, all: typeof found) => void) =>
+    process.nextTick(answer, null, found),
+  )
+}
+
+const dial = (t: TestContext, { node }: Host, address: string) =>
+  dialFirst(node, [multiaddr(address)], { timeoutMs: 60_000, signal: t.signal })
+
+for (const suffix of ['', '/ws', '/tls/ws']) {
+  for (const ip of ['127.0.0.1', '::ffff:127.0.0.1', '0.0.0.0'])
+    test(`a DNS name that resolves to ${ip} does not reach a service on loopback by /tcp${suffix}`, async (t) => {
+      const [host] = await startMembers(t, dialOnly)
+      let visits = 0
+      const service = createServer((socket) => {
+        visits++
+        socket.destroy()
+      }).listen(0, '127.0.0.1')
+      await once(service, 'listening')
+      t.after(() => service.close())
+      resolveNamesTo(t, ip)
+      const { port } = service.address() as AddressInfo
+      const error = await dial(t, host, `/dns/evil.example/tcp/${port}${suffix}/p2p/${peer}`).catch(String)
+      assert.equal(visits, 0)
+      assert.match(`${error}`, new RegExp(`evil.example resolves to ${ip}`))
+    })
+
+  // Debian resolves the machine's own name to 127.0.1.1.
+  for (const [name, ip] of Object.entries({ localhost: '127.0.0.1', 'ward.example': '127.0.1.1' }))
+    test(`${name} at ${ip} can be dialled by /tcp${suffix}`, async (t) => {
+      const [a, b] = await startMembers(t, dialOnly, { listen: [`/ip4/${ip}/tcp/0${suffix}`] })
+      resolveNamesTo(t, '0.0.0.0', ip)
+      const connection = await dial(t, a, `${b.addresses()[0]}`.replace(`/ip4/${ip}`, `/dns4/${name}`))
+      assert.equal(connection.remotePeer.toString(), b.self)
+    })
+}
+
+test('a DNS name keeps its public and private addresses, and loses the link-local ones', async (t) => {
+  resolveNamesTo(t, '169.254.169.254', '10.0.0.7', 'fe80::1', '2001:db8::1')
+  const lookup = promisify(lookupDialable)
+  assert.deepEqual(await lookup('peer.example', { all: true }), [
+    { address: '10.0.0.7', family: 4 },
+    { address: '2001:db8::1', family: 6 },
+  ])
+  assert.equal(await lookup('peer.example', {}), '10.0.0.7')
 })
