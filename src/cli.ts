@@ -44,6 +44,51 @@ const interrupt = new AbortController()
 /** The exit code to use if the command does not throw. `doctor` and `conformance` set it to report their result. */
 let outcome: ExitCode = exitCodes.ok
 
+/** The options that `up` and `doctor` share. */
+const peerOptions = {
+  announce: new Option(
+    '--announce <multiaddr>',
+    'public address that other peers connect to, if it differs from --listen; repeatable',
+  )
+    .argParser(collect)
+    .default([]),
+  dialOnly: new Option(
+    '--dial-only',
+    'make only outgoing connections; other members relay messages to this peer',
+  ),
+  upnp: new Option('--upnp', 'ask the router, by UPnP, to forward the port of --listen'),
+  certificate: new Option(
+    '--certificate <file>',
+    'PEM file with a certificate and its key, for a --listen address with /tls/ws (default: self-signed)',
+  ),
+  dataset: new Option(
+    '--dataset <path>',
+    "file or directory with this peer's training data; medoid data --help lists the formats",
+  ),
+}
+
+/** The options that `simulate` and `compare` share. */
+const scenarioOptions = {
+  seed: new Option('--seed <n>', "run with this random seed instead of the scenario's seeds").argParser(
+    wholeNumber,
+  ),
+  arm: new Option(
+    '--arm <k>',
+    "run only arm k, counted from 1; an arm is one combination of the scenario's settings",
+  ).argParser(wholeNumber),
+  out: new Option(
+    '--out <dir>',
+    'directory for results, tables and pictures; runs with a result there are not repeated',
+  ),
+  jobs: new Option('--jobs <n>', 'parallel processes (default: one for each processor)').argParser(
+    wholeNumber,
+  ),
+  shard: new Option(
+    '--shard <k/n>',
+    'split the runs into n parts and run only part k, such as 3/20; results go to runs.jsonl in --out',
+  ),
+}
+
 const program = new Command('medoid')
   .description(
     'Peers train one model together, each on its own data, and a bounded number of malicious peers cannot spoil the result.',
@@ -120,22 +165,11 @@ program
     collect,
     [],
   )
-  .option(
-    '--announce <multiaddr>',
-    'public address that other peers connect to, if it differs from --listen; repeatable',
-    collect,
-    [],
-  )
-  .option('--dial-only', 'make only outgoing connections; other members relay messages to this peer')
-  .option('--upnp', 'ask the router, by UPnP, to forward the port of --listen')
-  .option(
-    '--certificate <file>',
-    'PEM file with a certificate and its key, for a --listen address with /tls/ws (default: self-signed)',
-  )
-  .option(
-    '--dataset <path>',
-    "file or directory with this peer's training data; medoid data --help lists the formats",
-  )
+  .addOption(peerOptions.announce)
+  .addOption(peerOptions.dialOnly)
+  .addOption(peerOptions.upnp)
+  .addOption(peerOptions.certificate)
+  .addOption(peerOptions.dataset)
   .addOption(backendOption())
   .option('--outside-proof', 'accept a swarm even if no proof covers its settings', false)
   .option('--json', 'print one line of JSON', false)
@@ -195,22 +229,11 @@ program
     collect,
     [],
   )
-  .option(
-    '--announce <multiaddr>',
-    'public address that other peers connect to, if it differs from --listen; repeatable',
-    collect,
-    [],
-  )
-  .option('--dial-only', 'make only outgoing connections; other members relay messages to this peer')
-  .option('--upnp', 'ask the router, by UPnP, to forward the port of --listen')
-  .option(
-    '--certificate <file>',
-    'PEM file with a certificate and its key, for a --listen address with /tls/ws (default: self-signed)',
-  )
-  .option(
-    '--dataset <path>',
-    "file or directory with this peer's training data; medoid data --help lists the formats",
-  )
+  .addOption(peerOptions.announce)
+  .addOption(peerOptions.dialOnly)
+  .addOption(peerOptions.upnp)
+  .addOption(peerOptions.certificate)
+  .addOption(peerOptions.dataset)
   .option('--common-test <path>', 'test data that all members have; the model is measured on them too')
   .option('--trainer <command>', "train with your own script, such as 'python train.py'")
   .option(
@@ -464,12 +487,7 @@ program
   .option('--start <file>', 'JSON or .npy file with the vector from which an iterative rule starts')
   .option('--seed <seed>', 'random seed, for rules that use random numbers', wholeNumber)
   .option('--threads <n>', 'number of threads; it does not change the result', wholeNumber, 1)
-  .addOption(
-    new Option(
-      '--kernels <name>',
-      'code that computes the rules: WebAssembly SIMD, or plain JavaScript as the reference (default: the fastest that works here)',
-    ).choices(kernelChoices),
-  )
+  .addOption(kernelsOption())
   .option('--explain', "also print each vector's share in the result, its score and its distances", false)
   .option('--out <file>', 'write the result to this .npy file instead of printing it')
   .option('--json', 'print one line of JSON, with the explanation if --explain is set', false)
@@ -523,22 +541,12 @@ program
     'simulate the swarms and attacks of a scenario file, and show the results as tables and pictures',
   )
   .argument('<file>', 'scenario file (.ts, .js or .yaml); see docs/SCENARIOS.md')
-  .option('--seed <n>', "run with this random seed instead of the scenario's seeds", wholeNumber)
-  .option(
-    '--arm <k>',
-    "run only arm k, counted from 1; an arm is one combination of the scenario's settings",
-    wholeNumber,
-  )
-  .option(
-    '--out <dir>',
-    'directory for results, tables and pictures; runs with a result there are not repeated',
-  )
+  .addOption(scenarioOptions.seed)
+  .addOption(scenarioOptions.arm)
+  .addOption(scenarioOptions.out)
   .option('--json <file>', 'write the final table to this JSON file')
-  .option('--jobs <n>', 'parallel processes (default: one for each processor)', wholeNumber)
-  .option(
-    '--shard <k/n>',
-    'split the runs into n parts and run only part k, such as 3/20; results go to runs.jsonl in --out',
-  )
+  .addOption(scenarioOptions.jobs)
+  .addOption(scenarioOptions.shard)
   .option('--no-page', 'do not serve the web page that shows the runs')
   .option('--trace <file>', 'write a line for each delivered message to this file; only for a single run')
   .addHelpText(
@@ -558,22 +566,12 @@ program
   .command('compare')
   .description('simulate a scenario file, and compare its protocols by accuracy under attack and by cost')
   .argument('<file>', 'scenario file (.ts, .js or .yaml); see docs/SCENARIOS.md')
-  .option('--seed <n>', "run with this random seed instead of the scenario's seeds", wholeNumber)
-  .option(
-    '--arm <k>',
-    "run only arm k, counted from 1; an arm is one combination of the scenario's settings",
-    wholeNumber,
-  )
-  .option(
-    '--out <dir>',
-    'directory for results, tables and pictures; runs with a result there are not repeated',
-  )
+  .addOption(scenarioOptions.seed)
+  .addOption(scenarioOptions.arm)
+  .addOption(scenarioOptions.out)
   .option('--json <file>', 'write the comparison to this JSON file')
-  .option('--jobs <n>', 'parallel processes (default: one for each processor)', wholeNumber)
-  .option(
-    '--shard <k/n>',
-    'split the runs into n parts and run only part k, such as 3/20; results go to runs.jsonl in --out',
-  )
+  .addOption(scenarioOptions.jobs)
+  .addOption(scenarioOptions.shard)
   .option('--no-page', 'do not serve the web page that shows the runs')
   .addHelpText('after', examples('medoid compare examples/compare-all.ts --out results'))
   .action(async (file: string, flags: Omit<CompareFlags, 'file'>) => {
