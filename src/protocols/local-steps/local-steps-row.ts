@@ -67,7 +67,7 @@ export const localStepsRow = protocolRow(
   { trainerDefaults: { local: 1 } },
 )
 
-const measured = 'that the rounds withstand attackers was measured, not proven'
+const measured = 'that the rounds withstand attackers is not proven, and was measured with the rule arc>caf'
 
 /**
  * Returns what is proven for robust local steps. The protocol has two stages:

@@ -231,7 +231,7 @@ test('the guard separates what is proven from what was measured', () => {
   assert.equal(proven.standing, 'proven')
   assert.match(
     proven.sentence,
-    /after the last round, .* at most 1\/2 in 4 exchanges: each exchange leaves at most 0.667 .*; that the rounds .* measured, not proven/,
+    /after the last round, .* at most 1\/2 in 4 exchanges: each exchange leaves at most 0.667 .*; that the rounds .* not proven, .* measured with the rule arc>caf/,
   )
   assert.deepEqual(
     proven.phases.map(({ phase, standing }) => [phase, standing]),
