@@ -1,9 +1,12 @@
 /** Datagrams between honest members, over real sockets. */
 import assert from 'node:assert/strict'
 import { createSocket } from 'node:dgram'
+import dns from 'node:dns'
 import { once } from 'node:events'
+import { syncBuiltinESMExports } from 'node:module'
 import { networkInterfaces } from 'node:os'
 import { test } from 'node:test'
+import { multiaddr } from '@multiformats/multiaddr'
 import { decodeDatagramHeader } from '../../src/gossip/datagram.ts'
 import type { InboxLimits } from '../../src/mesh/inbox.ts'
 import { createHost } from '../../src/peer/host.ts'
@@ -32,6 +35,8 @@ import {
   reaches,
   roomyLimits,
   rosterOf,
+  startNode,
+  stop,
 } from './loopback.ts'
 
 test('each lossy message travels as one datagram, and traffic counts its bytes', async (t) => {
@@ -225,6 +230,24 @@ for (const listen of families)
       ],
     )
   })
+
+test('datagrams go to the address of the TCP connection, and a DNS name is resolved only once', async (t) => {
+  const keys = await newKeys(2)
+  const start = (key: Key) => startNode(key, rosterOf(keys), { describe, datagrams: true })
+  const [alice, bob] = [await start(keys[0] as Key), await start(keys[1] as Key)]
+  t.after(() => stop([alice, bob]))
+  const lookups = [t.mock.method(dns, 'lookup'), t.mock.method(dns.promises, 'lookup')]
+  syncBuiltinESMExports()
+  await alice.host.node.dial(
+    multiaddr(`${bob.host.addresses()[0]}`.replace('/ip4/127.0.0.1', '/dns4/localhost')),
+  )
+  await reaches(alice, 1)
+  await alice.mesh.publish(chunk(1), payloadOf(1), { to: [bob.mesh.self], lossy: true })
+  await received(bob.mesh, 'chunk', 1)
+  assert.equal(bob.mesh.datagrams()?.taken, 1)
+  const names = lookups.flatMap(({ mock }) => mock.calls.map(({ arguments: [name] }) => name))
+  assert.equal(names.filter((name) => name === 'localhost').length, 1)
+})
 
 if (hasIp6)
   test('members without a common address family for UDP use streams', async (t) => {

@@ -82,6 +82,8 @@ neverDialled.addSubnet('0.0.0.0', 8)
 neverDialled.addSubnet('169.254.0.0', 16)
 neverDialled.addSubnet('224.0.0.0', 3)
 neverDialled.addAddress('::', 'ipv6')
+neverDialled.addAddress('fd00:ec2::254', 'ipv6') // the metadata service of AWS
+neverDialled.addSubnet('64:ff9b::169.254.0.0', 112, 'ipv6') // link-local IPv4 addresses behind NAT64
 neverDialled.addSubnet('fe80::', 10, 'ipv6')
 neverDialled.addSubnet('ff00::', 8, 'ipv6')
 
@@ -127,16 +129,12 @@ function mayDialIp(ip: string, allowsLoopback: boolean): boolean {
   return !isInBlockList(neverDialled, ip) && (allowsLoopback || !isInBlockList(loopback, ip))
 }
 
-/** Debian and Ubuntu resolve a machine's own name to this address. Services on 127.0.0.1 do not answer there. */
-const debianOwnIp = '127.0.1.1'
-
 /**
  * Resolves a DNS name for `net.connect`, and drops the IP addresses that a member may not name directly. Without this
  * check, a member could point its own domain at loopback or at a cloud's metadata service. Fails if no address remains.
  */
 export const lookupDialable: LookupFunction = (name, options, answer) => {
-  const isAllowed = ({ address }: LookupAddress) =>
-    mayDialIp(address, localhostName.test(name) || address === debianOwnIp)
+  const isAllowed = ({ address }: LookupAddress) => mayDialIp(address, localhostName.test(name))
   dns.lookup(name, { ...options, all: true }, (error, found) => {
     if (error) return answer(error, [])
     const first = found.find(isAllowed)
@@ -158,6 +156,8 @@ export function isInBlockList(list: BlockList, ip: string): boolean {
 
 /** Whether a connection from or to `address` stays on this machine. */
 export function isOnThisMachine(address: Multiaddr): boolean {
+  // A WebSocket without TLS runs behind a reverse proxy, so even remote peers seem to connect from this machine.
+  if (transportFor(address) === 'websocket' && !usesTls(address)) return false
   const ip = address.getComponents()[0]?.value ?? ''
   return isInBlockList(loopback, ip) || ownIps()?.has(ip) === true
 }

@@ -115,14 +115,14 @@ const dial = (t: TestContext, { node }: Host, address: string) =>
   dialFirst(node, [multiaddr(address)], { timeoutMs: 60_000, signal: t.signal })
 
 for (const suffix of ['', '/ws', '/tls/ws']) {
-  for (const ip of ['127.0.0.1', '::ffff:127.0.0.1', '0.0.0.0'])
+  for (const ip of ['127.0.0.1', '127.0.1.1', '::ffff:127.0.0.1', '0.0.0.0'])
     test(`a DNS name that resolves to ${ip} does not reach a service on loopback by /tcp${suffix}`, async (t) => {
       const [host] = await startMembers(t, dialOnly)
       let visits = 0
       const service = createServer((socket) => {
         visits++
         socket.destroy()
-      }).listen(0, '127.0.0.1')
+      }).listen(0, ip === '127.0.1.1' ? ip : '127.0.0.1')
       await once(service, 'listening')
       t.after(() => service.close())
       resolveNamesTo(t, ip)
@@ -132,18 +132,36 @@ for (const suffix of ['', '/ws', '/tls/ws']) {
       assert.match(`${error}`, new RegExp(`evil.example resolves to ${ip}`))
     })
 
-  // Debian resolves the machine's own name to 127.0.1.1.
-  for (const [name, ip] of Object.entries({ localhost: '127.0.0.1', 'ward.example': '127.0.1.1' }))
-    test(`${name} at ${ip} can be dialled by /tcp${suffix}`, async (t) => {
-      const [a, b] = await startMembers(t, dialOnly, { listen: [`/ip4/${ip}/tcp/0${suffix}`] })
-      resolveNamesTo(t, '0.0.0.0', ip)
-      const connection = await dial(t, a, `${b.addresses()[0]}`.replace(`/ip4/${ip}`, `/dns4/${name}`))
-      assert.equal(connection.remotePeer.toString(), b.self)
-    })
+  test(`localhost can be dialled by /tcp${suffix}`, async (t) => {
+    const [a, b] = await startMembers(t, dialOnly, { listen: [`/ip4/127.0.0.1/tcp/0${suffix}`] })
+    resolveNamesTo(t, '0.0.0.0', '127.0.0.1')
+    const connection = await dial(t, a, `${b.addresses()[0]}`.replace('/ip4/127.0.0.1', '/dns4/localhost'))
+    assert.equal(connection.remotePeer.toString(), b.self)
+  })
 }
 
-test('a DNS name keeps its public and private addresses, and loses the link-local ones', async (t) => {
-  resolveNamesTo(t, '169.254.169.254', '10.0.0.7', 'fe80::1', '2001:db8::1')
+test('a member that connects through a reverse proxy on this machine may not name loopback', async (t) => {
+  const announce = ['/ip4/127.0.0.1/tcp/1/ws', '/ip4/192.0.2.1/tcp/1']
+  const [member, proxied] = await startMembers(
+    t,
+    { ...tcp, announce },
+    { listen: ['/ip4/127.0.0.1/tcp/0/ws'] },
+  )
+  await connect(member, proxied)
+  await until(t, () => proxied.links.addressesOf(member.self).length > 0)
+  assert.deepEqual(proxied.links.addressesOf(member.self), [`${announce[1]}/p2p/${member.self}`])
+})
+
+test('a DNS name keeps its public and private addresses, and loses those of metadata services', async (t) => {
+  resolveNamesTo(
+    t,
+    '169.254.169.254',
+    '10.0.0.7',
+    'fe80::1',
+    'fd00:ec2::254',
+    '64:ff9b::a9fe:a9fe',
+    '2001:db8::1',
+  )
   const lookup = promisify(lookupDialable)
   assert.deepEqual(await lookup('peer.example', { all: true }), [
     { address: '10.0.0.7', family: 4 },
