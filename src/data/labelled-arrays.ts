@@ -63,11 +63,29 @@ export async function findInputArrays(
 ): Promise<ArrayFile[][]> {
   const { train, test } = await requireFiles(path, arrayPattern, 'put .npy, .npz or IDX files there')
   const arrays: ArrayFile[] = []
-  for (const file of [...train, ...test]) arrays.push(...(await openArrays(file, options)))
+  let parts: ArrayFile[][] = []
+  try {
+    for (const file of [...train, ...test]) arrays.push(...(await openArrays(file, options)))
+    parts = groupInputs(arrays, target, test, path)
+    return parts
+  } finally {
+    const returned = new Set(parts.flat())
+    for (const array of arrays) if (!returned.has(array)) await array.close()
+  }
+}
+
+function groupInputs(
+  arrays: readonly ArrayFile[],
+  target: string,
+  testFiles: readonly string[],
+  path: string,
+): ArrayFile[][] {
   const others = arrays.filter(({ name }) => name !== target)
   const rows = others.filter(({ shape }) => shape.length > 1)
   const inputs = rows.length > 0 ? rows : others
-  const parts = [...Map.groupBy(inputs, ({ name, file }) => isTestName(name) || test.includes(file)).values()]
+  const parts = [
+    ...Map.groupBy(inputs, ({ name, file }) => isTestName(name) || testFiles.includes(file)).values(),
+  ]
   for (const part of parts)
     if (part.some(({ shape }) => shape[0] !== part[0]?.shape[0])) {
       const shapes = part.map(({ name, shape }) => `${name} (${shape.join(', ')})`).join('; ')

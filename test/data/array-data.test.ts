@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict'
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { existsSync, readdirSync, readlinkSync, realpathSync } from 'node:fs'
+import { copyFile, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { openArrayData } from '../../src/data/array-data.ts'
 import { type DataSettings, dataSettings } from '../../src/data/data-settings.ts'
+import { findInputArrays } from '../../src/data/labelled-arrays.ts'
 import { encodeNpy } from '../../src/data/npy.ts'
 import { combineSummaries } from '../../src/data/shared-facts.ts'
 
@@ -24,6 +26,24 @@ test('arrays of an .npz go to the model as they are, their texts as classes', as
   assert.deepEqual(train.target?.classes, ['cat', 'dog'])
   assert.deepEqual(samples.inputs[0]?.data, Float32Array.of(3, 4, 5, 0, 1, 2))
   assert.deepEqual(samples.target?.data, Int32Array.of(1, 0))
+})
+
+test('an .npz for predictions is closed with its inputs, and also when it is refused', async (t) => {
+  const directory = await mkdtemp(join(tmpdir(), 'medoid-arrays-'))
+  t.after(() => rm(directory, { recursive: true }))
+  const openFiles = () =>
+    readdirSync('/proc/self/fd')
+      .map((name) => `/proc/self/fd/${name}`)
+      .filter((link) => existsSync(link) && readlinkSync(link).startsWith(realpathSync(directory)))
+  await copyFile(new URL('files/pairs.npz', import.meta.url), join(directory, 'a.npz'))
+  const inputs = (await findInputArrays(directory, 'label', {})).flat()
+  assert.equal(openFiles().length, 1)
+  for (const array of inputs) await array.close()
+  assert.deepEqual(openFiles(), [])
+
+  await writeFile(join(directory, 'b.npy'), 'not an array')
+  await assert.rejects(findInputArrays(directory, 'label', {}), { code: 'DATA_NO_ARRAY' })
+  assert.deepEqual(openFiles(), [])
 })
 
 test('a quantity is predicted as it is', async () => {
