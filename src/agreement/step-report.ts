@@ -35,8 +35,8 @@ export interface AgreementReport {
   readonly before: Float32Array
   readonly after: Float32Array
   /**
-   * The raw output of the rule. Most protocols omit this field, because the output equals `after`. Under local steps
-   * the output is a difference, which the peer subtracts from its model.
+   * The output of the rule, if it differs from this peer's new vector. For example, under local steps the output is a
+   * difference that the peer subtracts from its model.
    */
   readonly aggregate?: Float32Array
   /**

@@ -32,5 +32,5 @@ export const stateRoot = '.medoid'
 
 export const founderDirectory = join(stateRoot, 'founder')
 
-/** The directories of joiners have this name and a number: `peer-1`, `peer-2`. */
+/** The prefix of a joiner's state directory. A number is appended, as in `peer-1` and `peer-2`. */
 export const joinerDirectory = join(stateRoot, 'peer')

@@ -14,7 +14,7 @@ import type { StepModel } from './model-source.ts'
 import { dataFactsPath, firstModelPath } from './state-directory.ts'
 import type { SwarmSettings } from './swarm-schema.ts'
 
-/** A model that is handed to another member starts with its step number: a little-endian u32 of this many bytes. */
+/** The size of the step number (a little-endian u32) that is sent before a model. */
 const stepBytes = 4
 
 /** The number of bytes needed to send a model: its step number, and `dimension` float32 parameters. */

@@ -16,7 +16,7 @@ export interface OwnRuleCopy {
   readonly id: string
 }
 
-/** Returns the value of `agreement.rule` that asks for this rule. */
+/** Returns the value of `agreement.rule` that selects a user's own rule. */
 export function ownRuleSetting({ id }: OwnRuleCopy): string {
   return `own:${id}`
 }

@@ -49,10 +49,10 @@ export class RequestedModels implements ModelSource {
    */
   readonly #minFinal: number
   /**
-   * The number of finished members at the last unsuccessful check for the final model. When the number grows, this
-   * member tries again at once.
+   * This member asks the others for the final model. If too few of them have finished training, it pauses and asks
+   * again. This field holds the number of finished members at the last pause.
    */
-  #finishedBefore = 0
+  #finishedAtLastPause = 0
   #isPausing = false
   /** The arguments of the running call of `watch`. `#pause` needs them to wake the caller when a pause ends. */
   #watcher: { readonly onNews: () => void; readonly signal: AbortSignal } | undefined
@@ -75,8 +75,8 @@ export class RequestedModels implements ModelSource {
     const vouched = completed.sort((a, b) => b - a)[f] ?? 0
     const finished = this.#countFinished()
     const isEnough = finished >= this.#minFinal
-    if (isEnough && finished <= 2 * f && this.#finishedBefore === 0) void this.#pause(finished)
-    const mayAsk = isEnough && (finished > this.#finishedBefore || !this.#isPausing)
+    if (isEnough && finished <= 2 * f && this.#finishedAtLastPause === 0) void this.#pause(finished)
+    const mayAsk = isEnough && (finished > this.#finishedAtLastPause || !this.#isPausing)
     return mayAsk ? vouched : Math.min(vouched, steps - 1)
   }
 
@@ -86,7 +86,7 @@ export class RequestedModels implements ModelSource {
    */
   async #pause(finished: number): Promise<void> {
     const { mesh, deadlineMs } = this.#options
-    this.#finishedBefore = Math.max(this.#finishedBefore, finished)
+    this.#finishedAtLastPause = Math.max(this.#finishedAtLastPause, finished)
     if (this.#isPausing || this.#watcher === undefined) return
     const { onNews, signal } = this.#watcher
     this.#isPausing = true
@@ -142,7 +142,7 @@ export class RequestedModels implements ModelSource {
   }
 
   /**
-   * Asks the members that hold a model for their latest one. Returns the 2f + 1 newest models, or fewer if too few
+   * Requests the latest model from each member in `holders`. Returns the 2f + 1 newest models, or fewer if too few
    * members answer in time.
    *
    * @param own this member's model. It counts as one of the answers if this member is among `holders`

@@ -53,7 +53,7 @@ export class StatusTracker {
   #influencesOf: InfluenceObserver['of'] = () => undefined
   #roster: () => DaemonStatus['roster'] = () => undefined
   #last: StepReport | undefined
-  /** The step of the last model that this peer took over instead of training it. It counts as a completed step. */
+  /** The step of the last model that this peer loaded, from disk or from other members. */
   #adoptedStep: Step = 0
   #evaluation: DaemonStatus['evaluation']
   #unprovenRounds = 0

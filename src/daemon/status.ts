@@ -11,7 +11,7 @@ const agreement = z.object({
    * farthest vectors.
    */
   before: z.number(),
-  /** The spread of the vectors in the step's last exchange. Absent if the agreement had only one exchange. */
+  /** How far apart the vectors were in the step's last exchange. Absent if the step had only one exchange. */
   after: z.number().optional(),
   rounds: z.number(),
   /**

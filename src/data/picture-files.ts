@@ -86,8 +86,8 @@ function byFolder(root: string, { train, test }: FoundFiles): FoundPictures {
 }
 
 /**
- * Returns a map from each name that a table may use for a picture to the picture's path. For example, `cat/1.png` is
- * found under `cat/1.png`, `cat/1`, `1.png` and `1`. Names that match several pictures are left out.
+ * Indexes the paths of pictures by name. For example, `cat/1.png` is found under `cat/1.png`, `cat/1`, `1.png` and `1`.
+ * Names that match several pictures are left out.
  */
 function indexByName(root: string, files: readonly string[]): ReadonlyMap<string, string> {
   const pathsByName = new Map<string, string>()

@@ -81,7 +81,7 @@ interface Fill {
   /** How many numbers to overwrite in each sample. */
   readonly count: number
   readonly value: number
-  /** How many numbers each sample has. May be omitted if whole samples are overwritten. @default `count` */
+  /** How many numbers each sample has. @default `count` */
   readonly rowLength?: number
 }
 

@@ -2,8 +2,8 @@
  * Checks every announcement and datagram that arrives. The result says whether to accept the message, and which member
  * to blame for a wrong message.
  *
- * Cheap checks come first, and the inbox comes last. Each sender has limited space in the inbox. The signature is
- * verified before a message takes up any space, so a forger cannot use up the space of another member.
+ * Cheap checks come first. An accepted message is stored in the inbox, where each sender has limited space. The
+ * signature is verified before that, so a forger cannot use up the space of another member.
  *
  * The blame goes to one of two peers:
  * - The sender is blamed for a fault in the part of the announcement that it has signed.

@@ -92,10 +92,7 @@ class Search {
   readonly #name: string
   readonly #harmOf: MeasureHarm
   #worst: Tried = { given: new Map(), harm: Number.NEGATIVE_INFINITY }
-  /**
-   * The last parameter whose tuning made the attack more harmful. `value` is the most harmful value found. `#breaking`
-   * then tests how far the value can be lowered.
-   */
+  /** The last parameter whose tuning made the attack more harmful. `value` is the most harmful value found. */
   #decisive: { readonly parameter: string; readonly range: SignedRange; readonly value: number } | undefined
 
   constructor(name: string, harmOf: MeasureHarm) {

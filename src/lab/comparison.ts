@@ -180,7 +180,7 @@ function mean(range: MeanMinMax | null): number | null {
 export interface SystemRow {
   /** The name of this row in the comparison table. No other row has the same name. */
   readonly system: string
-  /** The row's first arm. All arms of the row have its settings, except for the attack. */
+  /** The row's first arm. The arms of a row differ only in their attack. */
   readonly first: ResolvedArm
   /** The arms whose results fill this table row: at most one for each attack. */
   readonly arms: readonly (Arm & ResolvedArm)[]

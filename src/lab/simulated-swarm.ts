@@ -86,9 +86,7 @@ export interface SimulatedSwarmOptions extends WorldOptions, Partial<ProfileOpti
  * members that train. Members that crash are never measured.
  */
 export interface RunCounts {
-  /**
-   * The number of steps that the slowest member completed. Only members whose models are measured count.
-   */
+  /** The number of steps that the slowest of the measured members completed. */
   readonly steps: number
   readonly unprovenRounds: number
   readonly fallbackRounds: number

@@ -33,8 +33,9 @@ export interface ArmSummary {
   readonly fallbackRounds: number
   readonly refusedSteps: number
   /**
-   * How much aggregation reduced the spread among honest members, for gradients and for models. Counts are summed over
-   * all seeds, and the other figures are averaged. The value is null if any run lacks this measurement.
+   * Statistics on how much aggregation reduced the spread among honest members, for gradients and for models. The
+   * numbers of agreements are summed over all seeds. Distances and factors are averaged. The value is null if any run
+   * lacks this measurement.
    */
   readonly contraction: Readonly<Record<(typeof phases)[number], MeasuredContraction | null>>
   /**

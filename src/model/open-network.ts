@@ -22,7 +22,8 @@ export interface OpenedNetwork {
 
 /**
  * Opens a model file on the fastest engine. Compares the engines on one gradient, in a separate process. A model that
- * crashes the separate process is refused, and never runs in the daemon.
+ * crashes that process on the engine `cpu` is refused, and never runs in the daemon. Any other engine that crashes is
+ * not used.
  *
  * @param samples a batch of the size that training uses
  * @throws MODEL_TRIAL_DIED, MODEL_ENGINE_FAILED, and the errors of `GraphNetwork`

@@ -113,7 +113,7 @@ export class Broadcaster {
    * - our own messages to that member;
    * - the messages that other members sent to everyone.
    *
-   * Only tiny payloads are included, because the member may already have most of the messages. It pulls any larger
+   * To save bandwidth, an announcement carries its payload only if the payload is tiny. The member pulls any larger
    * payload that it lacks.
    */
   async #missedBy(peer: PeerId): Promise<readonly Uint8Array[]> {

@@ -84,8 +84,8 @@ export class Greeter {
   completed: Step | undefined
   readonly #options: GreeterOptions
   /**
-   * The latest announcement from each member, without its payload. Hellos return it to its author, as a reminder in
-   * case the author has restarted.
+   * The latest announcement from each member, without its payload. This peer includes the announcement in its hello to
+   * that member. So a member that has restarted learns which step it had reached.
    */
   readonly #latest = new Map<PeerId, { readonly step: Step; readonly signed: Uint8Array }>()
   /** The members to which a hello is being sent. The value is true if a newer hello must follow. */

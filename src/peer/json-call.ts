@@ -1,4 +1,4 @@
-/** A request and its answer between two members: one frame of JSON each, on a stream of their own. */
+/** Sends a JSON request to another member and receives a JSON answer. Each call opens a new stream. */
 import type { Connection, Stream, StreamHandler } from '@libp2p/interface'
 import type { z } from 'zod'
 import { type ProtocolName, protocolId } from '../gossip/wire.ts'

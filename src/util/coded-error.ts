@@ -15,7 +15,7 @@ export type Sentences<P extends Problem> = {
   readonly [C in P['code']]: (problem: Extract<P, { code: C }>) => string
 }
 
-/** An error with a code. `problem` holds the code and the values in the message. */
+/** An error with a code. `problem` holds the code and the details, such as a file name. */
 export class CodedError<P extends Problem = Problem> extends Error {
   override readonly name = 'CodedError'
   readonly problem: P

@@ -1,4 +1,4 @@
-/** The page of a swarm: what it does, how good the model is, and how much influence the rule gives each member. */
+/** Shows a swarm's activity, the quality of its model, and the influence of each member on the rule's result. */
 import type { ComponentChildren } from 'preact'
 import { formatBytes } from '../../util/format-bytes.ts'
 import { countTimes } from '../member-view.ts'

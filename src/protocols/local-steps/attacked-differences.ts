@@ -132,7 +132,7 @@ export class AttackedDifferences implements AttackedVectors {
   }
 
   /**
-   * Converts an update from `peer` to a plain vector for the attack: the attacker's model minus the sender's new
+   * Decodes an update from `peer`, which gives that member's new position. Returns the attacker's model minus this
    * position.
    */
   #vectorOf(peer: PeerId, tag: Tag, payload: Uint8Array): Uint8Array | undefined {

@@ -21,11 +21,9 @@ export function quantisedBytes(length: number, bits: Bits): number {
 }
 
 /**
- * Says which bytes to copy between a quantised vector and a slice of it that is quantised on its own.
- *
- * A quantised vector holds all scale factors first, and then all values. So the bytes of a slice lie in two places, and
- * the function returns one entry for each. An entry says that `size` bytes at `vectorOffset` in the vector correspond
- * to the bytes at `sliceOffset` in the slice.
+ * Returns the two byte ranges that hold a slice of a quantised vector: one for the scale factors, and one for the
+ * values. `vectorOffset` is a range's position in the whole vector. `sliceOffset` is its position in a buffer that
+ * holds only the slice.
  *
  * @param from the slice's first coordinate; a multiple of 256
  * @param length the slice's number of coordinates

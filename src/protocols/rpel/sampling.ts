@@ -35,8 +35,8 @@ export interface SamplingPlan {
 /**
  * Returns how many attackers a peer must be prepared to find among the peers that it draws in one step.
  *
- * In each step, every peer draws `pulls` other peers at random. The result k (b_hat in the paper) makes it unlikely
- * that any honest peer draws more than k attackers at once. Over `horizon` steps, the probability is at most `delta`.
+ * In each step, every peer draws `pulls` other peers at random. The result is a bound k (b_hat in the paper). With
+ * probability at least 1 - `delta`, no honest peer draws more than k attackers in any of `horizon` steps.
  *
  * k is the smallest number with (n - attackers) * horizon * P(a draw has more than k attackers) <= delta. This is the
  * exact union bound, and takes O(pulls) time. The paper's closed form is much looser, and its experiments choose b_hat
