@@ -6,10 +6,7 @@ export interface StepReport {
   readonly gradient: AgreementReport | undefined
   readonly model: AgreementReport | undefined
   readonly times: StepTimes
-  /**
-   * The members whose vectors arrived. Most protocols omit this field, because their reports in `gradient` and `model`
-   * already list the members.
-   */
+  /** The members whose vectors arrived. Most protocols use `gradient.received` or `model.received` instead. */
   readonly received?: readonly PeerId[]
   readonly missing?: readonly PeerId[]
   /** Why the model was left unchanged; absent if the step was taken. */

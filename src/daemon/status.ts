@@ -7,8 +7,8 @@ import { z } from 'zod'
 /** This peer's statistics on an agreement: one or more rounds in which members exchange and aggregate vectors. */
 const agreement = z.object({
   /**
-   * How far apart the vectors of the first round were: their largest L2 distance from the aggregate, ignoring the f
-   * farthest vectors.
+   * How far apart the vectors were in the step's first exchange: their largest L2 distance from the aggregate, ignoring
+   * the f farthest vectors.
    */
   before: z.number(),
   /** How far apart the vectors were in the step's last exchange. Absent if the step had only one exchange. */

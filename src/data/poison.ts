@@ -87,7 +87,9 @@ interface Fill {
 
 /**
  * Marks every second sample of the data set: in each sample with an even index, `count` consecutive numbers become
- * `value`. `indices` has the index of each row of the batch.
+ * `value`.
+ *
+ * `indices` holds, for each sample of the batch, its index in the data set
  */
 function fillRows(tensor: BatchTensor, { indices, start = 0, count, value, rowLength = count }: Fill): void {
   for (let row = 0; row < indices.length; row++) {

@@ -43,7 +43,7 @@ export class Attendance {
    * Records that an exchange did not wait for `peer`, because its count of missed deadlines was too high. Each call
    * lowers the count by 1/8. So exchanges eventually wait for the peer again, even if it stays silent.
    *
-   * Use this method only with adaptive deadlines. With a fixed deadline, each such wait could last the full deadline.
+   * Use this method only with adaptive deadlines. Otherwise a silent peer would cost the full deadline again and again.
    */
   recordSkipped(peer: PeerId): void {
     this.recordReceived(peer)

@@ -32,8 +32,8 @@ export const helloSchema = z.strictObject({
    */
   completed: z.int().min(0).max(1_000_000_000).optional(),
   /**
-   * The receiver's own newest announcement, in base64. After a restart, this tells the receiver the last step in which
-   * it published.
+   * The sender hands back the newest announcement that it got from the receiver, in base64. A receiver that has
+   * restarted learns from it the last step in which it published.
    */
   shown: z.string().max(maxHelloBytes).optional(),
   /** Whether the receiver must send its stored announcements again. */

@@ -150,10 +150,10 @@ export class GradientFilters {
 
   /**
    * Keeps training going when the Lipschitz filter has rejected too many gradients. Once n - f workers have sent a
-   * gradient, the method takes back as many rejections as the next update needs. It starts with the least suspicious
-   * gradients.
+   * gradient, the method accepts rejected gradients after all, until the next update has enough. It starts with the
+   * least suspicious ones.
    *
-   * Returns these gradients, each shortened to at most the median norm.
+   * Returns the newly accepted gradients, each shortened to at most the median norm.
    */
   #fallBack(): AcceptedGradient[] {
     const { n, f } = this.#sizes
