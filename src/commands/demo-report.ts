@@ -86,7 +86,7 @@ export function resultLines(peers: readonly DemoPeer[], report: DemoReport): str
   ]
 }
 
-const notMeasured = ({ honest }: DemoPeerReport) => (honest ? 'not measured' : 'attacked')
+const notMeasured = ({ honest }: DemoPeerReport) => (honest ? 'not measured' : 'attacker')
 
 /** Returns the last line of the output: the result of the demo in one sentence. */
 export function resultSentence({ swarm, spread, peers, seconds }: DemoReport): string {
@@ -142,7 +142,9 @@ export function statusSummary(statuses: readonly (DaemonStatus | undefined)[]): 
   const steps = present.map(({ step }) => step)
   const doing = present[0] === undefined ? 'starting' : describeActivity(present[0])
   const total = present[0]?.swarm.steps ?? 0
-  return `${present.length} of ${statuses.length} peers up, steps ${Math.min(...steps, total)} to ${Math.max(...steps, 0)} of ${total} | ${doing}`
+  const [slowest, fastest] = [Math.min(...steps, total), Math.max(...steps, 0)]
+  const progress = slowest === fastest ? `step ${slowest}` : `steps ${slowest} to ${fastest}`
+  return `${present.length} of ${statuses.length} peers up, ${progress} of ${total} | ${doing}`
 }
 
 function row(...cells: readonly string[]): string {

@@ -69,5 +69,5 @@ test('the table has a line for each peer, even if it does not answer', () => {
   const [, first, second] = statusTable(peers, [undefined, undefined])
   assert.match(first ?? '', /^peer 1 +honest +starting or ended/)
   assert.match(second ?? '', /^peer 2 +silent +starting or ended/)
-  assert.match(statusSummary([undefined, undefined]), /^0 of 2 peers up/)
+  assert.match(statusSummary([undefined, undefined]), /^0 of 2 peers up, step 0 of 0 /)
 })
