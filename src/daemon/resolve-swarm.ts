@@ -76,9 +76,10 @@ export function resolveUncheckedSwarm(value: unknown): ResolvedSwarm {
 }
 
 /**
- * Returns `swarm` with this member's copy of the user's rule in its plan. A swarm with a built-in rule is unchanged.
+ * Returns a swarm that aggregates gradients with the user's own rule `copy`. A swarm with a built-in rule is returned
+ * unchanged.
  *
- * @throws DAEMON_WRONG_RULE if the copy is missing, or is not the rule that the swarm asks for
+ * @throws DAEMON_WRONG_RULE if `copy` is missing, or is not the rule that the settings name
  */
 export function withOwnRule<Swarm extends ResolvedSwarm>(swarm: Swarm, copy: OwnRuleCopy | undefined): Swarm {
   const rule = matchOwnRule(swarm.settings.agreement.rule, copy)

@@ -215,8 +215,8 @@ export class Greeter {
   }
 
   /**
-   * Returns the step of one of this peer's own announcements, which a member has sent back in a hello. After a restart,
-   * this shows how far the peer had come.
+   * Returns the step of an announcement that this peer once sent. Members send such announcements back in their hellos,
+   * so that a restarted peer learns which step it had reached.
    *
    * `text` is the announcement in base64. The result is 0 if the announcement is malformed, belongs to another roster,
    * or lacks this peer's signature.

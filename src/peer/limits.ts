@@ -219,8 +219,8 @@ export const maxConnectionsPerMember = 4
 export const maxConnections = 2 * maxMembers + maxStrangers
 
 /**
- * Maximum number of incoming connections whose handshake is still in progress. When the limit is reached, the IP
- * address with the most pending handshakes loses one of them.
+ * Maximum number of incoming connections whose handshake is still in progress. At the limit, this peer finds the IP
+ * address with the most such connections, and closes one of them.
  */
 export const maxPendingHandshakes = 64
 

@@ -69,7 +69,7 @@ interface AddressAccounts {
 }
 
 /**
- * The accounts that pay for the processor time that one sender costs.
+ * This peer charges accounts for the processor time that it spends on a sender's data. These are one sender's accounts.
  *
  * A member has a single account. A stranger has several, because there is a limit for its IP address and a limit for
  * all strangers together.

@@ -146,7 +146,7 @@ export const lookupDialable: LookupFunction = (name, options, answer) => {
 
 function refusedName(name: string, [first]: readonly LookupAddress[]): Error {
   return new Error(
-    `${name} resolves to ${first?.address}, a local or reserved address. If it is right, use it instead of the name`,
+    `${name} resolves to ${first?.address}, a local or reserved address. If the peer really runs there, use the IP address instead of the name`,
   )
 }
 

@@ -87,7 +87,7 @@ export function clippedGossipRadius(neighbourhood: NeighbourDistances): number {
  * this length.
  *
  * With equal weights and b attackers, the function ignores the 2b most distant models, and returns the largest
- * remaining distance. So the attackers alone can never make the radius large.
+ * remaining distance. So the radius never exceeds the largest distance to an honest neighbour.
  *
  * With unequal weights, the ignored models must together weigh at least twice `attackerWeight`.
  */
