@@ -56,6 +56,8 @@ async function openNpz(source: ByteSource, options: StoreOptions): Promise<Array
   const arrays: ArrayFile[] = []
   try {
     const zip = await openZip(file)
+    // `zip.close` returns before the file is closed. A failure to close is reported as an error event.
+    const closed = new Promise((resolve) => zip.on('close', resolve).on('error', resolve))
     try {
       for await (const entry of zip.eachEntry()) {
         const { fileDataStart } = await zip.readLocalFileHeaderPromise(entry, { minimal: true })
@@ -68,6 +70,7 @@ async function openNpz(source: ByteSource, options: StoreOptions): Promise<Array
       }
     } finally {
       zip.close()
+      await closed
     }
   } catch (cause) {
     for (const array of arrays) await array.close()
@@ -76,6 +79,7 @@ async function openNpz(source: ByteSource, options: StoreOptions): Promise<Array
   }
   // Uncompressed arrays are read directly from the archive. So the archive is closed when its last array is closed.
   const open = new Set(arrays)
+  if (open.size === 0) await source.close()
   return arrays.map((array) => ({
     ...array,
     close: async () => {
