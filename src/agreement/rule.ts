@@ -1,3 +1,4 @@
+import { clampedText, clampFunction, splitClamp } from '../gar/clamp.ts'
 import { garError } from '../gar/errors.ts'
 import type { AggregateFunction, ExtraInputs } from '../gar/gar.ts'
 import { type Pipeline, parseRule, type ReadyRule } from '../gar/pipeline.ts'
@@ -25,15 +26,22 @@ export interface Combine {
 
 export const combineOnThisThread: Combine = (rule, ...call) => rule.aggregate(...call)
 
+const clampedMidpoint: ReadyRule = {
+  ...trimmedMidpoint,
+  text: clampedText(trimmedMidpoint.text),
+  aggregate: clampFunction(trimmedMidpoint.aggregate),
+}
+
 /**
- * Returns the rule that `text` describes, such as `trmean`, `nnm>trmean` or `midpoint`.
+ * Returns the rule that `text` describes, such as `trmean`, `arc>caf>clamp` or `midpoint`.
  *
  * @throws the errors of `parseRule`
  * @throws GAR_NOT_GIVEN for rules that are made for vectors with missing coordinates, because members exchange only
  *   complete vectors
  */
 export function parseAgreementRule(text: string): AgreementRule {
-  if (text.trim() === trimmedMidpoint.text) return trimmedMidpoint
+  const { rule: unclamped, isClamped } = splitClamp(text)
+  if (unclamped.trim() === trimmedMidpoint.text) return isClamped ? clampedMidpoint : trimmedMidpoint
   const rule = parseRule(text)
   if (rule.takes === 'holes') throw garError({ code: 'GAR_NOT_GIVEN', rule: rule.text, what: 'valid' })
   return rule

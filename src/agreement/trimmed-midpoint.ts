@@ -23,6 +23,7 @@ export const trimmedMidpoint: ReadyRule = {
   sameForAll: 'always',
   proofs: { contraction: 'trimmed-midpoint' },
   isCoordinateWise: true,
+  isInHonestRange: true,
   minimum: (f) => minimumN(bound, f),
   aggregate(vectors, f) {
     checkInput(vectors, f, text, bound)

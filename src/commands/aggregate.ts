@@ -199,7 +199,7 @@ export interface ExplanationTable {
 }
 
 export function explanationLines({ explanation, n, f, ids }: ExplanationTable): string[] {
-  const { rule, bound, weights, scores, measured } = explanation
+  const { rule, bound, weights, scores, measured, clamped, result } = explanation
   const columns: [title: string, cells: readonly string[]][] = [
     ['vector', Array.from({ length: n }, (_, i) => ids?.[i] ?? `${i}`)],
     ...(weights ? [['share', Array.from(weights, percent)] as [string, string[]]] : []),
@@ -223,6 +223,9 @@ export function explanationLines({ explanation, n, f, ids }: ExplanationTable): 
       ? ['', `scores after pre-aggregation: ${Array.from(scores, digits).join(', ')}`]
       : []),
     ...(scores ? ['', 'The lowest score is the best.'] : []),
+    ...(clamped === undefined
+      ? []
+      : ['', `After the rule, the clamp changed ${clamped} of ${result.length} coordinates.`]),
   ]
 }
 

@@ -1,6 +1,7 @@
 /** The library's entry point to the rules: one call with typed options for each rule. */
 import type { ParameterInputs } from '../util/parameter.ts'
 import { seededRandom } from '../util/prng.ts'
+import { clampedText, splitClamp } from './clamp.ts'
 import type { ExtraInputs } from './gar.ts'
 import { type Pipeline, parseRule } from './pipeline.ts'
 import type { RuleTable } from './rule-table.ts'
@@ -16,11 +17,11 @@ export type ParametersOf<Name extends RuleName> = keyof RuleTable[Name]['paramet
   : ParameterInputs<RuleTable[Name]['parameters']>
 
 /**
- * Options that select the rule `Name` and pass its parameters as an object. Pre-aggregators may precede the rule, as in
- * `nnm>krum`.
+ * Options that select the rule `Name` and pass its parameters as an object. Pre-aggregators may precede the rule, and
+ * the clamp may follow it, as in `nnm>krum>clamp`.
  */
 type OptionsOf<Name extends RuleName> = {
-  readonly rule: Name | `${string}>${Name}`
+  readonly rule: `${Name | `${string}>${Name}`}${'' | '>clamp'}`
   /** Maximum number of vectors that may come from attackers. */
   readonly f: number
   readonly params?: ParametersOf<Name>
@@ -37,7 +38,7 @@ interface TextOptions {
  * The rule, its parameters, and f, the maximum number of vectors that may come from attackers:
  *
  *     { rule: 'krum', f: 2, params: { neighbors: 'n-f-1' } }
- *     { rule: 'arc>nnm>geomed', f: 2, params: { nu: 0.1, T: 3 } }    parameters of the last stage
+ *     { rule: 'arc>nnm>geomed', f: 2, params: { nu: 0.1, T: 3 } }    parameters of geomed
  *     { rule: 'bucketing:s=3>trmean', f: 1 }                         the same grammar as in a swarm file
  */
 export type RuleOptions = { [Name in RuleName]: OptionsOf<Name> }[RuleName] | TextOptions
@@ -67,10 +68,12 @@ export function parseRuleOptions({ rule, params = {} }: RuleOptions): Pipeline {
 }
 
 /** Appends parameters to a rule's text. For example, `nnm>geomed` and `['T=3']` give `nnm>geomed:T=3`. */
-export function withParameters(rule: string, written: readonly string[]): string {
-  if (written.length === 0) return rule
+export function withParameters(text: string, written: readonly string[]): string {
+  if (written.length === 0) return text
+  const { rule, isClamped } = splitClamp(text)
   const last = rule.slice(rule.lastIndexOf('>') + 1)
-  return `${rule}${last.includes(':') ? ',' : ':'}${written.join(',')}`
+  const extended = `${rule}${last.includes(':') ? ',' : ':'}${written.join(',')}`
+  return isClamped ? clampedText(extended) : extended
 }
 
 export function extraInputsOf({ seed, own, start, valid }: CallOptions): ExtraInputs {

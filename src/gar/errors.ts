@@ -22,7 +22,7 @@ export type GarProblem =
   | { code: 'GAR_UNKNOWN_RULE'; name: string; allowed: readonly string[] }
   | { code: 'GAR_FILE_UNREADABLE'; path: string; reason: string }
   | { code: 'GAR_FILE_WITHOUT_RULE'; path: string }
-  | { code: 'GAR_WRONG_PLACE'; stage: string; kind: 'rule' | 'pre-aggregator' | 'holes' }
+  | { code: 'GAR_WRONG_PLACE'; stage: string; kind: 'rule' | 'pre-aggregator' | 'holes' | 'clamp' }
   | { code: 'GAR_UNKNOWN_PARAMETER'; rule: string; parameter: string; allowed: readonly string[] }
   | { code: 'GAR_REPEATED_PARAMETER'; rule: string; parameter: string }
   | { code: 'GAR_BAD_VALUE'; rule: string; parameter: string; value: string; allowed: string }
@@ -41,11 +41,13 @@ interface TooFewVectors {
 }
 
 const placeProblems = {
-  rule: () => 'is a rule and gives one vector. Put it last: only pre-aggregators may come before ">"',
+  rule: () =>
+    'is a rule and gives one vector. Put it last: only pre-aggregators may come before it, and only the clamp after it',
   'pre-aggregator': (stage: string) =>
     `is a pre-aggregator and gives many vectors. End with a rule, as in ${stage}>trmean`,
   holes: () =>
-    'is for vectors with absent values, which pre-aggregators do not support. Put no stage before it',
+    'is for vectors with absent values, which pre-aggregators and the clamp do not support. Put no stage before or after it',
+  clamp: () => 'limits the result of a rule. Put it once, last and after a rule, as in arc>caf>clamp',
 }
 
 const missingInputs = {
@@ -87,7 +89,7 @@ export const garSentences: Sentences<GarProblem> = {
     `There is no rule "${printable(name, 40)}". ${/\.[cm]?[jt]s$/.test(name) ? 'Pass the file of a rule with --rule, and without ">". ' : ''}Choose from ${allowed.join(', ')}, as in nnm>trmean.`,
   GAR_FILE_UNREADABLE: ({ path, reason }) =>
     path.includes('>') && reason.startsWith('ENOENT')
-      ? `Cannot load the rule ${printable(path)}: a file cannot be part of a pipeline with ">". Give only the file, and name the pre-aggregators in it, as in "export const rule = ownRule({ name, aggregate, after: 'nnm' })".`
+      ? `Cannot load the rule ${printable(path)}: a file cannot be part of a pipeline with ">". Give only the file, and name the other stages in it, as in "export const rule = ownRule({ name, aggregate, after: 'nnm', clamp: true })".`
       : `Cannot load the rule ${printable(path)}: ${printable(reason, 200)}. Give a .ts or .js module.`,
   GAR_FILE_WITHOUT_RULE: ({ path }) =>
     `${printable(path)} exports no rule. Add "export const rule = (vectors, f) => ..." to it.`,

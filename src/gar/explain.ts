@@ -2,7 +2,7 @@
 import { type AggregateOptions, extraInputsOf, parseRuleOptions } from './aggregate.ts'
 import type { Combination, Mix } from './gar.ts'
 import type { CombinationPass, Plan, ReductionPass } from './plan.ts'
-import { runPlan } from './run.ts'
+import { type RunInputs, runLastPass, runPlan } from './run.ts'
 
 export interface Explanation {
   /** The rule and its pre-aggregators as text in canonical form, such as `nnm>trmean`. */
@@ -15,8 +15,12 @@ export interface Explanation {
    * different inputs in each coordinate (median, trimmed mean, Bulyan).
    *
    * The sum can be below 1 if inputs were clipped, or if an iterative rule's start vector contributes too.
+   *
+   * These are the weights that the rule gave. The clamp may change coordinates afterwards.
    */
   readonly weights?: Float64Array
+  /** The number of coordinates that the clamp changed. Absent if the rule has no clamp. */
+  readonly clamped?: number
   /** Positions of the inputs whose weight is not 0, ascending. */
   readonly kept?: readonly number[]
   /**
@@ -59,14 +63,23 @@ export function explain(vectors: readonly Float32Array[], options: AggregateOpti
   const result = runPlan(recordPasses(plan, measured, combinations), inputs)
   const weights = combinations[0] && weightsOf(combinations[0], vectors.length)
   const scores = combinations[0]?.scores
+  const clamped = combinations[0] && countClamped(combinations[0], inputs, result)
   return {
     rule: pipeline.text,
     bound: pipeline.bound,
     result,
     ...(weights && { weights, kept: Array.from(weights.keys()).filter((i) => weights[i] !== 0) }),
     ...(scores && { scores }),
+    ...(clamped !== undefined && { clamped }),
     measured: [...measured.values()],
   }
+}
+
+/** Repeats the last pass without the clamp, and counts the coordinates that differ from `result`. */
+function countClamped(pass: CombinationPass, inputs: RunInputs, result: Float32Array): number | undefined {
+  if (pass.combination.kind !== 'clamped') return undefined
+  const unclamped = runLastPass({ ...pass, combination: pass.combination.combination }, inputs, true)
+  return unclamped.reduce((count, value, k) => (value === result[k] ? count : count + 1), 0)
 }
 
 /**
@@ -130,6 +143,8 @@ function rowWeights(combination: Combination): ReadonlyMap<number, number> | und
       return equalWeights(combination.positions)
     case 'weighted':
       return new Map(combination.weights.entries())
+    case 'clamped':
+      return rowWeights(combination.combination)
     default:
       return undefined
   }

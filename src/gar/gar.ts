@@ -144,3 +144,8 @@ export type Combination =
   | { readonly kind: 'mean-of-valid' }
   /** The median of the values that are not missing, or 0 if all are missing. */
   | { readonly kind: 'median-of-valid'; readonly even: 'mean-of-middles' | 'lower' | 'upper' }
+  /**
+   * The result of `combination`, limited in each coordinate to the interval from the (f+1)-th smallest to the (f+1)-th
+   * largest of the first n input vectors, before any `Mix`. NaN becomes the lower end, and -0 becomes +0.
+   */
+  | { readonly kind: 'clamped'; readonly combination: Combination; readonly n: number; readonly f: number }

@@ -1,6 +1,7 @@
 /** Makes rules from a user's own functions, for simulations and for programs that use the library. */
 import { isCodedError, reasonOf } from '../util/coded-error.ts'
 import { atLeast } from './bound.ts'
+import { clampFunction } from './clamp.ts'
 import { garError } from './errors.ts'
 import type { AggregateFunction, Rule } from './gar.ts'
 import { checkFinite, checkFloat32 } from './inputs.ts'
@@ -14,6 +15,8 @@ interface OwnRuleOptions {
   readonly needs?: { readonly slope: number; readonly offset: number }
   /** Makes the rule run after these pre-aggregators, such as `nnm` or `arc>nnm`. @default none */
   readonly after?: string
+  /** Keeps each coordinate of the result between honest values, as `>clamp` does. @default false */
+  readonly clamp?: boolean
   /**
    * Whether the rule gives equal results to members with equal vectors:
    * - `always`: the result depends only on the vectors and f.
@@ -65,17 +68,18 @@ export function ownRule(options: OwnRule | OwnPassRule): ReadyRule {
   return 'run' in options ? passRule(options, namingFailures(options)) : functionRule(options)
 }
 
-function passRule({ name, needs, after, sameForAll = 'never' }: OwnRuleOptions, run: Rule): Pipeline {
+function passRule(options: OwnRuleOptions, run: Rule): Pipeline {
+  const { name, needs, after, clamp = false, sameForAll = 'never' } = options
   const { slope, offset } = needs ?? { slope: 2, offset: 1 }
   const row = rule({}, () => ({ bound: atLeast(slope, offset), sameForAll, run }))
   const before = after?.split('>').map(parseStage) ?? []
-  return joinStages([...before, { name, text: name, row, values: {} }])
+  return joinStages([...before, { name, text: name, row, values: {} }], clamp)
 }
 
 function functionRule(options: OwnRule): ReadyRule {
   const { name, after } = options
   // This pipeline never runs. It provides the text, the bound, and the checks of n, f and the lengths.
-  const { text, bound, sameForAll, minimum, check } = passRule(options, placeholderRule)
+  const { text, bound, sameForAll, proofs, minimum, check } = passRule(options, placeholderRule)
   const preAggregators = after?.split('>').map((stage) => parsePreAggregator(stage)) ?? []
   const aggregate: AggregateFunction = (vectors, f, extra, into) => {
     checkFloat32(vectors)
@@ -93,7 +97,10 @@ function functionRule(options: OwnRule): ReadyRule {
     into?.set(result)
     return into ?? result
   }
-  return { text, bound, sameForAll, minimum, aggregate }
+  const ready = { text, bound, sameForAll, minimum, aggregate }
+  return options.clamp
+    ? { ...ready, proofs, isInHonestRange: true, aggregate: clampFunction(aggregate) }
+    : ready
 }
 
 function callOwnFunction(own: OwnRule, vectors: readonly Float32Array[], f: number): Float32Array {

@@ -1,14 +1,15 @@
 /**
  * The grammar of rules:
  *
- *     pipeline  = { stage ">" } stage          pre-aggregators, then one rule: nnm>trmean
+ *     pipeline  = { stage ">" } stage [ ">clamp" ]     pre-aggregators, one rule, the clamp: arc>caf>clamp
  *     stage     = name [ ":" parameter { "," parameter } ]
- *     parameter = name "=" value               krum:neighbors=n-f-1,distance=euclidean
+ *     parameter = name "=" value                       krum:neighbors=n-f-1,distance=euclidean
  */
 
 import { type ParameterProblem, readParameters, splitName } from '../util/parameter.ts'
 import type { Vector } from '../util/stored-data.ts'
-import { allBounds, type Bound, formatBound, minimumN } from './bound.ts'
+import { allBounds, type Bound, formatBound, honestMajority, minimumN } from './bound.ts'
+import { clampedText, clampName, clampPlan, splitClamp } from './clamp.ts'
 import { garError } from './errors.ts'
 import type { AggregateFunction, ExtraInputs, StageContext } from './gar.ts'
 import {
@@ -41,6 +42,11 @@ export interface ReadyRule {
   readonly proofs?: RuleProofs | undefined
   /** True if the rule treats each coordinate separately. Only rules that are not a `Pipeline` need to declare this. */
   readonly isCoordinateWise?: true
+  /**
+   * True if each coordinate of the result provably lies between two honest inputs, whatever f attackers send. This
+   * holds for every rule with `>clamp`, and for `trmean`, `median` and `midpoint` without a pre-aggregator.
+   */
+  readonly isInHonestRange?: boolean
   /** The smallest n that the rule accepts for f; Infinity if there is none. */
   minimum(f: number): number
   /**
@@ -56,6 +62,7 @@ export interface ReadyRule {
  * can also run on several threads, or on vectors that are not in memory.
  */
 export interface Pipeline extends ReadyRule {
+  /** The pre-aggregators and the rule. The clamp is not listed. */
   readonly stages: readonly StageInfo[]
   /**
    * The input that the rule takes besides the vectors:
@@ -118,12 +125,13 @@ export interface PreparedRun {
 }
 
 /**
- * Parses a rule such as `nnm>trmean` or `multikrum:m=n-f`. Spaces around names and values are ignored.
+ * Parses a rule such as `arc>caf>clamp` or `multikrum:m=n-f`. Spaces around names and values are ignored.
  *
  * @throws GAR_UNKNOWN_RULE, GAR_WRONG_PLACE, GAR_UNKNOWN_PARAMETER, GAR_REPEATED_PARAMETER, GAR_BAD_VALUE
  */
 export function parseRule(text: string): Pipeline {
-  return joinStages(text.split('>').map(parseStage))
+  const { rule, isClamped } = splitClamp(text)
+  return joinStages(rule.split('>').map(parseStage), isClamped)
 }
 
 /** Returns the theorems that hold for `rule` with f attackers. None hold if the rule cannot tolerate that many. */
@@ -134,10 +142,11 @@ export function proofsOf(rule: ReadyRule, f: number): RuleProofs {
 /**
  * Joins parsed stages into a pipeline. There must be at least one stage, and only the last one may be a rule.
  *
+ * @param isClamped whether the clamp follows the rule
  * @throws GAR_WRONG_PLACE
  */
-export function joinStages(stages: readonly ParsedStage[]): Pipeline {
-  return new StagedPipeline(stages)
+export function joinStages(stages: readonly ParsedStage[], isClamped: boolean): Pipeline {
+  return new StagedPipeline(stages, isClamped)
 }
 
 /**
@@ -150,22 +159,30 @@ class StagedPipeline implements Pipeline {
   readonly takes: Pipeline['takes']
   readonly sameForAll: SameForAll
   readonly proofs: RuleProofs | undefined
+  readonly isInHonestRange: boolean
+  readonly #isClamped: boolean
   readonly #preAggregators: readonly ConfiguredPreAggregator[]
   readonly #rule: ConfiguredRule
   readonly #bound: Bound
 
-  constructor(stages: readonly ParsedStage[]) {
+  constructor(stages: readonly ParsedStage[], isClamped: boolean) {
     const last = stages.at(-1) as ParsedStage
     this.#preAggregators = stages.slice(0, -1).map(asPreAggregator)
     this.#rule = asRule(last)
-    this.#bound = boundOf(this.#preAggregators, this.#rule)
-    this.text = stages.map(({ text }) => text).join('>')
+    this.#isClamped = isClamped
+    const bound = boundOf(this.#preAggregators, this.#rule)
+    this.#bound = isClamped ? allBounds(bound, honestMajority) : bound
+    const text = stages.map((stage) => stage.text).join('>')
+    this.text = isClamped ? clampedText(text) : text
     this.stages = stages.map(({ name, text, row }) => ({ name, text, kind: row.kind }))
     this.bound = formatBound(this.#bound)
     this.takes = this.#rule.takes
     this.sameForAll = weakestSameForAll([...this.#preAggregators, this.#rule])
-    this.proofs = proofsOfStages(stages, this.#rule)
-    if (this.takes === 'holes' && this.#preAggregators.length > 0)
+    const needsNoClamp = this.#rule.isInHonestRange === true && stages.length === 1
+    this.isInHonestRange = isClamped || needsNoClamp
+    // A rule's theorems do not cover a result that the clamp has changed.
+    this.proofs = isClamped && !needsNoClamp ? { boundedInfluence: true } : proofsOfStages(stages, this.#rule)
+    if (this.takes === 'holes' && (stages.length > 1 || isClamped))
       throw garError({ code: 'GAR_WRONG_PLACE', stage: last.name, kind: 'holes' })
   }
 
@@ -180,12 +197,11 @@ class StagedPipeline implements Pipeline {
     this.#rule.check?.(rows, f)
   }
 
-  readonly plan: Pipeline['plan'] = (context) =>
-    planPasses(
-      this.#preAggregators.map((preAggregator) => preAggregator.run),
-      this.#rule.run,
-      context,
-    )
+  readonly plan: Pipeline['plan'] = (context) => {
+    const preAggregators = this.#preAggregators.map(({ run }) => run)
+    const plan = planPasses(preAggregators, this.#rule.run, context)
+    return this.#isClamped ? clampPlan(plan, context) : plan
+  }
 
   readonly prepare: Pipeline['prepare'] = (vectors, f, extra = {}) => {
     checkFloat32(vectors)
@@ -300,9 +316,10 @@ export interface ParsedStage {
   readonly values: Readonly<Record<string, unknown>>
 }
 
-/** @throws GAR_UNKNOWN_RULE, GAR_UNKNOWN_PARAMETER, GAR_REPEATED_PARAMETER, GAR_BAD_VALUE */
+/** @throws GAR_UNKNOWN_RULE, GAR_WRONG_PLACE, GAR_UNKNOWN_PARAMETER, GAR_REPEATED_PARAMETER, GAR_BAD_VALUE */
 export function parseStage(text: string): ParsedStage {
   const { name, parameters } = splitName(text)
+  if (name === clampName) throw garError({ code: 'GAR_WRONG_PLACE', stage: name, kind: 'clamp' })
   const row = ruleTable.get(name)
   if (row === undefined) throw garError({ code: 'GAR_UNKNOWN_RULE', name, allowed: [...ruleTable.keys()] })
   const { values } = readParameters(row.parameters, parameters, (problem) => {

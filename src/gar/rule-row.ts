@@ -35,6 +35,8 @@ export interface ConfiguredRule {
   readonly proofs?: RuleProofs
   /** The theorems that hold if one pre-aggregator runs before the rule. The key is its name, such as `nnm`. */
   readonly proofsAfter?: Readonly<Record<string, RuleProofs>>
+  /** True if the result always lies in the interval of the clamp (clamp.ts), unless a pre-aggregator runs first. */
+  readonly isInHonestRange?: true
   readonly run: Rule
   /**
    * Throws if the computation would take too long for this n and f. The check must depend on n and f alone, so that no

@@ -32,11 +32,13 @@ const rows = {
     sameForAll: 'always',
     // The average accepts only f = 0. Then it equals the trimmed mean, which trims nothing.
     proofs: { contraction: 'trimmed-mean', boundedInfluence: true, resilience: 'weak' },
+    isInHonestRange: true,
     run: average,
   })),
   median: rule({ even }, (values) => ({
     bound: honestMajority,
     sameForAll: 'always',
+    isInHonestRange: true,
     run: median(values.even),
   })),
   trmean: rule({}, () => ({
@@ -44,6 +46,7 @@ const rows = {
     sameForAll: 'always',
     proofs: { contraction: 'trimmed-mean', boundedInfluence: true },
     proofsAfter: { nnm: { boundedInfluence: true } },
+    isInHonestRange: true,
     run: trmean,
   })),
   meamed: rule({ even }, (values) => ({

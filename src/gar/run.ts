@@ -3,7 +3,13 @@ import type { Combination, ExtraInputs, Mix, Reduction } from './gar.ts'
 import { notFiniteError } from './inputs.ts'
 import { defaultKernels } from './kernels/default-kernels.ts'
 import { type Kernels, type Rows, stripeLength } from './kernels/kernels.ts'
-import { distanceCount, mirrorDistances, type Plan, type ReductionPass } from './plan.ts'
+import {
+  type CombinationPass,
+  distanceCount,
+  mirrorDistances,
+  type Plan,
+  type ReductionPass,
+} from './plan.ts'
 
 export interface RunInputs extends Pick<ExtraInputs, 'start' | 'valid'> {
   /** The n input vectors, each with d coordinates. */
@@ -28,7 +34,18 @@ export function runPlan(plan: Plan, inputs: RunInputs): Float32Array {
     checked = true
     pass = plan.next(sums)
   }
-  return combineRows(kernels, pass.value.combination, rowsOfPass(inputs, pass.value, checked), inputs.into)
+  return runLastPass(pass.value, inputs, checked)
+}
+
+/**
+ * Computes the aggregated vector that `pass` describes.
+ *
+ * @param checked true if the values are known to be finite
+ * @throws GAR_NOT_FINITE
+ */
+export function runLastPass(pass: CombinationPass, inputs: RunInputs, checked: boolean): Float32Array {
+  const { kernels = defaultKernels(), into } = inputs
+  return combineRows(kernels, pass.combination, rowsOfPass(inputs, pass, checked), into)
 }
 
 /**

@@ -64,6 +64,14 @@ export function scaleInto(scaled: Float32Array, row: Float32Array, factor: numbe
   for (let k = 0; k < scaled.length; k++) scaled[k] = factor * row[k]!
 }
 
+/** Limits each coordinate of `result` to the interval from `low` to `high`. NaN becomes `low`, and -0 becomes +0. */
+export function clampInto(result: Float32Array, low: Float32Array, high: Float32Array): void {
+  for (let k = 0; k < result.length; k++) {
+    const raised = low[k]! < result[k]! ? result[k]! : low[k]!
+    result[k] = (high[k]! < raised ? high[k]! : raised) + 0
+  }
+}
+
 /**
  * The squared distance between a and b over the coordinates from..to-1. It sums squared differences directly, because
  * the shortcut |a|^2 + |b|^2 - 2ab would lose all precision for nearly equal vectors, such as models.

@@ -6,6 +6,7 @@ import type { Combination, Mix, Point, Reduction } from '../gar.ts'
 import { rowCount } from '../plan.ts'
 import { blockLength, type Kernels, type Rows } from './kernels.ts'
 import {
+  clampInto,
   isFiniteVector,
   meanInto,
   meanOfValidInto,
@@ -151,6 +152,17 @@ function blockWriter(combination: Combination, rows: Rows): Writer {
       return (block, result, start) => meanOfValidInto(result, block, rows.valid!, start)
     case 'median-of-valid':
       return (block, result, start) => medianOfValidInto(result, block, rows.valid!, start, combination.even)
+    case 'clamped': {
+      const { n, f } = combination
+      const write = blockWriter(combination.combination, rows)
+      const inputs = rows.vectors.slice(0, n)
+      const sorter = new BlockSorter(n, f, n - f)
+      return (block, result, start) => {
+        write(block, result, start)
+        const sorted = sorter.sort(inputs.map((vector) => vector.subarray(start, start + result.length)))
+        clampInto(result, sorted[f]!, sorted[n - f - 1]!)
+      }
+    }
   }
 }
 

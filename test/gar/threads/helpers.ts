@@ -11,6 +11,8 @@ const names = [...ruleTable].map(([name, { kind }]) => ({ name, kind }))
 export const everyRule: readonly string[] = [
   ...names.map(({ name, kind }) => (kind === 'rule' ? name : `${name}>trmean`)),
   'nnm>nnm>krum',
+  'arc>caf>clamp',
+  'bucketing>centeredclipping>clamp',
 ]
 
 export interface Case {

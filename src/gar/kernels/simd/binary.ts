@@ -44,6 +44,8 @@ export interface Kernel {
     out: number,
     stride: number,
   ): number
+  /** Limits the row `out` in place to the interval between the rows `low` and `high`. */
+  clamp(low: number, high: number, bytes: number, out: number): void
   nearestMean(
     sorted: number,
     stride: number,

@@ -38,6 +38,8 @@ export function simdKernels(options: SimdOptions = {}): Kernels | undefined {
 /** The same range of coordinates in each of `count` rows. `rows` points to an array of pointers, one for each row. */
 interface Chunk {
   readonly rows: number
+  /** Like `rows`, for the input vectors before any mix. */
+  readonly inputs: number
   readonly count: number
   readonly from: number
   readonly length: number
@@ -92,8 +94,7 @@ class SimdKernels implements Kernels {
   }
 
   combine(combination: Combination, rows: Rows, from: number, to: number, result: Float32Array): boolean {
-    if (combination.kind === 'mean-of-valid' || combination.kind === 'median-of-valid')
-      return referenceKernels.combine(combination, rows, from, to, result)
+    if (!isWhole(combination)) return referenceKernels.combine(combination, rows, from, to, result)
     this.#space.reset()
     const length = Math.min(chunkLengthOf(rows), to - from)
     const output = new OutputBuffer(this.#space, result, this.#isInside(result), length)
@@ -131,7 +132,7 @@ class SimdKernels implements Kernels {
       if (touches) this.#binary.kernel.touch(inputs.table, vectors.length, paddedBytes(end - start))
       if (checksFirst && !this.#areFinite(inputs.table, vectors.length, end - start)) return false
       const rows = mixers.reduce((table, mix) => mix(table, end - start), inputs.table)
-      const areFinite = visit({ rows, count, from: start, length: end - start })
+      const areFinite = visit({ rows, inputs: inputs.table, count, from: start, length: end - start })
       if (!areFinite && !checked && !checksFirst) return false
     }
     return true
@@ -240,6 +241,26 @@ class SimdKernels implements Kernels {
         return { readsAll: true, write: this.#rankMean(combination, count) }
       case 'nearest-mean':
         return { readsAll: true, write: this.#nearestMean(combination, count) }
+      case 'clamped':
+        return this.#clamped(combination, count)
+    }
+  }
+
+  #clamped({ combination, n, f }: Clamped, count: number): { readsAll: boolean; write: Writer } {
+    const { kernel } = this.#binary
+    const { readsAll, write } = this.#writer(combination, count)
+    const sorter = new RowSorter(this.#binary, this.#space, n, f, n - f)
+    const low = sorter.sorted + f * sorter.stride
+    const high = sorter.sorted + (n - f - 1) * sorter.stride
+    return {
+      readsAll,
+      write(chunk, out) {
+        const areFinite = write(chunk, out)
+        sorter.sortInSlices(chunk.inputs, paddedBytes(chunk.length), (at, bytes) =>
+          kernel.clamp(low, high, bytes, out + at),
+        )
+        return areFinite
+      },
     }
   }
 
@@ -286,9 +307,18 @@ class SimdKernels implements Kernels {
 }
 
 type Writer = (chunk: Chunk, out: number) => boolean
-type WholeCombination = Exclude<Combination, { kind: 'mean-of-valid' | 'median-of-valid' }>
+type WholeCombination =
+  | Exclude<Combination, { kind: 'mean-of-valid' | 'median-of-valid' | 'clamped' }>
+  | Clamped
+type Clamped = Extract<Combination, { kind: 'clamped' }> & { readonly combination: WholeCombination }
 type RankMean = Extract<Combination, { kind: 'rank-mean' }>
 type NearestMean = Extract<Combination, { kind: 'nearest-mean' }>
+
+/** Whether `combination` is for vectors without missing values. Only those have SIMD kernels. */
+function isWhole(combination: Combination): combination is WholeCombination {
+  if (combination.kind === 'clamped') return isWhole(combination.combination)
+  return combination.kind !== 'mean-of-valid' && combination.kind !== 'median-of-valid'
+}
 
 /**
  * Returns the size in bytes of `length` coordinates after the kernel `widen` has converted them to float64.

@@ -53,6 +53,15 @@ function exchange(low: usize, high: usize): void {
   v128.store(high, f32x4.pmax(b, a))
 }
 
+/** Limits the row `out` in place to the interval between the rows `low` and `high`. NaN becomes `low`, and -0 +0. */
+export function clamp(low: usize, high: usize, bytes: usize, out: usize): void {
+  const zero = f32x4.splat(0)
+  for (let k: usize = 0; k < bytes; k += 16) {
+    const raised = f32x4.pmax(v128.load(low + k), v128.load(out + k))
+    v128.store(out + k, f32x4.add(f32x4.pmin(raised, v128.load(high + k)), zero))
+  }
+}
+
 /**
  * Computes, for each coordinate, the mean of the `keep` values nearest to a centre, such as the median.
  *
