@@ -1,0 +1,23 @@
+/** What the release f7370257 exports and stored still works. It wrote all files in `stored`; the keys protect nothing. */
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { test } from 'node:test'
+import { formatSwarmDescription, readSwarmFile } from '../../../src/daemon/swarm-file.ts'
+import { storedPath } from './stored.ts'
+
+test('every exported value is still exported', async () => {
+  for (const entry of ['index', 'protocol', 'lab'])
+    for (const [name, value] of Object.entries(await import(`./exports-${entry}.ts`)))
+      assert.notEqual(value, undefined, name)
+})
+
+test('its swarm file gives the settings that it signed, so the swarm keeps its id', async () => {
+  const { settings } = await readSwarmFile(storedPath('swarm.yaml'))
+  const signed = JSON.parse(
+    JSON.parse(readFileSync(storedPath('stopped/1/swarm.json'), 'utf8')).document.description,
+  )
+  // The founder adds what its script says.
+  const { model, firstModel } = signed
+  const agreement = { ...settings.agreement, protocol: 'local-steps:local=1' }
+  assert.deepEqual(JSON.parse(formatSwarmDescription({ ...settings, model, firstModel, agreement })), signed)
+})
