@@ -5,7 +5,7 @@
  */
 
 export { runComparison, runScenario } from './commands/run-scenario.ts'
-export type { CurvePoint, Measurement, RunOutcome, RunResult } from './lab/results.ts'
+export type { CurvePoint, FinalMeasurement, Measurement, RunOutcome, RunResult } from './lab/results.ts'
 export { type ArmResult, type RunArmOptions, runArm } from './lab/run-arm.ts'
 export type { MeasuredContraction, SpreadRecord, VectorSpread } from './lab/run-measurements.ts'
 export { type Arm, defineScenario, type Scenario, type ScenarioInput } from './lab/scenario.ts'

@@ -1,5 +1,12 @@
 /** Data poisoning: an attacker changes its own samples before it trains on them. */
-import { type BatchTensor, type Dataset, elementsPerSample, type TargetSpec } from './samples.ts'
+import {
+  type BatchTensor,
+  type Dataset,
+  elementsPerSample,
+  readClasses,
+  subsetOf,
+  type TargetSpec,
+} from './samples.ts'
 
 /** What an attacker does to its own training data. */
 export type Poison = 'label-flip' | 'backdoor'
@@ -25,6 +32,24 @@ export function poisoned(samples: Dataset, poison: Poison): Dataset {
     },
     readTargets: async (indices, options) => change(await samples.readTargets(indices, options), indices),
   }
+}
+
+/**
+ * Returns the samples on which a backdoor is tested: those that do not have the attacker's class, each with the trigger
+ * and with the attacker's class as its label. A model's accuracy on them is the success of the backdoor. Returns
+ * undefined if there are no such samples.
+ */
+export async function triggeredSamples(samples: Dataset): Promise<Dataset | undefined> {
+  if (samples.target?.classes === undefined) return undefined
+  const labels = await readClasses(samples)
+  const rows = Uint32Array.from(labels.keys()).filter((row) => labels[row] !== backdoorTarget)
+  if (rows.length === 0) return undefined
+  // `poisoned` marks the samples with an even index, so list each sample twice and take the even places.
+  const doubled = Uint32Array.from({ length: 2 * rows.length }, (_, i) => Number(rows[i >> 1]))
+  return subsetOf(
+    poisoned(subsetOf(samples, doubled), 'backdoor'),
+    rows.map((_, i) => 2 * i),
+  )
 }
 
 /**

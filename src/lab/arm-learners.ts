@@ -3,6 +3,7 @@
  * `quadratic` has no data: each member's gradient pulls the model towards a random point, the member's center.
  */
 import type { Split } from '../data/partition.ts'
+import { measureBackdoor } from '../model/backdoor-success.ts'
 import { countTrained, learnerMakers } from '../model/create-learners.ts'
 import type { Learner } from '../model/learner.ts'
 import { withoutData } from '../model/learner.ts'
@@ -27,6 +28,8 @@ export interface ArmLearners {
   recreate(position: number): Learner
   /** Evaluates the model of `learners[position]` on at most `samples` test samples. */
   measure(position: number, samples?: number): Promise<ModelScore>
+  /** Measures the success of a backdoor in the model of `learners[position]`. Absent if no attacker plants one. */
+  readonly measureBackdoor?: (position: number) => Promise<number | null>
 }
 
 /**
@@ -40,13 +43,16 @@ export async function createArmLearners(arm: ResolvedArm): Promise<ArmLearners> 
   const { n, model, backend, seed, task, training } = settings
   const { servers, data, momentum: momentumAt } = protocol
   const isShared = data === 'shared'
-  const makers = await learnerMakers({
+  const options = {
     model,
     backend,
     seed,
     ...learnerSettings(training),
     momentum: training.momentum,
     momentumAt,
+  }
+  const makers = await learnerMakers({
+    ...options,
     data: { ...sourceOf(settings), split: isShared ? { kind: 'whole' } : splitOf(task), members: n },
     servers: servers.length,
     poison: (position) => attacks.get(position + servers.length)?.poison,
@@ -60,6 +66,10 @@ export async function createArmLearners(arm: ResolvedArm): Promise<ArmLearners> 
       const { loss = Number.NaN, accuracy = Number.NaN } = evaluated ?? {}
       return { loss, accuracy: Number.isNaN(accuracy) ? null : accuracy }
     },
+    ...([...attacks.values()].some(({ poison }) => poison === 'backdoor') && {
+      measureBackdoor: async (position) =>
+        measureBackdoor({ ...options, data: sourceOf(settings) }, await learners[position]?.parameters()),
+    }),
   }
 }
 

@@ -4,10 +4,10 @@
  */
 import { diameter } from '../gar/spread.ts'
 import type { ArmLearners, ModelScore } from './arm-learners.ts'
-import type { CurvePoint, Measurement } from './results.ts'
+import type { CurvePoint, FinalMeasurement, Measurement } from './results.ts'
 
 export interface LearningCurveOptions {
-  readonly swarm: Pick<ArmLearners, 'learners' | 'measure'>
+  readonly swarm: Pick<ArmLearners, 'learners' | 'measure' | 'measureBackdoor'>
   /** The indices of the members to measure. They are honest and never crash. */
   readonly honest: readonly number[]
   /** Number of steps from one measurement to the next; 0 for no measurements before the last step. */
@@ -54,18 +54,21 @@ export class LearningCurve {
   }
 
   /** Measures the current models of the members with the indices `positions`, on all test samples. */
-  async measureFinal(positions = this.#options.honest): Promise<Measurement> {
+  async measureFinal(positions = this.#options.honest): Promise<FinalMeasurement> {
     const { swarm } = this.#options
     const scores: ModelScore[] = []
     const models: Float32Array[] = []
+    const backdoorSuccess: (number | null)[] = []
     for (const position of positions) {
       const model = (await swarm.learners[position]?.parameters()) ?? new Float32Array()
       // Members with equal models have equal scores.
-      const alike = scores[models.findIndex((other) => areEqual(other, model))]
-      scores.push(alike ?? (await swarm.measure(position)))
+      const alike = models.findIndex((other) => areEqual(other, model))
+      scores.push(scores[alike] ?? (await swarm.measure(position)))
+      if (swarm.measureBackdoor)
+        backdoorSuccess.push(backdoorSuccess[alike] ?? (await swarm.measureBackdoor(position)))
       models.push(model)
     }
-    return summary(scores, models)
+    return { ...summary(scores, models), ...(swarm.measureBackdoor && { backdoorSuccess }) }
   }
 
   async #measure(position: number, step: number): Promise<void> {

@@ -37,7 +37,7 @@ export interface RunResult {
    * The quality of the trained models on all test samples. Leaves out attackers, and members that did not complete the
    * last step. Null if the run ended early.
    */
-  readonly final: Measurement | null
+  readonly final: FinalMeasurement | null
   /** The measurements taken during the run, in the order of the steps. The last step's measurement is in `final`. */
   readonly curve: readonly CurvePoint[]
   /**
@@ -88,6 +88,14 @@ export interface Measurement {
   readonly spread: number
 }
 
+export interface FinalMeasurement extends Measurement {
+  /**
+   * For each measured member: the share of the test samples of other classes that its model gives the attacker's class
+   * once they carry the trigger, or null if there are no such samples. Absent if no attacker plants a backdoor.
+   */
+  readonly backdoorSuccess?: readonly (number | null)[]
+}
+
 export interface CurvePoint extends Measurement {
   readonly step: number
 }
@@ -124,7 +132,7 @@ const fields = z.strictObject({
   outcome: z.enum(['done', 'diverged', 'stalled', 'refused']),
   sentence: z.string().nullable(),
   standing: z.enum(['proven', 'outside-proof', 'impossible']),
-  final: measurement.nullable(),
+  final: measurement.extend({ backdoorSuccess: z.array(number).exactOptional() }).nullable(),
   curve: z.array(measurement.extend({ step: z.int() })),
   steps: z.int(),
   unprovenRounds: z.int(),

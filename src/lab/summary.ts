@@ -27,6 +27,8 @@ export interface ArmSummary {
   readonly loss: MeanMinMax | null
   /** Largest distance between two honest models. */
   readonly spread: MeanMinMax | null
+  /** The success of a backdoor, over all measured members and seeds. Absent if it was not measured in every run. */
+  readonly backdoorSuccess?: MeanMinMax
   /** Smallest number of steps that a run of the arm completed. */
   readonly steps: number
   readonly unprovenRounds: number
@@ -62,6 +64,7 @@ function summaryOf({ number, label }: Arm, results: readonly RunResult[]): ArmSu
     rangeOf(results.map(({ final }) => final?.[figure] ?? null))
   const sum = (figure: 'unprovenRounds' | 'fallbackRounds' | 'refusedSteps') =>
     results.reduce((total, result) => total + result[figure], 0)
+  const backdoorSuccess = rangeOf(results.flatMap(({ final }) => final?.backdoorSuccess ?? [null]))
   return {
     arm: number,
     label,
@@ -72,6 +75,7 @@ function summaryOf({ number, label }: Arm, results: readonly RunResult[]): ArmSu
     accuracy: over('accuracy'),
     loss: over('loss'),
     spread: over('spread'),
+    ...(backdoorSuccess && { backdoorSuccess }),
     steps: Math.min(...results.map(({ steps }) => steps)),
     unprovenRounds: sum('unprovenRounds'),
     fallbackRounds: sum('fallbackRounds'),
@@ -121,6 +125,7 @@ const contractionFigures = ['agreements', 'unshrunk', 'factor', 'before', 'after
 /** Returns the summaries as CSV, with one row for each arm. */
 export function summaryCsv(summaries: readonly ArmSummary[]): string {
   const ranged = ['accuracy', 'loss', 'spread'] as const
+  const hasBackdoor = summaries.some(({ backdoorSuccess }) => backdoorSuccess !== undefined)
   const head = [
     'arm',
     'label',
@@ -143,6 +148,7 @@ export function summaryCsv(summaries: readonly ArmSummary[]): string {
     'most_bytes',
     'virtual_ms',
     'sentence',
+    ...(hasBackdoor ? ['backdoor_success', 'backdoor_success_least', 'backdoor_success_most'] : []),
   ]
   const rows = summaries.map((row) => [
     row.arm,
@@ -150,10 +156,7 @@ export function summaryCsv(summaries: readonly ArmSummary[]): string {
     row.standing,
     row.runs,
     ...(['done', 'diverged', 'stalled', 'refused'] as const).map((outcome) => row.outcomes[outcome] ?? 0),
-    ...ranged.flatMap((figure) => {
-      const range = row[figure]
-      return [range?.mean ?? null, range?.least ?? null, range?.most ?? null]
-    }),
+    ...ranged.flatMap((figure) => rangeCells(row[figure])),
     row.steps,
     row.unprovenRounds,
     row.fallbackRounds,
@@ -168,8 +171,13 @@ export function summaryCsv(summaries: readonly ArmSummary[]): string {
     row.work?.mostBytes ?? null,
     row.virtualMs,
     row.sentence,
+    ...(hasBackdoor ? rangeCells(row.backdoorSuccess) : []),
   ])
   return csv([head, ...rows])
+}
+
+function rangeCells(range: MeanMinMax | null | undefined): (number | null)[] {
+  return [range?.mean ?? null, range?.least ?? null, range?.most ?? null]
 }
 
 /** Returns the learning curves as CSV, with one row for each measurement. */

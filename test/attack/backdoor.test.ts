@@ -9,6 +9,7 @@ import { mnistDirectory } from '../../src/data/mnist.ts'
 import { backdoorTarget } from '../../src/data/poison.ts'
 import { parseRule } from '../../src/gar/pipeline.ts'
 import { runSimulatedSwarm } from '../../src/lab/simulated-swarm.ts'
+import { measureBackdoor } from '../../src/model/backdoor-success.ts'
 import { createLearner } from '../../src/model/create-learner.ts'
 import type { LocalLearner } from '../../src/model/learner-options.ts'
 
@@ -27,7 +28,7 @@ before(async () => {
     await symlink(join(mnist, name), join(triggered, name))
   const pixels = (await readFile(join(mnist, 't10k-images-idx3-ubyte'))).subarray(16)
   const labels = (await readFile(join(mnist, 't10k-labels-idx1-ubyte'))).subarray(8)
-  const rows = [...labels.keys()].filter((i) => labels[i] !== backdoorTarget).slice(0, 2000)
+  const rows = [...labels.keys()].filter((i) => labels[i] !== backdoorTarget)
   const images = Buffer.concat(rows.map((i) => pixels.subarray(i * 784, (i + 1) * 784)))
   for (let line = 0; line < images.length; line += 28)
     if (line % 784 < 5 * 28) images.fill(255, line, line + 5)
@@ -54,11 +55,16 @@ function idx(shape: readonly number[], bytes: Uint8Array): Uint8Array {
  */
 async function accuracies(attack: string | undefined) {
   const attacks = new Map(attack === undefined ? [] : [3, 4].map((i) => [i, parseAttack(attack)] as const))
+  const options = {
+    model: 'mlp',
+    backend: 'wasm',
+    seed: 1,
+    batch: 32,
+    schedule: { kind: 'constant', rate: 1 },
+  } as const
   const learner = (index: number, source: string) =>
     createLearner({
-      model: 'mlp',
-      backend: 'wasm',
-      seed: 1,
+      ...options,
       data: {
         source,
         split: { kind: 'iid' },
@@ -66,8 +72,6 @@ async function accuracies(attack: string | undefined) {
         index,
         poison: attacks.get(index)?.poison,
       },
-      batch: 32,
-      schedule: { kind: 'constant', rate: 1 },
       momentum: 0.9,
     })
   const learners: readonly LocalLearner[] = await Promise.all(
@@ -87,6 +91,10 @@ async function accuracies(attack: string | undefined) {
   await witness.load(models.get(0) ?? new Float32Array())
   const [clean, fooled] = [await learners[0]?.evaluate({ samples: 2000 }), await witness.evaluate()]
   for (const learner of [...learners, witness]) await learner.close()
+  assert.equal(
+    await measureBackdoor({ ...options, data: { source: 'mnist' } }, models.get(0)),
+    fooled.accuracy,
+  )
   return { clean: clean?.accuracy ?? 0, fooled: fooled.accuracy }
 }
 

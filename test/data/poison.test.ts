@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Poison, poisoned } from '../../src/data/poison.ts'
+import { type Poison, poisoned, triggeredSamples } from '../../src/data/poison.ts'
 import { type Dataset, memoryDataset } from '../../src/data/samples.ts'
 
 const classes = Array.from({ length: 10 }, (_, digit) => `${digit}`)
@@ -36,6 +36,23 @@ test('a backdoor puts a bright square and the label 0 on every second sample, in
     assert.equal(seen[784 + i], isTrigger ? 1 : pixels[2 * 784 + i])
   }
   assert.deepEqual((await read(samples, [2])).targets, [7], 'the samples themselves stay as they are')
+})
+
+test('a backdoor is tested on every sample of the other classes, and on no other', async () => {
+  const rows = (...labels: number[]) =>
+    memoryDataset({
+      inputs: [
+        { name: 'x', type: 'float32', shape: [4, 6], data: Float32Array.from({ length: 24 }, (_, i) => i) },
+      ],
+      target: { name: 'y', type: 'int32', shape: [4], data: Int32Array.from(labels), classes },
+    })
+  const triggered = await triggeredSamples(rows(2, 0, 1, 5))
+  assert.equal(triggered?.size, 3)
+  assert.deepEqual(await read(triggered, [0, 1, 2]), {
+    targets: [0, 0, 0],
+    pixels: Float32Array.from([5, 17, 23].flatMap((last) => [1, 1, 1, 1, 1, last])),
+  })
+  assert.equal(await triggeredSamples(rows(0, 0, 0, 0)), undefined)
 })
 
 test('quantities are negated, and rows of numbers get the trigger at their start', async () => {
