@@ -39,7 +39,12 @@ function settingsTable(settings: readonly SettingRow[]): string {
   const rows = settings.map(({ path, about, allowed, fallback }) =>
     allowed === undefined
       ? [`**\`${path}\`**`, about, '', '']
-      : [`\`${path}\``, about, allowed, `\`${JSON.stringify(fallback)}\``],
+      : [
+          `\`${path}\``,
+          about,
+          allowed,
+          fallback === undefined ? 'absent' : `\`${JSON.stringify(fallback)}\``,
+        ],
   )
   return table(['setting', 'meaning', 'allowed', 'default'], rows)
 }

@@ -1,9 +1,11 @@
 /** `medoid check`: what is proven for a swarm file. */
 import { effectiveLate } from '../agreement/contraction.ts'
 import type { Guarantee, PhaseGuarantee } from '../agreement/guard.ts'
-import { requireGuarantee } from '../daemon/preflight.ts'
+import { isOwnRuleSetting } from '../daemon/own-rule-setting.ts'
+import { momentumWarning, requireGuarantee } from '../daemon/preflight.ts'
 import type { ResolvedSwarm } from '../daemon/resolve-swarm.ts'
 import { readSwarmFile } from '../daemon/swarm-file.ts'
+import { clampedText } from '../gar/clamp.ts'
 import { parametersOf } from '../model/graph/parameters.ts'
 import { isModelFile, openModel } from '../model/open-model.ts'
 import type { Protocol } from '../protocols/protocol.ts'
@@ -33,7 +35,10 @@ export async function check(
   const guarantee = swarm.protocol.assess(swarm.plan)
   const report = checkReport(swarm, guarantee)
   if (json) print(JSON.stringify(report))
-  else for (const line of formatCheck(report, swarm.protocol)) print(line)
+  else {
+    const notes = [...clampNote(swarm), ...momentumNote(swarm)].map((note) => `note       ${note}`)
+    for (const line of formatCheck(report, swarm.protocol).toSpliced(-1, 0, ...notes)) print(line)
+  }
   if (!json) for (const note of optimiserNote(training)) print(`note       ${note}`)
   if (!json && swarm.settings.saveEverySteps === 0)
     print('warning    with saveEverySteps=0, a power cut of all members leads back to the first model')
@@ -44,6 +49,24 @@ export async function check(
 export function optimiserNote({ optimiser }: ResolvedSwarm['settings']['training']): string[] {
   if (optimiser.kind === 'sgd') return []
   return [`the proofs assume training.optimiser.kind=sgd; with ${optimiser.kind}, nothing is proven`]
+}
+
+/** Returns a one-line note if the clamp would add to what is proven for the swarm's rule. */
+function clampNote({ settings, protocol, plan }: ResolvedSwarm): string[] {
+  const { rule } = settings.agreement
+  if (plan.f === 0 || plan.rule.isInHonestRange || !protocol.recommendsClamp) return []
+  const remedy = isOwnRuleSetting(rule)
+    ? 'clamp: true in its ownRule'
+    : `agreement.rule: ${clampedText(rule)}`
+  return [
+    `under ${rule}, an attacker can forge single coordinates; ${remedy} keeps each between honest values`,
+  ]
+}
+
+/** Returns a one-line note if the swarm's momentum would harm a training script. */
+function momentumNote(swarm: ResolvedSwarm): string[] {
+  const warning = swarm.modelKind === 'file' ? undefined : momentumWarning(swarm)
+  return warning === undefined ? [] : [`with --trainer, ${warning.message}`]
 }
 
 /** The output of `medoid check --json`. */

@@ -22,14 +22,19 @@ import { commandError } from './errors.ts'
  * Picks a state directory and reserves it, so that peers which start together get different ones. A founder tries
  * `founder`, `founder-2` and so on; a joiner tries `peer-1`, `peer-2` and so on. Skips directories that are in use or
  * belong to another swarm. A peer that resumes a run always gets `founder`, without a reservation.
+ *
+ * @param belongs decides whether a directory belongs to the swarm. By default, its settings must be those of `origin`
  */
-export async function chooseStateDirectory(origin: SwarmOrigin): Promise<string> {
+export async function chooseStateDirectory(
+  origin: SwarmOrigin,
+  belongs?: (membership: StoredMembership) => boolean,
+): Promise<string> {
   if (origin.kind === 'resume') return founderDirectory
   for (let k = 1; ; k++) {
     const data =
       origin.kind === 'join' ? `${joinerDirectory}-${k}` : `${founderDirectory}${k === 1 ? '' : `-${k}`}`
     const membership = await readMembership(data)
-    const fits = membership === undefined || isOfSwarm(membership, origin)
+    const fits = membership === undefined || (belongs?.(membership) ?? isOfSwarm(membership, origin))
     if (fits && (await reserveDirectory(data))) return data
   }
 }

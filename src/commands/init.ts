@@ -10,6 +10,7 @@ import { isModelFile } from '../model/open-model.ts'
 import { readOrCreateIdentity } from '../peer/identity.ts'
 import { swarmIdOf } from '../peer/swarm-document.ts'
 import { modelNames } from '../settings/training.ts'
+import { splitName } from '../util/parameter.ts'
 import { medoidCommand } from '../util/shell-command.ts'
 import { writeFileAtomic } from '../util/write-file.ts'
 import { optimiserNote } from './check.ts'
@@ -42,7 +43,7 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   const ownRule = flags.rule === undefined ? undefined : await readOwnRule(flags.rule)
   // The default swarm has 4 members and 1 attacker. It is the smallest swarm that withstands an attack, and does so
   // only with `late` = 0.
-  const assignments = ['synchrony.late=0', ...localStepsDefaults(set), ...set]
+  const assignments = ['synchrony.late=0', ...defaultsFor(set), ...set]
   if (ownRule !== undefined) assignments.push(`agreement.rule=${ownRuleSetting(ownRule)}`)
   const { steps } = resolveUncheckedSwarm(nested(assignments)).settings.training
   const swarm = resolveUncheckedSwarm(
@@ -78,13 +79,22 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   print(`next         ${medoidCommand(...next)}`)
 }
 
-/**
- * Returns `name=value` assignments that select the protocol `local-steps` and its default training settings. Returns
- * none if the user's `set` already chooses a protocol, or contains `synchrony.policy=reliable`.
- */
-function localStepsDefaults(set: readonly string[]): string[] {
+/** Returns the `name=value` assignments that a new swarm gets, unless the user's `set` overrides them. */
+function defaultsFor(set: readonly string[]): string[] {
   const given = (name: string) => set.findLast((text) => text.startsWith(`${name}=`))?.slice(name.length + 1)
-  if (given('agreement.protocol') !== undefined || given('synchrony.policy') === 'reliable') return []
+  const fallback = given('synchrony.policy') === 'reliable' ? 'learn' : 'local-steps'
+  const named = set.filter((text) => text.startsWith('agreement.protocol='))
+  const { protocol } = resolveUncheckedSwarm(nested([`agreement.protocol=${fallback}`, ...named]))
+  return [
+    // A momentum that the user chooses applies to scripts too.
+    ...(given('training.momentum') === undefined ? ['training.scriptMomentum=0'] : []),
+    ...(protocol.recommendsClamp ? ['agreement.rule=arc>caf>clamp'] : []),
+    ...(splitName(protocol.text).name === 'local-steps' ? localStepsDefaults(given) : []),
+  ]
+}
+
+/** Returns the assignments that select the protocol `local-steps` and its default training settings. */
+function localStepsDefaults(given: (name: string) => string | undefined): string[] {
   const isSgd = (given('training.optimiser.kind') ?? 'sgd') === 'sgd'
   const isMnist = (given('task.data') ?? 'mnist') === 'mnist'
   const tuned = modelNames.find((name) => isSgd && isMnist && name === (given('model') ?? 'mlp'))

@@ -1,6 +1,7 @@
 /** Short texts about a peer and its swarm, which `up`, `status` and the demo share. */
 import type { DaemonStatus, TestResult } from '../daemon/status.ts'
 import { shortPeer } from '../page/member-view.ts'
+import { printable } from '../util/coded-error.ts'
 
 export { shortPeer }
 
@@ -20,13 +21,26 @@ export function progressLine(status: DaemonStatus): string {
 }
 
 /** Formats the most informative metric for this kind of model, such as `accuracy 0.9312`. */
-export function evaluationText({ accuracy, loss, samples, metrics = {} }: TestResult): string {
+export function evaluationText(result: TestResult): string {
+  const { accuracy, loss, samples, metrics = {}, fromScript } = result
+  if (fromScript !== undefined) return scriptMetricsText(result)
   if (samples === 0) return 'not measured'
   const { perplexity, meanAbsoluteError } = metrics
   if (perplexity !== undefined) return `perplexity ${perplexity.toPrecision(4)}`
   if (meanAbsoluteError !== undefined) return `mean absolute error ${meanAbsoluteError.toPrecision(4)}`
   if (accuracy !== null) return `accuracy ${accuracy.toFixed(4)}`
   return `loss ${loss?.toPrecision(4) ?? 'not finite'}`
+}
+
+/** Formats all metrics of a training script, because only its author knows which of them matters. */
+function scriptMetricsText({ accuracy, loss, metrics, fromScript }: TestResult): string {
+  const texts = Object.entries({ accuracy, ...metrics, loss }).flatMap(([name, value]) =>
+    value === null
+      ? []
+      : `${printable(name)} ${name === 'accuracy' ? value.toFixed(4) : value.toPrecision(4)}`,
+  )
+  if (texts.length === 0) return 'not measured'
+  return `${texts.join(', ')}${fromScript === 'training' ? ' in training' : ''}`
 }
 
 /** Describes what the peer is doing, and which members it waits for. */

@@ -73,7 +73,7 @@ export function formatStatus(directory: string, status: DaemonStatus): string[] 
     ...(evaluation === undefined
       ? []
       : [
-          `measured   ${evaluationText(evaluation)} at step ${evaluation.step}, on ${evaluation.samples} samples`,
+          `measured   ${evaluationText(evaluation)} at step ${evaluation.step}${evaluation.samples === 0 ? '' : `, on ${evaluation.samples} samples`}`,
         ]),
     ...(evaluation?.common === undefined
       ? []

@@ -3,18 +3,15 @@ import { spawn } from 'node:child_process'
 import { parseAttack } from '../attack/parse-attack.ts'
 import type { AttackChoice } from '../daemon/attacker.ts'
 import { runDaemon } from '../daemon/daemon.ts'
-import type { SwarmOrigin } from '../daemon/find-swarm.ts'
-import { resolveSwarm } from '../daemon/resolve-swarm.ts'
 import { makeStateDirectory } from '../daemon/state-directory.ts'
 import type { DaemonReport, DaemonStatus } from '../daemon/status.ts'
 import type { Kernels } from '../gar/kernels/kernels.ts'
 import { isScriptPath, readScriptFile } from '../lab/script-file.ts'
-import type { ExternalLearner } from '../model/learner.ts'
 import type { BackendChoice } from '../model/learner-options.ts'
-import { startTrainer } from '../model/trainer/trainer.ts'
+import type { Trainer } from '../model/trainer/trainer.ts'
 import { SwarmSource } from '../page/swarm-source.ts'
 import { formatAddresses } from '../peer/network/invitation.ts'
-import { withTrainerDefaults } from '../protocols/protocol-table.ts'
+import { reasonOf } from '../util/coded-error.ts'
 import { createLog, type Log, type LogFormat, type LogLevel } from '../util/log.ts'
 import { medoidCommand } from '../util/shell-command.ts'
 import { chooseStateDirectory, rejectDatasetAsStateDirectory } from './choose-state-directory.ts'
@@ -27,6 +24,7 @@ import { type WatchedRun, watchRun } from './page.ts'
 import { evaluationText, progressLine, swarmLine } from './progress-line.ts'
 import { recallFlags, rememberFlags } from './remembered-flags.ts'
 import { LossyOutput, type LossyStream, Screen } from './terminal.ts'
+import { prepareScript } from './up-trainer.ts'
 
 /** The options of the command line, unparsed. */
 export interface UpFlags extends OriginFlags, NetworkFlags {
@@ -82,8 +80,6 @@ export async function up(typed: UpFlags, { stdout, stderr, signal }: UpContext):
   const flags = isResumed && typed.data !== undefined ? await recallFlags(typed.data, typed) : typed
   const screen = new Screen(new LossyOutput(stdout))
   const log = openLog(flags, screen, stderr)
-  if (flags.trainer !== undefined && flags.dataset !== undefined)
-    throw commandError({ code: 'COMMAND_CONFLICT', options: '--trainer and --dataset' })
   if (flags.trainer !== undefined && flags.commonTest !== undefined)
     throw commandError({ code: 'COMMAND_CONFLICT', options: '--trainer and --common-test' })
   if (flags.trainer !== undefined && flags.backend !== 'auto')
@@ -92,7 +88,7 @@ export async function up(typed: UpFlags, { stdout, stderr, signal }: UpContext):
     await rejectDatasetAsStateDirectory(flags.data)
   const network = await readNetwork(flags)
   const ownRule = flags.rule === undefined ? undefined : await readOwnRule(flags.rule)
-  const given = await readOrigin(typed)
+  const origin = await readOrigin(typed)
   const attack = flags.attack === undefined ? undefined : await attackOf(flags.attack, flags.colluders)
   const show = (status: DaemonStatus) => {
     if (flags.json) screen.print(JSON.stringify(status))
@@ -101,20 +97,25 @@ export async function up(typed: UpFlags, { stdout, stderr, signal }: UpContext):
   }
   const { trainer: command, trainerTimeout } = flags
   const timeoutMs = trainerTimeout === undefined ? undefined : trainerTimeout * 1000
-  const trainer = command === undefined ? undefined : await startTrainer({ command, timeoutMs, log, signal })
+  let trainer: Trainer | undefined
+  let readStatus: (() => DaemonStatus) | undefined
   let timer: NodeJS.Timeout | undefined
   let page: Promise<WatchedRun> | undefined
   let remembered: Promise<void> | undefined
   let source: SwarmSource | undefined
   try {
-    const origin = trainer === undefined ? given : withModelOf(trainer, given)
-    const data = flags.data ?? (await chooseStateDirectory(origin))
+    const onStart = (started: Trainer) => (trainer = started)
+    const script = { timeoutMs, log, signal, data: flags.data, dataset: flags.dataset, onStart }
+    const run =
+      command === undefined
+        ? { origin, data: flags.data ?? (await chooseStateDirectory(origin)) }
+        : await prepareScript(origin, { ...script, command })
+    const { data } = run
     // The file of `--report` can be in the state directory, so this directory must exist before the file is checked.
     await makeStateDirectory(data)
     await checkOutputFile(flags.report)
-    const report = await runDaemon({
-      data,
-      origin,
+    const outcome = await runDaemon({
+      ...run,
       ...network,
       mdns: flags.mdns,
       backend: flags.backend,
@@ -125,7 +126,6 @@ export async function up(typed: UpFlags, { stdout, stderr, signal }: UpContext):
       stream: flags.stream,
       dataset: flags.dataset,
       commonTest: flags.commonTest,
-      learner: trainer,
       ownRule,
       attack,
       outsideProof: flags.outsideProof,
@@ -133,6 +133,7 @@ export async function up(typed: UpFlags, { stdout, stderr, signal }: UpContext):
       log,
       onEvaluation: (evaluation) => source?.addMeasurement(ownName, evaluation),
       onRunning(status) {
+        readStatus = status
         remembered = rememberFlags(data, flags).catch((error: Error) =>
           log.warn('the options could not be saved; repeat them at the next start', {
             reason: error.message,
@@ -150,11 +151,18 @@ export async function up(typed: UpFlags, { stdout, stderr, signal }: UpContext):
       },
       signal,
     })
+    const warnings = trainer?.warnings.all.map(({ code, message }) => ({ code, message })) ?? []
+    const report = { ...outcome, ...(warnings.length > 0 && { warnings }) }
     if (flags.json) screen.print(JSON.stringify(report))
     else for (const line of conclusion(report)) screen.print(line)
     if (flags.report !== undefined) await writeOutputFile(flags.report, JSON.stringify(report, undefined, 2))
     if (report.failure !== undefined) throw new Error(report.failure.message)
     return report
+  } catch (error) {
+    // After Ctrl-C in a run that has begun, the script may save the swarm's last model.
+    const hasModel = signal.aborted && (readStatus?.().step ?? 0) > 0
+    if (!hasModel) await trainer?.abort(reasonOf(error))
+    throw error
   } finally {
     clearInterval(timer)
     await remembered
@@ -177,22 +185,6 @@ function openLog({ logLevel, log: format }: UpFlags, screen: Screen, stderr: Los
   return log
 }
 
-/**
- * Fills in the settings that a founder with a training script may leave out of the swarm file:
- * - The number of parameters (`model`) and the hash of the initial model (`firstModel`) come from the script.
- * - The protocol gets defaults that suit a script, such as one local step per round.
- *
- * A peer that joins or resumes a swarm gets `origin` back unchanged.
- */
-function withModelOf({ dimension, firstModel: found }: ExternalLearner, origin: SwarmOrigin): SwarmOrigin {
-  if (origin.kind !== 'found') return origin
-  const { settings } = origin.swarm
-  const model = typeof settings.model === 'number' ? settings.model : dimension
-  const firstModel = settings.firstModel === 'any' ? found : settings.firstModel
-  const agreement = { ...settings.agreement, protocol: withTrainerDefaults(settings.agreement.protocol) }
-  return { kind: 'found', swarm: resolveSwarm({ ...settings, model, firstModel, agreement }) }
-}
-
 /** Returns the `--rule` option for the join command that is printed for other peers. */
 function ruleWords({ rule }: UpFlags): string[] {
   return rule === undefined ? [] : ['--rule', rule]
@@ -204,10 +196,12 @@ async function attackOf(text: string, colluders: readonly string[]): Promise<Att
   return { kind, colluders }
 }
 
-/** Returns the `--trainer` or `--dataset` option for the join command that is printed for other peers. */
+/** Returns the `--trainer` and `--dataset` options for the join command that is printed for other peers. */
 function sourceWords({ dataset, trainer }: UpFlags): string[] {
-  if (trainer !== undefined) return ['--trainer', trainer]
-  return dataset === undefined ? [] : ['--dataset', 'PATH']
+  return [
+    ...(trainer === undefined ? [] : ['--trainer', trainer]),
+    ...(dataset === undefined ? [] : ['--dataset', 'PATH']),
+  ]
 }
 
 /**
@@ -235,16 +229,18 @@ export function startupLines(
   ]
 }
 
-function conclusion({ evaluation, modelPath, step, seconds }: DaemonReport): string[] {
+function conclusion({ evaluation, modelPath, step, seconds, warnings = [] }: DaemonReport): string[] {
   const took = `${step} steps, ${seconds.toFixed(0)} s after the start`
-  if (modelPath === undefined || evaluation === undefined) return [`done    ${took}`]
-  const { samples, common } = evaluation
-  // A peer may have no test samples, and a trainer's script need not measure its model.
-  const result = samples === 0 ? '' : `, ${evaluationText(evaluation)} on ${samples} test samples`
+  const warningLines = warnings.map(({ message }) => `warning ${message}`)
+  if (modelPath === undefined || evaluation === undefined) return [`done    ${took}`, ...warningLines]
+  const { samples, common, fromScript } = evaluation
+  // A peer may have no test samples, and a trainer's script need not count them.
+  const figures = samples === 0 && fromScript === undefined ? '' : `, ${evaluationText(evaluation)}`
   return [
-    `done    ${took}${result}`,
+    `done    ${took}${figures}${samples === 0 ? '' : ` on ${samples} test samples`}`,
     ...(common === undefined ? [] : [`common  ${evaluationText(common)} on ${common.samples} test samples`]),
     `model   ${modelPath}`,
+    ...warningLines,
   ]
 }
 

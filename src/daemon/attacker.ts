@@ -92,9 +92,9 @@ function forge(
   kind: Attack,
   { mesh, learner }: MeshAndLearner,
   context: AttackContext,
-  { protocol }: ResolvedSwarm,
+  { protocol, plan }: ResolvedSwarm,
 ): MeshAndLearner {
-  const plain = protocol.attackedVectors?.(mesh)
+  const plain = protocol.attackedVectors?.(mesh, plan)
   if (plain !== undefined)
     return {
       mesh: plain.wrapMesh((mesh) => kind.wrapMesh(mesh, context)),

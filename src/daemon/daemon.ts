@@ -46,8 +46,10 @@ export async function runDaemon(options: DaemonOptions): Promise<DaemonReport> {
 
 async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonReport> {
   const startedAt = performance.now()
-  const peer = await findMembersNearby(await openPeer(options, cleanup))
-  const found = await findSwarm({ ...peer, origin: await settleModel(peer) })
+  const opened = await findMembersNearby(await openPeer(options, cleanup))
+  const found = await findSwarm({ ...opened, origin: await settleModel(opened) })
+  const learner = options.learner ?? (await options.learnerFor?.(found))
+  const peer = { ...opened, options: { ...opened.options, learner } }
   const swarm = withOwnRule(found, options.ownRule)
   let rosters: RosterService | undefined
   const tracker = await startStatus(peer, swarm, () => rosters)
@@ -67,8 +69,8 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
  * - The model needs no file.
  */
 async function settleModel({ options, data, signal }: PeerContext): Promise<SwarmOrigin> {
-  const { origin, dataset, backend, learner } = options
-  if (origin.kind !== 'found' || learner !== undefined) return origin
+  const { origin, dataset, backend, learner, learnerFor } = options
+  if (origin.kind !== 'found' || (learner ?? learnerFor) !== undefined) return origin
   return { kind: 'found', swarm: await makeFirstModel(origin.swarm, { data, dataset, backend, signal }) }
 }
 

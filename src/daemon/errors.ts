@@ -70,6 +70,8 @@ export type DaemonProblem =
   | { readonly code: 'DAEMON_NOT_RUNNING'; readonly data: string }
   | { readonly code: 'DAEMON_NO_ANSWER'; readonly data: string; readonly reason: string }
   | { readonly code: 'DAEMON_OTHER_FIRST_MODEL'; readonly found: string; readonly firstModel: string }
+  | { readonly code: 'DAEMON_OTHER_FROZEN_WEIGHTS'; readonly found: string; readonly frozen: string }
+  | { readonly code: 'DAEMON_SCRIPT_MOMENTUM'; readonly momentum: number }
   | { readonly code: 'DAEMON_OVERTAKEN'; readonly step: number }
   | {
       readonly code: 'DAEMON_TOO_FAR_BEHIND'
@@ -167,6 +169,10 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `The learner has ${found} parameters and the swarm's model has ${dimension}. Use the same model everywhere, and set model to its number of parameters.`,
   DAEMON_OTHER_FIRST_MODEL: ({ found, firstModel }) =>
     `This peer's trainer starts from another model (${found.slice(0, 16)}) than the founder's (${firstModel.slice(0, 16)}). Run the same script, and seed it before it creates the model, for example by torch.manual_seed(0).`,
+  DAEMON_OTHER_FROZEN_WEIGHTS: ({ found, frozen }) =>
+    `This peer's trainer has other frozen weights (${found.slice(0, 16)}) than the founder's (${frozen.slice(0, 16)}). They are not exchanged, so load the same checkpoint, in the same precision, at every member.`,
+  DAEMON_SCRIPT_MOMENTUM: ({ momentum }) =>
+    `The swarm adds a momentum of ${momentum} to the optimiser of a training script, which can ruin the model. Set training.scriptMomentum to 0 in the swarm file and start a new run, or set it to ${momentum} if that is intended.`,
   DAEMON_OVERTAKEN: ({ step }) =>
     `The others finished step ${step} while the trainer was still working or restarting. Until it answers, this peer goes on with the others and adds nothing to their steps.`,
   DAEMON_MODEL_NOT_SAVED: ({ step, reason }) =>

@@ -75,6 +75,12 @@ export class InfluenceObserver {
     return aggregate
   }
 
+  /** Makes `of(whole)` answer like `of(part)`, for an aggregate of which the rule computed only a part. */
+  readonly extend = (whole: Float32Array, part: Float32Array): void => {
+    const influences = this.of(part)
+    if (influences !== undefined) this.#influences.set(whole, influences)
+  }
+
   /**
    * Returns the influence of each vector on `aggregate`, in the order in which the rule received the vectors.
    * Returns undefined if `aggregate` is not a result of `observe`.

@@ -93,10 +93,12 @@ export async function openLearner(
     const { learner } = options
     const isServer = !peersWithRole(members, protocol.trainer).includes(self)
     const shape = modelShape(plan.dimension)
+    const { momentum, scriptMomentum } = settings.training
     return {
       learner: withMomentumAt(protocol.momentum ?? 'worker', learner, {
-        momentum: settings.training.momentum,
+        momentum: (isExternal(learner) ? scriptMomentum : undefined) ?? momentum,
         isServer,
+        buffers: plan.buffers,
       }),
       save: saveParameters(learner, isExternal(learner) ? { ...shape, layout: learner.layout } : shape),
     }
@@ -133,6 +135,7 @@ function saveParameters(learner: Learner, shape: ModelShape): OpenedLearner['sav
  * @throws DAEMON_NO_LEARNER if `learner` is missing, and the swarm specifies only a parameter count instead of a model
  * @throws DAEMON_WRONG_DIMENSION if the learner has the wrong number of parameters
  * @throws DAEMON_OTHER_FIRST_MODEL if a training script's initial model differs from the swarm's
+ * @throws DAEMON_OTHER_FROZEN_WEIGHTS if the weights that it does not exchange differ
  */
 export function checkLearner({ settings, plan }: ResolvedSwarm, learner: Learner | undefined): void {
   const { dimension } = plan
@@ -140,14 +143,13 @@ export function checkLearner({ settings, plan }: ResolvedSwarm, learner: Learner
     throw daemonError({ code: 'DAEMON_NO_LEARNER', dimension })
   if (learner !== undefined && learner.dimension !== dimension)
     throw daemonError({ code: 'DAEMON_WRONG_DIMENSION', found: learner.dimension, dimension })
-  const { firstModel } = settings
-  if (
-    learner !== undefined &&
-    isExternal(learner) &&
-    firstModel !== 'any' &&
-    firstModel !== learner.firstModel
-  )
+  if (learner === undefined || !isExternal(learner)) return
+  const { firstModel, scriptModel } = settings
+  if (firstModel !== 'any' && firstModel !== learner.firstModel)
     throw daemonError({ code: 'DAEMON_OTHER_FIRST_MODEL', found: learner.firstModel, firstModel })
+  const found = learner.script?.frozen ?? 'none'
+  if (scriptModel !== undefined && scriptModel.frozen !== found)
+    throw daemonError({ code: 'DAEMON_OTHER_FROZEN_WEIGHTS', found, frozen: scriptModel.frozen })
 }
 
 /**

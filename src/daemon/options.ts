@@ -5,7 +5,7 @@ import type { BackendChoice } from '../model/learner-options.ts'
 import type { Certificate } from '../peer/network/certificate.ts'
 import { type Log, silentLog } from '../util/log.ts'
 import type { AttackChoice } from './attacker.ts'
-import type { SwarmOrigin } from './find-swarm.ts'
+import type { KnownSwarm, SwarmOrigin } from './find-swarm.ts'
 import type { OwnRuleCopy } from './own-rule-setting.ts'
 import type { DaemonStatus } from './status.ts'
 
@@ -24,6 +24,11 @@ export interface DaemonOptions {
    * @default a learner that trains the swarm's model on `dataset`, in a thread
    */
   readonly learner?: Learner | undefined
+  /**
+   * Creates `learner` once the swarm's settings are known, and before this peer asks to join.
+   * @default none
+   */
+  readonly learnerFor?: ((swarm: KnownSwarm) => Promise<Learner>) | undefined
   /**
    * Your own rule for gradients. In the swarm file, set `agreement.rule` to `own:ID`, where ID is `ownRule.id`. Every
    * member must pass the same rule.

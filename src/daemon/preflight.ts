@@ -6,8 +6,10 @@ import type { Attack } from '../attack/parse-attack.ts'
 import { type DataReport, reportData } from '../data/check-data.ts'
 import { openLocalData } from '../data/open-data.ts'
 import type { PeerId, Step } from '../mesh/mesh.ts'
+import { isExternal } from '../model/learner.ts'
 import { attackConditionsFor } from '../protocols/attack-conditions.ts'
-import type { Log } from '../util/log.ts'
+import type { CodedError } from '../util/coded-error.ts'
+import { type Log, logLineOf } from '../util/log.ts'
 import { daemonError } from './errors.ts'
 import type { KnownSwarm } from './find-swarm.ts'
 import { readMachine, requireDisk, requireMemory } from './machine.ts'
@@ -42,6 +44,8 @@ export function checkBeforeStart(
   const standing = isProven ? guarantee.sentence : `outside the proof: ${guarantee.sentence}`
   if (!isProven) log.warn(standing)
   logPhases(log, protocol.text, guarantee)
+  const warning = learner && isExternal(learner) ? momentumWarning(swarm) : undefined
+  if (warning !== undefined) log.warn(...logLineOf(warning))
 
   const { name, n, f, model, training, agreement } = swarm.settings
   const { profile, rule, modelRule } = agreement
@@ -55,6 +59,13 @@ export function checkBeforeStart(
     outsideProof: !isProven,
     ...(attack === undefined ? {} : { attack: attack.kind.text }),
   }
+}
+
+/** Returns a warning if `training.momentum`, which suits single batches, would apply to a script's whole passes. */
+export function momentumWarning({ settings }: ResolvedSwarm): CodedError | undefined {
+  const { momentum, scriptMomentum } = settings.training
+  if (momentum === 0 || scriptMomentum !== undefined) return undefined
+  return daemonError({ code: 'DAEMON_SCRIPT_MOMENTUM', momentum })
 }
 
 /**

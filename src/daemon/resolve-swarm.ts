@@ -69,6 +69,7 @@ export function resolveUncheckedSwarm(value: unknown): ResolvedSwarm {
     named: reservedRoles(settings),
   }
   checkBatches(settings)
+  checkBuffers(settings)
   checkSize(settings, roles)
   checkRoles(settings.membership.roles, roles)
   const window = Math.max(settings.limits.window, protocol.window?.(plan) ?? 0)
@@ -149,6 +150,18 @@ function checkBatches({ task, data, training }: SwarmSettings): void {
   const what = data.kind === 'text' ? 'the next token' : 'a number'
   const allowed = `auto or uniform: members predict ${what}, so there are no classes to balance`
   throw daemonError({ code: 'SWARM_BAD_VALUE', field: 'training.batches', value: 'balanced', allowed })
+}
+
+function checkBuffers({ model, scriptModel }: SwarmSettings): void {
+  const most = typeof model === 'number' ? model : 0
+  if (scriptModel === undefined || scriptModel.buffers <= most) return
+  const allowed = `at most ${most}, the size of the script's model`
+  throw daemonError({
+    code: 'SWARM_BAD_VALUE',
+    field: 'scriptModel.buffers',
+    value: `${scriptModel.buffers}`,
+    allowed,
+  })
 }
 
 function reservedRoles({ membership }: SwarmSettings): ReadonlyMap<PeerId, string> {

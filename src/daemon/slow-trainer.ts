@@ -26,10 +26,9 @@ export function tolerateSlowTrainer(
 ): ExternalLearner {
   let pending: Promise<Float32Array> | undefined
   let missedSteps = 0
-  const { firstModel, layout } = learner
   const kept = wrapLearner(learner, {
     async gradient(options) {
-      const { step } = options
+      const step = options.round ?? options.step
       pending ??= learner.gradient(options)
       const gradient = await withChildSignal(parent, (signal) =>
         Promise.race([pending, waitUntilOvertaken(mesh, step, maxAttackers, signal)]),
@@ -48,7 +47,7 @@ export function tolerateSlowTrainer(
       return new Float32Array(learner.dimension)
     },
   })
-  return { ...kept, firstModel, layout }
+  return { ...kept, firstModel: learner.firstModel, layout: learner.layout, script: learner.script }
 }
 
 /** Resolves when at least one honest member has finished `step`, or when `signal` aborts. */

@@ -280,13 +280,15 @@ function agreementStatus(report: AgreementReport) {
   }
 }
 
-function testResultOf({ accuracy, loss, samples, figures }: Evaluation): TestResult {
+function testResultOf({ accuracy, loss, samples, figures, fromScript }: Evaluation): TestResult {
   const finite = (value: number) => (Number.isFinite(value) ? value : null)
-  const metrics = Object.entries(figures ?? {}).filter(([, value]) => Number.isFinite(value))
+  const all = figures ?? fromScript?.metrics
+  const metrics = Object.entries(all ?? {}).filter(([, value]) => Number.isFinite(value))
   const byClass = figures?.byClass
   return {
     ...{ accuracy: finite(accuracy), loss: finite(loss), samples },
-    ...(figures !== undefined && { metrics: Object.fromEntries(metrics) }),
+    ...(all !== undefined && { metrics: Object.fromEntries(metrics) }),
+    ...(fromScript !== undefined && { fromScript: fromScript.source }),
     ...(byClass !== undefined && byClass.length <= maxListedClasses && { byClass: [...byClass] }),
   }
 }

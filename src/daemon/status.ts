@@ -37,11 +37,16 @@ export const maxListedClasses = 100
 const testResult = z.object({
   /** Null if the model does not predict classes. */
   accuracy: z.number().nullable(),
-  /** Null if there are no samples, or if the loss is not finite because training has diverged. */
+  /** Null if there are no samples, if a training script reports no loss, or if the loss is not finite. */
   loss: z.number().nullable(),
   samples: z.number(),
   /** The metrics that fit the task, such as `auc`, `meanAbsoluteError` or `perplexity`. */
   metrics: z.record(z.string(), z.number()).optional(),
+  /**
+   * Present if a training script reported these figures, after an evaluation or after its training. Then `metrics` has
+   * the script's own, such as `dice`.
+   */
+  fromScript: z.enum(['evaluation', 'training']).optional(),
   /** The metrics of each class. Absent if there are more than `maxListedClasses`. */
   byClass: z
     .array(
@@ -248,6 +253,8 @@ export interface DaemonReport extends DaemonStatus {
   readonly modelPath?: string
   /** The error that ended training before its last step: AGREEMENT_DIVERGED. */
   readonly failure?: { readonly code: string; readonly message: string }
+  /** What seemed wrong with the script of `medoid up --trainer`. Absent if nothing did. */
+  readonly warnings?: readonly { readonly code: string; readonly message: string }[]
   /** The duration of the whole run, in seconds, from the call of `runDaemon`. */
   readonly seconds: number
 }

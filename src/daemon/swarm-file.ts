@@ -84,10 +84,12 @@ export function formatSwarmFile(settings: SwarmSettings): string {
   for (const { path, about, allowed } of settingRows()) {
     const names = path.split('.')
     const indent = '  '.repeat(names.length - 1)
-    const value = allowed === undefined ? '' : ` ${stringify(valueAt(settings, names), inline).trimEnd()}`
+    const given = valueAt(settings, names)
+    const value = allowed === undefined || given === undefined ? '' : ` ${stringify(given, inline).trimEnd()}`
     const comment = allowed === undefined ? about : `${about} (${allowed})`
     lines.push('', ...wrap(comment, lineWidth - indent.length).map((line) => `${indent}# ${line}`))
-    lines.push(`${indent}${names.at(-1)}:${value}`)
+    // An optional setting that is absent becomes a comment, because any value would give the swarm another id.
+    lines.push(`${indent}${given === undefined ? '# ' : ''}${names.at(-1)}:${value}`)
   }
   return `${lines.join('\n')}\n`
 }

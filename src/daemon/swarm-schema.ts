@@ -14,6 +14,7 @@ import { trainingSettings } from '../settings/training.ts'
 import {
   choiceSetting,
   describeAllowed,
+  numberSetting,
   rowsOf,
   type SettingRow,
   setting,
@@ -100,6 +101,29 @@ const modelFile = z
   })
   .prefault({})
 
+const scriptModel = z
+  .strictObject({
+    buffers: setting(
+      'How many of its numbers are buffers, such as running variances.',
+      wholeSetting(0, 1_000_000_000).default(0),
+    ),
+    frozen: setting(
+      'The SHA-256 digest of its frozen weights, which are not sent.',
+      textSetting('none or 64 hexadecimal digits', /^(?:none|[0-9a-f]{64})$/).default('none'),
+    ),
+  })
+  .optional()
+
+const training = trainingSettings
+  .unwrap()
+  .extend({
+    scriptMomentum: setting(
+      'Replaces momentum for members that train with --trainer. Their scripts have optimisers of their own, so 0 is best unless a step is a single batch. If this setting is absent, momentum applies.',
+      numberSetting(0, 0.9999).optional(),
+    ),
+  })
+  .prefault({})
+
 export const swarmSchema = z.strictObject({
   name: setting(
     'A name for people.',
@@ -120,7 +144,7 @@ export const swarmSchema = z.strictObject({
     wholeSetting(0, 4_294_967_295).default(1),
   ),
   task: setting('The data.', task),
-  data: setting('What one sample is, if task.data is own.', dataSettings),
+  data: setting('What one sample is, if task.data is own.', dataSettings.clone()),
   model: setting(
     `${modelSetting.about} A path is relative to this file. A number is for members that bring their own learner (--trainer, runDaemon): the number of its parameters.`,
     describeAllowed(
@@ -140,7 +164,11 @@ export const swarmSchema = z.strictObject({
     "For members that train with --trainer: the SHA-256 digest of the model from which all of them must start. The founder's medoid up sets it.",
     textSetting('any or 64 hexadecimal digits', /^(?:any|[0-9a-f]{64})$/).default('any'),
   ),
-  training: setting('The training.', trainingSettings),
+  scriptModel: setting(
+    "For members that train with --trainer: more about the script's model. The founder's medoid up sets it.",
+    scriptModel,
+  ),
+  training: setting('The training.', training),
   agreement: setting('How members agree on gradients and models.', agreementSchema.prefault({})),
   synchrony: setting(
     'How long members wait for each other.',

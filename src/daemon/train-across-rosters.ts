@@ -3,6 +3,7 @@
  * mesh and joins the new one as if returning from an absence. It keeps its connections, its learner and its model.
  */
 
+import { combineBuffersApart } from '../agreement/combine-buffers.ts'
 import type { Mesh, Step } from '../mesh/mesh.ts'
 import { isExternal } from '../model/learner.ts'
 import type { Libp2pMesh } from '../peer/libp2p-mesh.ts'
@@ -19,6 +20,7 @@ import type { KnownSwarm } from './find-swarm.ts'
 import { receiveFirstModel } from './first-model.ts'
 import type { GatheredSwarm } from './gather-members.ts'
 import { handoverFiles } from './handover.ts'
+import { memberNumber } from './member-number.ts'
 import { type OpenedAggregator, openAggregator } from './open-aggregator.ts'
 import { type OpenedLearner, openLearner } from './open-learner.ts'
 import { openMesh } from './open-mesh.ts'
@@ -83,6 +85,10 @@ export async function trainAcrossRosters(admitted: AdmittedPeer): Promise<Outcom
   const run: Run = {
     ...admitted,
     ...aggregator,
+    combine: combineBuffersApart(aggregator.combine, {
+      ...admitted.swarm.plan,
+      onResult: aggregator.influences.extend,
+    }),
     scratch: openScratch(admitted),
     kept: {},
     durations: new StepDurations(),
@@ -222,6 +228,7 @@ async function loadLearner(run: Run, term: Term): Promise<OpenedLearner> {
   tracker.enterPhase('loading', 'loading data and model')
   const { members } = mesh
   const own = options.learner
+  if (own && isExternal(own)) own.setMember?.(memberNumber(run.membership, identity.peer))
   const maxAttackers = swarm.settings.f + swarm.protocol.serverF
   // With this few members, attackers can make the facts about the data differ between members (docs/DATA.md).
   if (own === undefined && swarm.modelKind === 'file' && members.length <= 4 * maxAttackers)
@@ -296,7 +303,12 @@ async function trainAndSave(
     role: tracker.role,
     isHonest: attack === undefined,
     save: tolerateFullDisk(write, log),
-    saveInterrupted: logFailedSave(write, log),
+    saveInterrupted: logFailedSave(async (step) => {
+      // Within a step, the learner may hold this member's private model.
+      const { latest } = kept
+      if (latest !== undefined) await learner.load(latest.parameters)
+      await write(Math.min(step, latest?.step ?? step))
+    }, log),
     onStep: durations.add,
     signal,
   })

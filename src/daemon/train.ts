@@ -53,7 +53,7 @@ export interface TrainOptions {
   /** Whether this member is honest. An attacker neither evaluates nor saves its model. */
   readonly isHonest: boolean
   readonly save: TrySave
-  /** Saves the current model when the run is interrupted. `step` is the last completed step. Never rejects. */
+  /** Saves the swarm's last model when the run is interrupted. `step` is the last completed step. Never rejects. */
   readonly saveInterrupted: (step: Step) => Promise<void>
   /** Aborts when the roster changes. This peer then stops training, or stops waiting for slower members to finish. */
   readonly outdated: AbortSignal

@@ -11,6 +11,9 @@ export type ModelProblem =
   | { readonly code: 'MODEL_TRAINER_BAD_MESSAGE'; readonly reason: string }
   | { readonly code: 'MODEL_TRAINER_NOT_FINITE'; readonly tensor: string }
   | { readonly code: 'MODEL_TRAINER_OTHER_MODEL' }
+  | { readonly code: 'MODEL_TRAINER_UNCHANGED'; readonly unchanged: number; readonly rounds: number }
+  | { readonly code: 'MODEL_TRAINER_NAN_OUTPUT'; readonly step: number }
+  | { readonly code: 'MODEL_TRAINER_NAN_METRIC'; readonly missing: readonly string[]; readonly step: number }
   | { readonly code: 'MODEL_TRAINER_NO_MEMORY'; readonly bytes: number; readonly reason: string }
   | { readonly code: 'MODEL_CLOSED' }
   | { readonly code: 'MODEL_NO_DATA' }
@@ -66,7 +69,13 @@ export const modelSentences: Sentences<ModelProblem> = {
   MODEL_TRAINER_NOT_FINITE: (p) =>
     `The trainer's model has a number that is not finite, in ${printable(p.tensor)}. Lower its learning rate, or clip its gradients.`,
   MODEL_TRAINER_OTHER_MODEL: () =>
-    'The restarted trainer has different tensors than before. The script must build the same model at every start.',
+    'The restarted trainer has different tensors or frozen weights than before. The script must build the same model at every start.',
+  MODEL_TRAINER_UNCHANGED: (p) =>
+    `The trainer returned the parameters unchanged in ${p.unchanged} of ${p.rounds} rounds. Check that it trains the object that it passed to medoid.join, in every round. A Lightning Trainer, for example, fits only once.`,
+  MODEL_TRAINER_NAN_OUTPUT: (p) =>
+    `The model's output contained NaN at round ${p.step}, so the model may be useless. Check the script's data for NaN, and lower its learning rate.`,
+  MODEL_TRAINER_NAN_METRIC: (p) =>
+    `The trainer reported NaN or infinity for ${listOf(p.missing)} at round ${p.step}, so the model may be useless. Check the script's data for NaN, and lower its learning rate.`,
   MODEL_TRAINER_NO_MEMORY: (p) =>
     `Cannot share ${p.bytes} bytes with the trainer: ${printable(p.reason)}. Free space in /dev/shm or the temporary folder.`,
   MODEL_NO_DATA: () =>

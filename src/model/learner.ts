@@ -7,6 +7,8 @@ import type { Layout } from './flatten.ts'
 export interface GradientOptions {
   /** The learning step, counted from 1. The step and the learner's seed determine the samples of the batch. */
   readonly step: number
+  /** The protocol's step, under protocols that compute several gradients in one step. @default `step` */
+  readonly round?: number
   /** Samples in the batch. @default the learner's own batch size */
   readonly batch?: number
   /** Whether this is the first gradient after an absence. Momentum then starts anew. @default false */
@@ -14,13 +16,20 @@ export interface GradientOptions {
 }
 
 export interface Evaluation {
-  /** The mean loss over the samples. For a classifier it is the cross-entropy, in nats. */
+  /** The mean loss over the samples. For a classifier it is the cross-entropy, in nats. NaN if it is unknown. */
   readonly loss: number
   /** The share of samples that are classified correctly, from 0 to 1. NaN if the model does not predict classes. */
   readonly accuracy: number
   readonly samples: number
   /** All metrics that fit the task; absent if the task is unknown to the learner. */
   readonly figures?: Figures
+  /** Present if a training script reported these figures. */
+  readonly fromScript?: {
+    /** `training` if the figures are those of the script's last training, because it could not evaluate. */
+    readonly source: 'evaluation' | 'training'
+    /** The script's metrics besides loss and accuracy, such as `dice`. */
+    readonly metrics: Readonly<Record<string, number>>
+  }
   /** The result on the test set that all members share; absent if the learner has no such set. */
   readonly common?: Omit<Evaluation, 'common'>
 }
@@ -60,6 +69,18 @@ export interface ExternalLearner extends Learner {
   readonly layout: Layout
   /** The SHA-256 digest of `layout` and the initial weights. It must be the same for all members. */
   readonly firstModel: string
+  /** More that must be the same for all members. Absent in a swarm whose settings have no `scriptModel`. */
+  readonly script?: ScriptModel | undefined
+  /** Tells the process its member's number, once the roster is known. */
+  setMember?(member: number): void
+}
+
+/** The parts of a training script's model that are not parameters. */
+export interface ScriptModel {
+  /** How many of the flat vector's last coordinates are buffers. */
+  readonly buffers: number
+  /** The SHA-256 digest of the weights that are not exchanged, or `none`. */
+  readonly frozen: string
 }
 
 export function isExternal(learner: Learner): learner is ExternalLearner {

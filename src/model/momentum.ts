@@ -9,6 +9,17 @@ import type { Learner } from './learner.ts'
 import { wrapLearner } from './learner.ts'
 import type { MomentumPlacement } from './learner-options.ts'
 
+export interface MomentumOptions {
+  readonly momentum: number
+  readonly isServer?: boolean
+  /**
+   * How many of the last coordinates are buffers. They get no momentum, under which a falling variance would overshoot
+   * and become negative.
+   * @default 0
+   */
+  readonly buffers?: number | undefined
+}
+
 /**
  * Adds momentum to `learner`. `place` says where:
  * - `worker`: to the gradients that it computes. A server computes none, so its learner is returned unchanged.
@@ -17,10 +28,10 @@ import type { MomentumPlacement } from './learner-options.ts'
 export function withMomentumAt(
   place: MomentumPlacement,
   learner: Learner,
-  { momentum, isServer = false }: { readonly momentum: number; readonly isServer?: boolean },
+  { momentum, isServer = false, buffers }: MomentumOptions,
 ): Learner {
-  if (place === 'step') return withStepMomentum(learner, momentum)
-  return isServer ? learner : withMomentum(learner, momentum)
+  if (place === 'step') return withStepMomentum(learner, momentum, buffers)
+  return isServer ? learner : withMomentum(learner, momentum, buffers)
 }
 
 /**
@@ -35,9 +46,9 @@ export function withMomentumAt(
  *
  * @param beta the momentum coefficient, 0 <= beta < 1. With 0, `gradient` returns plain gradients
  */
-export function withMomentum(learner: Learner, beta: number): Learner {
+export function withMomentum(learner: Learner, beta: number, buffers = 0): Learner {
   if (beta === 0) return learner
-  const momentum = new Float32Array(learner.dimension)
+  const momentum = new Float32Array(learner.dimension - buffers)
   let hasMomentum = false
   let gradientsSinceReturn = Number.POSITIVE_INFINITY
   return wrapLearner(learner, {
@@ -47,7 +58,7 @@ export function withMomentum(learner: Learner, beta: number): Learner {
       hasMomentum = true
       gradientsSinceReturn = isReturning ? 1 : gradientsSinceReturn + 1
       if (isReturning) {
-        momentum.set(gradient)
+        momentum.set(gradient.subarray(0, momentum.length))
         return gradient
       }
       updateMomentum(momentum, Math.min(beta, 1 - 1 / gradientsSinceReturn), gradient)
@@ -64,12 +75,14 @@ export function withMomentum(learner: Learner, beta: number): Learner {
  *
  * @param beta the momentum coefficient, 0 <= beta < 1. With 0, there is no momentum
  */
-export function withStepMomentum(learner: Learner, beta: number): Learner {
+export function withStepMomentum(learner: Learner, beta: number, buffers = 0): Learner {
   if (beta === 0) return learner
   const momentum = new Float32Array(learner.dimension)
   return wrapLearner(learner, {
     apply: (direction, step) => {
       updateMomentum(momentum, beta, direction)
+      const firstBuffer = momentum.length - buffers
+      momentum.set(direction.subarray(firstBuffer), firstBuffer)
       return learner.apply(momentum, step)
     },
   })

@@ -59,5 +59,7 @@ export function formatCsv(points: readonly PlottedPoint[]): string {
     ...names.map((name) => `${figures[name] ?? ''}`),
   ])
   const quote = (cell: string) => (/[",\r\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)
-  return [['curve', 'step', 'time', ...names], ...rows].map((row) => `${row.map(quote).join(',')}\n`).join('')
+  // A training script chooses the names, and a spreadsheet would take some of them for formulas.
+  const header = ['curve', 'step', 'time', ...names.map((name) => name.replace(/^(?=[=+\-@\t\r])/, "'"))]
+  return [header, ...rows].map((row) => `${row.map(quote).join(',')}\n`).join('')
 }

@@ -51,6 +51,13 @@ const metrics: readonly Metric[] = [
     values: ({ evaluation }) => [[evaluation?.loss]],
   },
   {
+    name: 'medoid_model_metric',
+    help: "Further metrics of the last measurement, such as auc, or a training script's dice.",
+    labels: ['metric'],
+    values: ({ evaluation }) =>
+      Object.entries(evaluation?.metrics ?? {}).map(([name, value]) => [value, name]),
+  },
+  {
     name: 'medoid_time_seconds_total',
     help: 'Time spent since training started, by activity.',
     labels: ['activity'],

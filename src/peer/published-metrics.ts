@@ -29,6 +29,7 @@ export const measurementSchema = z.object({
       balancedAccuracy: share.exactOptional(),
       f1: share.exactOptional(),
       auc: share.exactOptional(),
+      dice: share.exactOptional(),
       perplexity: size.exactOptional(),
       meanAbsoluteError: size.exactOptional(),
       rootMeanSquaredError: size.exactOptional(),
@@ -64,7 +65,9 @@ export async function openPublishedMetrics({ node, gater }: Host): Promise<Publi
     }
   }
   const send = async (peer: Libp2pPeerId, measurement: PublishedEvaluation) => {
-    const frame = Buffer.from(JSON.stringify(measurementSchema.parse(measurement)))
+    // A training script may give its own metrics these names, and other ranges.
+    const valid = measurementSchema.safeParse(measurement).data ?? { ...measurement, metrics: undefined }
+    const frame = Buffer.from(JSON.stringify(measurementSchema.parse(valid)))
     const signal = AbortSignal.timeout(metricsTimeoutMs)
     const stream = await openConnection(node, peer)?.newStream(protocolId('metrics'), { signal })
     if (stream === undefined) return

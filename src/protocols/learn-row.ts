@@ -22,6 +22,7 @@ export const learnRow = protocolRow(
     resultRole: 'peer',
     rules: ['rule', 'modelRule'],
     hasProfiles: true,
+    recommendsClamp: true,
     data: 'own',
     sendsToAll: true,
     toleratesAnyOrder: true,

@@ -16,6 +16,8 @@ import type { ParameterInputs, ParameterSet, ParameterValues } from '../util/par
 export interface ProtocolPlan extends AgreementPlan {
   /** Number of parameters of the model: the length of every vector. */
   readonly dimension: number
+  /** How many of the last coordinates of a vector are buffers (agreement/combine-buffers.ts). @default 0 */
+  readonly buffers?: number | undefined
 }
 
 /** The options of a run. Every protocol takes the options of LEARN, and ignores the options that it does not need. */
@@ -95,6 +97,8 @@ export interface Protocol {
 
   /** The rule settings that the protocol uses: `rule` for gradients, `modelRule` for models. */
   readonly rules: readonly ('rule' | 'modelRule')[]
+  /** Whether `medoid init` puts the clamp after `rule`. Most published systems prescribe their rule. */
+  readonly recommendsClamp?: boolean
   /** Whether the protocol uses the setting `profile`, which selects the number of exchanges in a step. */
   readonly hasProfiles?: boolean
   /**
@@ -122,7 +126,7 @@ export interface Protocol {
    * Returns the adapter through which attacks read and forge encoded vectors. Protocols that send plain vectors need
    * none.
    */
-  readonly attackedVectors?: (mesh: Mesh) => AttackedVectors
+  readonly attackedVectors?: (mesh: Mesh, plan?: ProtocolPlan) => AttackedVectors
   /**
    * To how many members a worker or peer sends one message, at most.
    * @default the number of servers, or the number of other members if there are no servers

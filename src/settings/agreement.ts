@@ -100,6 +100,7 @@ export interface PlanSettings {
     readonly modelRule: RuleSetting
   }
   readonly synchrony: z.infer<ReturnType<typeof synchronySchema>>
+  readonly scriptModel?: { readonly buffers: number } | undefined
 }
 
 /**
@@ -109,12 +110,16 @@ export interface PlanSettings {
  * @param dimension the number of parameters of the model
  * @throws GAR_* if a rule is invalid
  */
-export function resolvePlan({ n, f, agreement, synchrony }: PlanSettings, dimension: number): ProtocolPlan {
+export function resolvePlan(
+  { n, f, agreement, synchrony, scriptModel }: PlanSettings,
+  dimension: number,
+): ProtocolPlan {
   const { profile, halvings, rounds, modelRounds, rule, modelRule } = agreement
   return {
     n,
     f,
     dimension,
+    ...(scriptModel && { buffers: scriptModel.buffers }),
     late: synchrony.late === 'f' ? f : synchrony.late,
     policy: synchrony.policy,
     profile,

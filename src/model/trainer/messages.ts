@@ -16,12 +16,17 @@ export const maxMessageLength = 8 * 1024 * 1024
 const tensor = z.object({
   name: z.string().min(1).max(256),
   shape: z.array(z.int().min(0).max(maxTrainerParameters)).max(16),
+  /** Whether no gradient moves this tensor, as with a running variance. */
+  buffer: z.boolean().optional(),
 })
 
 const report = {
   /** Number of samples that the script used. */
   samples: z.int().min(0).default(0),
-  metrics: z.record(z.string().max(64), z.number()).default({}),
+  /** JSON has no NaN and no infinity, so null stands for them. */
+  metrics: z.record(z.string().max(64), z.number().nullable()).default({}),
+  /** Whether the model's output contained NaN since the script's previous message. */
+  nanOutput: z.boolean().default(false),
 }
 
 const scriptMessage = z.discriminatedUnion('kind', [
@@ -32,6 +37,13 @@ const scriptMessage = z.discriminatedUnion('kind', [
     tensors: z.array(tensor).min(1).max(50_000),
     /** Whether the script answers `evaluate` requests. */
     evaluates: z.boolean().default(false),
+    /** Whether the script understands `abort`. */
+    aborts: z.boolean().default(false),
+    /** The SHA-256 digest of the weights that the script does not exchange. */
+    frozen: z
+      .string()
+      .regex(/^[0-9a-f]{64}$/)
+      .optional(),
   }),
   /** The script has written the initial model to the shared memory. */
   z.object({ kind: z.literal('ready') }),
@@ -42,19 +54,40 @@ const scriptMessage = z.discriminatedUnion('kind', [
 
 export type ScriptMessage = z.infer<typeof scriptMessage>
 
+export type Hello = Extract<ScriptMessage, { kind: 'hello' }>
+
 /** The results that a script reports after training or an evaluation. */
-export type TrainerReport = Pick<Extract<ScriptMessage, { kind: 'trained' }>, 'samples' | 'metrics'>
+export type TrainerReport = Pick<
+  Extract<ScriptMessage, { kind: 'trained' }>,
+  'samples' | 'metrics' | 'nanOutput'
+>
+
+/** What a script learns about its run, from its environment and with each request to train. */
+export interface ScriptRunFacts {
+  /** The member's number, from 1. */
+  readonly member: number
+  readonly name: string
+  readonly steps: number
+  /** The absolute path of the state directory. */
+  readonly state: string
+  /** The absolute path of `--dataset`. */
+  readonly dataset?: string | undefined
+}
 
 /** A message from medoid to the script. */
 export type TrainerRequest =
   /** Map the file `memory` into your memory, write the first model to it, and answer `ready`. */
   | { readonly kind: 'welcome'; readonly version: number; readonly memory: string; readonly bytes: number }
   /** Train the model in the shared memory, and write the result back there. */
-  | { readonly kind: 'train'; readonly step: number }
+  | ({ readonly kind: 'train'; readonly step: number } & Partial<
+      Pick<ScriptRunFacts, 'steps' | 'member' | 'name'>
+    >)
   /** Evaluate the model in the shared memory. */
   | { readonly kind: 'evaluate' }
   /** The run has ended. The shared memory contains the final model. */
   | { readonly kind: 'end' }
+  /** This member was refused, or its run has failed. There is no final model. */
+  | { readonly kind: 'abort'; readonly reason: string }
 
 /** Parses a line from the script. Returns the message. For an invalid line, returns the reason as text instead. */
 export function parseScriptMessage(line: string): ScriptMessage | string {

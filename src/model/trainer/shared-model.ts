@@ -6,6 +6,8 @@ import { randomUUID } from 'node:crypto'
 import { type FileHandle, open, rm, statfs } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { bytesOf } from '../../util/typed-array.ts'
+import type { Stretch } from './script-tensors.ts'
 
 /** Linux keeps files in this folder in memory instead of on disk. */
 const memoryFolder = '/dev/shm'
@@ -38,23 +40,24 @@ export class SharedModel {
   }
 
   /** Copies `model` to the shared memory. */
-  async write(model: Float32Array): Promise<void> {
-    const bytes = bytesOf(model)
-    for (let done = 0; done < bytes.length; )
-      done += (await this.#file.write(bytes, done, bytes.length - done, done)).bytesWritten
+  async write(model: Float32Array, stretches: readonly Stretch[]): Promise<void> {
+    for (const { start, end, shared } of stretches) {
+      const bytes = bytesOf(model.subarray(start, end))
+      for (let done = 0; done < bytes.length; )
+        done += (await this.#file.write(bytes, done, bytes.length - done, 4 * shared + done)).bytesWritten
+    }
   }
 
-  /**
-   * Returns a copy of the first `length` numbers in the shared memory; undefined if the script has shortened
-   * the file.
-   */
-  async read(length: number): Promise<Float32Array | undefined> {
-    const model = new Float32Array(length)
-    const bytes = bytesOf(model)
-    for (let done = 0; done < bytes.length; ) {
-      const { bytesRead } = await this.#file.read(bytes, done, bytes.length - done, done)
-      if (bytesRead === 0) return undefined
-      done += bytesRead
+  /** Returns a copy of the model in the shared memory; undefined if the script has shortened the file. */
+  async read(stretches: readonly Stretch[]): Promise<Float32Array | undefined> {
+    const model = new Float32Array(stretches.at(-1)?.end ?? 0)
+    for (const { start, end, shared } of stretches) {
+      const bytes = bytesOf(model.subarray(start, end))
+      for (let done = 0; done < bytes.length; ) {
+        const { bytesRead } = await this.#file.read(bytes, done, bytes.length - done, 4 * shared + done)
+        if (bytesRead === 0) return undefined
+        done += bytesRead
+      }
     }
     return model
   }
@@ -71,10 +74,6 @@ export class SharedModel {
     await this.unlink()
     await this.#file.close()
   }
-}
-
-function bytesOf(model: Float32Array): Uint8Array {
-  return new Uint8Array(model.buffer, model.byteOffset, model.byteLength)
 }
 
 /**

@@ -10,15 +10,12 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { createServer, type Server, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
-import { delimiter, join } from 'node:path'
-import { fileURLToPath } from 'node:url'
-import { type CodedError, printable } from '../../util/coded-error.ts'
+import { join } from 'node:path'
+import type { CodedError } from '../../util/coded-error.ts'
 import { allFinite } from '../../util/typed-array.ts'
 import { modelError } from '../errors.ts'
-import { type Layout, layoutOf } from '../flatten.ts'
 import {
   maxMessageLength,
-  maxTrainerParameters,
   parseScriptMessage,
   type ScriptMessage,
   splitLines,
@@ -26,10 +23,13 @@ import {
   type TrainerRequest,
   trainerVersion,
 } from './messages.ts'
+import { type EnvironmentOptions, scriptEnvironment } from './script-environment.ts'
+import { ScriptOutput } from './script-output.ts'
+import { placeTensors, type ScriptTensors } from './script-tensors.ts'
 import { SharedModel } from './shared-model.ts'
 import { endWithThisProcess } from './watchdog.ts'
 
-export interface TrainerScriptOptions {
+export interface TrainerScriptOptions extends EnvironmentOptions {
   /** The command that starts the script. A shell runs it. */
   readonly command: string
   /**
@@ -46,12 +46,6 @@ export interface TrainerScriptOptions {
   readonly signal: AbortSignal
 }
 
-/**
- * The folder of the Python package `medoid`. It is added to PYTHONPATH, so that scripts can import this
- * package.
- */
-const pythonFolder = fileURLToPath(new URL('../../../python', import.meta.url))
-
 /** A script always gets at least this much time to start. */
 const minStartMs = 600_000
 
@@ -61,15 +55,14 @@ const endMs = 30_000
 /** How long the script may take to exit after its connection has closed. */
 const exitMs = 5_000
 
-const maxOutputLength = 4096
-
 export class TrainerScript {
   /** The names, shapes and positions of the model's tensors, from the script's first message. */
-  layout: Layout = []
+  tensors: ScriptTensors = { layout: [], dimension: 0, script: undefined, stretches: [] }
   /** Whether the script can evaluate a model. */
   evaluates = false
   readonly #options: TrainerScriptOptions
   readonly #child: ChildProcess
+  readonly #output: ScriptOutput
   readonly #closed = Promise.withResolvers<void>()
   #socket: Socket | undefined
   #memory: SharedModel | undefined
@@ -80,27 +73,21 @@ export class TrainerScript {
   #failure: CodedError | undefined
   #onFailure: ((error: CodedError) => void) | undefined
   #isEnding = false
-  #lastLine = ''
+  #aborts = false
 
   private constructor(options: TrainerScriptOptions, socketPath: string) {
     this.#options = options
-    const { PYTHONPATH } = process.env
+    this.#output = new ScriptOutput(options.onOutput)
     this.#child = spawn(options.command, {
       shell: true,
       // Start the script in its own process group, so that `#kill` also ends the processes that the script
       // starts.
       detached: true,
       stdio: ['ignore', 'pipe', 'pipe'],
-      env: {
-        ...process.env,
-        MEDOID_SOCKET: socketPath,
-        PYTHONPATH: PYTHONPATH ? `${pythonFolder}${delimiter}${PYTHONPATH}` : pythonFolder,
-        PYTHONUNBUFFERED: '1',
-      },
+      env: scriptEnvironment(socketPath, options),
     })
     endWithThisProcess(this.#child)
-    for (const stream of [this.#child.stdout, this.#child.stderr])
-      stream?.setEncoding('utf8').on('data', splitLines(maxOutputLength, this.#takeOutput))
+    for (const stream of [this.#child.stdout, this.#child.stderr]) this.#output.read(stream)
     // End the processes that the script has left behind. They would keep its output open, which would delay
     // `close`.
     this.#child.on('exit', () => this.#kill())
@@ -146,7 +133,9 @@ export class TrainerScript {
    */
   train(model: Float32Array, step: number): Promise<{ model: Float32Array; report: TrainerReport }> {
     return this.#inTurn(async () => {
-      const report = await this.#ask(model, { kind: 'train', step }, 'trained')
+      const { run } = this.#options
+      const facts = run && { steps: run.steps, member: run.member, name: run.name }
+      const report = await this.#ask(model, { kind: 'train', step, ...facts }, 'trained')
       return { model: await this.#readModel(), report }
     })
   }
@@ -163,14 +152,32 @@ export class TrainerScript {
   /** Ends the script. An idle script first receives the final model, and has some time to save its own files. */
   async end(model: Float32Array): Promise<void> {
     this.#isEnding = true
-    if (this.#failure === undefined && this.#waiting === undefined) {
-      await this.#memory?.write(model)
+    if (this.#isIdle) {
+      await this.#memory?.write(model, this.tensors.stretches)
       this.#send({ kind: 'end' })
-      const timer = setTimeout(() => this.#kill(), endMs)
-      await this.#closed.promise
-      clearTimeout(timer)
+      await this.#waitForExit(endMs)
     }
     await this.stop()
+  }
+
+  /** Ends the script without a final model. An idle script that understands it first receives the reason. */
+  async abort(reason: string): Promise<void> {
+    this.#isEnding = true
+    if (this.#isIdle && this.#aborts) {
+      this.#send({ kind: 'abort', reason })
+      await this.#waitForExit(exitMs)
+    }
+    await this.stop()
+  }
+
+  get #isIdle(): boolean {
+    return this.#failure === undefined && this.#waiting === undefined
+  }
+
+  async #waitForExit(timeoutMs: number): Promise<void> {
+    const timer = setTimeout(() => this.#kill(), timeoutMs)
+    await this.#closed.promise
+    clearTimeout(timer)
   }
 
   /** Ends the script immediately. */
@@ -189,17 +196,15 @@ export class TrainerScript {
       this.#connect(socket)
     })
     const startMs = Math.max(minStartMs, this.#options.timeoutMs)
-    const { version, tensors, evaluates } = await this.#receive('hello', startMs)
-    if (version !== trainerVersion)
-      throw this.#fail(badMessage(`the script speaks version ${version}, and medoid ${trainerVersion}`))
-    if (new Set(tensors.map(({ name }) => name)).size < tensors.length || tensors.some(isMetadata))
-      throw this.#fail(badMessage('two tensors have the same name, or one is named __metadata__'))
-    this.layout = layoutOf(tensors)
-    this.evaluates = evaluates
-    const { dimension } = this
-    if (!(dimension > 0 && dimension <= maxTrainerParameters))
-      throw this.#fail(badMessage(`the model has ${dimension} parameters, not 1 to ${maxTrainerParameters}`))
-    const bytes = dimension * Float32Array.BYTES_PER_ELEMENT
+    const hello = await this.#receive('hello', startMs)
+    if (hello.version !== trainerVersion)
+      throw this.#fail(badMessage(`the script speaks version ${hello.version}, and medoid ${trainerVersion}`))
+    const tensors = placeTensors(hello, this.#options.isPlain ?? false)
+    if (typeof tensors === 'string') throw this.#fail(badMessage(tensors))
+    this.tensors = tensors
+    this.evaluates = hello.evaluates
+    this.#aborts = hello.aborts
+    const bytes = tensors.dimension * Float32Array.BYTES_PER_ELEMENT
     const memory = await SharedModel.create(bytes).catch((error: Error) => {
       throw this.#fail(modelError({ code: 'MODEL_TRAINER_NO_MEMORY', bytes, reason: error.message }))
     })
@@ -208,11 +213,6 @@ export class TrainerScript {
     await this.#receive('ready')
     await memory.unlink()
     return this.#readModel()
-  }
-
-  /** The number of the model's parameters. */
-  get dimension(): number {
-    return this.layout.at(-1)?.end ?? 0
   }
 
   /**
@@ -234,7 +234,7 @@ export class TrainerScript {
     // Prevents an unhandled rejection of `answer` if the write below fails.
     answer.catch(() => {})
     try {
-      await this.#memory?.write(model)
+      await this.#memory?.write(model, this.tensors.stretches)
     } catch (error) {
       const bytes = model.byteLength
       throw this.#fail(modelError({ code: 'MODEL_TRAINER_NO_MEMORY', bytes, reason: String(error) }))
@@ -244,10 +244,10 @@ export class TrainerScript {
   }
 
   async #readModel(): Promise<Float32Array> {
-    const model = await this.#memory?.read(this.dimension)
+    const model = await this.#memory?.read(this.tensors.stretches)
     if (model === undefined) throw this.#fail(badMessage('the script has shortened the shared memory'))
     if (allFinite(model)) return model
-    const slot = this.layout.find(({ start, end }) => !allFinite(model.subarray(start, end)))
+    const slot = this.tensors.layout.find(({ start, end }) => !allFinite(model.subarray(start, end)))
     throw this.#fail(modelError({ code: 'MODEL_TRAINER_NOT_FINITE', tensor: slot?.name ?? '' }))
   }
 
@@ -316,7 +316,7 @@ export class TrainerScript {
 
   #end(how: string): void {
     this.#socket?.destroy()
-    this.#fail(modelError({ code: 'MODEL_TRAINER_EXITED', how, lastLine: this.#lastLine }))
+    this.#fail(modelError({ code: 'MODEL_TRAINER_EXITED', how, lastLine: this.#output.cause }))
     this.#closed.resolve()
   }
 
@@ -329,12 +329,6 @@ export class TrainerScript {
       // `kill` throws if all processes of the group have already ended.
     }
   }
-
-  readonly #takeOutput = (line: string) => {
-    if (line.trim() === '') return
-    this.#lastLine = line
-    this.#options.onOutput(printable(line, maxOutputLength))
-  }
 }
 
 function listen(server: Server, path: string): Promise<void> {
@@ -343,8 +337,6 @@ function listen(server: Server, path: string): Promise<void> {
     server.listen(path, resolve)
   })
 }
-
-const isMetadata = ({ name }: { readonly name: string }) => name === '__metadata__'
 
 function badMessage(reason: string): CodedError {
   return modelError({ code: 'MODEL_TRAINER_BAD_MESSAGE', reason })

@@ -14,11 +14,14 @@ import { type CodedError, isCodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { modelError } from '../errors.ts'
 import { type Layout, requireLength } from '../flatten.ts'
-import type { Evaluation, ExternalLearner, GradientOptions } from '../learner.ts'
+import type { Evaluation, ExternalLearner, GradientOptions, ScriptModel } from '../learner.ts'
 import type { TrainerReport } from './messages.ts'
+import { chosenIdentity, type EnvironmentOptions } from './script-environment.ts'
+import type { ScriptTensors } from './script-tensors.ts'
+import { ScriptWarnings } from './script-warnings.ts'
 import { TrainerScript, type TrainerScriptOptions } from './trainer-script.ts'
 
-export interface TrainerOptions {
+export interface TrainerOptions extends EnvironmentOptions {
   /** The command that starts the script, such as `python train.py`. A shell runs it. */
   readonly command: string
   /**
@@ -45,12 +48,14 @@ const maxPauseMs = 60_000
  * @throws MODEL_TRAINER_* if the script fails before it can train
  * @throws `options.signal.reason` if the caller aborts
  */
-export async function startTrainer(options: TrainerOptions): Promise<ExternalLearner> {
-  const { command, timeoutMs = 3_600_000, pauseMs = 1000, log, signal } = options
+export async function startTrainer(options: TrainerOptions): Promise<Trainer> {
+  const { command, timeoutMs = 3_600_000, pauseMs = 1000, log, signal, run, isPlain } = options
   const closed = new AbortController()
   const scriptOptions: TrainerScriptOptions = {
     command,
     timeoutMs,
+    run: run && { ...run, ...chosenIdentity() },
+    isPlain,
     onOutput: (line) => log.info(`trainer: ${line}`),
     signal: signal === undefined ? closed.signal : AbortSignal.any([signal, closed.signal]),
   }
@@ -59,16 +64,18 @@ export async function startTrainer(options: TrainerOptions): Promise<ExternalLea
 }
 
 interface TrainerContext {
-  readonly scriptOptions: TrainerScriptOptions
+  scriptOptions: TrainerScriptOptions
   readonly closed: AbortController
   readonly pauseMs: number
   readonly log: Log
 }
 
-class Trainer implements ExternalLearner {
+export class Trainer implements ExternalLearner {
   readonly layout: Layout
   readonly firstModel: string
   readonly dimension: number
+  readonly script: ScriptModel | undefined
+  readonly warnings: ScriptWarnings
   readonly #context: TrainerContext
   /** The current model. Never change it in place: a pending `gradient` may still need the old values. */
   #model: Float32Array
@@ -78,12 +85,17 @@ class Trainer implements ExternalLearner {
   #idle: TrainerScript | undefined
   #pauseMs: number
   #isClosed = false
-  #lastReport: TrainerReport = { samples: 0, metrics: {} }
+  #lastReport: TrainerReport = { samples: 0, metrics: {}, nanOutput: false }
+  #lastStep = 0
+  /** The models before and after the script's last training, until the next `apply` or `load`. */
+  #trained: { readonly before: Float32Array; readonly after: Float32Array } | undefined
 
   constructor(script: TrainerScript, model: Float32Array, context: TrainerContext) {
-    this.layout = script.layout
-    this.dimension = script.dimension
-    this.firstModel = digestOf(script.layout, model)
+    this.layout = script.tensors.layout
+    this.dimension = script.tensors.dimension
+    this.script = script.tensors.script
+    this.firstModel = digestOf(script.tensors, model)
+    this.warnings = new ScriptWarnings(context.log)
     this.#context = context
     this.#model = model
     this.#pauseMs = context.pauseMs
@@ -91,7 +103,20 @@ class Trainer implements ExternalLearner {
     this.#adopt(script)
   }
 
-  async gradient({ step }: GradientOptions): Promise<Float32Array> {
+  /** Starts the script again if it was started with another number, by which it may have chosen its data. */
+  setMember(member: number): void {
+    const { scriptOptions, log } = this.#context
+    const { run } = scriptOptions
+    if (run === undefined || run.member === (chosenIdentity().member ?? member)) return
+    this.#context.scriptOptions = { ...scriptOptions, run: { ...run, member } }
+    log.info('the trainer starts again, with its number in the roster', { member })
+    this.#idle = undefined
+    this.#script = this.#script.then((script) => this.#restart(script))
+    this.#script.catch(() => {})
+  }
+
+  async gradient(options: GradientOptions): Promise<Float32Array> {
+    const step = options.round ?? options.step
     const { signal } = this.#context.scriptOptions
     for (;;) {
       signal.throwIfAborted()
@@ -106,8 +131,15 @@ class Trainer implements ExternalLearner {
         this.#lastReport = report
         const { samples, metrics } = report
         this.#context.log.debug('trained', { step, samples, metrics: JSON.stringify(metrics) })
-        for (let i = 0; i < after.length; i++) after[i] = (before[i] as number) - (after[i] as number)
-        return after
+        const gradient = new Float32Array(after.length)
+        for (let i = 0; i < after.length; i++) gradient[i] = (before[i] as number) - (after[i] as number)
+        this.#trained = { before, after }
+        this.#lastStep = step
+        // Running statistics also change if the optimiser never takes a step.
+        const parameters = gradient.subarray(0, this.dimension - (this.script?.buffers ?? 0) || undefined)
+        this.warnings.addRound(parameters.some((change) => change !== 0))
+        this.warnings.addReport(report, step)
+        return gradient
       } catch (error) {
         // If the script has failed, `#restart` starts a new one, so try again. Pass all other errors on.
         if (this.#isClosed || signal.aborted || !isCodedError(error)) throw error
@@ -117,9 +149,15 @@ class Trainer implements ExternalLearner {
 
   async apply(direction: Float32Array): Promise<void> {
     requireLength(direction, this.dimension)
-    const model = this.#model.slice()
-    for (let i = 0; i < model.length; i++) model[i] = (model[i] as number) - (direction[i] as number)
+    const before = this.#model
+    const model = this.#trained?.before === before ? this.#trained.after : before.slice()
+    for (let i = 0; i < model.length; i++) {
+      // Where the direction is the script's own, its result stays: `before - (before - after)` would round it.
+      const isOwn = direction[i] === Math.fround((before[i] as number) - (model[i] as number))
+      if (!isOwn) model[i] = (before[i] as number) - (direction[i] as number)
+    }
     this.#model = model
+    this.#trained = undefined
   }
 
   async parameters(): Promise<Float32Array> {
@@ -129,6 +167,7 @@ class Trainer implements ExternalLearner {
   async load(parameters: Float32Array): Promise<void> {
     requireLength(parameters, this.dimension)
     this.#model = parameters.slice()
+    this.#trained = undefined
   }
 
   /**
@@ -142,20 +181,30 @@ class Trainer implements ExternalLearner {
       try {
         const report = await script.evaluate(this.#model)
         this.#idle = script
-        return evaluationOf(report)
+        this.warnings.addReport(report, this.#lastStep)
+        return evaluationOf(report, 'evaluation')
       } catch (error) {
         if (!isCodedError(error)) throw error
       }
     }
-    return { ...evaluationOf(this.#lastReport), samples: 0 }
+    return { ...evaluationOf(this.#lastReport, 'training'), samples: 0 }
   }
 
   /** Ends the script. An idle script first receives the final model, and has some time to save its own files. */
-  async close(): Promise<void> {
+  close(): Promise<void> {
+    return this.#end((script) => script.end(this.#model))
+  }
+
+  /** Ends the script without telling it that training is over, so that it saves no final model. */
+  abort(reason: string): Promise<void> {
+    return this.#end((script) => script.abort(reason))
+  }
+
+  async #end(tell: (script: TrainerScript) => Promise<void>): Promise<void> {
     const { closed } = this.#context
     if (this.#isClosed) return
     this.#isClosed = true
-    await this.#idle?.end(this.#model)
+    if (this.#idle !== undefined) await tell(this.#idle)
     closed.abort(modelError({ code: 'MODEL_CLOSED' }))
     const script = await this.#script.catch(() => undefined)
     await script?.stop()
@@ -174,22 +223,23 @@ class Trainer implements ExternalLearner {
   /**
    * Starts the script repeatedly until a start succeeds, and returns the running script. Rejects only if the
    * signal is aborted, with the reason of the signal.
+   *
+   * @param reason the error of the old script; undefined if it has not failed
    */
-  async #restart(failed: TrainerScript, reason: CodedError): Promise<TrainerScript> {
-    const { scriptOptions, log } = this.#context
-    const { signal } = scriptOptions
+  async #restart(old: TrainerScript, reason?: CodedError): Promise<TrainerScript> {
+    const { log } = this.#context
+    const { signal } = this.#context.scriptOptions
     let error = reason
-    await failed.stop()
+    await old.stop()
     for (;;) {
       signal.throwIfAborted()
-      const pauseMs = this.#pauseMs
-      this.#pauseMs = Math.min(2 * pauseMs, maxPauseMs)
-      const [message, fields] = logLineOf(error)
-      log.warn(message, { ...fields, restartsInMs: pauseMs })
-      await sleep(pauseMs, undefined, { signal }).catch(() => signal.throwIfAborted())
+      if (error !== undefined) await this.#pauseAfter(error)
       try {
-        const { script } = await TrainerScript.start(scriptOptions)
-        if (isSameLayout(script.layout, this.layout)) {
+        const { script } = await TrainerScript.start(this.#context.scriptOptions)
+        if (
+          describe(script.tensors) === describe(this) &&
+          script.tensors.script?.frozen === this.script?.frozen
+        ) {
           log.info('the trainer runs again')
           this.#adopt(script)
           return script
@@ -202,19 +252,40 @@ class Trainer implements ExternalLearner {
       }
     }
   }
+
+  async #pauseAfter(error: CodedError): Promise<void> {
+    const { scriptOptions, log } = this.#context
+    const { signal } = scriptOptions
+    const pauseMs = this.#pauseMs
+    this.#pauseMs = Math.min(2 * pauseMs, maxPauseMs)
+    const [message, fields] = logLineOf(error)
+    log.warn(message, { ...fields, restartsInMs: pauseMs })
+    await sleep(pauseMs, undefined, { signal }).catch(() => signal.throwIfAborted())
+  }
 }
 
-function evaluationOf({ samples, metrics }: TrainerReport): Evaluation {
-  return { loss: metrics.loss ?? 0, accuracy: metrics.accuracy ?? Number.NaN, samples }
+function evaluationOf(
+  { samples, metrics: all }: TrainerReport,
+  source: 'evaluation' | 'training',
+): Evaluation {
+  const { loss, accuracy, ...others } = all
+  const metrics = Object.fromEntries(
+    Object.entries(others).map(([name, value]) => [name, value ?? Number.NaN]),
+  )
+  return {
+    loss: loss ?? Number.NaN,
+    accuracy: accuracy ?? Number.NaN,
+    samples,
+    fromScript: { source, metrics },
+  }
 }
 
-const describe = (layout: Layout) => JSON.stringify(layout.map(({ name, shape }) => [name, shape]))
-
-function isSameLayout(a: Layout, b: Layout): boolean {
-  return describe(a) === describe(b)
+/** Returns a text that differs between models with other tensors, or with other buffers. */
+function describe({ layout, script }: Pick<ScriptTensors, 'layout' | 'script'>): string {
+  return JSON.stringify(layout.map(({ name, shape }) => [name, shape])) + (script?.buffers || '')
 }
 
-function digestOf(layout: Layout, model: Float32Array): string {
+function digestOf(tensors: ScriptTensors, model: Float32Array): string {
   const bytes = new Uint8Array(model.buffer, model.byteOffset, model.byteLength)
-  return createHash('sha256').update(describe(layout)).update(bytes).digest('hex')
+  return createHash('sha256').update(describe(tensors)).update(bytes).digest('hex')
 }

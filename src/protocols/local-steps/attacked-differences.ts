@@ -16,15 +16,14 @@ import { allFinite, bytesOf, copyBytes } from '../../util/typed-array.ts'
 import type { AttackedVectors } from '../protocol.ts'
 import { subtract } from '../vectors.ts'
 import { PublishedPositions, updateTags } from './positions.ts'
-import type { Bits } from './quantisation.ts'
 import { omitRepeatedModels, publishFullModels } from './repeated-models.ts'
-import { encodeUpdate, type Position, positionAt, updateBytes } from './updates.ts'
+import { encodeUpdate, type Position, positionAt, type UpdateFormat, updateBytes } from './updates.ts'
 
 const vectorTags = { ...updateTags, kind: 'value' } as const satisfies TagPattern
 
 export class AttackedDifferences implements AttackedVectors {
   readonly #mesh: Mesh
-  readonly #bits: Bits
+  readonly #format: UpdateFormat
   /** The attacker's model at the start of the current step: one value for each parameter. */
   #model: Float32Array = new Float32Array()
   /** The position of each member. Undefined until the protocol reads the initial model from the learner. */
@@ -36,9 +35,9 @@ export class AttackedDifferences implements AttackedVectors {
   readonly #known = new Map<PeerId, Position & { readonly step: Step }>()
   #honest: { readonly tag: Tag; readonly payload: Uint8Array } | undefined
 
-  constructor(mesh: Mesh, bits: Bits) {
+  constructor(mesh: Mesh, format: UpdateFormat) {
     this.#mesh = mesh
-    this.#bits = bits
+    this.#format = format
   }
 
   observe(learner: Learner): Pick<Learner, 'parameters' | 'load'> {
@@ -78,7 +77,7 @@ export class AttackedDifferences implements AttackedVectors {
 
   #begin(first: Float32Array): void {
     this.#model = first
-    this.#positions = new PublishedPositions(this.#mesh, first, this.#bits)
+    this.#positions = new PublishedPositions(this.#mesh, first, this.#format)
     const position = { ...positionAt(first), step: 0 }
     for (const { peer } of this.#mesh.members) this.#known.set(peer, position)
   }
@@ -105,7 +104,7 @@ export class AttackedDifferences implements AttackedVectors {
       // A payload that is not a finite vector is sent without encoding, and the recipients reject it.
       return {
         peers,
-        bytes: forged?.payload ?? payload.subarray(0, updateBytes(this.#model.length, this.#bits)),
+        bytes: forged?.payload ?? payload.subarray(0, updateBytes(this.#model.length, this.#format)),
       }
     })
     for (const { peers, bytes } of messages)
@@ -115,7 +114,7 @@ export class AttackedDifferences implements AttackedVectors {
   #encode(position: Position, payload: Uint8Array) {
     if (payload.length !== 4 * this.#model.length) return undefined
     const vector = new Float32Array(copyBytes(payload).buffer)
-    return allFinite(vector) ? encodeUpdate(position, subtract(this.#model, vector), this.#bits) : undefined
+    return allFinite(vector) ? encodeUpdate(position, subtract(this.#model, vector), this.#format) : undefined
   }
 
   async *#listen(

@@ -30,6 +30,7 @@ export const localStepsRow = protocolRow(
     return {
       ...serverless,
       rules: ['rule', 'modelRule'],
+      recommendsClamp: true,
       canStream: true,
       canRejoin: true,
       models: (plan) => (step) => ({ ...modelTag(step + 1), round: exchangesOf(plan) - 1 }),
@@ -39,7 +40,7 @@ export const localStepsRow = protocolRow(
         blockSteps: 2,
         decodeModels: omitRepeatedModels,
       },
-      attackedVectors: (mesh) => new AttackedDifferences(mesh, bits),
+      attackedVectors: (mesh, plan) => new AttackedDifferences(mesh, { bits, buffers: plan?.buffers }),
       maxRecipients: ({ n }) => n - 1,
       window: () => updateWindow,
       assess: (plan) =>
@@ -49,14 +50,17 @@ export const localStepsRow = protocolRow(
       describe: (plan) => describeLocalSteps(plan, bits, exchangesOf(plan), every),
       maxTraffic: (plan) => ({
         messages: 1 + exchangesOf(plan),
-        bytes: updateBytes(plan.dimension, bits) + 4 * plan.dimension * exchangesOf(plan),
+        bytes:
+          updateBytes(plan.dimension, { bits, buffers: plan.buffers }) +
+          4 * plan.dimension * exchangesOf(plan),
       }),
       cost: (plan, step) => {
-        const { n, dimension } = plan
+        const { n, dimension, buffers } = plan
         const hasAgreement = every > 0 && step > 1 && (step - 1) % every === 0
         return {
           messages: n * (n - 1) * (1 + (hasAgreement ? exchangesOf(plan) : 0)),
-          bytes: n * (n - 1) * (updateBytes(dimension, bits) + (hasAgreement ? 4 * dimension : 0)),
+          bytes:
+            n * (n - 1) * (updateBytes(dimension, { bits, buffers }) + (hasAgreement ? 4 * dimension : 0)),
         }
       },
       run: (mesh, learner, options) =>
@@ -67,11 +71,18 @@ export const localStepsRow = protocolRow(
   { trainerDefaults: { local: 1 } },
 )
 
-const measured = 'that the rounds withstand attackers is not proven, and was measured with the rule arc>caf'
+/** Returns what is known about the training rounds. docs/PROOFS.md has the proof of the honest range. */
+function describeRounds({ rule }: ProtocolPlan): string {
+  const measured = 'is not proven, and was measured with the rule'
+  return rule.isInHonestRange
+    ? `in every round, each coordinate of an honest model provably stays between honest members' values; that the model learns under attack ${measured} arc>caf>clamp`
+    : `that the rounds withstand attackers ${measured} arc>caf`
+}
 
 /**
  * Returns what is proven for robust local steps. The protocol has two stages:
- * - During training, members aggregate quantised updates of their models. Nothing is proven for this stage.
+ * - During training, members aggregate quantised updates of their models. With a clamp, each coordinate of the result
+ *   provably lies between honest values.
  * - At the end, and optionally at intervals, members exchange and aggregate whole models. This stage provably brings
  *   the honest models closer together.
  */
@@ -83,6 +94,7 @@ function assessLocalSteps(
   const when =
     every === 0 ? 'after the last round' : `after rounds ${every}, ${2 * every}, ... and the last one`
   const shrinks = `${when}, the distance between honest models provably shrinks to at most 1/${2 ** halvings} in ${exchanges} ${exchanges === 1 ? 'exchange' : 'exchanges'}`
+  const measured = describeRounds(plan)
   const guarantee = assessLearn({ ...plan, profile: 'practical', rounds: undefined, modelRounds: undefined })
   const phases = guarantee.phases.map((phase): PhaseGuarantee => {
     if (phase.standing === 'refused') return phase
@@ -97,12 +109,12 @@ function assessLocalSteps(
 }
 
 function describeLocalSteps(
-  { dimension }: ProtocolPlan,
+  { dimension, buffers }: ProtocolPlan,
   bits: Bits,
   exchanges: number,
   every: number,
 ): DescribeTag {
-  const length = updateBytes(dimension, bits)
+  const length = updateBytes(dimension, { bits, buffers })
   const update: TagDescription = { maxBytes: length, codec: fixedBytes(length), audience: 'all' }
   const vector = { maxBytes: 4 * dimension, codec: f32(dimension) }
   const position: TagDescription = { ...vector, audience: 'recipients', isPublic: true, maxPrefetched: 0 }

@@ -5,7 +5,8 @@
  * Assumes: n peers start from the same model, and at most f are attackers. In every step at least 2f+1 peers publish an
  *   update.
  * Guarantees: after the last step, peers exchange and aggregate whole models. This brings the honest models closer
- *   together; the guard says by how much. The training steps resist attackers in experiments, but there is no proof.
+ *   together; the guard says by how much. With a clamp after the rule, each coordinate of w stays between honest
+ *   positions in every step. That the model learns under attack is measured, not proven.
  * Terms: a member's position is the model that it has published so far: the initial model plus all its updates. Every
  *   peer keeps track of all positions (positions.ts).
  * How, in each step, for a peer with the model w:
@@ -60,13 +61,13 @@ export async function* localSteps(
   learner: Learner,
   options: RunOptions & LocalStepsOptions,
 ): AsyncGenerator<StepReport, void, undefined> {
-  const { steps, firstStep = 1, f, bits } = options
+  const { steps, firstStep = 1, f, bits, buffers } = options
   const end = new AbortController()
   const signal = AbortSignal.any([options.signal, end.signal])
   const timer = new StepTimer(mesh.clock)
   let w = await timer.compute(() => learner.parameters())
   const first = options.firstModel ?? w
-  const positions = new PublishedPositions(mesh, first, bits)
+  const positions = new PublishedPositions(mesh, first, { bits, buffers })
   // After a restart, a member's position has a large rounding error. The rule withstands f such positions, and f
   // attackers could fake a restart. So the member considers keeping its own model only if there are more than f.
   const chooseModel = (step: Step, own: Float32Array, { after }: AgreementReport) =>
@@ -108,7 +109,8 @@ export async function* localSteps(
       if (isBehind) continue
 
       const round = await approachOthers(mesh, step, w, positions, timer, options)
-      w = chooseModel(step, u, round)
+      // A member that is alone has nothing to combine, so it need not accept the rounding of its update.
+      w = mesh.members.length === 1 ? u : chooseModel(step, u, round)
 
       const model = await agreeIfDue(mesh, step, w, positions, timer, options)
       w = model?.after ?? w
@@ -156,7 +158,7 @@ async function takeLocalSteps(
     for (let i = 1; i <= local; i++) {
       signal.throwIfAborted()
       const batchStep = (step - 1) * local + i
-      const m = await learner.gradient({ step: batchStep, ...(batch && { batch: batch(step) }) })
+      const m = await learner.gradient({ step: batchStep, round: step, ...(batch && { batch: batch(step) }) })
       await learner.apply(m, step)
     }
     return learner.parameters()
@@ -234,7 +236,7 @@ async function approachOthers(
   w: Float32Array,
   positions: PublishedPositions,
   timer: StepTimer,
-  { f, rule, combine, onProgress, signal }: RunOptions,
+  { f, rule, combine, buffers = 0, onProgress, signal }: RunOptions,
 ): Promise<AgreementReport> {
   const moved = await timer.exchange(() => positions.after(step, rule.minimum(f), signal))
   const present = new Set(moved.map(({ peer }) => peer))
@@ -243,13 +245,19 @@ async function approachOthers(
     missing: mesh.members.map(({ peer }) => peer).filter((peer) => !present.has(peer)),
     invalid: [],
   }
+  // Buffers are measured from 0, because `w - (w - position)` would round them.
+  const origin = buffers === 0 ? w : w.slice().fill(0, -buffers)
   const differences = {
     ...gathered,
-    received: moved.map(({ peer, vector }) => ({ peer, value: difference(w, vector) })),
+    received: moved.map(({ peer, vector }) => ({ peer, value: difference(origin, vector) })),
   }
   reportWork(onProgress, { step, phase: updateTags.phase, doing: 'rule' })
   const change = await timer.rule(() => combineGathered(mesh, differences, { rule, f, own: w, combine }))
-  const report = reportExchange(gathered, { ...change, vector: subtract(w, change.vector) }, { before: w, f })
+  const report = reportExchange(
+    gathered,
+    { ...change, vector: subtract(origin, change.vector) },
+    { before: w, f },
+  )
   // A copy of the report would compute its spread.
   return Object.assign(report, { aggregate: change.vector })
 }

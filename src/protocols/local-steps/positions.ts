@@ -13,13 +13,13 @@ import { type Decoder, decodeDelivery, f32 } from '../../mesh/codec.ts'
 import type { Mesh, PeerId, Step, TagPattern } from '../../mesh/mesh.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'
 import type { Vector } from '../../util/stored-data.ts'
-import type { Bits } from './quantisation.ts'
 import {
   encodeUpdate,
   movePosition,
   type Position,
   positionAt,
   type Update,
+  type UpdateFormat,
   updateDecoder,
 } from './updates.ts'
 
@@ -67,7 +67,7 @@ type UsedMesh = Pick<Mesh, 'self' | 'members' | 'clock' | 'listen' | 'blame' | '
 export class PublishedPositions {
   readonly decoder: Decoder<Update>
   readonly #mesh: UsedMesh
-  readonly #bits: Bits
+  readonly #format: UpdateFormat
   readonly #first: DatedPosition
   readonly #positions: Map<PeerId, DatedPosition>
   readonly #updates: ReadonlyMap<PeerId, Map<Step, Update>>
@@ -78,17 +78,17 @@ export class PublishedPositions {
   readonly #requests = new Map<PeerId, { readonly step: Step; readonly end: AbortController }>()
   #arrival = Promise.withResolvers<void>()
 
-  constructor(mesh: UsedMesh, first: Float32Array, bits: Bits) {
-    this.decoder = updateDecoder(first.length, bits)
+  constructor(mesh: UsedMesh, first: Float32Array, format: UpdateFormat) {
+    this.decoder = updateDecoder(first.length, format)
     this.#mesh = mesh
-    this.#bits = bits
+    this.#format = format
     this.#first = { ...positionAt(first), step: 0 }
     this.#positions = new Map(mesh.members.map(({ peer }) => [peer, this.#first]))
     this.#updates = new Map(mesh.members.map(({ peer }) => [peer, new Map()]))
   }
 
   encodeMove(model: Float32Array): Uint8Array | undefined {
-    return encodeUpdate(this.#positionOf(this.#mesh.self), model, this.#bits, this.#mesh.scratch)?.payload
+    return encodeUpdate(this.#positionOf(this.#mesh.self), model, this.#format, this.#mesh.scratch)?.payload
   }
 
   async follow(signal: AbortSignal): Promise<void> {
@@ -172,7 +172,7 @@ export class PublishedPositions {
       const base = [this.#positionOf(peer), this.#first].find(({ digest }) => digest === before)
       if (base === undefined) continue
       updates.delete(step)
-      const next = movePosition(base, change, this.#mesh.scratch)
+      const next = movePosition(base, change, this.#format, this.#mesh.scratch)
       const tag = { ...updateTags, step }
       if (next === undefined) this.#mesh.blame({ peer, kind: 'CODEC_NOT_FINITE', tag })
       else if (next.digest !== after) this.#mesh.blame({ peer, kind: 'AGREEMENT_WRONG_PAYLOAD', tag })

@@ -2,7 +2,10 @@
  * Encodes and decodes updates. Instead of its whole model, a member sends an update: the change since the model that it
  * last published (its position).
  *
- *     update = digest of the old position, digest of the new position, quantised change
+ *     update = digest of the old position, digest of the new position, quantised change of the parameters, buffers
+ *
+ * Buffers are the last coordinates of a model (agreement/combine-buffers.ts). They travel as their float32 values,
+ * because rounding could make a small variance negative.
  *
  * Vectors are processed block by block, so they may be in files instead of memory.
  */
@@ -27,9 +30,16 @@ import { type Bits, dequantise, quantise, quantisedBytes, quantisedRanges } from
  * Reads the content of an update one block at a time, and decodes the block to float32 values.
  *
  * A block starts at the coordinate `from`, which must be a multiple of `readLength`. It has up to `readLength`
- * coordinates.
+ * coordinates. It holds the change of each parameter, and the new value of each buffer.
  */
 type ChangeReader = (from: number) => Decoded<Float32Array>
+
+/** How the members of a swarm encode their updates. */
+export interface UpdateFormat {
+  readonly bits: Bits
+  /** How many of the model's last coordinates are buffers. @default 0 */
+  readonly buffers?: number | undefined
+}
 
 export interface Update {
   /** Digests of the sender's position before and after the change. */
@@ -47,20 +57,20 @@ export interface Position {
 
 const headerBytes = 2 * sha256Bytes
 
-export function updateBytes(dimension: number, bits: Bits): number {
-  return headerBytes + quantisedBytes(dimension, bits)
+export function updateBytes(dimension: number, { bits, buffers = 0 }: UpdateFormat): number {
+  return headerBytes + quantisedBytes(dimension - buffers, bits) + 4 * buffers
 }
 
 /**
  * Returns a decoder that validates every value of an update, but leaves the update quantised. The result is cached for
  * each payload.
  */
-export function updateDecoder(dimension: number, bits: Bits): Decoder<Update> {
+export function updateDecoder(dimension: number, format: UpdateFormat): Decoder<Update> {
   const known = new WeakMap<BytesOrFile, Decoded<Update>>()
   const check = (payload: BytesOrFile): Decoded<Update> => {
-    if (payload.byteLength !== updateBytes(dimension, bits)) return { fault: 'CODEC_WRONG_LENGTH' }
+    if (payload.byteLength !== updateBytes(dimension, format)) return { fault: 'CODEC_WRONG_LENGTH' }
     // The mesh reuses the memory of payloads.
-    const change = changeIn(payload instanceof Uint8Array ? copyBytes(payload) : payload, dimension, bits)
+    const change = changeIn(payload instanceof Uint8Array ? copyBytes(payload) : payload, dimension, format)
     for (let from = 0; from < dimension; from += readLength) {
       const block = change(from)
       if ('fault' in block) return block
@@ -76,16 +86,35 @@ export function updateDecoder(dimension: number, bits: Bits): Decoder<Update> {
   return { decode, decodeStored: decode }
 }
 
-function changeIn(payload: BytesOrFile, dimension: number, bits: Bits): ChangeReader {
-  return (from) => {
-    const length = Math.min(readLength, dimension - from)
+function changeIn(
+  payload: BytesOrFile,
+  dimension: number,
+  { bits, buffers = 0 }: UpdateFormat,
+): ChangeReader {
+  const parameters = dimension - buffers
+  const readParameters = (from: number, length: number) => {
     const block = new Uint8Array(quantisedBytes(length, bits))
-    for (const { vectorOffset, sliceOffset, size } of quantisedRanges(dimension, from, length, bits))
+    for (const { vectorOffset, sliceOffset, size } of quantisedRanges(parameters, from, length, bits))
       block.set(
         readBytes(payload, headerBytes + vectorOffset, headerBytes + vectorOffset + size),
         sliceOffset,
       )
     return dequantise(block, length, bits)
+  }
+  return (from) => {
+    const end = Math.min(dimension, from + readLength)
+    if (end <= parameters) return readParameters(from, end - from)
+    const value = new Float32Array(end - from)
+    const firstBuffer = Math.max(from, parameters)
+    if (from < firstBuffer) {
+      const change = readParameters(from, firstBuffer - from)
+      if ('fault' in change) return change
+      value.set(change.value)
+    }
+    // The buffers end where the payload ends.
+    const offsetOf = (coordinate: number) => payload.byteLength - 4 * (dimension - coordinate)
+    bytesOf(value).set(readBytes(payload, offsetOf(firstBuffer), offsetOf(end)), 4 * (firstBuffer - from))
+    return allFinite(value) ? { value } : { fault: 'CODEC_NOT_FINITE' }
   }
 }
 
@@ -97,23 +126,26 @@ function changeIn(payload: BytesOrFile, dimension: number, bits: Bits): ChangeRe
 export function encodeUpdate(
   position: Position,
   model: Float32Array,
-  bits: Bits,
+  format: UpdateFormat,
   scratch?: ScratchSpace,
 ): { readonly payload: Uint8Array; readonly moved: Position } | undefined {
-  const payload = new Uint8Array(updateBytes(model.length, bits))
+  const { bits, buffers = 0 } = format
+  const payload = new Uint8Array(updateBytes(model.length, format))
+  const parameters = model.subarray(0, model.length - buffers)
   const read = blockReader(position.vector)
-  for (let from = 0; from < model.length; from += readLength) {
-    const difference = subtract(model.subarray(from, from + readLength), read(from))
+  for (let from = 0; from < parameters.length; from += readLength) {
+    const difference = subtract(parameters.subarray(from, from + readLength), read(from))
     const block = quantise(difference, bits)
     for (const { vectorOffset, sliceOffset, size } of quantisedRanges(
-      model.length,
+      parameters.length,
       from,
       difference.length,
       bits,
     ))
       payload.set(block.subarray(sliceOffset, sliceOffset + size), headerBytes + vectorOffset)
   }
-  const moved = movePosition(position, changeIn(payload, model.length, bits), scratch)
+  payload.set(bytesOf(model.subarray(parameters.length)), payload.length - 4 * buffers)
+  const moved = movePosition(position, changeIn(payload, model.length, format), format, scratch)
   if (moved === undefined) return undefined
   payload.set(fromHex(position.digest))
   payload.set(fromHex(moved.digest), sha256Bytes)
@@ -127,6 +159,7 @@ export function encodeUpdate(
 export function movePosition(
   { vector }: Position,
   change: ChangeReader,
+  { buffers = 0 }: UpdateFormat,
   scratch?: ScratchSpace,
 ): Position | undefined {
   const target = scratch?.create() ?? new Float32Array(vector.length)
@@ -134,8 +167,11 @@ export function movePosition(
   const hash = sha256OfPieces()
   for (let from = 0; from < vector.length; from += readLength) {
     const block = change(from)
-    const sum = 'value' in block ? add(read(from), block.value) : undefined
-    if (sum === undefined || !allFinite(sum)) return undefined
+    if ('fault' in block) return undefined
+    const sum = add(read(from), block.value)
+    const firstBuffer = Math.max(0, vector.length - buffers - from)
+    if (firstBuffer < sum.length) sum.set(block.value.subarray(firstBuffer), firstBuffer)
+    if (!allFinite(sum)) return undefined
     hash.update(bytesOf(sum))
     if (target instanceof Float32Array) target.set(sum, from)
     else target.append(bytesOf(sum))

@@ -44,11 +44,16 @@ test('the gradient is the model before training minus the model after it, from P
     // Two steps of gradient descent from (0, 0): the mean of x^2 is 0.625.
     const gradient = await trainer.gradient({ step: 1 })
     near(gradient, [-(0.9375 + 0.9375 * 0.6875), 0.75])
-    await trainer.apply(gradient, 1)
+    await trainer.apply(gradient)
     near(await trainer.parameters(), [0.9375 + 0.9375 * 0.6875, -0.75])
     await trainer.load(Float32Array.of(3, -1))
     near(await trainer.gradient({ step: 2 }), [0, 0])
-    assert.deepEqual(await trainer.evaluate(), { loss: 0, accuracy: Number.NaN, samples: 4 })
+    assert.deepEqual(await trainer.evaluate(), {
+      loss: 0,
+      accuracy: Number.NaN,
+      samples: 4,
+      fromScript: { source: 'evaluation', metrics: {} },
+    })
     await trainer.close()
     if (command.startsWith('python3')) assert.match(log(), /trainer: final 3.0 -1.0/)
   }

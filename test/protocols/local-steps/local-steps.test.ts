@@ -128,7 +128,7 @@ test('attacks see how far honest positions are from their own model, and move th
   const recording = (attacker: Attacker): Attacker => ({
     ...attacker,
     mesh: (mesh, world) => {
-      const decoder = updateDecoder(dimension, 8)
+      const decoder = updateDecoder(dimension, { bits: 8 })
       void (async () => {
         for await (const { from, payload } of mesh.listen(updateTags, {
           signal: new AbortController().signal,

@@ -20,9 +20,9 @@ test('a model may have more parameters than a function takes arguments', () => {
     offer() {},
     blame() {},
   }
-  const positions = new PublishedPositions(alone, new Float32Array(dimension), 4)
+  const positions = new PublishedPositions(alone, new Float32Array(dimension), { bits: 4 })
   const update = positions.encodeMove(new Float32Array(dimension).fill(0.5))
-  assert.equal(update?.length, updateBytes(dimension, 4))
+  assert.equal(update?.length, updateBytes(dimension, { bits: 4 }))
   const decoded = positions.decoder.decode(update ?? new Uint8Array())
   assert.ok('value' in decoded)
   positions.take('a', 1, decoded.value)
@@ -40,11 +40,11 @@ async function knownSteps(gaps: readonly number[], unanswered: number) {
     if (requests.push(signal) <= unanswered) await abortable(new Promise(() => {}), signal)
     return loadBytes(position.bytes)
   }
-  const positions = new PublishedPositions(wrapMesh(mesh, { ask }), Float32Array.of(0), 8)
+  const positions = new PublishedPositions(wrapMesh(mesh, { ask }), Float32Array.of(0), { bits: 8 })
   const known: number[] = []
   const run = async () => {
     for (let step = 1; step <= 60; step++) {
-      const { payload, moved } = encodeUpdate(position, Float32Array.of(step), 8) ?? assert.fail()
+      const { payload, moved } = encodeUpdate(position, Float32Array.of(step), { bits: 8 }) ?? assert.fail()
       position = moved
       const update = positions.decoder.decode(payload)
       if ('value' in update && !gaps.includes(step)) positions.take(sender, step, update.value)
@@ -85,7 +85,7 @@ test('all answers with a position share frozen memory, which later updates leave
   const [mesh = assert.fail()] = swarm({ n: 2, seed: 1 }).meshes
   const offers: Parameters<Mesh['offer']>[1][] = []
   const recording = wrapMesh(mesh, { offer: (_tag, offer) => void offers.push(offer) })
-  const positions = new PublishedPositions(recording, Float32Array.of(0), 1)
+  const positions = new PublishedPositions(recording, Float32Array.of(0), { bits: 1 })
   const moveTo = (step: number) => {
     const update = positions.decoder.decode(positions.encodeMove(Float32Array.of(step)) ?? assert.fail())
     assert.ok('value' in update)

@@ -13,7 +13,8 @@ const model = first.map((_, k) => k * Math.sin(k))
 for (const bits of [1, 4, 8] as const)
   test(`with ${bits} bits, an update of a position in a file equals that of the whole vector`, (t) => {
     const scratch = scratchFor(t)
-    const { payload, moved } = encodeUpdate(positionAt(first, scratch), model, bits, scratch) ?? assert.fail()
+    const { payload, moved } =
+      encodeUpdate(positionAt(first, scratch), model, { bits }, scratch) ?? assert.fail()
     const whole = quantise(subtract(model, first), bits)
     const change = dequantise(whole, d, bits)
     assert.ok('value' in change)
@@ -23,9 +24,9 @@ for (const bits of [1, 4, 8] as const)
   })
 
 test('an update in a file with NaN in its last block is refused as a whole', (t) => {
-  const { payload } = encodeUpdate(positionAt(first), model, 4) ?? assert.fail()
+  const { payload } = encodeUpdate(positionAt(first), model, { bits: 4 }) ?? assert.fail()
   new DataView(payload.buffer).setFloat32(64 + 4 * Math.floor(d / 256), Number.NaN, true)
-  assert.deepEqual(updateDecoder(d, 4).decodeStored?.(storeBytes(scratchFor(t), payload)), {
+  assert.deepEqual(updateDecoder(d, { bits: 4 }).decodeStored?.(storeBytes(scratchFor(t), payload)), {
     fault: 'CODEC_NOT_FINITE',
   })
 })

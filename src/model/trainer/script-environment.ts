@@ -1,0 +1,47 @@
+/** The environment variables of a training script. docs/TRAINER.md lists them. */
+import { delimiter } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import type { ScriptRunFacts } from './messages.ts'
+
+/**
+ * The folder of the Python package `medoid`. It is added to PYTHONPATH, so that scripts can import this
+ * package.
+ */
+const pythonFolder = fileURLToPath(new URL('../../../python', import.meta.url))
+
+export interface EnvironmentOptions {
+  readonly run?: ScriptRunFacts | undefined
+  /**
+   * True for a swarm whose settings have no `scriptModel`. Its members exchange the whole `state_dict` but its frozen
+   * parameters, and treat buffers as parameters.
+   * @default false
+   */
+  readonly isPlain?: boolean | undefined
+}
+
+export function scriptEnvironment(
+  socketPath: string,
+  { run, isPlain }: EnvironmentOptions,
+): NodeJS.ProcessEnv {
+  const { PYTHONPATH } = process.env
+  return {
+    ...process.env,
+    MEDOID_SOCKET: socketPath,
+    MEDOID_MEMBER: run && `${run.member}`,
+    MEDOID_NAME: run?.name,
+    MEDOID_STATE: run?.state,
+    MEDOID_DATASET: run?.dataset,
+    MEDOID_TENSORS: isPlain ? 'state_dict' : undefined,
+    PYTHONPATH: PYTHONPATH ? `${pythonFolder}${delimiter}${PYTHONPATH}` : pythonFolder,
+    PYTHONUNBUFFERED: '1',
+  }
+}
+
+/** Returns the member's number and name, if the operator has chosen them in medoid's own environment. */
+export function chosenIdentity(): Partial<Pick<ScriptRunFacts, 'member' | 'name'>> {
+  const { MEDOID_MEMBER = '', MEDOID_NAME } = process.env
+  return {
+    ...(/^[1-9]\d{0,8}$/.test(MEDOID_MEMBER) && { member: Number(MEDOID_MEMBER) }),
+    ...(MEDOID_NAME && { name: MEDOID_NAME }),
+  }
+}

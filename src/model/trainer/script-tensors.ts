@@ -1,0 +1,53 @@
+/** Places the tensors that a training script lists in medoid's flat vector: the parameters first, then the buffers. */
+import { type Layout, layoutOf } from '../flatten.ts'
+import type { ScriptModel } from '../learner.ts'
+import { type Hello, maxTrainerParameters } from './messages.ts'
+
+export interface ScriptTensors {
+  /** The tensors in the order of the flat vector. */
+  readonly layout: Layout
+  readonly dimension: number
+  readonly script: ScriptModel | undefined
+  /** Where the parts of the flat vector lie in the shared memory, which has the script's own order. */
+  readonly stretches: readonly Stretch[]
+}
+
+/** The coordinates `start` to `end - 1` of the flat vector lie at the coordinate `shared` of the shared memory. */
+export interface Stretch {
+  readonly start: number
+  readonly end: number
+  readonly shared: number
+}
+
+/** PyTorch's names for the statistics of normalisation layers. They are buffers unless the script says otherwise. */
+const statisticsPattern = /(?:^|\.)running_(?:mean|var)$/
+
+/**
+ * Returns the places of the tensors, or as text the reason why the list is invalid.
+ *
+ * @param isPlain whether to treat all tensors as parameters, for a swarm whose settings have no `scriptModel`
+ */
+export function placeTensors({ tensors, frozen = 'none' }: Hello, isPlain: boolean): ScriptTensors | string {
+  const names = new Set(tensors.map(({ name }) => name))
+  if (names.size < tensors.length || names.has('__metadata__'))
+    return 'two tensors have the same name, or one is named __metadata__'
+  const shared = layoutOf(tensors)
+  const dimension = shared.at(-1)?.end ?? 0
+  if (!(dimension > 0 && dimension <= maxTrainerParameters))
+    return `the model has ${dimension} parameters, not 1 to ${maxTrainerParameters}`
+
+  const isBuffer = tensors.map(({ name, buffer }) => !isPlain && (buffer ?? statisticsPattern.test(name)))
+  const buffers = shared.filter((_, i) => isBuffer[i])
+  const ordered = [...shared.filter((_, i) => !isBuffer[i]), ...buffers]
+  const stretches: Stretch[] = []
+  for (const slot of ordered) {
+    const last = stretches.at(-1)
+    const start = last?.end ?? 0
+    const end = start + slot.end - slot.start
+    if (last !== undefined && last.shared + start - last.start === slot.start)
+      stretches[stretches.length - 1] = { ...last, end }
+    else stretches.push({ start, end, shared: slot.start })
+  }
+  const script = isPlain ? undefined : { buffers: layoutOf(buffers).at(-1)?.end ?? 0, frozen }
+  return { layout: layoutOf(ordered), dimension, script, stretches }
+}

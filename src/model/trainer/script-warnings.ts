@@ -1,0 +1,41 @@
+/** Notices a training script that runs without an error, but trains nothing or computes NaN. */
+import type { CodedError } from '../../util/coded-error.ts'
+import { type Log, logLineOf } from '../../util/log.ts'
+import { modelError } from '../errors.ts'
+import type { TrainerReport } from './messages.ts'
+
+export class ScriptWarnings {
+  readonly #log: Log
+  readonly #latest = new Map<string, CodedError>()
+  #rounds = 0
+  #unchangedRounds = 0
+
+  constructor(log: Log) {
+    this.#log = log
+  }
+
+  /** The latest warning of each kind. */
+  get all(): CodedError[] {
+    return [...this.#latest.values()]
+  }
+
+  addRound(hasChanged: boolean): void {
+    this.#rounds += 1
+    if (!hasChanged) this.#unchangedRounds += 1
+    const [unchanged, rounds] = [this.#unchangedRounds, this.#rounds]
+    if (unchanged > 0) this.#warn(modelError({ code: 'MODEL_TRAINER_UNCHANGED', unchanged, rounds }))
+  }
+
+  /** @param step the round that the script has trained last; 0 before the first */
+  addReport({ metrics, nanOutput }: TrainerReport, step: number): void {
+    if (nanOutput) this.#warn(modelError({ code: 'MODEL_TRAINER_NAN_OUTPUT', step }))
+    const missing = Object.keys(metrics).filter((name) => metrics[name] === null)
+    if (missing.length > 0) this.#warn(modelError({ code: 'MODEL_TRAINER_NAN_METRIC', missing, step }))
+  }
+
+  /** Logs only the first warning of each kind. */
+  #warn(warning: CodedError): void {
+    if (!this.#latest.has(warning.code)) this.#log.warn(...logLineOf(warning))
+    this.#latest.set(warning.code, warning)
+  }
+}
