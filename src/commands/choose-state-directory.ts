@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { basename } from 'node:path'
 import type { SwarmOrigin } from '../daemon/find-swarm.ts'
 import type { ResolvedSwarm } from '../daemon/resolve-swarm.ts'
+import { withReadingOf } from '../daemon/signed-reading.ts'
 import {
   keyPath,
   readMembership,
@@ -49,11 +50,13 @@ function isOfSwarm(
 }
 
 /** Whether a swarm's signed `description` matches the settings of the given swarm file. */
-function isDescribedBy(description: string, { settings, modelKind }: ResolvedSwarm): boolean {
+function isDescribedBy(description: string, swarm: ResolvedSwarm): boolean {
+  const signed = decodeSwarmDescription(description)
+  const { settings, modelKind } = withReadingOf(signed, swarm)
   if (modelKind !== 'file') return description === formatSwarmDescription(settings)
   // If the model is a file, the founder adds facts about the model and its data to the settings before it signs them.
-  const signed = decodeSwarmDescription(description)
-  const facts = { data: valueAt(signed, ['data']), modelFile: valueAt(signed, ['modelFile']) }
+  const data = Object.assign({ reading: settings.data.reading }, valueAt(signed, ['data']))
+  const facts = { data, modelFile: valueAt(signed, ['modelFile']) }
   const names = { model: basename(`${settings.model}`), weights: basename(settings.weights) }
   return description === formatSwarmDescription({ ...settings, ...names, ...facts } as SwarmSettings)
 }

@@ -30,7 +30,9 @@ import { daemonError } from './errors.ts'
 import { fileTimeoutMs, startTimeoutMs } from './handover.ts'
 import { completeDataSource, type FileModel, requiredBackend, trainingOptions } from './open-learner.ts'
 import { type ResolvedSwarm, resolveSwarm } from './resolve-swarm.ts'
-import { dataFactsPath, firstModelPath } from './state-directory.ts'
+import { withReadingOf } from './signed-reading.ts'
+import { dataFactsPath, firstModelPath, readMembership } from './state-directory.ts'
+import { decodeSwarmDescription } from './swarm-file.ts'
 import { maxModelBytes, type SwarmSettings } from './swarm-schema.ts'
 
 export interface FirstModelOptions {
@@ -48,16 +50,18 @@ export interface MakeFirstModelOptions extends FirstModelOptions {
 
 /**
  * Creates the founder's initial model as an ONNX file in the state directory, and tests it by computing one gradient.
- * Returns `swarm` with further settings filled in, such as the file's digest and the classes of the data. Does nothing
- * unless `swarm.modelKind` is `file`.
+ * Returns the swarm with further settings filled in, such as the file's digest and the classes of the data. Creates no file
+ * unless `modelKind` is `file`. A swarm that has begun in this state directory keeps its `data.reading`.
  *
  * @throws MODEL_* if the model cannot be trained on the founder's data
  * @throws DATA_*, DAEMON_NO_DATASET
  */
 export async function makeFirstModel(
-  swarm: ResolvedSwarm,
+  founded: ResolvedSwarm,
   { data: directory, dataset, backend = 'auto', signal }: MakeFirstModelOptions,
 ): Promise<ResolvedSwarm> {
+  const stored = (await readMembership(directory))?.document.description
+  const swarm = stored === undefined ? founded : withReadingOf(decodeSwarmDescription(stored), founded)
   const { settings, modelKind } = swarm
   if (modelKind !== 'file') return swarm
   const given = completeDataSource(swarm, dataset)

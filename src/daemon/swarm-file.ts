@@ -10,6 +10,7 @@ import { canonicalJson, type Json } from '../util/digest.ts'
 import { valueAt } from '../util/settings-table.ts'
 import { daemonError } from './errors.ts'
 import { type ResolvedSwarm, resolveUncheckedSwarm } from './resolve-swarm.ts'
+import { withReadingOf, withSignedReading } from './signed-reading.ts'
 import { type SwarmSettings, settingRows } from './swarm-schema.ts'
 
 /** @throws SWARM_UNREADABLE, SWARM_NOT_YAML, and the errors of `resolveSwarm` */
@@ -51,7 +52,7 @@ export function parseSwarmFile(text: string): ResolvedSwarm {
 
 /** Returns the settings as the JSON text that the founder signs. Equal settings always give the same text. */
 export function formatSwarmDescription(settings: SwarmSettings): string {
-  return canonicalJson(settings as Json)
+  return canonicalJson(withSignedReading(settings) as Json)
 }
 
 /**
@@ -60,7 +61,8 @@ export function formatSwarmDescription(settings: SwarmSettings): string {
  * @throws SWARM_NOT_YAML, and the errors of `resolveSwarm`
  */
 export function parseSwarmDescription(description: string): ResolvedSwarm {
-  return resolveUncheckedSwarm(decodeSwarmDescription(description))
+  const signed = decodeSwarmDescription(description)
+  return withReadingOf(signed, resolveUncheckedSwarm(signed))
 }
 
 /** Returns the settings in a swarm's signed description, without checking them. @throws SWARM_NOT_YAML */

@@ -8,12 +8,23 @@ import {
   describeAllowed,
   numberSetting,
   setting,
-  textSetting,
   wholeSetting,
 } from '../util/settings-table.ts'
 
-const name = textSetting('a name of 1 to 256 characters', /^\P{C}{1,256}$/u)
+/** YAML reads the names in `target: 14` and `classes: [0, 1]` as numbers. */
+const name = describeAllowed(
+  'a name of 1 to 256 characters',
+  z.union([z.string().regex(/^\P{C}{1,256}$/u), z.number().transform(String)]),
+)
 const names = describeAllowed('a list of names', z.array(name).max(100_000))
+
+function isCharset(label: string): boolean {
+  try {
+    return new TextDecoder(label).encoding !== ''
+  } catch {
+    return false
+  }
+}
 
 export const dataSettings = z
   .strictObject({
@@ -30,8 +41,15 @@ export const dataSettings = z
       choiceSetting('class', 'number').default('class'),
     ),
     classes: setting(
-      "The classes, in the order of the model's outputs. If empty: all classes that more than f members have, sorted.",
+      "The classes, in the order of the model's outputs. If empty: the founder's classes, sorted.",
       names.default([]),
+    ),
+    merge: setting(
+      'Classes that consist of several values of the target, such as {healthy: [0], ill: [1, 2, 3, 4]}.',
+      describeAllowed(
+        'a mapping from classes to lists of values',
+        z.record(z.string().regex(/^\P{C}{1,256}$/u), names),
+      ).optional(),
     ),
     inputs: setting(
       'For tables and arrays: columns or arrays to learn from. If empty: all except the target.',
@@ -68,6 +86,25 @@ export const dataSettings = z
       'The fraction of its samples that a member holds out for testing, if its data have no test set.',
       numberSetting(0, 0.9).default(0.1),
     ),
+    group: setting(
+      'A column, such as a patient id, whose samples are held out together. It is no input. For images in folders: folder.',
+      name.optional(),
+    ),
+    decimal: setting(
+      'For tables: the decimal mark of a number such as 3.900, if its file does not show it.',
+      choiceSetting('point', 'comma').optional(),
+    ),
+    charset: setting(
+      'For tables: the character encoding of files that are neither UTF-8 nor UTF-16. If absent: windows-1252.',
+      describeAllowed(
+        'an encoding, such as windows-1251 or shift_jis',
+        z.string().refine(isCharset),
+      ).optional(),
+    ),
+    reading: setting(
+      'The version of the rules by which files become samples. A swarm and its models keep the version that they began with. If absent: the newest.',
+      describeAllowed('1 or 2', z.literal([1, 2])).optional(),
+    ),
   })
   .prefault({})
 
@@ -84,8 +121,12 @@ export function predictsClass({ kind, predict }: DataSettings): boolean {
 /** The largest number of classes that `fitsBuiltInModels` accepts: as many as MNIST has. */
 const maxClasses = 10
 
-/** The settings for MNIST. If a member brings its own data to an MNIST swarm, the data must match these settings. */
+/**
+ * The settings for MNIST. If a member brings its own data to an MNIST swarm, the data must match these settings. Such a
+ * swarm signs no reading, so its reading cannot change.
+ */
 export const mnistSettings: DataSettings = dataSettings.parse({
+  reading: 1,
   classes: Array.from({ length: maxClasses }, (_, digit) => `${digit}`),
 })
 

@@ -37,7 +37,7 @@ export function decodeSummary(payload: Uint8Array): DataSummary | undefined {
 export function decodeSampleFormat(text: string): SampleFormat | undefined {
   try {
     const { settings, facts } = JSON.parse(text) as Record<string, unknown>
-    return { settings: dataSettings.parse(settings), facts: parseSummary(facts) }
+    return { settings: { reading: 1, ...dataSettings.parse(settings) }, facts: parseSummary(facts) }
   } catch {
     return undefined
   }

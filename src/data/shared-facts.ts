@@ -5,6 +5,7 @@
  */
 import { aggregate } from '../gar/aggregate.ts'
 import type { DataSettings } from './data-settings.ts'
+import { newestReading } from './reading.ts'
 
 export interface Moments {
   readonly mean: number
@@ -135,5 +136,8 @@ export interface SampleFormat {
 }
 
 export function encodeSampleFormat({ settings, facts }: SampleFormat): string {
-  return JSON.stringify({ settings, facts: summaryValues(facts) })
+  return JSON.stringify({
+    settings: { ...settings, reading: settings.reading ?? newestReading },
+    facts: summaryValues(facts),
+  })
 }

@@ -1,0 +1,15 @@
+/**
+ * The setting `data.reading`: the version of the rules by which files become samples.
+ *
+ * Settings without a version get the newest rules. Signed swarm descriptions and model files always state a version
+ * above 1, so those without one have reading 1: every spelling is a value of its own, and a seeded shuffle holds out
+ * the test samples.
+ */
+
+export interface Reading {
+  readonly reading?: 1 | 2 | undefined
+}
+
+export const newestReading = 2
+
+export const isFirstReading = ({ reading }: Reading): boolean => reading === 1
