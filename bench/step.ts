@@ -11,7 +11,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import type { Profiler } from 'node:inspector'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { DemoReport } from '../src/commands/demo-report.ts'
+import type { RehearsalReport } from '../src/commands/rehearsal/report.ts'
 import { alignColumns } from '../src/commands/terminal.ts'
 
 const cli = process.argv[2] ?? join(import.meta.dirname, '../dist/cli.js')
@@ -62,7 +62,7 @@ function runDemo(steps: number, options: readonly string[]) {
     [cli, 'demo', '--attack', 'label-flip', '--steps', `${steps}`, '--report', 'report.json', ...options],
     { cwd: folder, env: { ...process.env, NODE_OPTIONS: '--cpu-prof --cpu-prof-interval=4000' } },
   )
-  const { peers }: DemoReport = read('report.json')
+  const { peers }: RehearsalReport = read('report.json')
   const samples = readdirSync(folder)
     .filter((name) => name.endsWith('.cpuprofile'))
     .flatMap((name) => busyParts(read(name)))

@@ -27,6 +27,7 @@ import type { ModelFlags } from './commands/model.ts'
 import type { TrainedFlags } from './commands/open-trained.ts'
 import type { OpenFlags } from './commands/page.ts'
 import type { PredictFlags } from './commands/predict.ts'
+import type { RehearseFlags } from './commands/rehearse.ts'
 import type { SimulateFlags } from './commands/simulate.ts'
 import type { StatusFlags } from './commands/status.ts'
 import { onStopRequest } from './commands/stop-requests.ts'
@@ -65,6 +66,23 @@ const peerOptions = {
     '--dataset <path>',
     "file or directory with this peer's training data; medoid data --help lists the formats",
   ),
+}
+
+/** The options that `up` and `rehearse` share. */
+const trainingOptions = {
+  trainer: new Option('--trainer <command>', "train with your own script, such as 'python train.py'"),
+  trainerTimeout: new Option(
+    '--trainer-timeout <s>',
+    'restart the script of --trainer if it does not answer within this many seconds (default: 3600)',
+  ).argParser(wholeNumber),
+  rule: new Option(
+    '--rule <file>',
+    "your copy of the swarm's own rule, if the swarm was created with init --rule",
+  ),
+  outsideProof: new Option(
+    '--outside-proof',
+    'start even if no proof shows that the swarm withstands its f attackers',
+  ).default(false),
 }
 
 /** The options that `simulate` and `compare` share. */
@@ -235,13 +253,9 @@ program
   .addOption(peerOptions.certificate)
   .addOption(peerOptions.dataset)
   .option('--common-test <path>', 'test data that all members have; the model is measured on them too')
-  .option('--trainer <command>', "train with your own script, such as 'python train.py'")
-  .option(
-    '--trainer-timeout <s>',
-    'restart the script of --trainer if it does not answer within this many seconds (default: 3600)',
-    wholeNumber,
-  )
-  .option('--rule <file>', "your copy of the swarm's own rule, if the swarm was created with init --rule")
+  .addOption(trainingOptions.trainer)
+  .addOption(trainingOptions.trainerTimeout)
+  .addOption(trainingOptions.rule)
   .addOption(backendOption())
   .option('--threads <n>', 'threads that aggregate vectors (default: one for each processor)', wholeNumber)
   .addOption(kernelsOption())
@@ -260,7 +274,7 @@ program
     list,
     [],
   )
-  .option('--outside-proof', 'start even if no proof shows that the swarm withstands its f attackers', false)
+  .addOption(trainingOptions.outsideProof)
   .option('--no-page', 'do not serve the web page that shows this run')
   .option('--publish-metrics', "tell the other members the model's loss and metrics on this peer's test data")
   .option('--report <file>', 'write a JSON report to this file at the end')
@@ -333,30 +347,67 @@ program
     await open(flags, print, interrupt.signal)
   })
 
-program
-  .command('demo')
-  .description('train a model in a swarm on this machine, with attackers in it, and show the result')
-  .option('--peers <n>', 'number of peers; each runs in its own process', wholeNumber, 7)
-  .option('--byzantine <b>', 'number of peers that attack', wholeNumber, 2)
-  .option(
-    '--attack <attacks>',
-    'an attack or a script for each attacker, separated by commas; the last one applies to the remaining attackers',
-    'ipm,equivocate',
+/** Adds the options that `demo` and `rehearse` share. */
+const withRehearsalOptions = (command: Command) =>
+  command
+    .addOption(backendOption())
+    .option('--no-page', 'do not serve the web page that shows this run')
+    .option('--report <file>', 'write a JSON report to this file')
+    .option('--keep', 'keep the temporary directory with keys, logs and models', false)
+
+withRehearsalOptions(
+  program
+    .command('rehearse')
+    .description('run the whole swarm of a swarm file on this machine, with your own data or script')
+    .requiredOption('--swarm <file>', 'the swarm file')
+    .option('--dataset <path>', "a member's data; repeat it for each member, the founder first", collect, [])
+    .addOption(trainingOptions.trainer)
+    .addOption(trainingOptions.trainerTimeout)
+    .option(
+      '--attack <attacks>',
+      'an attack or a script for each attacker, separated by commas; the last members attack',
+    )
+    .option('--byzantine <b>', 'number of members that attack (default: one for each attack)', wholeNumber)
+    .addOption(trainingOptions.rule)
+    .addOption(trainingOptions.outsideProof)
+    .option('--threads <n>', 'threads of each member (default: its share of the processors)', wholeNumber)
+    .option('--out <dir>', 'new directory for the trained models (default: .medoid/rehearsal/run-1, ...)'),
+)
+  .addHelpText(
+    'after',
+    examples(
+      "medoid rehearse --swarm swarm.yaml --trainer 'python train.py' --attack sign-flip",
+      'medoid rehearse --swarm swarm.yaml --dataset a.csv --dataset b.csv --dataset c.csv --dataset d.csv',
+    ),
   )
-  .option('--rule <rule>', 'rule that aggregates gradients, or a file that exports one', 'arc>caf')
-  .option('--model-rule <rule>', 'rule that aggregates models', 'trmean')
-  .option('--steps <steps>', 'training steps', wholeNumber, 28)
-  .addOption(new Option('--model <model>', 'model to train').choices(modelChoices).default('mlp'))
-  .option(
-    '--seed <seed>',
-    'random seed for the split of the data, the initial model and the batches',
-    wholeNumber,
-    1,
-  )
-  .addOption(backendOption())
-  .option('--no-page', 'do not serve the web page that shows this run')
-  .option('--report <file>', 'write a JSON report to this file')
-  .option('--keep', 'keep the temporary directory with keys, logs and models', false)
+  .action(async (flags: RehearseFlags) => {
+    const { rehearse } = await import('./commands/rehearse.ts')
+    graceMs = 60_000
+    await rehearse(flags, { screen, signal: interrupt.signal })
+  })
+
+withRehearsalOptions(
+  program
+    .command('demo')
+    .description('train a model in a swarm on this machine, with attackers in it, and show the result')
+    .option('--peers <n>', 'number of peers; each runs in its own process', wholeNumber, 7)
+    .option('--byzantine <b>', 'number of peers that attack', wholeNumber, 2)
+    .option(
+      '--attack <attacks>',
+      'an attack or a script for each attacker, separated by commas; the last one applies to the remaining attackers',
+      'ipm,equivocate',
+    )
+    .option('--rule <rule>', 'rule that aggregates gradients, or a file that exports one', 'arc>caf>clamp')
+    .option('--model-rule <rule>', 'rule that aggregates models', 'trmean')
+    .option('--steps <steps>', 'training steps', wholeNumber, 28)
+    .addOption(new Option('--model <model>', 'model to train').choices(modelChoices).default('mlp'))
+    .option(
+      '--seed <seed>',
+      'random seed for the split of the data, the initial model and the batches',
+      wholeNumber,
+      1,
+    ),
+)
   .addHelpText(
     'after',
     examples(
@@ -647,8 +698,8 @@ function wholeNumber(value: string): number {
 }
 
 /**
- * How long a command may take to finish after a request to stop. `medoid up` raises this limit, because the peer must
- * save its model.
+ * How long a command may take to finish after a request to stop. `up` and `rehearse` raise this limit, because peers must
+ * save their models.
  */
 let graceMs = 5_000
 /** Whether a failed write to standard output ends the command. It is false for `medoid up`, which keeps training. */

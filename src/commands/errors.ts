@@ -32,6 +32,12 @@ export type CommandProblem =
     }
   | { readonly code: 'COMMAND_INPUT_BAD_IDS'; readonly file: string; readonly vectors: number }
   | { readonly code: 'COMMAND_INPUT_NOT_ONE'; readonly file: string; readonly vectors: number }
+  | {
+      readonly code: 'COMMAND_DATASET_COUNT'
+      readonly given: number
+      readonly members: number
+      readonly servers: number
+    }
   | { readonly code: 'COMMAND_OUT_IN_USE'; readonly out: string }
   | { readonly code: 'COMMAND_NOT_WRITTEN'; readonly file: string; readonly reason: string }
   | { readonly code: 'COMMAND_NO_RUNS'; readonly data: string }
@@ -57,13 +63,15 @@ export const commandSentences: Sentences<CommandProblem> = {
     `${file}: "ids" must be a list of ${vectors} unique texts, one for each vector.`,
   COMMAND_INPUT_NOT_ONE: ({ file, vectors }) =>
     `${file} has ${vectors} vectors and must have one, such as [1, 2].`,
+  COMMAND_DATASET_COUNT: ({ given, members, servers }) =>
+    `The number of data sets is ${given}, and the number of members is ${members}. Repeat --dataset once for each member${servers === 0 ? ', or change n in the swarm file' : `. The servers come first (${servers}), and only measure the model on theirs`}.`,
   COMMAND_OUT_IN_USE: ({ out }) =>
     `Another process writes to ${out}. Wait for it, or choose another directory with --out.`,
   COMMAND_NOT_WRITTEN: ({ file, reason }) =>
     `Cannot write ${file}: ${printable(reason, 200)}. Make room on the disk, or choose a file in another directory.`,
   COMMAND_NO_RUNS: ({ data }) =>
     `No peer has run in ${data}. Start one with medoid up, or name another state directory with --data.`,
-  COMMAND_PEER_FAILED: ({ peer, reason }) => `The demo's ${peer} failed. The last line of its log: ${reason}`,
+  COMMAND_PEER_FAILED: ({ peer, reason }) => `The run ended because ${peer} failed. ${reason}`,
 }
 
 export const commandError = createErrorFactory(commandSentences)

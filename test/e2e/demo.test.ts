@@ -3,7 +3,7 @@ import { readdir, readFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import type { DemoReport } from '../../src/commands/demo-report.ts'
+import type { RehearsalReport } from '../../src/commands/rehearsal/report.ts'
 import { MedoidProcess, temporaryDirectory } from './daemons.ts'
 
 test('the demo trains as separate processes, reports each of them, and leaves nothing behind', async () => {
@@ -22,11 +22,11 @@ test('the demo trains as separate processes, reports each of them, and leaves no
   )
   await demo.succeeds()
 
-  const report: DemoReport = JSON.parse(await readFile(join(directory, 'r.json'), 'utf8'))
+  const report: RehearsalReport = JSON.parse(await readFile(join(directory, 'r.json'), 'utf8'))
   assert.deepEqual(report.swarm, {
     n: 4,
     f: 1,
-    rule: 'arc>caf',
+    rule: 'arc>caf>clamp',
     modelRule: 'trmean',
     protocol: 'local-steps',
     steps: 10,
@@ -84,7 +84,7 @@ test('plain averaging does not withstand one attacker, and the demo reports the 
   const size = ['--peers', '4', '--byzantine', '1', '--steps', '10']
   const demo = new MedoidProcess(directory, 'demo', ...size, ...rules, '--report', 'r.json')
   await demo.succeeds()
-  const report: DemoReport = JSON.parse(await readFile(join(directory, 'r.json'), 'utf8'))
+  const report: RehearsalReport = JSON.parse(await readFile(join(directory, 'r.json'), 'utf8'))
   assert.equal(report.swarm.f, 0)
   for (const { honest, accuracy } of report.peers)
     if (honest) assert.ok(accuracy !== null && accuracy < 0.5, `accuracy ${accuracy}`)
@@ -95,7 +95,7 @@ test('with the default rules five honest peers learn although two of seven attac
   const directory = await temporaryDirectory()
   const demo = new MedoidProcess(directory, 'demo', '--report', 'r.json')
   await demo.succeeds()
-  const report: DemoReport = JSON.parse(await readFile(join(directory, 'r.json'), 'utf8'))
+  const report: RehearsalReport = JSON.parse(await readFile(join(directory, 'r.json'), 'utf8'))
   assert.equal(report.peers.filter(({ honest }) => !honest).length, 2)
   for (const { honest, accuracy } of report.peers)
     if (honest) assert.ok(accuracy !== null && accuracy > 0.93, `accuracy ${accuracy}`)

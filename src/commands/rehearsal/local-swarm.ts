@@ -1,0 +1,185 @@
+/** The processes of a rehearsal: starts them, shows their status and their warnings, and waits for their end. */
+import { setTimeout } from 'node:timers/promises'
+import type { DaemonReport, DaemonStatus } from '../../daemon/status.ts'
+import { SwarmSource } from '../../page/swarm-source.ts'
+import { abortable } from '../../util/signal.ts'
+import { commandError } from '../errors.ts'
+import { swarmLine } from '../progress-line.ts'
+import type { Screen } from '../terminal.ts'
+import { MemberLogs, maxScriptFailures } from './member-logs.ts'
+import {
+  currentStatus,
+  type MemberProcess,
+  readMemberReport,
+  startMember,
+  stopMembers,
+} from './member-process.ts'
+import type { RehearsalMember } from './members.ts'
+import { statusSummary, statusTable } from './output.ts'
+import type { FinalStatus } from './report.ts'
+
+export interface LocalSwarmOptions {
+  readonly members: readonly RehearsalMember[]
+  /** The options of `medoid up` that all members get. */
+  readonly options: readonly string[]
+  readonly threads: number
+  readonly screen: Screen
+}
+
+const tickMs = 1_000
+/** If the output is not a terminal, only one in this many status updates is printed. */
+const updatesPerLine = 5
+/** After one honest member has diverged, the others get this long to report it too. They need a step or two. */
+const divergenceMs = 3_000
+/** How long a member may take to save its model and to end its script, once it is asked to stop. */
+const memberGraceMs = 30_000
+
+export class LocalSwarm implements AsyncDisposable {
+  /** The data for the page. */
+  readonly source: SwarmSource
+  readonly #options: LocalSwarmOptions
+  readonly #logs: MemberLogs
+  readonly #processes: MemberProcess[] = []
+  /** The last status of each member, by its number. */
+  readonly #latest = new Map<number, DaemonStatus>()
+  /** Aborts with the first failure of a member. */
+  readonly #failed = new AbortController()
+  readonly #diverged = Promise.withResolvers<void>()
+  /** For each honest member, a promise that resolves when it has ended and its ending has been judged. */
+  readonly #honestEndings: Promise<void>[] = []
+  readonly #timer: NodeJS.Timeout
+  #isStopped = false
+
+  constructor(options: LocalSwarmOptions) {
+    const { members } = options
+    this.#options = options
+    this.#logs = new MemberLogs(members)
+    const read = () => members.map(({ name, number }) => ({ name, status: this.#latest.get(number) }))
+    this.source = new SwarmSource(read, swarmLine)
+    let tick = 0
+    this.#timer = setInterval(() => void this.#show(++tick), tickMs)
+  }
+
+  /**
+   * Runs all members until the honest ones have ended, and returns the final status of each member. If training
+   * diverges at an honest member, the other members are stopped too.
+   *
+   * @throws COMMAND_PEER_FAILED as soon as a member fails in any other way
+   */
+  async run(swarmFile: string, interrupt: AbortSignal): Promise<FinalStatus[]> {
+    const signal = AbortSignal.any([interrupt, this.#failed.signal])
+    const { members } = this.#options
+    let address: string | undefined
+    for (const member of members) {
+      await this.#start(member, address === undefined ? ['--swarm', swarmFile] : ['--join', address])
+      address ??= await addressOf(member, signal)
+    }
+    await abortable(Promise.race([Promise.all(this.#honestEndings), this.#diverged.promise]), signal)
+    await Promise.race([Promise.all(this.#processes.map(({ ended }) => ended)), setTimeout(divergenceMs)])
+    signal.throwIfAborted()
+    await this[Symbol.asyncDispose]()
+    return Promise.all(
+      members.map(async (member) => {
+        const ending = (await readMemberReport(member)) ?? this.#latest.get(member.number)
+        if (ending === undefined) throw failureOf(member, 'It never reported its status.')
+        this.#record(member, ending)
+        return ending
+      }),
+    )
+  }
+
+  /** Ends all processes, and prints the rest of their logs. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#isStopped = true
+    clearInterval(this.#timer)
+    this.#options.screen.settle()
+    await stopMembers(this.#processes, memberGraceMs)
+    this.#printLogs()
+  }
+
+  async #start(member: RehearsalMember, origin: readonly string[]): Promise<void> {
+    const { members, options, threads } = this.#options
+    const colluders = members.flatMap(({ peer, attack }) => (attack === undefined ? [] : [peer]))
+    const started = await startMember(member, {
+      options: [
+        ...origin,
+        ...options,
+        ...(member.attack === undefined ? [] : ['--colluders', colluders.join()]),
+      ],
+      threads,
+      onLine: (line) => {
+        this.#logs.add(member, line)
+        this.#checkScript(member, maxScriptFailures)
+      },
+    })
+    this.#processes.push(started)
+    const judged = started.ended
+      .then(async (how) => this.#judgeEnding(member, how, await readMemberReport(member)))
+      .catch((error: unknown) => this.#failed.abort(error))
+    if (member.attack === undefined) this.#honestEndings.push(judged)
+  }
+
+  /** @param how the exit code, or the signal that ended the process */
+  #judgeEnding(member: RehearsalMember, how: number | string, report: DaemonReport | undefined): void {
+    if (this.#isStopped) return
+    const isHonest = member.attack === undefined
+    const error = this.#logs.errorOf(member)
+    if (how === 0) {
+      // The others can finish without this member before its script has failed `maxScriptFailures` times.
+      this.#checkScript(member, 1)
+    } else if (report?.failure !== undefined) {
+      if (isHonest) this.#diverged.resolve()
+    } else if (!isHonest && error.startsWith('AGREEMENT_BTARD_BANNED')) {
+      this.#options.screen.print(`${member.name}: ${error}`)
+    } else {
+      const ending = typeof how === 'number' ? `exit code ${how}` : how
+      this.#failed.abort(failureOf(member, error || `Its process ended with ${ending}.`))
+    }
+  }
+
+  /** Fails the run if the member's script has failed `limit` times since it last trained. */
+  #checkScript(member: RehearsalMember, limit: number): void {
+    const failures = this.#logs.scriptFailuresOf(member)
+    if (failures.length < limit || this.#failed.signal.aborted) return
+    const often =
+      failures.length === 1 ? 'failed, and did not train again' : `failed ${failures.length} times in a row`
+    this.#failed.abort(failureOf(member, `Its script ${often}. ${failures.at(-1)}`))
+  }
+
+  async #show(tick: number): Promise<void> {
+    const { members, screen } = this.#options
+    const statuses = await Promise.all(members.map(currentStatus))
+    if (this.#isStopped) return
+    for (const [i, member] of members.entries())
+      if (statuses[i] !== undefined) this.#record(member, statuses[i])
+    this.#printLogs()
+    if (screen.isLive) screen.show(statusTable(members, statuses))
+    else if (tick % updatesPerLine === 0) screen.print(statusSummary(statuses))
+  }
+
+  #record({ number, name }: RehearsalMember, status: DaemonStatus): void {
+    this.#latest.set(number, status)
+    if (status.evaluation !== undefined) this.source.addMeasurement(name, status.evaluation)
+  }
+
+  #printLogs(): void {
+    for (const line of this.#logs.takeLines()) this.#options.screen.print(line)
+  }
+}
+
+/** Waits until the member reports its network address. */
+async function addressOf(member: RehearsalMember, signal: AbortSignal): Promise<string> {
+  for (;;) {
+    const address = (await currentStatus(member))?.addresses[0]
+    signal.throwIfAborted()
+    if (address !== undefined) return address
+    // A swarm of one can finish between two questions.
+    const report = await readMemberReport(member).catch(() => undefined)
+    if (report !== undefined) return report.addresses[0] ?? ''
+    await setTimeout(50)
+  }
+}
+
+function failureOf({ name }: RehearsalMember, reason: string): Error {
+  return commandError({ code: 'COMMAND_PEER_FAILED', peer: name, reason })
+}

@@ -1,0 +1,119 @@
+/** Reads the logs of a rehearsal's members. It selects the lines for the user, and finds out why a member failed. */
+import { z } from 'zod'
+import { printable } from '../../util/coded-error.ts'
+import type { RehearsalMember } from './members.ts'
+
+const logLine = z.looseObject({
+  level: z.string(),
+  time: z.string(),
+  msg: z.string(),
+  code: z.string().optional(),
+})
+
+/** A script that fails this often without training in between is taken to fail for ever. */
+export const maxScriptFailures = 3
+
+/** The number of lines of a daemon's final error that are kept. A crash of Node.js prints about 20. */
+const maxErrorLines = 40
+
+/** The number of shown warnings that are remembered, so that they are not shown again. */
+const maxRemembered = 10_000
+
+const maxLineLength = 4096
+
+type Named = Pick<RehearsalMember, 'peer' | 'number' | 'name'>
+
+interface MemberLog {
+  /** The script's lines that have not been shown yet. */
+  readonly output: string[]
+  /** The lines that are not part of the log: the error with which the daemon ended. */
+  readonly error: string[]
+  /** The script's failures since it last trained. */
+  readonly failures: string[]
+}
+
+export class MemberLogs {
+  readonly #members: readonly Named[]
+  readonly #logs = new Map<number, MemberLog>()
+  /** The warnings that have not been shown yet, each with the numbers of the members that logged it. */
+  readonly #warnings = new Map<string, number[]>()
+  readonly #seen = new Set<string>()
+
+  constructor(members: readonly Named[]) {
+    this.#members = members
+  }
+
+  /** Takes a line from the stderr of a member's daemon. */
+  add({ number }: Named, line: string): void {
+    const { output, error, failures } = this.#logOf(number)
+    const entry = logLine.safeParse(parseJson(line)).data
+    if (entry === undefined) {
+      if (line.trim() !== '' && error.push(this.#readable(line)) > maxErrorLines) error.shift()
+      return
+    }
+    const { level, time: _, msg, code, restartsInMs, ...fields } = entry
+    if (msg === 'trained') failures.length = 0
+    if (level === 'info' && msg.startsWith('trainer: ')) output.push(msg.slice('trainer: '.length))
+    if (level !== 'warn' && level !== 'error') return
+    const details = Object.entries(fields).map(([name, value]) => `${name}=${value}`)
+    const text = this.#readable([...(code === undefined ? [] : [`${code}:`]), msg, ...details].join(' '))
+    if (restartsInMs !== undefined) failures.push(text)
+    this.#addWarning(number, `${level === 'warn' ? 'warning' : 'error'}: ${text}`)
+  }
+
+  /**
+   * Returns the new lines for the user: the output of each script in one piece, then warnings and errors. A warning
+   * that several members logged is one line, and a member's repeated warning is left out.
+   */
+  takeLines(): string[] {
+    const output = this.#members.flatMap(({ number, name }) =>
+      this.#logOf(number)
+        .output.splice(0)
+        .map((line) => `${name} | ${line}`),
+    )
+    const warnings = [...this.#warnings].map(([text, numbers]) => {
+      const who = numbers.sort((a, b) => a - b).join(', ')
+      return `${numbers.length === 1 ? 'peer' : 'peers'} ${who}: ${text}`
+    })
+    this.#warnings.clear()
+    return [...output, ...warnings]
+  }
+
+  /** Returns the error with which the member's daemon ended; empty if it printed none. */
+  errorOf({ number }: Named): string {
+    return this.#logOf(number).error.join('\n')
+  }
+
+  /** Returns the failures of the member's script since it last trained. */
+  scriptFailuresOf({ number }: Named): readonly string[] {
+    return this.#logOf(number).failures
+  }
+
+  #addWarning(number: number, text: string): void {
+    const key = `${number} ${text}`
+    if (this.#seen.has(key)) return
+    if (this.#seen.size >= maxRemembered) this.#seen.clear()
+    this.#seen.add(key)
+    this.#warnings.set(text, [...(this.#warnings.get(text) ?? []), number])
+  }
+
+  /** Replaces peer ids with the members' names. */
+  #readable(text: string): string {
+    const named = this.#members.reduce((text, { peer, name }) => text.replaceAll(peer, name), text)
+    return printable(named, maxLineLength)
+  }
+
+  #logOf(number: number): MemberLog {
+    const log = this.#logs.get(number) ?? { output: [], error: [], failures: [] }
+    this.#logs.set(number, log)
+    return log
+  }
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    return undefined
+  }
+}

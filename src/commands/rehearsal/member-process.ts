@@ -1,0 +1,109 @@
+/** The process of one member of a rehearsal: it runs `medoid up`. */
+import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { createWriteStream } from 'node:fs'
+import { readFile } from 'node:fs/promises'
+import { createServer } from 'node:net'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { fileURLToPath } from 'node:url'
+import { askStatus } from '../../daemon/control-socket.ts'
+import type { DaemonReport, DaemonStatus } from '../../daemon/status.ts'
+import { siblingModule } from '../../util/module-file.ts'
+import type { RehearsalMember } from './members.ts'
+
+export interface MemberProcess extends RehearsalMember {
+  readonly child: ChildProcess
+  /** Resolves when the process has ended and its log has been read: with the exit code, or the name of the signal. */
+  readonly ended: Promise<number | string>
+}
+
+/** Settings of V8 and glibc that trade speed for memory, because all peers share one machine (docs/BENCHMARKS.md). */
+const lessMemory = {
+  options: ['--optimize-for-size', '--no-sparkplug'],
+  environment: { MALLOC_ARENA_MAX: '1', MALLOC_MMAP_THRESHOLD_: '131072' },
+}
+
+export interface StartMemberOptions {
+  /** Further options of `medoid up`, such as `--swarm FILE`. */
+  readonly options: readonly string[]
+  /** The number of threads that the daemon and its script may each use. */
+  readonly threads: number
+  /** Called with each line that the daemon writes to stderr: its log as JSON, and a final error as plain text. */
+  readonly onLine: (line: string) => void
+}
+
+/**
+ * Runs `medoid up` for the member in a child process, and copies its log to its state directory. If the rehearsal
+ * exits, the child sees its IPC channel close and exits too.
+ */
+export async function startMember(
+  member: RehearsalMember,
+  { options, threads, onLine }: StartMemberOptions,
+): Promise<MemberProcess> {
+  const { data, dataset, attack, number } = member
+  const child = spawn(
+    process.execPath,
+    [
+      ...[...lessMemory.options, fileURLToPath(siblingModule(import.meta.url, '../../cli'))],
+      ...['up', ...options, '--data', data, '--listen', '/ip4/127.0.0.1/tcp/0', '--threads', `${threads}`],
+      ...['--no-page', '--log', 'json', '--report', reportPath(member)],
+      ...(dataset === undefined ? [] : ['--dataset', dataset]),
+      ...(attack === undefined ? [] : ['--attack', attack]),
+    ],
+    {
+      stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+      env: {
+        ...lessMemory.environment,
+        // PyTorch, MKL and OpenBLAS read this variable.
+        OMP_NUM_THREADS: `${threads}`,
+        // Every torchrun would otherwise listen on port 29500.
+        PET_MASTER_PORT: `${await freePort()}`,
+        ...process.env,
+        MEDOID_MEMBER: `${number}`,
+      },
+    },
+  )
+  if (child.stderr !== null) {
+    // A full disk costs only the copy of the log, because `onLine` gets every line too.
+    const copy = createWriteStream(join(data, 'log')).on('error', () => {})
+    createInterface(child.stderr)
+      .on('line', (line) => {
+        copy.write(`${line}\n`)
+        onLine(line)
+      })
+      .on('close', () => copy.end())
+  }
+  const ended = once(child, 'close').then(([code, signal]) => (code ?? signal) as number | string)
+  return { ...member, child, ended }
+}
+
+async function freePort(): Promise<number> {
+  await using server = createServer().listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const address = server.address()
+  return typeof address === 'object' && address !== null ? address.port : 0
+}
+
+/** Returns the member's status; undefined if the member does not answer, because it is starting or has ended. */
+export async function currentStatus({ data }: RehearsalMember): Promise<DaemonStatus | undefined> {
+  return askStatus(data).catch(() => undefined)
+}
+
+/** Returns the member's report; undefined if the member was stopped before it wrote a report. */
+export async function readMemberReport(member: RehearsalMember): Promise<DaemonReport | undefined> {
+  const text = await readFile(reportPath(member), 'utf8').catch(() => undefined)
+  return text === undefined ? undefined : (JSON.parse(text) as DaemonReport)
+}
+
+/** Asks every process to end, and kills the processes that still run after `graceMs`. */
+export async function stopMembers(members: readonly MemberProcess[], graceMs: number): Promise<void> {
+  for (const { child } of members) if (!child.killed) child.kill('SIGTERM')
+  const timer = setTimeout(() => {
+    for (const { child } of members) child.kill('SIGKILL')
+  }, graceMs)
+  await Promise.all(members.map(({ ended }) => ended))
+  clearTimeout(timer)
+}
+
+const reportPath = ({ data }: RehearsalMember) => join(data, 'report.json')

@@ -1,0 +1,106 @@
+/** The members of a rehearsal: their keys, roles, data and attacks. */
+import { mkdtemp, rename } from 'node:fs/promises'
+import { join } from 'node:path'
+import { forEachAttacker, parseAttack, splitAttacks } from '../../attack/parse-attack.ts'
+import type { ResolvedSwarm } from '../../daemon/resolve-swarm.ts'
+import { keyPath } from '../../daemon/state-directory.ts'
+import type { SwarmSettings } from '../../daemon/swarm-schema.ts'
+import { isScriptPath } from '../../lab/script-file.ts'
+import type { PeerId } from '../../mesh/mesh.ts'
+import { createIdentity } from '../../peer/identity.ts'
+import { listRosterRoles } from '../../peer/roster.ts'
+import { peersWithRole } from '../../protocols/roles.ts'
+import { commandError } from '../errors.ts'
+
+export interface RehearsalMember {
+  readonly peer: PeerId
+  /** The place in the roster, counted from 1. The founder is 1. */
+  readonly number: number
+  /** The display name, such as `peer 1`. */
+  readonly name: string
+  readonly role: string
+  /** The state directory. */
+  readonly data: string
+  readonly dataset: string | undefined
+  /** The attack, as on the command line. Undefined for an honest member. */
+  readonly attack: string | undefined
+}
+
+export interface MemberChoices {
+  readonly swarm: ResolvedSwarm
+  /** The data of each member, or none. */
+  readonly datasets: readonly string[]
+  /** The attack of each attacker. The attackers are the last members. */
+  readonly attacks: readonly string[]
+}
+
+/**
+ * Creates a state directory and a key for each member under `root`. A roster is sorted by peer id, and data are dealt
+ * in this order. So the keys are sorted too, and each member gets the same share of the data in every run.
+ */
+export async function createMembers(
+  root: string,
+  { swarm, datasets, attacks }: MemberChoices,
+): Promise<RehearsalMember[]> {
+  const roles = listRosterRoles(swarm.roles)
+  const keys = await Promise.all(
+    roles.map(async () => {
+      const directory = await mkdtemp(join(root, 'key-'))
+      return { directory, peer: (await createIdentity(keyPath(directory))).peer }
+    }),
+  )
+  const honest = roles.length - attacks.length
+  return Promise.all(
+    keys
+      .sort((a, b) => (a.peer < b.peer ? -1 : 1))
+      .map(async ({ directory, peer }, i) => {
+        const number = i + 1
+        const data = join(root, `peer-${number}`)
+        await rename(directory, data)
+        const attack = i < honest ? undefined : attacks[i - honest]
+        return {
+          peer,
+          number,
+          name: `peer ${number}`,
+          role: roles[i] ?? '',
+          data,
+          dataset: datasets[i],
+          attack,
+        }
+      }),
+  )
+}
+
+/** Returns the settings with `members` in place of any peers that they name. Only these members may join. */
+export function withMembers(
+  { settings, protocol }: ResolvedSwarm,
+  members: readonly RehearsalMember[],
+): SwarmSettings {
+  const peers = members.map(({ peer }) => peer)
+  const roles = Object.fromEntries(protocol.servers.map((role) => [role, peersWithRole(members, role)]))
+  return { ...settings, membership: { ...settings.membership, policy: 'listed', peers, roles } }
+}
+
+export interface AttackFlags {
+  /** The attacks, separated by commas. If there are fewer attacks than attackers, the last attack is repeated. */
+  readonly attack?: string
+  /** The number of attackers. @default one for each attack */
+  readonly byzantine?: number
+}
+
+/**
+ * Returns the attack of each attacker, among `n` members that train.
+ *
+ * @throws ATTACK_UNKNOWN, ATTACK_BAD_PARAMETER, COMMAND_BAD_OPTION
+ */
+export function attacksOfMembers({ attack, byzantine }: AttackFlags, n: number): string[] {
+  const attacks = attack === undefined ? [] : splitAttacks(attack)
+  for (const text of attacks) if (!isScriptPath(text)) parseAttack(text)
+  const count = byzantine ?? attacks.length
+  const wrong = (option: string, value: string | number, allowed: string) =>
+    commandError({ code: 'COMMAND_BAD_OPTION', option, value: `${value}`, allowed })
+  if (count > 0 && attacks.length === 0) throw wrong('--byzantine', count, '0 without --attack')
+  if (count < n) return forEachAttacker(attacks, count)
+  if (byzantine !== undefined) throw wrong('--byzantine', count, `below the number of peers that train, ${n}`)
+  throw wrong('--attack', attacks.join(), `a list of fewer attacks than the ${n} peers that train`)
+}

@@ -1,0 +1,114 @@
+/** The output of a rehearsal: its first line, a live table of the members, and the result. */
+import type { DaemonStatus } from '../../daemon/status.ts'
+import { printable } from '../../util/coded-error.ts'
+import { describeActivity } from '../progress-line.ts'
+import { alignColumns } from '../terminal.ts'
+import type { RehearsalMember } from './members.ts'
+import type { MemberReport, RehearsalReport } from './report.ts'
+
+/** @param training what is trained, such as `mlp for 28 steps` */
+export function introduction(members: number, attacks: readonly string[], training: string): string {
+  const attackers =
+    attacks.length === 0
+      ? 'none of which attacks'
+      : `${attacks.length} of which ${attacks.length === 1 ? 'attacks' : 'attack'} (${attacks.join(', ')})`
+  return `${members} peers as ${members} processes, ${attackers}, train ${training}.`
+}
+
+const columnWidths = [8, 24, 12, 10, 46] as const
+
+export function statusTable(
+  members: readonly Pick<RehearsalMember, 'name' | 'attack'>[],
+  statuses: readonly (DaemonStatus | undefined)[],
+): string[] {
+  return [
+    row('peer', 'role', 'step', 'spread', 'doing'),
+    ...members.map(({ name, attack = 'honest' }, i) => {
+      const status = statuses[i]
+      if (status === undefined) return row(name, attack, '', '', 'starting or ended')
+      const { step, swarm, model } = status
+      const spread = model === undefined ? '' : (model.after ?? model.before).toPrecision(3)
+      return row(name, attack, `${step}/${swarm.steps}`, spread, describeActivity(status))
+    }),
+  ]
+}
+
+function row(...cells: readonly string[]): string {
+  return cells.map((cell, i) => cell.slice(0, columnWidths[i]).padEnd(columnWidths[i] ?? 0)).join(' ')
+}
+
+/** Returns the status of all members as one line. Used where the live table cannot be redrawn, as in a log file. */
+export function statusSummary(statuses: readonly (DaemonStatus | undefined)[]): string {
+  const present = statuses.filter((status) => status !== undefined)
+  const steps = present.map(({ step }) => step)
+  const doing = present[0] === undefined ? 'starting' : describeActivity(present[0])
+  const total = present[0]?.swarm.steps ?? 0
+  const [slowest, fastest] = [Math.min(...steps, total), Math.max(...steps, 0)]
+  const progress = slowest === fastest ? `step ${slowest}` : `steps ${slowest} to ${fastest}`
+  return `${present.length} of ${statuses.length} peers up, ${progress} of ${total} | ${doing}`
+}
+
+/** Returns a table with a row for each member. Columns in which no member has a value are left out. */
+export function resultTable({ peers }: RehearsalReport): string[] {
+  const metrics = [...new Set(peers.flatMap(({ metrics }) => Object.keys(metrics)))].filter(
+    (name) => !['accuracy', 'loss', 'count'].includes(name),
+  )
+  const hasServers = new Set(peers.map(({ role }) => role)).size > 1
+  const digits = (value: number | null | undefined) => (typeof value === 'number' ? value.toPrecision(4) : '')
+  return alignColumns([
+    [
+      ...['peer', 'role', 'data', 'test samples', 'accuracy', 'loss'],
+      ...[...metrics.map((name) => printable(name, 32)), 'backdoor success', 'sent', 'a step'],
+    ],
+    ...peers.map((member, i) => [
+      `peer ${i + 1}`,
+      `${member.attack ?? 'honest'}${hasServers ? ` ${member.role}` : ''}`,
+      printable(member.dataset ?? ''),
+      member.samples === 0 ? '' : `${member.samples}`,
+      member.accuracy?.toFixed(4) ?? '',
+      digits(member.loss),
+      ...metrics.map((name) => digits(member.metrics[name])),
+      member.backdoorSuccess?.toFixed(4) ?? '',
+      `${(member.bytesOut / 1e6).toFixed(1)} MB`,
+      `${member.stepMs.toFixed(0)} ms`,
+    ]),
+  ])
+}
+
+/**
+ * Returns the result of a rehearsal in one sentence.
+ *
+ * @param samples what the test samples are called
+ */
+export function resultSentence(
+  { swarm, spread, peers, seconds }: RehearsalReport,
+  samples = 'their test samples',
+): string {
+  const attacks = peers.flatMap(({ attack }) => attack ?? [])
+  const who =
+    attacks.length === 0
+      ? `All ${peers.length} peers were honest`
+      : `${attacks.length} of ${peers.length} peers attacked (${attacks.join(', ')})`
+  const rules = `with ${swarm.rule} on gradients and ${swarm.modelRule} on models`
+  const got = describeQuality(peers, samples)
+  const took = `${Math.max(...peers.map(({ steps }) => steps))} steps in ${seconds.toFixed(0)} s`
+  if (spread === null)
+    return `${who}; ${rules}, learning diverged after ${took}; when last measured, the ${got}.`
+  const apart = spread === 0 ? 'are equal' : `differ by ${(100 * spread).toPrecision(2)} % of their norm`
+  return `${who}; ${rules}, the ${got} after ${took}, and their models ${apart}.`
+}
+
+function describeQuality(peers: readonly MemberReport[], samples: string): string {
+  const accuracies = peers.flatMap(({ accuracy }) => accuracy ?? [])
+  const losses = peers.flatMap(({ loss }) => loss ?? [])
+  const measured = peers.some((member) => member.samples > 0) ? samples : 'their last training samples'
+  if (accuracies.length > 0)
+    return `${accuracies.length} honest peers got ${range(accuracies)} of ${measured} right`
+  if (losses.length > 0) return `${losses.length} honest peers had a loss of ${range(losses)} on ${measured}`
+  return `${peers.filter(({ honest }) => honest).length} honest peers reported no loss or accuracy`
+}
+
+function range(values: readonly number[]): string {
+  const [least, most] = [Math.min(...values).toFixed(4), Math.max(...values).toFixed(4)]
+  return least === most ? least : `${least} to ${most}`
+}

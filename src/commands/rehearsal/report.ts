@@ -1,0 +1,80 @@
+/** The result of a rehearsal, which `--report` writes to a file. */
+import type { DaemonReport, DaemonStatus } from '../../daemon/status.ts'
+import type { RehearsalMember } from './members.ts'
+
+export interface RehearsalReport {
+  readonly swarm: Pick<
+    DaemonStatus['swarm'],
+    'n' | 'f' | 'rule' | 'modelRule' | 'protocol' | 'steps' | 'model'
+  >
+  readonly seconds: number
+  /** The largest distance between two honest models, divided by their mean norm; null if training diverged. */
+  readonly spread: number | null
+  /** The error that ended training at an honest member before the last step; null if training was completed. */
+  readonly failure: DaemonReport['failure'] | null
+  /** The members, in the order of the roster. */
+  readonly peers: readonly MemberReport[]
+}
+
+/** The measurements are the last ones on the member's own test data. They are null for an attacker. */
+export interface MemberReport {
+  readonly peer: string
+  readonly pid: number
+  readonly role: string
+  readonly dataset: string | null
+  readonly honest: boolean
+  readonly attack: string | null
+  /** Null if the model does not predict classes, or if the script reports no accuracy. */
+  readonly accuracy: number | null
+  /** Null if the loss is not finite, or if the script reports none. */
+  readonly loss: number | null
+  /** The number of test samples. With 0, the measurements are those of a script's last training. */
+  readonly samples: number
+  /** The metrics that fit the task, such as `auc`, or the script's own metrics. */
+  readonly metrics: Readonly<Record<string, number>>
+  /**
+   * The share of the test samples of other classes that the model gives the attacker's class once they carry the
+   * trigger. Null unless an attacker plants a backdoor.
+   */
+  readonly backdoorSuccess: number | null
+  /** The file with the trained weights; null if none is kept. */
+  readonly modelPath: string | null
+  readonly steps: number
+  readonly bytesIn: number
+  readonly bytesOut: number
+  readonly rssBytes: number
+  /** The median duration of a step; 0 if the member was stopped before it wrote a report. */
+  readonly stepMs: number
+}
+
+/** A member's report, or its last status if the member was stopped before it wrote a report. */
+export type FinalStatus = DaemonStatus & Partial<Pick<DaemonReport, 'stepMs' | 'modelPath' | 'failure'>>
+
+export function reportMember(
+  { attack, role, dataset }: RehearsalMember,
+  ending: FinalStatus,
+  measured: Pick<MemberReport, 'backdoorSuccess' | 'modelPath'>,
+): MemberReport {
+  const { peer, pid, evaluation, step, bytesIn, bytesOut, rssBytes, stepMs = [] } = ending
+  return {
+    ...{
+      peer,
+      pid,
+      role,
+      dataset: dataset ?? null,
+      honest: attack === undefined,
+      attack: ending.attack ?? null,
+    },
+    accuracy: evaluation?.accuracy ?? null,
+    loss: evaluation?.loss ?? null,
+    samples: evaluation?.samples ?? 0,
+    metrics: evaluation?.metrics ?? {},
+    ...measured,
+    ...{ steps: step, bytesIn, bytesOut, rssBytes, stepMs: median(stepMs) },
+  }
+}
+
+function median(values: readonly number[]): number {
+  const sorted = values.toSorted((a, b) => a - b)
+  return sorted[Math.floor(sorted.length / 2)] ?? 0
+}

@@ -1,0 +1,189 @@
+/** Runs a whole swarm on this machine, with a process of `medoid up` for each member. */
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { availableParallelism, tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { parseAttack } from '../../attack/parse-attack.ts'
+import { requireGuarantee } from '../../daemon/preflight.ts'
+import { formatSwarmFile } from '../../daemon/swarm-file.ts'
+import type { Poison } from '../../data/poison.ts'
+import { isScriptPath, readScriptFile } from '../../lab/script-file.ts'
+import { medoidCommand } from '../../util/shell-command.ts'
+import { stateRoot } from '../choices.ts'
+import { commandError } from '../errors.ts'
+import { checkOutputFile, writeOutputFile } from '../output-file.ts'
+import { watchRun } from '../page.ts'
+import type { Screen } from '../terminal.ts'
+import { LocalSwarm } from './local-swarm.ts'
+import { createMembers, type MemberChoices, type RehearsalMember, withMembers } from './members.ts'
+import { introduction, resultSentence, resultTable } from './output.ts'
+import { type FinalStatus, type RehearsalReport, reportMember } from './report.ts'
+import { backdoorSuccessAt, keepModel, modelSpread } from './trained-models.ts'
+
+/** The options that `rehearse` and `demo` share. */
+export interface RehearsalFlags {
+  readonly backend: string
+  /** The JSON file for the report. */
+  readonly report?: string
+  /** Whether to serve the page of the run on this machine. */
+  readonly page: boolean
+  /** Whether to keep the temporary directory with keys, logs and models. */
+  readonly keep: boolean
+}
+
+export interface Rehearsal extends RehearsalFlags, MemberChoices {
+  /** Names the temporary directory, and the directory under `.medoid` in which the run is recorded for the page. */
+  readonly kind: 'demo' | 'rehearsal'
+  /** The command that starts the user's training script. */
+  readonly trainer?: string
+  /** How long to wait for an answer of the script, in seconds. */
+  readonly trainerTimeout?: number
+  /** The file with the user's own rule, if the swarm uses one. */
+  readonly ruleFile?: string | undefined
+  readonly outsideProof?: boolean
+  /** The threads of each daemon and of each script. @default a member's share of the processors */
+  readonly threads?: number
+  /** The directory to which the trained models are copied. Without it, they end with the temporary directory. */
+  readonly out?: string
+}
+
+export interface RehearsalContext {
+  readonly screen: Screen
+  /** Ends the rehearsal and all its members. */
+  readonly signal: AbortSignal
+}
+
+/**
+ * Runs the swarm, prints its result, and writes the report. A run that diverges is a result, with `failure` set.
+ *
+ * @throws AGREEMENT_* if the guard refuses the swarm; ATTACK_* and COMMAND_* if an option is wrong
+ * @throws COMMAND_PEER_FAILED if a member ends before its model is trained, or if its script keeps failing
+ */
+export async function runRehearsal(
+  rehearsal: Rehearsal,
+  context: RehearsalContext,
+): Promise<RehearsalReport> {
+  const { kind, swarm, attacks, trainer, out } = rehearsal
+  const { screen } = context
+  requireGuarantee(swarm, rehearsal.outsideProof ?? false)
+  const hasBackdoor = (await poisonsOf(rehearsal)).includes('backdoor')
+  await checkOutputFile(rehearsal.report)
+  const root = await mkdtemp(join(tmpdir(), `medoid-${kind}-`))
+  try {
+    const members = await createMembers(root, rehearsal)
+    const { model, training, agreement } = swarm.settings
+    const rules = `${swarm.plan.rule.text} on gradients and ${agreement.modelRule} on models`
+    const trained = trainer === undefined ? model : `the model of "${trainer}"`
+    screen.print(
+      introduction(members.length, attacks, `${trained} for ${training.steps} steps with ${rules}`),
+    )
+    const swarmFile = join(root, 'swarm.yaml')
+    await writeFile(swarmFile, formatSwarmFile(withMembers(swarm, members)))
+    const startedAt = performance.now()
+    const kept: (string | null)[] = []
+    const endings = await runMembers(rehearsal, { ...context, members, swarmFile }).finally(async () => {
+      // Members also save their models when they are stopped.
+      if (out !== undefined) for (const member of members) kept.push(await keepModel(member, out))
+      const first = kept.find((path) => path !== null)
+      if (first !== undefined) screen.print(`models: ${out}, such as ${first}`)
+    })
+    const seconds = (performance.now() - startedAt) / 1000
+    const report = await reportOf(rehearsal, { members, endings, seconds, kept, hasBackdoor })
+    const samples = kind === 'demo' ? 'the test images' : undefined
+    for (const line of ['', ...resultTable(report), '', resultSentence(report, samples)]) screen.print(line)
+    if (rehearsal.report !== undefined)
+      await writeOutputFile(rehearsal.report, JSON.stringify(report, undefined, 2))
+    return report
+  } finally {
+    if (rehearsal.keep) screen.print(`kept: ${root}`)
+    else await rm(root, { recursive: true, force: true })
+  }
+}
+
+/**
+ * Returns what the attackers do to their data. Loads attack scripts, so that an error in one is reported now, rather
+ * than as the failure of a member.
+ *
+ * @throws COMMAND_BAD_OPTION if the data to be poisoned are read by the user's script
+ */
+async function poisonsOf({ attacks, trainer }: Rehearsal): Promise<Poison[]> {
+  const poisons: Poison[] = []
+  for (const text of new Set(attacks)) {
+    const { poison } = isScriptPath(text) ? (await readScriptFile(text)).attack : parseAttack(text)
+    if (poison === undefined) continue
+    if (trainer !== undefined)
+      throw commandError({
+        ...{ code: 'COMMAND_BAD_OPTION', option: '--attack', value: text },
+        allowed: 'an attack on messages, such as sign-flip or alie',
+        explanation:
+          'medoid cannot poison data that the script of --trainer reads. To try poisoned data, give them to one member with --dataset.',
+      })
+    poisons.push(poison)
+  }
+  return poisons
+}
+
+interface Members extends RehearsalContext {
+  readonly members: readonly RehearsalMember[]
+  readonly swarmFile: string
+}
+
+async function runMembers(
+  rehearsal: Rehearsal,
+  { members, swarmFile, screen, signal }: Members,
+): Promise<FinalStatus[]> {
+  const { threads = Math.max(1, Math.floor(availableParallelism() / members.length)) } = rehearsal
+  await using swarm = new LocalSwarm({ members, options: upOptions(rehearsal), threads, screen })
+  const directory = join(stateRoot, rehearsal.kind)
+  const warn = (message: string) => screen.print(message)
+  await using page = await watchRun(swarm.source, { directory, page: rehearsal.page, warn })
+  if (page.url !== undefined) screen.print(`page: ${page.url} (after the run: ${medoidCommand('open')})`)
+  return await swarm.run(swarmFile, signal)
+}
+
+/** Returns the options of `medoid up` that all members get. */
+function upOptions({ backend, trainer, trainerTimeout, ruleFile, outsideProof }: Rehearsal): string[] {
+  return [
+    ...['--backend', backend],
+    // A daemon logs each answer of its script at the level `debug`. `MemberLogs` needs these lines.
+    ...(trainer === undefined ? [] : ['--trainer', trainer, '--log-level', 'debug']),
+    ...(trainerTimeout === undefined ? [] : ['--trainer-timeout', `${trainerTimeout}`]),
+    ...(ruleFile === undefined ? [] : ['--rule', ruleFile]),
+    ...(outsideProof ? ['--outside-proof'] : []),
+  ]
+}
+
+interface EndedRun {
+  readonly members: readonly RehearsalMember[]
+  readonly endings: readonly FinalStatus[]
+  readonly seconds: number
+  /** For each member, the path of its kept model. */
+  readonly kept: readonly (string | null)[]
+  readonly hasBackdoor: boolean
+}
+
+async function reportOf(
+  { swarm, ruleFile }: Rehearsal,
+  { members, endings, seconds, kept, hasBackdoor }: EndedRun,
+): Promise<RehearsalReport> {
+  const peers = []
+  for (const [i, member] of members.entries()) {
+    const ending = endings[i] as FinalStatus
+    const isMeasured = hasBackdoor && ending.modelPath !== undefined
+    const backdoorSuccess = isMeasured ? await backdoorSuccessAt(member, swarm) : null
+    peers.push(reportMember(member, ending, { backdoorSuccess, modelPath: kept[i] ?? null }))
+  }
+  const honest = endings.filter(({ attack }) => attack === undefined)
+  const failure = honest.find(({ failure }) => failure !== undefined)?.failure ?? null
+  const results = honest.flatMap(
+    ({ role, modelPath }) => (role === swarm.protocol.resultRole && modelPath) || [],
+  )
+  const { n, f, rule, modelRule, steps, model } = (endings[0] as FinalStatus).swarm
+  const { protocol } = swarm.settings.agreement
+  return {
+    swarm: { n, f, rule: ruleFile ?? rule, modelRule, protocol, steps, model },
+    seconds,
+    spread: failure === null ? await modelSpread(results) : null,
+    failure,
+    peers,
+  }
+}

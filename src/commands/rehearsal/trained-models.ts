@@ -1,0 +1,79 @@
+/** Measures and keeps the models that the members of a rehearsal have saved. */
+import { copyFile, mkdir, readdir } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+import { completeDataSource, trainingOptions } from '../../daemon/open-learner.ts'
+import type { ResolvedSwarm } from '../../daemon/resolve-swarm.ts'
+import { modelPath } from '../../daemon/state-directory.ts'
+import { decodeSampleFormat } from '../../data/decode-facts.ts'
+import { measureBackdoor } from '../../model/backdoor-success.ts'
+import { readTensorFile } from '../../model/model-file.ts'
+import type { TensorFile } from '../../model/safetensors.ts'
+import { onnxName } from '../../model/trained-model.ts'
+import { commandError } from '../errors.ts'
+import type { RehearsalMember } from './members.ts'
+
+/**
+ * Returns the largest distance between two of the safetensors files `paths`, divided by their mean norm. Holds two
+ * models in memory at a time.
+ */
+export async function modelSpread(paths: readonly string[]): Promise<number> {
+  let [largest, norms] = [0, 0]
+  for (const [i, path] of paths.entries()) {
+    const model = await readTensorFile(path)
+    norms += distance(model)
+    for (const other of paths.slice(i + 1))
+      largest = Math.max(largest, distance(model, await readTensorFile(other)))
+  }
+  return largest === 0 ? 0 : largest / (norms / paths.length)
+}
+
+/** Returns the distance of `model` from `other`, or from 0. Constants such as the -inf of a mask are left out. */
+function distance(model: TensorFile, other?: TensorFile): number {
+  let sum = 0
+  for (const [i, { values }] of model.tensors.entries()) {
+    const others = other?.tensors[i]?.values
+    for (let k = 0; k < values.length; k++) {
+      const difference = Number(values[k]) - Number(others?.[k] ?? 0)
+      if (Number.isFinite(difference)) sum += difference ** 2
+    }
+  }
+  return Math.sqrt(sum)
+}
+
+/**
+ * Measures the success of a backdoor in the member's saved model, on the member's own test data.
+ *
+ * @throws MODEL_*, DATA_*
+ */
+export async function backdoorSuccessAt(
+  { data, dataset }: RehearsalMember,
+  swarm: ResolvedSwarm,
+): Promise<number | null> {
+  const format = decodeSampleFormat((await readTensorFile(modelPath(data))).metadata.samples ?? '')
+  const { source } = completeDataSource(swarm, dataset)
+  return measureBackdoor({
+    ...trainingOptions(swarm),
+    model: join(data, onnxName),
+    backend: 'cpu',
+    data: { source, samples: format?.settings, facts: format?.facts },
+  })
+}
+
+/**
+ * Copies the member's model files to a directory of its own in `out`. Returns the path of the copied weights, or null
+ * if the member has saved no model.
+ *
+ * @throws COMMAND_NOT_WRITTEN
+ */
+export async function keepModel({ data }: RehearsalMember, out: string): Promise<string | null> {
+  const names = (await readdir(data)).filter((name) => name.startsWith('model.') && !name.endsWith('.tmp'))
+  if (names.length === 0) return null
+  const directory = join(out, basename(data))
+  try {
+    await mkdir(directory, { recursive: true, mode: 0o700 })
+    for (const name of names) await copyFile(join(data, name), join(directory, name))
+  } catch (cause) {
+    throw commandError({ code: 'COMMAND_NOT_WRITTEN', file: directory, reason: String(cause) }, { cause })
+  }
+  return modelPath(directory)
+}

@@ -1,0 +1,83 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import {
+  resultSentence,
+  resultTable,
+  statusSummary,
+  statusTable,
+} from '../../../src/commands/rehearsal/output.ts'
+import type { RehearsalReport } from '../../../src/commands/rehearsal/report.ts'
+
+const peer = {
+  pid: 1,
+  steps: 10,
+  bytesIn: 0,
+  bytesOut: 0,
+  rssBytes: 0,
+  stepMs: 100,
+  ...{
+    role: 'peer',
+    dataset: null,
+    loss: null,
+    samples: 50,
+    metrics: {},
+    backdoorSuccess: null,
+    modelPath: null,
+  },
+}
+const report: RehearsalReport = {
+  swarm: { n: 3, f: 1, rule: 'nnm>trmean', modelRule: 'trmean', protocol: 'learn', steps: 10, model: 'mlp' },
+  seconds: 61.6,
+  spread: 0.00234,
+  failure: null,
+  peers: [
+    { ...peer, peer: 'p1', honest: true, attack: null, accuracy: 0.95 },
+    { ...peer, peer: 'p2', honest: true, attack: null, accuracy: 0.9612 },
+    { ...peer, peer: 'p3', honest: false, attack: 'ipm:tau=2', accuracy: null },
+  ],
+}
+
+test('the summary is one sentence with the figures of the run', () => {
+  assert.equal(
+    resultSentence(report, 'the test images'),
+    '1 of 3 peers attacked (ipm:tau=2); with nnm>trmean on gradients and trmean on models, the 2 honest peers got 0.9500 to 0.9612 of the test images right after 10 steps in 62 s, and their models differ by 0.23 % of their norm.',
+  )
+  const honest = {
+    ...report,
+    spread: 0,
+    peers: report.peers.slice(0, 2).map((one) => ({ ...one, accuracy: 0.95 })),
+  }
+  assert.match(
+    resultSentence(honest),
+    /^All 2 peers were honest; .* got 0\.9500 of .* and their models are equal\.$/,
+  )
+  const diverged = resultSentence({ ...report, spread: null })
+  assert.match(
+    diverged,
+    /learning diverged after 10 steps in 62 s; when last measured, the 2 honest peers got .* right\.$/,
+  )
+})
+
+test('the table has a line for each peer, even if it does not answer', () => {
+  const peers = [
+    { name: 'peer 1', attack: undefined },
+    { name: 'peer 2', attack: 'silent' },
+  ]
+  const [, first, second] = statusTable(peers, [undefined, undefined])
+  assert.match(first ?? '', /^peer 1 +honest +starting or ended/)
+  assert.match(second ?? '', /^peer 2 +silent +starting or ended/)
+  assert.match(statusSummary([undefined, undefined]), /^0 of 2 peers up, step 0 of 0 /)
+})
+
+test('a script gets a column for each of its metrics, and none for what it does not measure', () => {
+  const scripted = (metrics: Record<string, number>, loss: number | null): RehearsalReport => ({
+    ...report,
+    peers: report.peers.map((one) => ({ ...one, accuracy: null, ...(one.honest && { metrics, loss }) })),
+  })
+  const [head, first, , attacker] = resultTable(scripted({ dice: 0.8 }, null))
+  assert.deepEqual(head?.split(/ {2,}/), ['peer', 'role', 'test samples', 'dice', 'sent', 'a step'])
+  assert.match(first ?? '', /^peer 1 +honest +50 +0\.8000 /)
+  assert.doesNotMatch(attacker ?? '', /0\.8/)
+  assert.match(resultSentence(scripted({}, null)), /the 2 honest peers reported no loss or accuracy after/)
+  assert.match(resultSentence(scripted({}, 0.25)), /had a loss of 0\.2500 on their test samples after/)
+})
