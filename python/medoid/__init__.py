@@ -1,0 +1,27 @@
+"""Trains a model of yours in a medoid swarm. Three lines in an existing script:
+
+    import medoid
+
+    swarm = medoid.join(model)                    # 1. your model
+    while swarm.receive():                        # 2. the swarm's model is now in `model`
+        loss = train_one_epoch(model, data)       #    train as before
+        swarm.send(samples=len(data), loss=loss)  # 3. send it back
+
+Start the script with medoid, or without it for a local baseline:
+
+    medoid up --swarm swarm.yaml --trainer 'python train.py'
+
+Every member must start from the same model, so seed the script before it creates the model, for example by
+`torch.manual_seed(0)`. When `receive` returns False, training is over, and `model` is the final one.
+
+This package needs nothing but Python 3.8. It uses NumPy and PyTorch if your model does. docs/TRAINER.md is its manual.
+"""
+
+from ._connection import VERSION, Aborted
+from ._environment import dataset, member, name, state_directory
+from ._ranks import end_with_torchrun as _end_with_torchrun
+from ._swarm import Swarm, join
+
+__all__ = ["VERSION", "Aborted", "Swarm", "dataset", "join", "member", "name", "state_directory"]
+
+_end_with_torchrun()

@@ -1,0 +1,187 @@
+"""The other side of the protocol in docs/TRAINER.md: medoid, or its replacement for a script that runs alone."""
+
+from __future__ import annotations
+
+import json
+import mmap
+import os
+import socket
+import tempfile
+from typing import Iterator, Mapping, Protocol, TypedDict
+
+from ._environment import say, warn
+
+VERSION = 1
+
+_DEFAULT_ROUNDS = 10
+
+
+class Aborted(ConnectionError):
+    """medoid has refused this member, or the run has failed. The model is not the swarm's final model."""
+
+    def __init__(self, reason: str) -> None:
+        super().__init__(reason)
+        #: medoid's error code, such as `DAEMON_OTHER_FIRST_MODEL`.
+        self.code = reason.partition(":")[0]
+
+
+class Request(TypedDict, total=False):
+    """A message from medoid."""
+
+    kind: str
+    memory: str
+    step: int
+    steps: int
+    member: int
+    name: str
+    reason: str
+
+
+class Report(TypedDict):
+    """The result of training or of an evaluation. None stands for NaN and infinity, which JSON lacks."""
+
+    kind: str
+    samples: int
+    metrics: dict[str, float | None]
+    nanOutput: bool
+
+
+class Connection(Protocol):
+    def greet(self, hello: Mapping[str, object], size: int) -> int:
+        """Returns a descriptor of the shared memory, which has `size` bytes. The caller must close it."""
+
+    def ready(self) -> None:
+        """Says that the first model is in the memory."""
+
+    def read(self) -> Request:
+        """Waits for the next request."""
+
+    def loaded(self) -> None:
+        """Says that the script has copied the model from the memory. Returns when the script may write to it."""
+
+    def answer(self, report: Report) -> None: ...
+
+    def close(self) -> None: ...
+
+
+def map_memory(descriptor: int, size: int) -> mmap.mmap:
+    try:
+        return mmap.mmap(descriptor, size)
+    finally:
+        os.close(descriptor)
+
+
+class Lines:
+    """Lines of JSON over a socket."""
+
+    def __init__(self, connected: socket.socket, when_lost: str) -> None:
+        self._socket = connected
+        self._lines = connected.makefile("r", encoding="utf-8")
+        self._when_lost = when_lost
+
+    def read(self) -> Request:
+        try:
+            line = self._lines.readline()
+        except ConnectionError:
+            line = ""
+        if not line.endswith("\n"):
+            raise ConnectionError(self._when_lost)
+        request: Request = json.loads(line)
+        if request["kind"] == "abort":
+            raise Aborted(request["reason"])
+        return request
+
+    def write(self, message: Mapping[str, object]) -> None:
+        try:
+            self._socket.sendall((json.dumps(message) + "\n").encode())
+        except ConnectionError:
+            # The other side may have sent its reason before it closed the connection.
+            self.read()
+            raise
+
+    def close(self) -> None:
+        self._lines.close()
+        self._socket.close()
+
+
+class Daemon:
+    def __init__(self, path: str) -> None:
+        connected = socket.socket(socket.AF_UNIX)
+        try:
+            connected.connect(path)
+        except OSError as error:
+            connected.close()
+            raise ConnectionError(
+                "medoid accepts no connection. A script may join only once. Start several processes with torchrun."
+            ) from error
+        self._lines = Lines(connected, "medoid has ended the connection. Its log says why.")
+
+    def greet(self, hello: Mapping[str, object], size: int) -> int:
+        self._lines.write({"kind": "hello", "version": VERSION, "aborts": True, **hello})
+        return os.open(self._lines.read()["memory"], os.O_RDWR)
+
+    def ready(self) -> None:
+        self._lines.write({"kind": "ready"})
+
+    def read(self) -> Request:
+        return self._lines.read()
+
+    def loaded(self) -> None:
+        pass
+
+    def answer(self, report: Report) -> None:
+        self._lines.write(report)
+
+    def close(self) -> None:
+        self._lines.close()
+
+
+class Alone:
+    """A swarm of one without medoid: each round starts from the model of the round before."""
+
+    def __init__(self) -> None:
+        rounds = os.environ.get("MEDOID_ROUNDS") or str(_DEFAULT_ROUNDS)
+        if not rounds.isdecimal() or int(rounds) < 1:
+            raise ValueError(f"MEDOID_ROUNDS is {rounds!r}. Set it to a whole number above 0.")
+        self._rounds = int(rounds)
+        self._round = 0
+        self._evaluates = False
+        self._requests = self._run()
+
+    def _run(self) -> Iterator[Request]:
+        for step in range(self._rounds + 1):
+            self._round = step
+            if step > 0:
+                yield {"kind": "train", "step": step, "steps": self._rounds}
+            if self._evaluates:
+                yield {"kind": "evaluate"}
+        yield {"kind": "end"}
+
+    def greet(self, hello: Mapping[str, object], size: int) -> int:
+        say(
+            f"This script runs alone, as a local baseline: {self._rounds} rounds (MEDOID_ROUNDS). "
+            "To train in a swarm, start it with medoid up --trainer."
+        )
+        self._evaluates = bool(hello["evaluates"])
+        with tempfile.TemporaryFile() as file:
+            file.truncate(size)
+            return os.dup(file.fileno())
+
+    def ready(self) -> None:
+        pass
+
+    def read(self) -> Request:
+        return next(self._requests)
+
+    def loaded(self) -> None:
+        pass
+
+    def answer(self, report: Report) -> None:
+        metrics = report["metrics"].items()
+        figures = [f"{name} {'not finite' if value is None else format(value, '.4g')}" for name, value in metrics]
+        say(", ".join([f"round {self._round} of {self._rounds} {report['kind']}", *figures]))
+        if report["nanOutput"]:
+            warn("The model's output contains NaN. Check the data, or lower the learning rate.")
+
+    def close(self) -> None:
+        pass

@@ -1,0 +1,31 @@
+"""The facts that medoid gives a script in its environment, and the lines that the script prints for the person."""
+
+from __future__ import annotations
+
+import os
+import sys
+from pathlib import Path
+from typing import Sequence
+
+#: The member's number, from 1.
+member: int = int(os.environ.get("MEDOID_MEMBER") or 1)
+#: The member's name.
+name: str = os.environ.get("MEDOID_NAME") or f"member-{member}"
+#: The member's state directory. Without medoid, it is the working directory.
+state_directory: Path = Path(os.environ.get("MEDOID_STATE") or ".")
+#: The path of `--dataset`, if it was given.
+dataset: Path | None = Path(os.environ["MEDOID_DATASET"]) if os.environ.get("MEDOID_DATASET") else None
+
+
+def say(text: str) -> None:
+    print(f"medoid: {text}", file=sys.stderr, flush=True)
+
+
+def warn(text: str) -> None:
+    """medoid logs a line with this prefix as a warning."""
+    say(f"warning: {text}")
+
+
+def some_of(names: Sequence[str]) -> str:
+    """Lists the first three names."""
+    return ", ".join(names[:3]) + (f" and {len(names) - 3} more" if len(names) > 3 else "")

@@ -1,0 +1,72 @@
+"""Recognises the kind of a script's model."""
+
+from __future__ import annotations
+
+import os
+from typing import Hashable, Iterable, Mapping, Protocol, runtime_checkable
+
+from ._model import Arrays, Model, Role, Use, is_instance, tensor_of
+from ._tensors import Tensor
+
+
+@runtime_checkable
+class HasStateDict(Protocol):
+    def state_dict(self) -> Mapping[str, object]: ...
+
+    def named_parameters(self) -> Iterable[tuple[str, object]]: ...
+
+
+def model_of(model: object, check_output: bool) -> Model:
+    if isinstance(model, Model):
+        return model
+    lists_state_dict = os.environ.get("MEDOID_TENSORS") == "state_dict"
+    if is_instance(model, "torch.nn", "Module") and not lists_state_dict:
+        from torch import nn
+
+        from ._modules import Module
+
+        assert isinstance(model, nn.Module)
+        return Module(model, check_output)
+    if isinstance(model, HasStateDict):
+        return WholeStateDict(model)
+    if isinstance(model, Mapping):
+        if any(is_instance(value, "torch", "Tensor") for value in model.values()):
+            from ._modules import StateDict
+
+            return StateDict(model)
+        return Arrays(model)
+    if hasattr(model, "fit") and hasattr(model, "get_params"):
+        from ._estimators import Estimator
+
+        return Estimator(model)
+    raise TypeError(
+        f"medoid.join cannot train a {type(model).__name__}. "
+        "Pass a PyTorch module, a scikit-learn estimator, or a dict of tensors or arrays."
+    )
+
+
+class WholeStateDict(Model):
+    """The tensors of a swarm that medoid 0.1.0 founded. Their names, order and duplicates are part of its id.
+
+    They are the floating-point entries of `state_dict`, without each frozen parameter's first name.
+    """
+
+    def __init__(self, module: HasStateDict) -> None:
+        self._module = module
+
+    def tensors(self) -> dict[str, Tensor]:
+        import torch
+
+        frozen = {name for name, value in self._module.named_parameters() if not getattr(value, "requires_grad", True)}
+        state = self._module.state_dict()
+        return {
+            name: tensor_of(state, name)
+            for name, value in state.items()
+            if name not in frozen and isinstance(value, torch.Tensor) and value.is_floating_point()
+        }
+
+    def roles(self) -> dict[str, Role]:
+        return {name: Role(Use.EXCHANGED, name.endswith(("running_mean", "running_var"))) for name in self.tensors()}
+
+    def identities(self) -> dict[str, Hashable]:
+        return dict.fromkeys(self.tensors())

@@ -1,0 +1,106 @@
+"""A script's model as named tensors, each with a role."""
+
+from __future__ import annotations
+
+import array
+import numbers
+import sys
+from abc import ABC, abstractmethod
+from enum import Enum, auto
+from typing import Hashable, Mapping, MutableMapping, NamedTuple
+
+from ._tensors import Number, Numbers, Tensor
+
+
+class Use(Enum):
+    #: The swarm trains it.
+    EXCHANGED = auto()
+    #: It must not change, and all members must have the same bits.
+    FROZEN = auto()
+    #: It must not change. Each machine may compute it, so the members' last bits may differ.
+    CONSTANT = auto()
+    #: Each member has its own.
+    LOCAL = auto()
+
+
+class Role(NamedTuple):
+    use: Use
+    is_buffer: bool = False
+
+
+class Model(ABC):
+    #: False until the shapes of the tensors are known.
+    has_shapes = True
+
+    @abstractmethod
+    def tensors(self) -> dict[str, Tensor]:
+        """The tensors as they are now, because a script may replace them."""
+
+    def roles(self) -> dict[str, Role]:
+        return {name: plain_role(name, tensor) for name, tensor in self.tensors().items()}
+
+    def identities(self) -> dict[str, Hashable]:
+        return {name: tensor.identity() for name, tensor in self.tensors().items()}
+
+    def description(self) -> str:
+        """Facts beside the tensors that must be equal for all members."""
+        return ""
+
+    def begin(self) -> None:  # noqa: B027
+        """Called when the script has received a model, to train or to evaluate it."""
+
+    def finish(self, has_trained: bool) -> bool:
+        """Called when the script has trained or evaluated the model. Returns whether its output contained NaN."""
+        return False
+
+    def make_first(self) -> None:  # noqa: B027
+        """Called after the pass that has shown the shapes. Sets values that are the same for all members."""
+
+
+def plain_role(name: str, tensor: Tensor) -> Role:
+    """The role of a tensor of which only the name and the values are known."""
+    if tensor.is_infinite():
+        return Role(Use.CONSTANT, is_buffer=True)
+    statistics = ("running_mean", "running_var", "moving_mean", "moving_variance", "num_batches_tracked")
+    return Role(Use.EXCHANGED, name.endswith(statistics))
+
+
+def tensor_of(owner: Mapping[str, object], name: str) -> Tensor:
+    value = owner[name]
+    if is_instance(value, "torch", "Tensor"):
+        import torch
+
+        from ._torch import TorchTensor
+
+        assert isinstance(value, torch.Tensor)
+        return TorchTensor(value)
+    if is_instance(value, "numpy", "ndarray"):
+        import numpy
+
+        from ._numpy import NumpyTensor
+
+        if isinstance(value, numpy.ndarray) and value.dtype.kind in "biufc":
+            return NumpyTensor(value)
+    elif isinstance(value, numbers.Real) and isinstance(owner, MutableMapping):
+        return Number(owner, name, float(value))
+    elif isinstance(value, (list, array.array)) and all(isinstance(x, numbers.Real) for x in value[:1]):
+        return Numbers(value)
+    raise TypeError(
+        f"The model's entry {name!r} is of type {type(value).__name__}. "
+        "Make it a tensor of PyTorch, a NumPy array of numbers, or a flat list of numbers."
+    )
+
+
+def is_instance(value: object, module: str, name: str) -> bool:
+    """`isinstance` that imports no library. A value cannot come from a library that nobody has imported."""
+    return isinstance(value, getattr(sys.modules.get(module), name, ()))
+
+
+class Arrays(Model):
+    """A dict of NumPy arrays and lists."""
+
+    def __init__(self, values: Mapping[str, object]) -> None:
+        self._values = values
+
+    def tensors(self) -> dict[str, Tensor]:
+        return {name: tensor_of(self._values, name) for name in self._values}

@@ -1,0 +1,128 @@
+"""PyTorch's modules and dicts of tensors as models."""
+
+from __future__ import annotations
+
+import gc
+from typing import Hashable, Iterator, Mapping, NamedTuple
+
+import torch
+from torch import nn
+
+from ._buffers import is_named_as_computed, use_of_buffer
+from ._model import Model, Role, Use, plain_role, tensor_of
+from ._nan import NanWatch
+from ._tensors import Tensor
+from ._torch import TorchTensor
+
+
+class Entry(NamedTuple):
+    """A parameter or a persistent buffer, with the module that owns it and its name there."""
+
+    owner: nn.Module
+    key: str
+    value: torch.Tensor
+
+    def role(self, name: str, root: nn.Module) -> Role:
+        if self.key in self.owner._buffers:
+            return Role(use_of_buffer(self.owner, self.key, self.value, root), is_buffer=True)
+        if self.value.requires_grad:
+            return Role(Use.EXCHANGED)
+        return Role(Use.CONSTANT if is_named_as_computed(name) else Use.FROZEN)
+
+
+def inner_of(module: nn.Module) -> nn.Module | None:
+    """The module inside a wrapper: DataParallel, DistributedDataParallel, torch.compile or a checkpoint wrapper."""
+    if isinstance(module, (nn.DataParallel, nn.parallel.DistributedDataParallel)):
+        return module._modules["module"]
+    children = dict(module._modules.items())
+    return children.get("_orig_mod", children.get("_checkpoint_wrapped_module"))
+
+
+def unwrapped(module: nn.Module) -> nn.Module:
+    inner = inner_of(module)
+    return module if inner is None else unwrapped(inner)
+
+
+def entries_of(module: nn.Module, prefix: str = "") -> Iterator[tuple[str, Entry]]:
+    """The tensors of the plain module's `state_dict`, with their names and in their order, without extra state."""
+    module = unwrapped(module)
+    for key, value in [*module._parameters.items(), *module._buffers.items()]:
+        if value is not None and key not in module._non_persistent_buffers_set:
+            yield prefix + key, Entry(module, key, value)
+    for key, child in module._modules.items():
+        if child is not None:
+            yield from entries_of(child, f"{prefix}{key}.")
+
+
+def live_models() -> list[nn.Module]:
+    """The modules of this process that have something to train.
+
+    A `state_dict` or a list of arrays does not say which tensors are frozen or buffers. Its module does.
+    """
+    # `isinstance` would read attributes of every object, which wakes lazy modules and proxies.
+    modules = [one for one in gc.get_objects() if issubclass(type(one), nn.Module) and "_modules" in vars(one)]
+    return [
+        module
+        for module in modules
+        if any(value.requires_grad for value in module.parameters())
+        and not any(nn.parameter.is_lazy(entry.value) for _, entry in entries_of(module))
+    ]
+
+
+class Module(Model):
+    def __init__(self, module: nn.Module, check_output: bool) -> None:
+        self._module = module
+        for name, (_, _, value) in entries_of(module):
+            if nn.parameter.is_lazy(value) or (value.is_meta and value.requires_grad):
+                raise ValueError(f"{name} has no values yet. Load the model, or run it once, before medoid.join.")
+            if type(value).__name__ in ("DTensor", "FlatParameter") or "_fsdp_wrapped_module" in name:
+                raise ValueError(f"{name} is sharded, as by FSDP. Use DistributedDataParallel.")
+        self._watch = NanWatch([module, unwrapped(module)] if check_output else [])
+
+    def tensors(self) -> dict[str, Tensor]:
+        return {name: TorchTensor(entry.value) for name, entry in entries_of(self._module)}
+
+    def roles(self) -> dict[str, Role]:
+        return {name: entry.role(name, self._module) for name, entry in entries_of(self._module)}
+
+    def begin(self) -> None:
+        self._watch.start()
+
+    def finish(self, has_trained: bool) -> bool:
+        return self._watch.stop()
+
+
+class StateDict(Model):
+    """A dict with tensors of PyTorch."""
+
+    def __init__(self, values: Mapping[str, object]) -> None:
+        self._values = values
+
+    def _keys(self) -> dict[str, str]:
+        """The key for each name. A name has no prefix of a wrapper."""
+        keys = [key for key in self._values if not key.endswith("_extra_state")]
+        names = [key.replace("_orig_mod.", "") for key in keys]
+        if all(name.startswith("module.") for name in names):
+            names = [name[len("module.") :] for name in names]
+        return dict(zip(names, keys))
+
+    def tensors(self) -> dict[str, Tensor]:
+        return {name: tensor_of(self._values, key) for name, key in self._keys().items()}
+
+    def roles(self) -> dict[str, Role]:
+        owners: dict[Hashable, tuple[Entry, nn.Module]] = {}
+        # The largest module comes last, so each tensor gets its outermost module.
+        for root in sorted(live_models(), key=lambda module: len(list(module.modules()))):
+            owners.update({TorchTensor(entry.value).identity(): (entry, root) for _, entry in entries_of(root)})
+        owners.pop(None, None)
+        roles = {}
+        for name, key in self._keys().items():
+            value, tensor = self._values[key], tensor_of(self._values, key)
+            if tensor.identity() in owners:
+                entry, root = owners[tensor.identity()]
+                roles[name] = entry.role(name, root)
+            elif isinstance(value, torch.Tensor) and not (value.is_floating_point() or value.is_complex()):
+                roles[name] = Role(Use.LOCAL, is_buffer=True)
+            else:
+                roles[name] = plain_role(name, tensor)
+        return roles

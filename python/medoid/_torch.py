@@ -1,0 +1,78 @@
+"""PyTorch's tensors, on any device. This module needs no NumPy."""
+
+from __future__ import annotations
+
+from typing import Hashable, Iterator
+
+import torch
+
+from ._tensors import PIECE, Tensor
+
+_INTEGERS = {1: torch.int8, 2: torch.int16, 4: torch.int32, 8: torch.int64}
+
+
+class TorchTensor(Tensor):
+    def __init__(self, value: torch.Tensor) -> None:
+        value = value.detach()
+        self._value = torch.view_as_real(value) if value.is_complex() else value
+        self.shape = list(self._value.shape)
+
+    def _view(self, memory: memoryview) -> torch.Tensor:
+        return torch.frombuffer(memory, dtype=torch.float32).view(self.shape)
+
+    def load(self, memory: memoryview) -> None:
+        self._value.copy_(self._view(memory))
+
+    def store(self, memory: memoryview) -> None:
+        self._view(memory).copy_(self._value)
+
+    def store_change(self, memory: memoryview, is_buffer: bool) -> None:
+        if self._value.dtype in (torch.float32, torch.float64):
+            self.store(memory)
+            return
+        sent, value = self._view(memory), self._value.to("cpu", torch.float32)
+        loaded = sent.to(self._value.dtype).float()
+        sent.copy_(torch.where(value == loaded, sent, value) if is_buffer else value + (sent - loaded))
+
+    def _split(self) -> tuple[torch.Tensor, ...]:
+        value = self._value
+        if value.is_meta or value.numel() == 0:
+            return ()
+        if value.is_quantized:
+            value = value.int_repr()
+        if value.layout != torch.strided:
+            value = value.to_sparse().coalesce().values()
+        return value.reshape(-1).contiguous().chunk(1 + value.numel() // PIECE)
+
+    def pieces(self) -> Iterator[bytes]:
+        for piece in self._split():
+            data = bytearray(4 * piece.numel())
+            torch.frombuffer(data, dtype=torch.float32).copy_(piece)
+            yield bytes(data)
+
+    def checksum(self) -> tuple[str, int]:
+        # A sum of the bits runs on the tensor's device, and gives the same result on each.
+        sums = [piece.view(_INTEGERS[piece.element_size()]).sum() for piece in self._split()]
+        return str(self._value.dtype), int(sum(sums))
+
+    def is_infinite(self) -> bool:
+        return any(piece.isinf().any() for piece in self._split())
+
+    def is_filled_with(self, number: float) -> bool:
+        return all((piece == number).all() for piece in self._split())
+
+    def identity(self) -> Hashable:
+        value = self._value
+        if value.layout != torch.strided or value.is_meta or value.numel() == 0 or value.data_ptr() == 0:
+            return None
+        return value.device, value.data_ptr(), value.dtype, value.shape, value.stride()
+
+    def moments(self) -> tuple[float, float, float]:
+        squares = first = second = 0.0
+        start = 0
+        for piece in self._split():
+            x = piece.cpu().double().nan_to_num(0, 0, 0)
+            i = torch.arange(start, start + len(x), dtype=torch.float64, device="cpu")
+            squares, first, second = squares + float(x @ x), first + float(x @ i.cos()), second + float(x @ i.sin())
+            start += len(x)
+        return squares, first, second

@@ -1,0 +1,117 @@
+"""Trains a LightningModule in a swarm, with one `fit` for the whole run:
+
+from medoid.lightning import SwarmCallback
+
+Trainer(callbacks=[SwarmCallback()]).fit(model, data)
+"""
+
+from __future__ import annotations
+
+import importlib
+import importlib.util
+import sys
+from typing import TYPE_CHECKING, Mapping, Sequence, SupportsFloat
+
+import torch
+
+from ._environment import say
+from ._swarm import Evaluate, Swarm
+
+# Lightning comes in two packages, and a Trainer accepts only the callbacks of its own.
+_PACKAGES = [name for name in ("lightning.pytorch", "pytorch_lightning") if name in sys.modules] or [
+    "lightning.pytorch" if importlib.util.find_spec("lightning") else "pytorch_lightning"
+]
+
+if TYPE_CHECKING:
+    from lightning.pytorch import Callback, LightningModule, Trainer
+else:
+    Callback = type("Callback", tuple(importlib.import_module(name).Callback for name in _PACKAGES), {})
+
+
+class SwarmCallback(Callback):
+    """Makes `epochs` epochs one round of the swarm. The swarm decides when `fit` ends.
+
+    `evaluate` runs in eval mode and without gradients. `medoid.join` describes it and the other arguments.
+    Each round reports the mean loss of `training_step`, and the metrics that the module logs.
+    """
+
+    def __init__(
+        self,
+        evaluate: Evaluate | None = None,
+        *,
+        epochs: int = 1,
+        exchange: Sequence[str] = (),
+        local: Sequence[str] = (),
+    ) -> None:
+        if epochs < 1:
+            raise ValueError(f"epochs is {epochs}. A round needs at least 1.")
+        #: The connection to the swarm, once training has started.
+        self.swarm: Swarm | None = None
+        self._evaluate, self._epochs, self._exchange, self._local = evaluate, epochs, exchange, local
+        self._is_training = False
+        self._epochs_done = self._samples = self._batches = 0
+        self._loss: torch.Tensor | float = 0.0
+
+    def on_train_start(self, trainer: Trainer, pl_module: LightningModule) -> None:
+        if self.swarm is not None:
+            raise RuntimeError("The script calls fit twice. With SwarmCallback, one fit trains all rounds.")
+        evaluate = self._evaluate
+        measure = None if evaluate is None else lambda: _in_eval_mode(pl_module, evaluate)
+        self.swarm = Swarm(pl_module, measure, exchange=self._exchange, local=self._local)
+        self._receive(trainer, self.swarm)
+        if trainer.is_global_zero:
+            say(f"The swarm decides when fit ends: {self.swarm.rounds} rounds of {self._epochs} epochs.")
+        trainer.fit_loop.epoch_loop.max_steps = -1
+        trainer.fit_loop.min_epochs = trainer.fit_loop.epoch_loop.min_steps = None
+
+    def _receive(self, trainer: Trainer, swarm: Swarm) -> None:
+        self._is_training = swarm.receive()
+        self._epochs_done = self._samples = self._batches = 0
+        self._loss = 0.0
+        rounds_left = max(swarm.rounds - swarm.round, 0) + 1 if self._is_training else 0
+        epochs_done = trainer.fit_loop.epoch_progress.current.state_dict()["processed"]
+        trainer.fit_loop.max_epochs = epochs_done + rounds_left * self._epochs
+
+    def on_train_batch_end(
+        self, trainer: Trainer, pl_module: LightningModule, outputs: object, batch: object, batch_idx: int
+    ) -> None:
+        self._samples += _size_of(batch) * trainer.world_size
+        loss = outputs.get("loss") if isinstance(outputs, Mapping) else outputs
+        if isinstance(loss, torch.Tensor):
+            # Lightning has divided the loss by the number of accumulated batches.
+            self._loss = self._loss + loss.detach().float().mean() * trainer.accumulate_grad_batches
+            self._batches += 1
+
+    def on_train_epoch_end(self, trainer: Trainer, pl_module: LightningModule) -> None:
+        self._epochs_done += 1
+        if self.swarm is None or self._epochs_done < self._epochs:
+            return
+        metrics = {name: value for name, value in trainer.callback_metrics.items() if name != "samples"}
+        if self._batches > 0:
+            metrics["loss"] = torch.as_tensor(self._loss / self._batches)
+        self.swarm.send(self._samples, **metrics)
+        self._receive(trainer, self.swarm)
+
+    def on_train_end(self, trainer: Trainer, pl_module: LightningModule) -> None:
+        if self._is_training:
+            raise RuntimeError("fit has stopped before the swarm's last round. Remove EarlyStopping and max_time.")
+
+
+def _size_of(batch: object) -> int:
+    """The number of samples in a batch, or 0 if the batch has no tensor that shows it."""
+    if isinstance(batch, torch.Tensor):
+        return len(batch) if batch.ndim > 0 else 1
+    parts = batch.values() if isinstance(batch, Mapping) else batch if isinstance(batch, (tuple, list)) else ()
+    return next((size for size in map(_size_of, parts) if size > 0), 0)
+
+
+def _in_eval_mode(module: torch.nn.Module, evaluate: Evaluate) -> Mapping[str, SupportsFloat]:
+    # Each part gets its own mode back, so that a frozen BatchNorm stays frozen.
+    modes = [(part, part.training) for part in module.modules()]
+    module.eval()
+    try:
+        with torch.no_grad():
+            return evaluate()
+    finally:
+        for part, mode in modes:
+            part.training = mode

@@ -1,0 +1,113 @@
+"""Flower's clients. The stand-in for `flwr` has the interface of flwr/client/numpy_client.py."""
+
+import subprocess
+import sys
+
+import numpy
+import pytest
+import torch
+from medoid import flower
+from torch import nn
+
+STAND_IN = """
+import types
+
+class NumPyClient:
+    def get_parameters(self, config):
+        return []
+
+    def fit(self, parameters, config):
+        return [], 0, {}
+
+    def evaluate(self, parameters, config):
+        return 0.0, 0, {}
+
+    def to_client(self):
+        return types.SimpleNamespace(numpy_client=self)
+"""
+stand_in = {"__name__": "flwr.client.numpy_client"}
+exec(STAND_IN, stand_in)
+NumPyClient = stand_in["NumPyClient"]
+
+
+class TorchClient(NumPyClient):
+    def __init__(self):
+        self.net = nn.Sequential(nn.Linear(7, 7), nn.BatchNorm1d(7), nn.Linear(7, 7, bias=False))
+        self.net[2].weight = self.net[0].weight
+        self.configs = []
+
+    def get_parameters(self, config):
+        return [value.cpu().numpy() for value in self.net.state_dict().values()]
+
+    def set_parameters(self, parameters):
+        self.net.load_state_dict(dict(zip(self.net.state_dict(), map(torch.tensor, parameters))), strict=True)
+
+    def fit(self, parameters, config):
+        self.set_parameters(parameters)
+        self.configs.append(config)
+        self.net(torch.randn(4, 7))
+        self.net[0].weight.data += 1
+        return self.get_parameters({}), 4, {"loss": 0.25, "note": "text"}
+
+    def evaluate(self, parameters, config):
+        self.set_parameters(parameters)
+        return self.net[0].weight[0, 0].item(), 9, {"accuracy": 0.5}
+
+
+def test_a_pytorch_client_gets_names_buffers_and_ties(daemon):
+    client = TorchClient()
+    mock = daemon(("train", numpy.ones_like), "train", "evaluate", "end")
+    final = flower.run(client.to_client(), lambda round: {"epochs": 2 * round})
+    assert mock.names == ["0.weight", "0.bias", "1.weight", "1.bias", "1.running_mean", "1.running_var"]
+    assert mock.buffers == mock.names[-2:]
+    assert client.configs[1] == {"server_round": 2, "current_round": 2, "epochs": 4}
+    assert [(one["samples"], one["metrics"]) for one in mock.reports[1:]] == [
+        (4, {"loss": 0.25}),
+        (9, {"loss": 3, "accuracy": 0.5}),
+    ]
+    assert (final[6].dtype, final[6].item(), final[7][0, 0]) == (numpy.int64, 2, 3)
+
+
+class Echo(NumPyClient):
+    def fit(self, parameters, config):
+        return parameters, 1, {}
+
+
+NORM = [numpy.ones(3), numpy.zeros(3), numpy.zeros(3), numpy.ones(3)]
+
+
+@pytest.mark.parametrize("counter", [[numpy.array(0)], []], ids=["PyTorch's order", "Keras's order"])
+def test_statistics_are_found_among_arrays_without_names(daemon, counter):
+    mock = daemon()
+    flower.run(Echo(), parameters=[numpy.ones((11, 3)), numpy.zeros(3), *NORM, *counter])
+    assert (mock.names, mock.buffers, mock.hello["evaluates"]) == (list("012345"), ["4", "5"], False)
+
+
+def test_a_client_without_arrays_is_refused(daemon):
+    with pytest.raises(ValueError, match="Pass the first model"):
+        flower.run(Echo())
+    daemon()
+    with pytest.raises(ValueError, match="returned 0 arrays"):
+        flower.run(NumPyClient(), parameters=NORM)
+
+
+def test_a_script_for_flower_runs_unchanged(daemon, tmp_path):
+    (tmp_path / "flwr").mkdir()
+    (tmp_path / "flwr/__init__.py").write_text("from . import client")
+    (tmp_path / "flwr/client.py").write_text(STAND_IN + "def start_client(**_): raise SystemExit(3)")
+    (tmp_path / "client.py").write_text("""
+import sys, flwr, numpy
+
+class Client(flwr.client.NumPyClient):
+    def get_parameters(self, config):
+        return [numpy.zeros(2)]
+
+    def fit(self, parameters, config):
+        return [parameters[0] + float(sys.argv[1])], 1, {}
+
+if __name__ == "__main__":
+    flwr.client.start_client(server_address="unused", client=Client().to_client())
+""")
+    mock = daemon("train", "train", "end")
+    subprocess.run([sys.executable, "-m", "medoid.flower", "client.py", "1.5"], cwd=tmp_path, check=True)
+    assert mock.returned[1].tolist() == [3, 3]
