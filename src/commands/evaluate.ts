@@ -1,11 +1,13 @@
 /** `medoid evaluate`: evaluates a trained model on labelled data. */
 import { dataError } from '../data/errors.ts'
-import { type Figures, metricsFor } from '../data/metrics.ts'
+import { logitMetrics } from '../data/label-metrics.ts'
+import { type Figures, type MetricsAccumulator, metricsFor } from '../data/metrics.ts'
 import { openLocalData } from '../data/open-data.ts'
-import type { Dataset, TargetSpec } from '../data/samples.ts'
+import { type Dataset, type TargetSpec, takeRows } from '../data/samples.ts'
+import { chooseLoss, layoutFor } from '../model/choose-loss.ts'
 import { graphError } from '../model/graph/errors.ts'
-import type { PredictOptions, Predictor } from '../model/predictions.ts'
-import { openTrained, type TrainedFlags } from './open-trained.ts'
+import { type PredictedBatch, type PredictOptions, unusableRows } from '../model/predictions.ts'
+import { openTrained, type TrainedFlags, type TrainedModel } from './open-trained.ts'
 import { alignColumns } from './terminal.ts'
 
 /**
@@ -19,7 +21,8 @@ export async function evaluate(
   print: (line: string) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  const { predictor, format } = await openTrained(flags, true)
+  const model = await openTrained(flags, true)
+  const { predictor, format } = model
   const { settings, facts } = format
   const local = await openLocalData({ ...settings, holdout: 1 }, flags.data)
   try {
@@ -33,36 +36,72 @@ export async function evaluate(
           : `none of the ${samples} samples has a "${settings.target}" that the model knows`
       throw dataError({ code: 'DATA_MISSING', source: flags.data, remedy })
     }
-    const figures = await measure(predictor, test, { ...flags, signal }, settings.classes.length > 0)
-    if (flags.json) print(JSON.stringify({ samples: test.size, leftOut, ...figures }))
-    else for (const line of formatFigures(figures, { samples: test.size, leftOut })) print(line)
+    const { figures, notFinite } = await measure(model, test, { ...flags, signal })
+    if (figures === undefined) {
+      const remedy = `all ${test.size} samples have NaN or infinity among their inputs or the model's outputs; check the data with medoid data`
+      throw dataError({ code: 'DATA_MISSING', source: flags.data, remedy })
+    }
+    const counts = { samples: test.size - notFinite, leftOut, ...(notFinite > 0 && { notFinite }) }
+    if (flags.json) print(JSON.stringify({ ...counts, ...figures }))
+    else for (const line of formatFigures(figures, counts)) print(line)
   } finally {
     await local.close()
     await predictor.close()
   }
 }
 
+/**
+ * @returns `notFinite`: the number of samples that are left out for NaN or infinity. `figures` is absent if no sample
+ * remains
+ */
 async function measure(
-  predictor: Predictor,
+  model: TrainedModel,
   dataset: Dataset,
   options: PredictOptions,
-  areClassesListed: boolean,
-): Promise<Figures> {
+): Promise<{ readonly figures?: Figures; readonly notFinite: number }> {
   const { target } = dataset
-  const metrics = target && metricsFor(target)
-  let [losses, count] = [0, 0]
+  let metrics: MetricsAccumulator | undefined
+  let [losses, count, notFinite] = [0, 0, 0]
   let isLoss = target === undefined
-  for await (const { samples, outputs } of predictor.predictAll(dataset, options)) {
+  for await (const batch of model.predictor.predictAll(dataset, options)) {
+    const { samples, outputs } = batch
     isLoss ||= outputs.length === 1 && samples.size > 1
     if (isLoss) {
       losses += (outputs[0] ?? Number.NaN) * samples.size
       count += samples.size
     } else if (target && samples.target) {
-      requireFit(target, samples.target.data.length, outputs.length, areClassesListed)
-      metrics?.add(outputs, samples.target)
+      metrics ??= metricsOf(model, target, batch)
+      const unusable = unusableRows(batch)
+      const rows = Array.from({ length: samples.size }, (_, i) => i).filter((i) => !unusable.has(i))
+      const shape = [samples.size, outputs.length / samples.size]
+      const kept = takeRows({ name: '', type: 'float32', shape, data: outputs }, rows)
+      if (rows.length > 0 && kept.type === 'float32') metrics.add(kept.data, takeRows(samples.target, rows))
+      notFinite += unusable.size
     }
   }
-  return isLoss || metrics === undefined ? { count, loss: losses / count } : metrics.figures
+  if (isLoss || metrics === undefined) return { figures: { count, loss: losses / count }, notFinite }
+  return { ...(notFinite < dataset.size && { figures: metrics.figures }), notFinite }
+}
+
+/** Returns the accumulator for the model's outputs on these targets. @throws MODEL_LOSS_MISMATCH */
+function metricsOf(
+  { loss: given, activation, isQuantity, format: { settings } }: TrainedModel,
+  target: TargetSpec,
+  { samples, outputs, shape: output }: PredictedBatch,
+): MetricsAccumulator {
+  if (target.range && !isQuantity) {
+    const task = { given, output, samples, activation, target, settings }
+    const loss = chooseLoss(task)
+    const layout = layoutFor(loss, task)
+    if (layout && (layout.isExclusive || outputs.length === samples.target?.data.length))
+      return logitMetrics(layout)
+    if (activation !== undefined) {
+      const remedy = `The model ends in ${activation}. Store class numbers or labels of 0 and 1 as targets, or use --set predict=number`
+      throw graphError({ code: 'MODEL_LOSS_MISMATCH', loss: loss.kind, shape: output, remedy })
+    }
+  }
+  requireFit(target, samples.target?.data.length ?? 0, outputs.length, settings.classes.length > 0)
+  return metricsFor(target)
 }
 
 /** Checks that the model has as many outputs as the targets need. @throws MODEL_LOSS_MISMATCH */
@@ -89,6 +128,7 @@ function requireFit(
 }
 
 const titles: Readonly<Partial<Record<keyof Figures, string>>> = {
+  dice: 'Dice',
   accuracy: 'accuracy',
   balancedAccuracy: 'balanced accuracy',
   f1: 'F1',
@@ -103,9 +143,12 @@ const rounded = (value: number | null) => (value === null ? '-' : `${Number(valu
 
 function formatFigures(
   figures: Figures,
-  { samples, leftOut }: { samples: number; leftOut: number },
+  { samples, leftOut, notFinite = 0 }: { samples: number; leftOut: number; notFinite?: number },
 ): string[] {
-  const others = leftOut === 0 ? '' : ` (${leftOut} left out: the model does not know their class or value)`
+  const others = [
+    leftOut === 0 ? '' : ` (${leftOut} left out: the model does not know their class or value)`,
+    notFinite === 0 ? '' : ` (${notFinite} left out: NaN or infinity among their inputs or outputs)`,
+  ].join('')
   const rows = Object.entries(titles).flatMap(([key, title]) => {
     const value = figures[key as keyof Figures]
     return typeof value === 'number' ? [[title, rounded(value)]] : []
@@ -114,18 +157,20 @@ function formatFigures(
   return [
     `${'samples'.padEnd(width)}  ${samples}${others}`,
     ...rows.map(([title = '', value = '']) => `${title.padEnd(width)}  ${value}`),
-    ...(figures.byClass
-      ? [
-          '',
-          ...alignColumns([
-            ['class', 'samples', 'recall', 'precision', 'F1', 'AUC'],
-            ...figures.byClass.map(({ name, samples: count, recall, precision, f1, auc }) => [
-              name,
-              `${count}`,
-              ...[recall, precision, f1, auc].map(rounded),
-            ]),
-          ]),
-        ]
-      : []),
+    ...formatClasses(figures),
   ]
+}
+
+function formatClasses({ byClass, dice }: Figures): string[] {
+  if (byClass === undefined) return []
+  const isMask = dice !== undefined
+  const titles = isMask
+    ? ['class', 'pixels', 'recall', 'precision', 'Dice']
+    : ['class', 'samples', 'recall', 'precision', 'F1', 'AUC']
+  const rows = byClass.map(({ name, samples, recall, precision, f1, auc }) => [
+    name,
+    `${samples}`,
+    ...[recall, precision, f1, ...(isMask ? [] : [auc])].map(rounded),
+  ])
+  return ['', ...alignColumns([titles, ...rows])]
 }

@@ -3,16 +3,20 @@ import { existsSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
+import type { DataSettings } from '../data/data-settings.ts'
 import { decodeSampleFormat } from '../data/decode-facts.ts'
 import { guessKind, openLocalData } from '../data/open-data.ts'
-import { combineSummaries, emptySummary, type SampleFormat } from '../data/shared-facts.ts'
+import { isFirstReading } from '../data/reading.ts'
+import { combineSummaries, type DataSummary, emptySummary, type SampleFormat } from '../data/shared-facts.ts'
 import { onnxruntimeEngine } from '../model/engines/onnxruntime.ts'
+import { finalActivation, withLogits } from '../model/final-activation.ts'
 import type { Graph } from '../model/graph/graph.ts'
+import type { Loss } from '../model/graph/losses.ts'
 import { readTensorFile } from '../model/model-file.ts'
 import { openModel } from '../model/open-model.ts'
 import { Predictor } from '../model/predictions.ts'
 import { withWeights } from '../model/state-dict.ts'
-import { onnxName } from '../model/trained-model.ts'
+import { notedLoss, onnxName } from '../model/trained-model.ts'
 import { changeSettings } from './data.ts'
 import { commandError } from './errors.ts'
 
@@ -29,8 +33,15 @@ export interface TrainedFlags {
 }
 
 export interface TrainedModel {
+  /** Returns logits where the model predicts classes, labels or tokens, also if it ends in Sigmoid or Softmax. */
   readonly predictor: Predictor
   readonly format: SampleFormat
+  /** The loss with which the model was trained; undefined if the file does not tell. */
+  readonly loss: Loss | undefined
+  /** The operation that turns the model's logits into probabilities, if it has one. */
+  readonly activation: string | undefined
+  /** Whether the outputs are quantities. */
+  readonly isQuantity: boolean
 }
 
 /**
@@ -70,12 +81,28 @@ export async function openTrained(
   const graph = builtIn ?? (await openModel(file, { seed: 0 }))
   const known = decodeSampleFormat(graph.notes?.get('samples') ?? '')
   const settings = changeSettings(known?.settings ?? { kind: await guessKind(data) }, set)
-  const predictor = new Predictor(graph, onnxruntimeEngine({ threads: availableParallelism() }))
-  if (known) return { predictor, format: { settings, facts: known.facts } }
+  const loss = notedLoss(graph)
+  const activation = finalActivation(graph)?.operation
+  // `predict` prints the outputs themselves if the settings ask for numbers, but `evaluate` measures by the loss.
+  const hasLogitLoss = loss?.kind === 'bce-logits' || loss?.kind === 'cross-entropy'
+  const isQuantity =
+    settings.predict === 'number'
+      ? !(hasTargets && hasLogitLoss && settings.kind === 'arrays')
+      : loss?.kind === 'mse' &&
+        settings.classes.length === 0 &&
+        (hasTargets || (!isFirstReading(settings) && activation !== 'Softmax'))
+  const engine = onnxruntimeEngine({ threads: availableParallelism() })
+  const predictor = new Predictor(isQuantity ? graph : withLogits(graph), engine)
+  const facts = known?.facts ?? (await factsOf(settings, data, hasTargets))
+  return { predictor, format: { settings, facts }, loss, activation, isQuantity }
+}
+
+/** Returns the facts of the given data, for a model file that has none. */
+async function factsOf(settings: DataSettings, data: string, hasTargets: boolean): Promise<DataSummary> {
   // Pictures and arrays need no facts about the training data, except with `normalise: all`.
   const isPlain = settings.kind !== 'table' && settings.kind !== 'text' && settings.normalise !== 'all'
-  if (isPlain && !hasTargets) return { predictor, format: { settings, facts: emptySummary } }
+  if (isPlain && !hasTargets) return emptySummary
   const local = await openLocalData(settings, data)
   await local.close()
-  return { predictor, format: { settings, facts: combineSummaries([local.summary], 0) } }
+  return combineSummaries([local.summary], 0)
 }

@@ -26,7 +26,7 @@ export async function checkOutputFile(file: string | undefined): Promise<void> {
 /** @throws COMMAND_NOT_WRITTEN */
 export async function writeOutputFile(
   file: string,
-  content: string | Uint8Array | AsyncIterable<string>,
+  content: string | Uint8Array | AsyncIterable<string | Uint8Array>,
 ): Promise<void> {
   await reportFailure(file, async () =>
     (await isSpecial(file)) ? writeFile(file, content) : writeFileAtomic(file, content),

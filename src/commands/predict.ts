@@ -1,13 +1,15 @@
 /** `medoid predict`: uses a trained model on new data, or continues a text. */
 
-import type { SampleFormat } from '../data/shared-facts.ts'
-import { tableLayout } from '../data/table-dataset.ts'
+import { encodeNpyHeader } from '../data/npy.ts'
 import { openNewData } from '../data/unlabelled-data.ts'
 import { continueText } from '../model/continue-text.ts'
-import type { PredictOptions, Predictor } from '../model/predictions.ts'
+import { type PredictOptions, unusableRows } from '../model/predictions.ts'
+import { printable } from '../util/coded-error.ts'
 import { commandError } from './errors.ts'
-import { openTrained, type TrainedFlags } from './open-trained.ts'
+import { openTrained, type TrainedFlags, type TrainedModel } from './open-trained.ts'
 import { checkOutputFile, writeOutputFile } from './output-file.ts'
+import { type OutputReader, readerOf } from './read-outputs.ts'
+import { csvLine } from './spreadsheet.ts'
 
 export interface PredictFlags extends TrainedFlags {
   /** The file for the predictions. @default the predictions are printed */
@@ -33,25 +35,27 @@ export interface PredictContext {
  * @throws COMMAND_BAD_OPTION, COMMAND_NOT_WRITTEN, MODEL_*, DATA_*
  */
 export async function predict(flags: PredictFlags, { print, warn, signal }: PredictContext): Promise<void> {
-  const { predictor, format } = await openTrained(flags, false)
+  const model = await openTrained(flags, false)
+  const options = { ...flags, warn, signal }
   try {
     await checkOutputFile(flags.out)
-    const lines =
-      format.settings.kind === 'text'
-        ? textLines(predictor, format, flags, signal)
-        : sampleLines(predictor, format, { ...flags, warn, signal })
-    if (flags.out === undefined) for await (const line of lines) print(line)
-    else await write(flags.out, lines)
+    const parts =
+      model.format.settings.kind === 'text' ? textLines(model, options) : sampleParts(model, options)
+    if (flags.out === undefined) for await (const line of parts) print(`${line}`)
+    else await write(flags.out, parts)
   } finally {
-    await predictor.close()
+    await model.predictor.close()
   }
 }
 
-async function write(file: string, lines: AsyncIterable<string>): Promise<void> {
+/** A line of text, or a piece of a `.npy` file. */
+type Part = string | Uint8Array
+
+async function write(file: string, parts: AsyncIterable<Part>): Promise<void> {
   const broken: { error?: unknown } = {}
   const content = async function* () {
     try {
-      for await (const line of lines) yield `${line}\n`
+      for await (const part of parts) yield typeof part === 'string' ? `${part}\n` : part
     } catch (error) {
       broken.error = error
       throw error
@@ -66,89 +70,86 @@ async function write(file: string, lines: AsyncIterable<string>): Promise<void> 
   }
 }
 
+type Options = PredictFlags & PredictOptions & Pick<PredictContext, 'warn'>
+
 async function* textLines(
-  predictor: Predictor,
-  format: SampleFormat,
-  { data, length, seed, json }: PredictFlags,
-  signal: AbortSignal,
+  { predictor, format }: TrainedModel,
+  { data, length, seed, json, signal }: Options,
 ): AsyncGenerator<string, void, undefined> {
   for await (const { file, text } of continueText(predictor, format, data, { length, seed, signal }))
     yield json ? JSON.stringify({ sample: file, text }) : text
 }
 
-interface SampleOptions extends PredictOptions {
-  readonly data: string
-  readonly id?: string
-  readonly json: boolean
-  readonly warn: (line: string) => void
+/**
+ * Yields a line for each sample, as JSON or CSV. The first line of CSV contains the names of the columns. If the model
+ * predicts masks and the output file ends in `.npy`, yields that file instead.
+ */
+async function* sampleParts(model: TrainedModel, options: Options): AsyncGenerator<Part, void, undefined> {
+  const { json, out, warn } = options
+  let isFirst = true
+  for await (const { sample, outputs, reader } of sampleOutputs(model, options)) {
+    const { columns, mask } = reader
+    if (mask && out?.endsWith('.npy')) {
+      if (isFirst) yield encodeNpyHeader('<i4', [await countSamples(model, options), ...mask.shape])
+      yield new Uint8Array(mask.read(outputs).buffer)
+    } else if (json) yield JSON.stringify({ sample, ...reader.fields(outputs) })
+    else {
+      if (isFirst && mask)
+        warn('The lines count the pixels of each class. For the masks, add --out masks.npy or --json.')
+      if (isFirst) yield csvLine(['sample', ...columns])
+      yield csvLine([sample, ...(outputs ? reader.cells(outputs) : columns.map(() => ''))])
+    }
+    isFirst = false
+  }
 }
 
-/** Yields a line for each sample, as JSON or CSV. The first line of CSV contains the names of the columns. */
-async function* sampleLines(
-  predictor: Predictor,
-  format: SampleFormat,
-  { data, id, json, warn, ...options }: SampleOptions,
-): AsyncGenerator<string, void, undefined> {
+async function countSamples({ format }: TrainedModel, { data }: Options): Promise<number> {
+  let count = 0
+  for await (const { samples } of openNewData(format, data, () => {})) {
+    count += samples.size
+    await samples.close()
+  }
+  return count
+}
+
+interface SampleOutputs {
+  readonly sample: string
+  /** Undefined if the sample has NaN or infinity among its inputs or outputs. */
+  readonly outputs: Float32Array | undefined
+  readonly reader: OutputReader
+}
+
+/** A warning names at most this many samples. */
+const maxNamed = 5
+
+/** Runs the model on each sample, and warns of the values and samples that it could not use. */
+async function* sampleOutputs(
+  model: TrainedModel,
+  options: Options,
+): AsyncGenerator<SampleOutputs, void, undefined> {
+  const { data, id, warn } = options
   const onUnreadable = (file: string, reason: string) => warn(`${file} is left out: ${reason}`)
-  const read = readerOf(format)
-  let isFirst = true
-  for await (const { samples, nameOf } of openNewData(format, data, onUnreadable, { id }))
+  const named: string[] = []
+  let unused = 0
+  for await (const { samples, nameOf } of openNewData(model.format, data, onUnreadable, { id }))
     try {
-      for await (const { start, samples: batch, outputs } of predictor.predictAll(samples, options)) {
-        const width = outputs.length / batch.size
-        for (let i = 0; i < batch.size; i++) {
-          const prediction = read(outputs.subarray(i * width, (i + 1) * width))
-          const sample = nameOf(start + i)
-          if (isFirst && !json) yield csvLine(['sample', ...Object.keys(prediction.columns)])
-          isFirst = false
-          yield json
-            ? JSON.stringify({ sample, ...prediction.columns, ...prediction.details })
-            : csvLine([sample, ...Object.values(prediction.columns)])
+      for await (const batch of model.predictor.predictAll(samples, options)) {
+        const reader = readerOf(model, batch)
+        const unusable = unusableRows(batch)
+        const width = batch.outputs.length / batch.samples.size
+        for (let i = 0; i < batch.samples.size; i++) {
+          const sample = nameOf(batch.start + i)
+          const outputs = unusable.has(i) ? undefined : batch.outputs.subarray(i * width, (i + 1) * width)
+          if (outputs === undefined && ++unused <= maxNamed) named.push(printable(sample, 80))
+          yield { sample, outputs, reader }
         }
       }
     } finally {
       await samples.close()
     }
+  if (unused === 0) return
+  const more = unused > maxNamed ? `, and ${unused - maxNamed} more` : ''
+  warn(
+    `NaN or infinity is among the inputs or outputs of ${unused} samples, which get no prediction: ${named.join(', ')}${more}.`,
+  )
 }
-
-interface Prediction {
-  readonly columns: Readonly<Record<string, string | number>>
-  /** Values that appear only in JSON output. */
-  readonly details?: Readonly<Record<string, unknown>>
-}
-
-/** Returns the function that converts the outputs for one sample to a prediction. */
-function readerOf({ settings, facts }: SampleFormat): (outputs: Float32Array) => Prediction {
-  if (settings.predict === 'class') return (outputs) => classOf(outputs, settings.classes)
-  const target = settings.kind === 'table' ? tableLayout(settings, facts).target : undefined
-  const { mean, deviation } = target && 'scale' in target ? target.scale : { mean: 0, deviation: 1 }
-  return (outputs) => {
-    // float32 has 7 digits.
-    const values = Array.from(outputs, (value) => Number((value * deviation + mean).toPrecision(7)))
-    if (values.length === 1) return { columns: { value: values[0] ?? Number.NaN } }
-    return { columns: Object.fromEntries(values.map((value, i) => [`value${i + 1}`, value])) }
-  }
-}
-
-/**
- * Returns the most likely class: its name, or its index if it has no name. A model with one output is a binary
- * classifier, where a positive output means class 1. Outputs beyond the number of `classes` are ignored, as in
- * training.
- */
-function classOf(outputs: Float32Array, classes: readonly string[]): Prediction {
-  const logits =
-    outputs.length === 1 ? [0, ...outputs] : [...outputs.subarray(0, classes.length || undefined)]
-  const largest = Math.max(...logits)
-  const exponentials = logits.map((logit) => Math.exp(logit - largest))
-  const sum = exponentials.reduce((a, b) => a + b, 0)
-  const best = logits.indexOf(largest)
-  const nameOf = (i: number) => (classes.length === logits.length ? `${classes[i]}` : `${i}`)
-  const share = (i: number) => Number(((exponentials[i] ?? 0) / sum).toPrecision(6))
-  return {
-    columns: { class: nameOf(best), probability: share(best) },
-    details: { probabilities: Object.fromEntries(logits.map((_, i) => [nameOf(i), share(i)])) },
-  }
-}
-
-const csvLine = (cells: readonly (string | number)[]) =>
-  cells.map((cell) => (/[",\r\n]/.test(`${cell}`) ? `"${`${cell}`.replaceAll('"', '""')}"` : cell)).join(',')

@@ -1,5 +1,12 @@
 /** Data of kind `arrays`: NumPy's arrays and IDX files, which the model receives unchanged. */
 import { type ArrayFile, fingerprintRows } from './array-file.ts'
+import {
+  type ArrayValues,
+  joinRanges,
+  notFiniteFindings,
+  scanValues,
+  targetFindings,
+} from './array-values.ts'
 import type { DataSettings } from './data-settings.ts'
 import { copyNumbers, textsOf } from './elements.ts'
 import { dataError } from './errors.ts'
@@ -8,7 +15,15 @@ import { heldOut } from './held-out.ts'
 import { findArrays, type LabelledArrays } from './labelled-arrays.ts'
 import { classesOf, countLabels, type LabelledInputs, labelledDataset } from './labelled-dataset.ts'
 import type { LocalData, LocalDataOptions, PartSurvey } from './local-data.ts'
-import { type BatchTensor, type Dataset, emptyTensor, type TensorSpec } from './samples.ts'
+import { isFirstReading } from './reading.ts'
+import {
+  type BatchTensor,
+  type Dataset,
+  elementsPerSample,
+  emptyTensor,
+  type TensorSpec,
+  type ValueRange,
+} from './samples.ts'
 import { type DataSummary, emptySummary } from './shared-facts.ts'
 
 /** @throws DATA_MISSING, DATA_UNREADABLE, DATA_BAD_ARRAYS, DATA_NPY_*, DATA_IDX_*, DATA_NO_SPACE */
@@ -19,17 +34,22 @@ export async function openArrayData(
 ): Promise<LocalData> {
   const { train, test, close } = await findArrays(path, settings.target, options)
   try {
-    const trained = await surveyPart(train, settings, options)
-    const tested = test && (await surveyPart(test, settings, options))
+    const values = { train: await valuesOf(train.target), test: test && (await valuesOf(test.target)) }
+    const range = values.train && joinRanges(values.train.range, values.test?.range)
+    const isClass = hasClasses(train.target, range, settings)
+    const trained = await surveyPart(train, { isClass, values: values.train }, settings, options)
+    const tested = test && (await surveyPart(test, { isClass, values: values.test }, settings, options))
+    const open = (arrays: LabelledArrays, facts: DataSummary) =>
+      datasetOf(arrays, { isClass, range }, settings, facts)
     return {
       train: trained,
       ...(tested && { test: tested }),
       summary: { ...emptySummary, terms: new Map([[settings.target, [...trained.classes.keys()]]]) },
       async open(facts) {
-        const samples = await datasetOf(train, settings, facts)
+        const samples = await open(train, facts)
         return test === undefined
           ? heldOut(samples, settings.holdout)
-          : { train: samples, test: await datasetOf(test, settings, facts) }
+          : { train: samples, test: await open(test, facts) }
       },
       close,
     }
@@ -41,9 +61,22 @@ export async function openArrayData(
 
 const allRows = ({ shape }: ArrayFile) => Uint32Array.from({ length: shape[0] ?? 0 }, (_, i) => i)
 
-/** Whether each sample has exactly one class. False for numeric targets, and for a class per pixel or token. */
-function hasClasses({ target }: LabelledArrays, { predict }: DataSettings): boolean {
-  return predict === 'class' && target.shape.length === 1
+const holdsTexts = ({ format }: ArrayFile) => format.kind === 'utf32' || format.kind === 'bytes'
+
+const valuesOf = async (array: ArrayFile) => (holdsTexts(array) ? undefined : scanValues(array))
+
+/**
+ * Whether each sample has exactly one class, in an array of N or N x 1. False for quantities, for several labels, and
+ * for a class per pixel or token.
+ */
+function hasClasses({ shape }: ArrayFile, range: ValueRange | undefined, settings: DataSettings): boolean {
+  if (settings.predict !== 'class') return false
+  if (shape.length === 1) return true
+  return (
+    !isFirstReading(settings) &&
+    elementsPerSample({ shape: shape.slice(1) }) === 1 &&
+    range?.isWhole !== false
+  )
 }
 
 async function labelsOf({ target }: LabelledArrays): Promise<string[]> {
@@ -52,12 +85,21 @@ async function labelsOf({ target }: LabelledArrays): Promise<string[]> {
 
 async function surveyPart(
   arrays: LabelledArrays,
+  { isClass, values }: { readonly isClass: boolean; readonly values: ArrayValues | undefined },
   settings: DataSettings,
   { isThorough = false }: LocalDataOptions,
 ): Promise<PartSurvey> {
+  const findings = [
+    ...notFiniteFindings(arrays.target, values, settings),
+    ...(values && !isClass ? targetFindings(arrays.target, values.range, settings) : []),
+  ]
+  for (const array of usedArrays(arrays.inputs, settings))
+    if (array.format.kind === 'float')
+      findings.push(...notFiniteFindings(array, await scanValues(array), settings))
   return {
+    ...{ findings },
     samples: arrays.target.shape[0] ?? 0,
-    classes: hasClasses(arrays, settings) ? countLabels(await labelsOf(arrays)) : new Map(),
+    classes: isClass ? countLabels(await labelsOf(arrays)) : new Map(),
     columns: [],
     unreadable: [],
     fingerprints: isThorough ? await fingerprintRows(arrays.inputs) : new Float64Array(),
@@ -74,12 +116,16 @@ export function arrayInputs(
   arrays: readonly ArrayFile[],
   settings: DataSettings,
 ): Pick<LabelledInputs, 'inputs' | 'readInputs'> {
-  const names = settings.inputs.map(inputName)
-  const wanted = arrays.filter(({ name }) => names.length === 0 || names.includes(inputName(name)))
+  const wanted = usedArrays(arrays, settings)
   const inputs = wanted.map((array) => ({ ...specOf(array), name: inputName(array.name) }))
   const readInputs = (indices: ArrayLike<number>) =>
     Promise.all(wanted.map((array, i) => readTensor(array, inputs[i] ?? specOf(array), indices)))
   return { inputs, readInputs }
+}
+
+function usedArrays(arrays: readonly ArrayFile[], settings: DataSettings): ArrayFile[] {
+  const names = settings.inputs.map(inputName)
+  return arrays.filter(({ name }) => names.length === 0 || names.includes(inputName(name)))
 }
 
 /** Removes words such as "train" and "test" from an array's name: `x_train` and `test_x` both become `x`. */
@@ -90,6 +136,7 @@ function inputName(array: string): string {
 
 async function datasetOf(
   arrays: LabelledArrays,
+  { isClass, range }: { readonly isClass: boolean; readonly range: ValueRange | undefined },
   settings: DataSettings,
   facts: DataSummary,
 ): Promise<Dataset> {
@@ -97,12 +144,12 @@ async function datasetOf(
   const close = async () => {
     for (const array of [...arrays.inputs, arrays.target]) await array.close()
   }
-  if (hasClasses(arrays, settings)) {
+  if (isClass) {
     const labels = await labelsOf(arrays)
     return labelledDataset({ inputs, labels, readInputs, close }, settings.target, classesOf(settings, facts))
   }
   const { target } = arrays
-  const targetSpec = { ...specOf(target), name: settings.target }
+  const targetSpec = { ...specOf(target), name: settings.target, ...(range && { range }) }
   const readTargets = (indices: ArrayLike<number>) => readTensor(target, targetSpec, indices)
   return {
     size: target.shape[0] ?? 0,
@@ -119,8 +166,9 @@ async function datasetOf(
 }
 
 /** Describes the tensor for an array. Integers of every size become int32. All other numbers become float32. */
-function specOf({ name, format, shape, file }: ArrayFile): TensorSpec {
-  if (format.kind === 'utf32' || format.kind === 'bytes')
+function specOf(array: ArrayFile): TensorSpec {
+  const { name, format, shape, file } = array
+  if (holdsTexts(array))
     throw dataError({ code: 'DATA_NPY_WRONG_TYPE', file, descr: `text, in the array ${name}` })
   return { name, type: format.kind === 'float' ? 'float32' : 'int32', shape: shape.slice(1) }
 }

@@ -21,7 +21,7 @@ export interface FoundArrays {
 /**
  * Finds the arrays at `path`, which is a file or a directory.
  * - Test data are recognised by the name of the array or file, such as `x_test` or `t10k-images-idx3-ubyte`.
- * - The values to predict are in the array that `target` names, or else in the only one-dimensional array.
+ * - The values to predict are in the array that `target` names, or else in the only array of N or N x 1.
  *
  * @throws DATA_MISSING, DATA_BAD_ARRAYS, and what `openArrays` throws
  */
@@ -50,6 +50,7 @@ export async function findArrays(path: string, target: string, options: StoreOpt
 /**
  * Opens the input arrays at `path`, for predictions. Skips arrays that look like targets:
  * - the array named `target`;
+ * - arrays of N x 1 with a name such as `y` or `train_labels`;
  * - one-dimensional arrays, unless there are no others.
  *
  * Returns training and test data as separate lists. All arrays of a list have the same number of rows.
@@ -80,7 +81,9 @@ function groupInputs(
   testFiles: readonly string[],
   path: string,
 ): ArrayFile[][] {
-  const others = arrays.filter(({ name }) => name !== target)
+  const others = arrays.filter(
+    (array) => array.name !== target && !(isColumn(array) && labelName.test(array.name)),
+  )
   const rows = others.filter(({ shape }) => shape.length > 1)
   const inputs = rows.length > 0 ? rows : others
   const parts = [
@@ -95,10 +98,15 @@ function groupInputs(
   return parts
 }
 
+const labelName = /(?:^|_)(?:y|labels?|targets?)(?:_|$)/i
+
+const isColumn = ({ shape }: ArrayFile) => shape.length === 2 && shape[1] === 1
+
 function matched(arrays: readonly ArrayFile[], target: string, path: string): LabelledArrays {
   const refuse = (reason: string) => dataError({ code: 'DATA_BAD_ARRAYS', path, reason })
   const shapes = arrays.map(({ name, shape }) => `${name} (${shape.join(', ')})`).join('; ')
-  const single = arrays.filter(({ shape }) => shape.length === 1)
+  const flat = arrays.filter(({ shape }) => shape.length === 1)
+  const single = flat.length > 0 ? flat : arrays.filter(isColumn)
   const found = arrays.find(({ name }) => name === target) ?? (single.length === 1 ? single[0] : undefined)
   if (found === undefined) throw refuse(`none of its arrays is the target: ${shapes}; name one "${target}"`)
   const inputs = arrays.filter((array) => array !== found && array.shape.length > 0)

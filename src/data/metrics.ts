@@ -21,7 +21,7 @@ export interface ClassFigures {
 
 /** A model's quality metrics as plain data, for reports. Which metrics are present depends on the task. */
 export interface Figures {
-  /** The number of predictions that were measured: samples or tokens. */
+  /** The number of predictions that were measured: samples, tokens, labels or pixels. */
   readonly count: number
   /** The mean cross-entropy in nats. For regression, the mean squared error of the normalised target. */
   readonly loss: number
@@ -31,6 +31,11 @@ export interface Figures {
   /** Mean F1 score over the classes that occur. */
   readonly f1?: number
   readonly auc?: number | null
+  /**
+   * For masks: the mean Dice score over the classes that occur, except the background. The Dice score of a class is its
+   * F1 score over all pixels.
+   */
+  readonly dice?: number
   /** exp(loss). A model that guesses among k equally likely tokens has the perplexity k. */
   readonly perplexity?: number
   /** The mean absolute error, in the unit of the data. */
@@ -60,7 +65,7 @@ export function metricsFor(target: TargetSpec): MetricsAccumulator {
 }
 
 /** Targets with this value are skipped, like targets with `ignore_index` in PyTorch. */
-const ignored = -100
+export const ignoredTarget = -100
 
 /** Returns the log-sum-exp and the argmax of the `length` logits that begin at `start`. */
 function softmaxOf(logits: Float32Array, start: number, length: number) {
@@ -88,7 +93,7 @@ class TokenMetrics implements MetricsAccumulator {
     checkLength(outputs, data.length * width)
     for (let i = 0; i < data.length; i++) {
       const target = Number(data[i])
-      if (target === ignored) continue
+      if (target === ignoredTarget) continue
       const start = i * width
       const { best, logSum } = softmaxOf(outputs, start, width)
       this.#count += 1
@@ -141,27 +146,48 @@ const binWidth = 1 / 64
 /** The AUC is computed from histograms of the predicted log-odds. Each histogram has this many bins. */
 const bins = 4096
 
+/** Collects the scores (log-odds) that a model gives to one class, to compute the AUC. */
+export class RocHistogram {
+  /** The scores of the samples that belong to the class. */
+  readonly #own = new Uint32Array(bins)
+  readonly #others = new Uint32Array(bins)
+
+  add(score: number, isOwn: boolean): void {
+    const counts = isOwn ? this.#own : this.#others
+    const bin = Math.max(0, Math.min(bins - 1, Math.floor(score / binWidth + bins / 2)))
+    counts[bin] = (counts[bin] ?? 0) + 1
+  }
+
+  /**
+   * The AUC. Pairs every sample of the class with every other sample. The AUC is the share of these pairs in which the
+   * sample of the class has the higher score. A tie counts half.
+   */
+  get area(): number | null {
+    let pairs = 0
+    let othersBelow = 0
+    let ownCount = 0
+    for (let bin = 0; bin < bins; bin++) {
+      const mine = this.#own[bin] ?? 0
+      const others = this.#others[bin] ?? 0
+      pairs += mine * (othersBelow + others / 2)
+      othersBelow += others
+      ownCount += mine
+    }
+    return ownCount === 0 || othersBelow === 0 ? null : pairs / (ownCount * othersBelow)
+  }
+}
+
 class ClassMetrics implements MetricsAccumulator {
   readonly #classes: readonly string[]
   /** The confusion matrix, row by row. Row i, column j counts the samples of class i that were predicted as class j. */
   readonly #confusion: Uint32Array
-  /**
-   * One histogram per class, used to compute the AUC. It counts the scores (log-odds) that the model gave to the class,
-   * but only for samples that truly belong to the class.
-   */
-  readonly #own: readonly Uint32Array[]
-  /**
-   * One histogram per class, used to compute the AUC. It counts the scores (log-odds) that the model gave to the class,
-   * for all samples.
-   */
-  readonly #all: readonly Uint32Array[]
+  readonly #rocs: readonly RocHistogram[]
   #loss = 0
 
   constructor(classes: readonly string[]) {
     this.#classes = classes
     this.#confusion = new Uint32Array(classes.length ** 2)
-    this.#own = classes.map(() => new Uint32Array(bins))
-    this.#all = classes.map(() => new Uint32Array(bins))
+    this.#rocs = classes.map(() => new RocHistogram())
   }
 
   add(outputs: Float32Array, { data }: BatchTensor): void {
@@ -175,7 +201,7 @@ class ClassMetrics implements MetricsAccumulator {
     checkLength(logits, data.length * width)
     for (let i = 0; i < data.length; i++) {
       const target = Number(data[i])
-      if (target === ignored) continue
+      if (target === ignoredTarget) continue
       const { best, logSum } = softmaxOf(logits, i * width, k)
       this.#loss += logSum - (logits[i * width + target] ?? Number.NaN)
       this.#confusion[target * k + best] = (this.#confusion[target * k + best] ?? 0) + 1
@@ -183,9 +209,7 @@ class ClassMetrics implements MetricsAccumulator {
         const logProbability = (logits[i * width + j] ?? 0) - logSum
         // The score is the log-odds, because most probabilities are close to 0 or 1.
         const score = logProbability - Math.log(Math.max(-Math.expm1(logProbability), 1e-30))
-        const bin = Math.max(0, Math.min(bins - 1, Math.floor(score / binWidth + bins / 2)))
-        increment(this.#all[j], bin)
-        if (j === target) increment(this.#own[j], bin)
+        this.#rocs[j]?.add(score, j === target)
       }
     }
   }
@@ -204,7 +228,7 @@ class ClassMetrics implements MetricsAccumulator {
         recall: samples === 0 ? 0 : right / samples,
         precision: taken === 0 ? 0 : right / taken,
         f1: samples + taken === 0 ? 0 : (2 * right) / (samples + taken),
-        auc: areaUnderCurve(this.#own[i], this.#all[i]),
+        auc: this.#rocs[i]?.area ?? null,
       }
     })
     const present = byClass.filter(({ samples }) => samples > 0)
@@ -221,31 +245,6 @@ class ClassMetrics implements MetricsAccumulator {
       byClass,
     }
   }
-}
-
-/**
- * Computes the AUC of one class. Pairs every sample of the class with every sample of the other classes. Returns the
- * share of these pairs in which the sample of the class has the higher score. A tie counts half.
- */
-function areaUnderCurve(
-  own: Uint32Array = new Uint32Array(),
-  all: Uint32Array = new Uint32Array(),
-): number | null {
-  let pairs = 0
-  let othersBelow = 0
-  let ownCount = 0
-  for (let bin = 0; bin < own.length; bin++) {
-    const mine = own[bin] ?? 0
-    const others = (all[bin] ?? 0) - mine
-    pairs += mine * (othersBelow + others / 2)
-    othersBelow += others
-    ownCount += mine
-  }
-  return ownCount === 0 || othersBelow === 0 ? null : pairs / (ownCount * othersBelow)
-}
-
-function increment(counts: Uint32Array | undefined, i: number): void {
-  if (counts) counts[i] = (counts[i] ?? 0) + 1
 }
 
 function counted(count: number): number {

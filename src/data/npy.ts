@@ -126,16 +126,25 @@ export function rowsFromColumnMajor(elements: Float32Array, rows: number): Float
   })
 }
 
-/** Encodes a vector as a `.npy` file of version 1, with float32. */
-export function encodeNpy(vector: Float32Array): Uint8Array {
-  const header = `{'descr': '<f4', 'fortran_order': False, 'shape': (${vector.length},), }`
+/** Returns the start of a `.npy` file of version 1. The elements must follow it, row by row. */
+export function encodeNpyHeader(descr: '<f4' | '<i4', shape: readonly number[]): Uint8Array {
+  const sizes = shape.length === 1 ? `${shape[0]},` : shape.join(', ')
+  const header = `{'descr': '${descr}', 'fortran_order': False, 'shape': (${sizes}), }`
   // The elements begin at a multiple of 64, as NumPy writes them, and the header ends in a line feed.
   const offset = Math.ceil((10 + header.length + 1) / 64) * 64
-  const bytes = new Uint8Array(offset + vector.byteLength)
+  const bytes = new Uint8Array(offset)
   bytes.set(magic)
   bytes.set([1, 0], 6)
   new DataView(bytes.buffer).setUint16(8, offset - 10, true)
   bytes.set(new TextEncoder().encode(`${header.padEnd(offset - 11)}\n`), 10)
-  bytes.set(new Uint8Array(vector.buffer, vector.byteOffset, vector.byteLength), offset)
+  return bytes
+}
+
+/** Encodes a vector as a `.npy` file of version 1, with float32. */
+export function encodeNpy(vector: Float32Array): Uint8Array {
+  const header = encodeNpyHeader('<f4', [vector.length])
+  const bytes = new Uint8Array(header.length + vector.byteLength)
+  bytes.set(header)
+  bytes.set(new Uint8Array(vector.buffer, vector.byteOffset, vector.byteLength), header.length)
   return bytes
 }

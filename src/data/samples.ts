@@ -27,6 +27,15 @@ export interface TargetSpec extends TensorSpec {
   readonly classes?: readonly string[]
   /** The normalisation of a numeric target, if any: original value = stored value * `deviation` + `mean`. */
   readonly scale?: { readonly mean: number; readonly deviation: number }
+  /** For arrays of targets that are used as they are, such as masks: the range of their values. */
+  readonly range?: ValueRange
+}
+
+export interface ValueRange {
+  readonly lowest: number
+  readonly highest: number
+  /** Whether all values are whole numbers. */
+  readonly isWhole: boolean
 }
 
 export type Elements =

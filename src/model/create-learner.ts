@@ -11,9 +11,9 @@ import { GraphLearner } from './graph-learner.ts'
 import { withoutData, wrapLearner } from './learner.ts'
 import type { LearnerOptions, LearnerSummary, LocalLearner } from './learner-options.ts'
 import { withMomentumAt } from './momentum.ts'
-import { openNetworkFor, openSamples } from './open-training.ts'
+import { type OpenedSamples, openNetworkFor, openSamples } from './open-training.ts'
 import { plainSgd } from './optimisers.ts'
-import { writeTrainedModel } from './trained-model.ts'
+import { lossNotes, writeTrainedModel } from './trained-model.ts'
 
 /**
  * Loads the backend, the data and the model, and returns the learner. Peers with the same seed start from the same
@@ -23,9 +23,18 @@ import { writeTrainedModel } from './trained-model.ts'
  * @throws MODEL_*, DATA_*
  */
 export async function createLearner(options: LearnerOptions, parsed?: DataSettings): Promise<LocalLearner> {
+  const samples = await openSamples(options.data, parsed)
+  try {
+    return await learnerOn(samples, options)
+  } catch (error) {
+    await samples.close()
+    throw error
+  }
+}
+
+async function learnerOn(samples: OpenedSamples, options: LearnerOptions): Promise<LocalLearner> {
   const { model, seed, batch, batches, schedule, optimiser = plainSgd } = options
   const { momentum = 0, momentumAt = 'worker', data } = options
-  const samples = await openSamples(data, parsed)
   const { test, common } = samples
   const isServer = data.split !== undefined && data.index === undefined
   const train = isServer
@@ -58,7 +67,7 @@ export async function createLearner(options: LearnerOptions, parsed?: DataSettin
   const save: LocalLearner['save'] = async (directory, notes) =>
     writeTrainedModel(directory, {
       ...(await learner.trainedModel()),
-      notes: new Map(Object.entries({ ...notes, samples: samples.format, loss: network.loss.kind })),
+      notes: new Map(Object.entries({ ...notes, samples: samples.format, ...lossNotes(network.loss) })),
     })
   const trained = withMomentumAt(momentumAt, learner, { momentum, isServer })
   return Object.assign(wrapLearner(isServer ? withoutData(trained) : trained, { close }), { summary, save })

@@ -6,6 +6,7 @@ import {
   findOwnClasses,
   type OwnClasses,
 } from '../data/batches.ts'
+import { logitMetrics } from '../data/label-metrics.ts'
 import { type MetricsAccumulator, metricsFor } from '../data/metrics.ts'
 import { type Dataset, readClasses, type Samples, subsetOf, type TargetSpec } from '../data/samples.ts'
 import { freeArray } from '../util/typed-array.ts'
@@ -116,7 +117,7 @@ export class GraphLearner implements Learner {
     const { network, batch } = this.#options
     const end = test.size
     if (end === 0) return { loss: Number.NaN, accuracy: Number.NaN, samples: 0 }
-    const metrics = metricsOf(network.loss, test.target)
+    const metrics = network.logits ? logitMetrics(network.logits) : metricsOf(network.loss, test.target)
     let total = 0
     const chunkSize = evaluatedBatches * batch
     for (let start = 0; start < end; start += chunkSize) {

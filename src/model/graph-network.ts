@@ -2,8 +2,10 @@
  * A model that is ready to run on an engine. It computes gradients, outputs and statistics. Callers pass the
  * trained parameters to each call, so several learners can share a network.
  */
+import type { LogitLayout } from '../data/logit-layout.ts'
 import { castTensor, type BatchTensor as DataTensor, type Samples } from '../data/samples.ts'
 import type { CompiledGraph, Engine, GradientTask, NamedTensors } from './engines/engine.ts'
+import { withLogits } from './final-activation.ts'
 import { flatten, type Layout, layoutOf, unflatten } from './flatten.ts'
 import { graphError } from './graph/errors.ts'
 import { type Graph, intOf, type Signature, sizeOf, type Tensor } from './graph/graph.ts'
@@ -20,7 +22,10 @@ import {
 export interface GraphNetworkOptions {
   readonly model: Graph
   readonly engine: Engine
+  /** For cross-entropy and bce-logits, the network skips a final Sigmoid or Softmax, and outputs logits. */
   readonly loss: Loss
+  /** The layout of the logits, if the targets are masks or several labels. */
+  readonly logits?: LogitLayout | undefined
   /**
    * Selects the parameters to train.
    * @default all
@@ -45,6 +50,12 @@ export interface GraphNetworkOptions {
  * passed as inputs, so that all compiled graphs share one copy.
  */
 const maxConstantLength = 65_536
+
+/**
+ * The maximum number of compiled programs that a network keeps. Training, evaluation and statistics need six with one
+ * batch size, and a growing batch needs a new program in every step.
+ */
+const maxPrograms = 8
 
 /** A large negative logit. Adding it to the output of a class makes the probability of this class 0. */
 export const excludedLogit = -10_000
@@ -75,7 +86,15 @@ interface RunOptions {
 
 interface Compiled {
   readonly program: CompiledGraph
-  readonly inputs: readonly Signature[]
+  readonly signatures: Signatures
+}
+
+type Signatures = Pick<Graph, 'inputs' | 'outputs'>
+
+/** The first output of a model for a batch. */
+export interface BatchOutput {
+  readonly outputs: Float32Array
+  readonly shape: readonly number[]
 }
 
 export class GraphNetwork {
@@ -87,6 +106,7 @@ export class GraphNetwork {
   /** Number of trained parameters. */
   readonly dimension: number
   readonly loss: Loss
+  readonly logits: LogitLayout | undefined
   /** The running statistics in the model file. Batch normalisation uses these statistics in evaluation. */
   readonly storedStatistics: NamedTensors
   /**
@@ -98,10 +118,15 @@ export class GraphNetwork {
    */
   readonly estimatesStatistics: boolean
   readonly #model: Graph
+  /** The model as it is computed: see `GraphNetworkOptions.loss`. */
+  readonly #computed: Graph
   readonly #options: GraphNetworkOptions
   /** The large untrained tensors, by name. Each run gets them as inputs, so all compiled programs share one copy. */
   readonly #frozen: NamedTensors
-  /** Compiled programs, by purpose (such as `gradient`) and input shapes. Each batch size needs its own program. */
+  /**
+   * Compiled programs, by purpose (such as `gradient`) and input shapes. Each batch size needs its own program. The most
+   * recently used program is last.
+   */
   readonly #programs = new Map<string, Compiled>()
   #lastRun: Promise<unknown> = Promise.resolve()
 
@@ -112,7 +137,10 @@ export class GraphNetwork {
     const normalisations = model.nodes.filter(({ operation }) => operation === 'BatchNormalization')
     const statistics = new Set(normalisations.flatMap(({ inputs }) => inputs.slice(3)))
     this.#model = model
+    const needsLogits = options.loss.kind === 'cross-entropy' || options.loss.kind === 'bce-logits'
+    this.#computed = needsLogits ? withLogits(model) : model
     this.#options = options
+    this.logits = options.logits
     this.loss = options.loss
     this.layout = layoutOf(trained)
     this.dimension = this.layout.at(-1)?.end ?? 0
@@ -165,11 +193,20 @@ export class GraphNetwork {
    */
   gradientTask(samples: Samples): GradientTask {
     const data = this.#inputsOf(samples)
-    const graph = trainingGraph(this.#model, { ...this.#taskFor('gradient', shapesOf(data)), dropout: false })
-    const feeds = this.#feedsOf(graph.inputs, samples, this.initialParameters(), {
+    const graph = trainingGraph(this.#computed, {
+      ...this.#taskFor('gradient', shapesOf(data)),
+      dropout: false,
+    })
+    const feeds = this.#feedsOf(graph, samples, this.initialParameters(), {
       statistics: this.storedStatistics,
     })
     return { graph, feeds }
+  }
+
+  /** Returns the shape of the model's first output for these samples, without running the model. */
+  outputShape(samples: Samples): number[] {
+    const task = this.#taskFor('predictions', shapesOf(this.#inputsOf(samples)))
+    return outputShapeOf(predictionGraph(this.#computed, task))
   }
 
   /** Returns the mean loss over the samples, and the outputs of the model. Dropout is off. */
@@ -186,9 +223,10 @@ export class GraphNetwork {
   }
 
   /** Returns the first output of the model for samples without targets. Dropout is off. */
-  async predict(parameters: Float32Array, samples: Samples): Promise<Float32Array> {
+  async predict(parameters: Float32Array, samples: Samples): Promise<BatchOutput> {
     const results = await this.#run('predictions', samples, parameters, { statistics: this.storedStatistics })
-    return float32Of(results.get('output'), 'the output')
+    const output = results.get('output')
+    return { outputs: float32Of(output, 'the output'), shape: output?.shape ?? [] }
   }
 
   /**
@@ -228,8 +266,8 @@ export class GraphNetwork {
     options: RunOptions,
   ): Promise<NamedTensors> {
     const run = async () => {
-      const { program, inputs } = await this.#compiled(purpose, shapesOf(this.#inputsOf(samples)))
-      return program.run(this.#feedsOf(inputs, samples, parameters, options), options.into)
+      const { program, signatures } = await this.#compiled(purpose, shapesOf(this.#inputsOf(samples)))
+      return program.run(this.#feedsOf(signatures, samples, parameters, options), options.into)
     }
     const result = this.#lastRun.then(run)
     this.#lastRun = result.catch(() => {})
@@ -238,19 +276,23 @@ export class GraphNetwork {
 
   /** Returns a tensor for each input of a compiled graph. */
   #feedsOf(
-    inputs: readonly Signature[],
+    signatures: Signatures,
     samples: Samples,
     parameters: Float32Array,
     { statistics, offsets }: RunOptions,
   ): NamedTensors {
+    const { inputs } = signatures
     const data = this.#inputsOf(samples)
     const feeds = new Map(this.#named('parameter', parameters))
     for (const [name, tensor] of [...this.#frozen, ...statistics]) feeds.set(`parameter/${name}`, tensor)
     const offsetsInput = inputs.find(({ name }) => name === 'offsets')
     if (offsets && offsetsInput) feeds.set('offsets', offsetsFor(offsets, Number(offsetsInput.shape?.[0])))
     for (const input of inputs.filter(({ name }) => !feeds.has(name))) {
-      const own = input.name === 'target' ? samples.target : data.get(input.name.slice('input/'.length))
-      feeds.set(input.name, this.#fit(own, input))
+      const name = input.name.slice('input/'.length)
+      const own = input.name === 'target' ? this.#targetOf(samples, input, signatures) : data.get(name)
+      if (own === undefined)
+        throw graphError({ code: 'MODEL_INPUT_MISSING', input: name, known: [...data.keys()].join(', ') })
+      feeds.set(input.name, fit(own, input))
     }
     return feeds
   }
@@ -270,13 +312,19 @@ export class GraphNetwork {
   async #compiled(purpose: Purpose, shapes: Shapes): Promise<Compiled> {
     const key = `${purpose} ${JSON.stringify([...shapes])}`
     const compiled = this.#programs.get(key) ?? (await this.#compile(purpose, shapes))
+    this.#programs.delete(key)
     this.#programs.set(key, compiled)
+    for (const [oldKey, { program }] of [...this.#programs].slice(0, -maxPrograms)) {
+      this.#programs.delete(oldKey)
+      await program.close()
+    }
     return compiled
   }
 
   async #compile(purpose: Purpose, shapes: Shapes): Promise<Compiled> {
-    const graph = purposes[purpose](this.#model, this.#taskFor(purpose, shapes))
-    return { program: await this.#options.engine.compile(graph), inputs: graph.inputs }
+    const graph = purposes[purpose](this.#computed, this.#taskFor(purpose, shapes))
+    const { inputs, outputs } = graph
+    return { program: await this.#options.engine.compile(graph), signatures: { inputs, outputs } }
   }
 
   #taskFor(purpose: Purpose, inputs: Shapes): TrainingTask {
@@ -292,22 +340,29 @@ export class GraphNetwork {
     }
   }
 
-  /** Converts one tensor of a batch to the type and shape that the compiled graph expects. */
-  #fit(tensor: DataTensor | undefined, { type, shape = [] }: Signature): Tensor {
-    const sizes = shape.map(Number)
-    if (tensor === undefined || tensor.data.length !== sizeOf(sizes))
-      throw graphError({
-        code: 'MODEL_LOSS_MISMATCH',
-        loss: this.loss.kind,
-        shape: sizes,
-        remedy: tensor
-          ? `The data have targets of the shape [${tensor.shape}]. Choose a loss or a model that fits them`
-          : 'The data have no targets. Add them, or choose the loss output',
-      })
-    if (type !== 'float32' && type !== 'int32' && type !== 'int64')
-      throw graphError({ code: 'MODEL_ONNX_UNSUPPORTED', reason: `an input of the type ${type}` })
-    return { ...castTensor(tensor, type), shape: sizes }
+  /** Returns the targets of the samples, if there are as many as the loss needs. */
+  #targetOf({ target }: Samples, { shape = [] }: Signature, graph: Signatures): DataTensor {
+    if (target?.data.length === sizeOf(shape.map(Number))) return target
+    throw graphError({
+      code: 'MODEL_LOSS_MISMATCH',
+      loss: this.loss.kind,
+      shape: outputShapeOf(graph),
+      remedy: target
+        ? `The loss needs targets of the shape [${shape}], and the data have [${target.shape}]. Choose a loss or a model that fits them`
+        : 'The data have no targets. Add them, or choose the loss output',
+    })
   }
+}
+
+function outputShapeOf({ outputs }: Signatures): number[] {
+  return outputs.find(({ name }) => name === 'output')?.shape?.map(Number) ?? []
+}
+
+/** Converts one tensor of a batch to the type and shape that the compiled graph expects. */
+function fit(tensor: DataTensor, { type, shape = [] }: Signature): Tensor {
+  if (type !== 'float32' && type !== 'int32' && type !== 'int64')
+    throw graphError({ code: 'MODEL_ONNX_UNSUPPORTED', reason: `an input of the type ${type}` })
+  return { ...castTensor(tensor, type), shape: shape.map(Number) }
 }
 
 /**

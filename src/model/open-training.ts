@@ -1,12 +1,16 @@
 /** Prepares training: opens the data sets, and loads the model into an engine such as ONNX Runtime. */
 import type { DataSettings } from '../data/data-settings.ts'
+import type { LogitLayout } from '../data/logit-layout.ts'
 import { openLocalData } from '../data/open-data.ts'
-import type { Dataset, TargetSpec } from '../data/samples.ts'
+import type { Dataset, Samples, TargetSpec } from '../data/samples.ts'
 import { combineSummaries, encodeSampleFormat } from '../data/shared-facts.ts'
+import { chooseLoss, layoutFor } from './choose-loss.ts'
 import type { EngineResult } from './engines/choose-engine.ts'
-import type { Graph } from './graph/graph.ts'
+import { onnxruntimeEngine } from './engines/onnxruntime.ts'
+import { finalActivation } from './final-activation.ts'
+import { type Graph, sizeOf } from './graph/graph.ts'
 import type { Loss } from './graph/losses.ts'
-import type { GraphNetwork } from './graph-network.ts'
+import { GraphNetwork } from './graph-network.ts'
 import type { LearnerData, LearnerOptions } from './learner-options.ts'
 import { isModelFile, openModel } from './open-model.ts'
 import { openBuiltIn, openNetwork } from './open-network.ts'
@@ -19,6 +23,7 @@ export interface OpenedSamples {
   readonly common: Dataset | undefined
   /** A text that describes the samples' format. Model files store it in their metadata. */
   readonly format: string
+  readonly settings: DataSettings
   close(): Promise<void>
 }
 
@@ -42,7 +47,7 @@ export async function openSamples(
   const data = await openLocalData(settings, source)
   const facts = shared ?? combineSummaries([data.summary], 0)
   const { train, test } = await data.open(facts)
-  const classes = [...(train.target?.classes ?? [])]
+  const classes = [...(train.target?.classes ?? (train.target?.range ? settings.classes : []))]
   const format = encodeSampleFormat({ settings: { ...settings, classes }, facts })
   const commonData =
     commonTest === undefined
@@ -53,7 +58,7 @@ export async function openSamples(
     await data.close()
     await commonData?.close()
   }
-  return { train, test, common, format, close }
+  return { train, test, common, format, settings, close }
 }
 
 /**
@@ -65,9 +70,13 @@ export function openModelFor(
   { model, seed }: Pick<LearnerOptions, 'model' | 'seed'>,
   train: Dataset,
 ): Promise<Graph> {
-  const { classes, cardinalities } = train.target ?? {}
-  const outputs = classes?.length ?? cardinalities?.[0] ?? 1
-  return openModel(model, { seed, task: { inputs: train.inputs, outputs } })
+  return openModel(model, { seed, task: { inputs: train.inputs, outputs: outputsFor(train.target) } })
+}
+
+/** Returns how many outputs a built-in model needs: one for each class, token, label or quantity. */
+export function outputsFor(target: TargetSpec | undefined): number {
+  const { classes, cardinalities, shape = [] } = target ?? {}
+  return classes?.length ?? cardinalities?.[0] ?? (shape.length === 1 ? sizeOf(shape) : 1)
 }
 
 type NetworkOptions = Omit<LearnerOptions, 'data'> & { readonly data: Pick<LearnerData, 'split'> }
@@ -79,23 +88,41 @@ type NetworkOptions = Omit<LearnerOptions, 'data'> & { readonly data: Pick<Learn
  */
 export async function openNetworkFor(
   { model, backend, selection, loss, seed, batch, data }: NetworkOptions,
-  { train }: OpenedSamples,
+  { train, settings }: OpenedSamples,
 ): Promise<{ readonly network: GraphNetwork; readonly engines: readonly EngineResult[] }> {
+  const graph = await openModelFor({ model, seed }, train)
+  const readBatch = () => train.read(Uint32Array.from({ length: batch }, (_, i) => i % train.size))
   const options = {
-    model: await openModelFor({ model, seed }, train),
-    loss: loss ?? lossFor(train.target),
+    model: graph,
+    ...(await fitLoss(graph, { given: loss, selection, train, settings }, readBatch)),
     ...(selection && { selection }),
     // If all members have the whole data set, they compare gradients from the same samples bit by bit.
     dropout: data.split?.kind !== 'whole',
     seed,
   }
-  const readBatch = () => train.read(Uint32Array.from({ length: Math.min(batch, train.size) }, (_, i) => i))
   return isModelFile(model)
     ? openNetwork(options, await readBatch(), { choice: backend })
     : openBuiltIn(options, readBatch, backend)
 }
 
-function lossFor(target: TargetSpec | undefined): Loss {
-  if (target === undefined) return { kind: 'output' }
-  return { kind: target.classes || target.cardinalities ? 'cross-entropy' : 'mse' }
+interface FitOptions extends Pick<LearnerOptions, 'selection'> {
+  readonly given: Loss | undefined
+  readonly train: Dataset
+  readonly settings: DataSettings
+}
+
+/** Returns the loss for the model and the targets, and the layout of the logits if the targets are labels or masks. */
+async function fitLoss(
+  model: Graph,
+  { given, selection, train: { target }, settings }: FitOptions,
+  readBatch: () => Promise<Samples>,
+): Promise<{ readonly loss: Loss; readonly logits?: LogitLayout | undefined }> {
+  if (target === undefined) return { loss: given ?? { kind: 'output' } }
+  if (target.cardinalities) return { loss: given ?? { kind: 'cross-entropy' } }
+  const samples = await readBatch()
+  const options = { model, engine: onnxruntimeEngine(), seed: 0, ...(selection && { selection }) }
+  const output = new GraphNetwork({ ...options, loss: { kind: 'output' } }).outputShape(samples)
+  const task = { given, output, samples, target, settings, activation: finalActivation(model)?.operation }
+  const loss = chooseLoss(task)
+  return { loss, logits: target.range && layoutFor(loss, task) }
 }

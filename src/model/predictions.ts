@@ -14,6 +14,8 @@ export interface PredictedBatch {
    * - If the model computes its own loss, the array holds a single number for the whole batch.
    */
   readonly outputs: Float32Array
+  /** The shape of `outputs`. */
+  readonly shape: readonly number[]
 }
 
 export interface PredictOptions {
@@ -38,7 +40,7 @@ export class Predictor {
 
   /** Runs the model on `samples`. Returns its first output tensor as a flat array, one sample after the other. */
   async predict(samples: Samples): Promise<Float32Array> {
-    return this.#network.predict(this.#parameters, samples)
+    return (await this.#network.predict(this.#parameters, samples)).outputs
   }
 
   /** Yields the outputs for all samples of a data set, in order. */
@@ -54,20 +56,32 @@ export class Predictor {
       // If the model needs a full batch, repeat the last sample until the batch is full.
       const rows = Array.from({ length: isPadded ? length : size }, (_, i) => start + Math.min(i, size - 1))
       const samples = await dataset.read(rows)
-      const outputs = await this.predict(samples)
+      const { outputs, shape } = await this.#network.predict(this.#parameters, samples)
       yield isPadded
         ? {
             start,
             samples: firstOf(samples, size),
             outputs: outputs.subarray(0, (outputs.length / length) * size),
+            shape: shape.map((axis, i) => (i === 0 ? (axis / length) * size : axis)),
           }
-        : { start, samples, outputs }
+        : { start, samples, outputs, shape }
     }
   }
 
   close(): Promise<void> {
     return this.#network.close()
   }
+}
+
+/** Returns the positions in a batch of the samples that have NaN or infinity among their inputs or outputs. */
+export function unusableRows({ samples, outputs }: PredictedBatch): Set<number> {
+  const rows = new Set<number>()
+  const floats = samples.inputs.flatMap((input) => (input.type === 'float32' ? [input.data] : []))
+  for (const values of [...floats, outputs]) {
+    const width = values.length / samples.size
+    for (let i = 0; i < values.length; i++) if (!Number.isFinite(values[i])) rows.add(Math.floor(i / width))
+  }
+  return rows
 }
 
 function firstOf({ inputs, target }: Samples, size: number): Samples {

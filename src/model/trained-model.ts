@@ -4,6 +4,7 @@
  */
 import { join } from 'node:path'
 import type { Graph, Node } from './graph/graph.ts'
+import type { Loss } from './graph/losses.ts'
 import { graphParts } from './graph/write.ts'
 import { writeModelFile } from './model-file.ts'
 import { safetensorsParts } from './safetensors.ts'
@@ -27,6 +28,21 @@ export async function writeTrainedModel(directory: string, model: Graph): Promis
   }
   await writeModelFile(join(directory, onnxName), graphParts(forInference(model)))
   await writeModelFile(join(directory, 'model.safetensors'), safetensorsParts({ tensors, metadata }))
+}
+
+/** Returns the metadata that tell how a model's outputs are meant. */
+export function lossNotes(loss: Loss): Readonly<Record<string, string>> {
+  const classAxis = loss.kind === 'cross-entropy' ? loss.classAxis : undefined
+  return { loss: loss.kind, ...(classAxis !== undefined && { classAxis: `${classAxis}` }) }
+}
+
+/** Returns the loss with which medoid trained a model; undefined for a file that another program wrote. */
+export function notedLoss({ notes }: Graph): Loss | undefined {
+  const kind = notes?.get('loss')
+  if (kind === 'mse' || kind === 'bce-logits' || kind === 'output') return { kind }
+  if (kind !== 'cross-entropy') return undefined
+  const classAxis = Number(notes?.get('classAxis'))
+  return { kind, classAxis: Number.isInteger(classAxis) ? classAxis : -1 }
 }
 
 /** Returns the model for inference: without Dropout, and with stored statistics in batch normalisation. */

@@ -22,7 +22,7 @@ export interface WriteOptions {
  */
 export async function writeFileAtomic(
   path: string,
-  content: string | Uint8Array | Iterable<Uint8Array> | AsyncIterable<string>,
+  content: string | Uint8Array | Iterable<Uint8Array> | AsyncIterable<string | Uint8Array>,
   { mode = 0o644, create = false }: WriteOptions = {},
 ): Promise<void> {
   const temporary = `${path}.${process.pid}.tmp`

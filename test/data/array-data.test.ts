@@ -48,7 +48,12 @@ test('an .npz for predictions is closed with its inputs, and also when it is ref
 
 test('a quantity is predicted as it is', async () => {
   const { train, samples } = await samplesOf('pairs.npz', { predict: 'number' })
-  assert.deepEqual(train.target, { name: 'label', type: 'int32', shape: [] })
+  assert.deepEqual(train.target, {
+    name: 'label',
+    type: 'int32',
+    shape: [],
+    range: { lowest: 0, highest: 1, isWhole: true },
+  })
   assert.deepEqual(samples.target?.data, Int32Array.of(0, 1))
 })
 

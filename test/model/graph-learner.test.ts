@@ -160,3 +160,25 @@ test('data that do not match the model are rejected with a code', async () => {
   await refusal({ size: 2, inputs: (await samplesOf(8, [5, 5]).read([0])).inputs }, 'MODEL_SHAPE_MISMATCH')
   await network.close()
 })
+
+test('a growing batch keeps only the last few compiled programs, and each gives the same gradient again', async () => {
+  const real = onnxruntimeEngine()
+  const open = new Set<unknown>()
+  const compile: typeof real.compile = async (graph) => {
+    const program = await real.compile(graph)
+    open.add(program)
+    const close = () => {
+      open.delete(program)
+      return program.close()
+    }
+    return { run: (feeds, into) => program.run(feeds, into), close }
+  }
+  const network = networkOf('file-dynamic-batch', { engine: { ...real, compile }, dropout: false })
+  const learner = learnerOf(network, samplesOf(40, [3, 4]), samplesOf(1, [3, 4]))
+  const first = await learner.gradient({ step: 2, batch: 2 })
+  for (let step = 3; step <= 14; step++) await learner.gradient({ step, batch: step })
+  assert.equal(open.size, 8)
+  assert.deepEqual(await learner.gradient({ step: 2, batch: 2 }), first)
+  await network.close()
+  assert.equal(open.size, 0)
+})
