@@ -17,11 +17,11 @@ Every member must start from the same model, so seed the script before it create
 This package needs nothing but Python 3.8. It uses NumPy and PyTorch if your model does. docs/TRAINER.md is its manual.
 """
 
-from ._connection import VERSION, Aborted
+from ._connection import VERSION, AbortedError
 from ._environment import dataset, member, name, state_directory
 from ._ranks import end_with_torchrun as _end_with_torchrun
 from ._swarm import Swarm, join
 
-__all__ = ["VERSION", "Aborted", "Swarm", "dataset", "join", "member", "name", "state_directory"]
+__all__ = ["VERSION", "AbortedError", "Swarm", "dataset", "join", "member", "name", "state_directory"]
 
 _end_with_torchrun()

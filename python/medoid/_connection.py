@@ -16,7 +16,7 @@ VERSION = 1
 _DEFAULT_ROUNDS = 10
 
 
-class Aborted(ConnectionError):
+class AbortedError(ConnectionError):
     """medoid has refused this member, or the run has failed. The model is not the swarm's final model."""
 
     def __init__(self, reason: str) -> None:
@@ -88,7 +88,7 @@ class Lines:
             raise ConnectionError(self._when_lost)
         request: Request = json.loads(line)
         if request["kind"] == "abort":
-            raise Aborted(request["reason"])
+            raise AbortedError(request["reason"])
         return request
 
     def write(self, message: Mapping[str, object]) -> None:

@@ -20,7 +20,7 @@ import time
 from pathlib import Path
 from typing import Mapping
 
-from ._connection import Aborted, Alone, Connection, Daemon, Lines, Report, Request
+from ._connection import AbortedError, Alone, Connection, Daemon, Lines, Report, Request
 from ._environment import say
 
 #: How long rank 0 holds back the first request for ranks that have not joined. They may still join later.
@@ -116,7 +116,7 @@ class Leader:
     def read(self) -> Request:
         try:
             request = self._connection.read()
-        except Aborted as error:
+        except AbortedError as error:
             with contextlib.suppress(ConnectionError):
                 self._pass_on({"kind": "abort", "reason": str(error)})
             raise

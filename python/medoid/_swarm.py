@@ -86,7 +86,7 @@ class Swarm:
     def receive(self) -> bool:
         """Waits for the swarm's model and puts it into yours. Returns False when training is over.
 
-        Raises `Aborted` if medoid refuses this member or the run fails.
+        Raises `AbortedError` if medoid refuses this member or the run fails.
         """
         if self._is_training and self._is_leader:
             raise RuntimeError("The script calls receive twice. Call send at the end of every round.")

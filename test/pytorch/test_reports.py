@@ -33,11 +33,11 @@ def test_a_metric_that_is_not_finite_is_sent_as_null(daemon):
 
 def test_a_refusal_is_an_exception_in_place_of_welcome_and_of_end(daemon):
     mock = daemon(refusal="DAEMON_OTHER_FIRST_MODEL: Seed the script.")
-    with pytest.raises(medoid.Aborted, match="Seed the script") as caught:
+    with pytest.raises(medoid.AbortedError, match="Seed the script") as caught:
         medoid.join({"w": [0.0]})
     assert mock.hello["aborts"] and caught.value.code == "DAEMON_OTHER_FIRST_MODEL"
     daemon({"kind": "abort", "reason": "DAEMON_OTHER_FIRST_MODEL: Seed the script."})
-    with pytest.raises(medoid.Aborted):
+    with pytest.raises(medoid.AbortedError):
         medoid.join({"w": [0.0]}).receive()
 
 

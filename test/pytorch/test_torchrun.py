@@ -97,7 +97,7 @@ print("final")
 def test_every_rank_hears_of_an_abort(daemon):
     daemon("train", {"kind": "abort", "reason": "DAEMON_OTHER_FIRST_MODEL: Seed it."})
     for output, code in ranks(LOOP):
-        assert code == 1 and output.endswith("Aborted: DAEMON_OTHER_FIRST_MODEL: Seed it.\n")
+        assert code == 1 and output.endswith("AbortedError: DAEMON_OTHER_FIRST_MODEL: Seed it.\n")
 
 
 def test_a_script_may_join_on_rank_0_only(daemon):
