@@ -70,7 +70,7 @@ function checkDatasets({ settings, roles }: ResolvedSwarm, { dataset, trainer }:
       members,
       servers: roles.servers.length,
     })
-  // A script may take any name for its data.
+  // A script may create or download its data.
   const missing = dataset.find((path) => trainer === undefined && path !== 'mnist' && !existsSync(path))
   if (missing !== undefined)
     throw commandError({

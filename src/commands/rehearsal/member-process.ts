@@ -41,7 +41,7 @@ export async function startMember(
   member: RehearsalMember,
   { options, threads, onLine }: StartMemberOptions,
 ): Promise<MemberProcess> {
-  const { data, dataset, attack, number } = member
+  const { data, dataset, attack, number, name } = member
   const child = spawn(
     process.execPath,
     [
@@ -61,6 +61,7 @@ export async function startMember(
         PET_MASTER_PORT: `${await freePort()}`,
         ...process.env,
         MEDOID_MEMBER: `${number}`,
+        MEDOID_NAME: name,
       },
     },
   )

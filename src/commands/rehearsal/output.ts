@@ -12,6 +12,7 @@ export function introduction(members: number, attacks: readonly string[], traini
     attacks.length === 0
       ? 'none of which attacks'
       : `${attacks.length} of which ${attacks.length === 1 ? 'attacks' : 'attack'} (${attacks.join(', ')})`
+  if (members === 1) return `One peer trains ${training}.`
   return `${members} peers as ${members} processes, ${attackers}, train ${training}.`
 }
 
@@ -48,13 +49,25 @@ export function statusSummary(statuses: readonly (DaemonStatus | undefined)[]): 
   return `${present.length} of ${statuses.length} peers up, ${progress} of ${total} | ${doing}`
 }
 
+/**
+ * Returns the lines that end a rehearsal.
+ *
+ * @param samples what the test samples are called
+ */
+export function resultLines(report: RehearsalReport, samples?: string): string[] {
+  const warnings = report.peers.flatMap(({ warnings }, i) =>
+    warnings.map(({ message }) => `peer ${i + 1}: warning: ${printable(message, 1024)}`),
+  )
+  return ['', ...resultTable(report), '', ...warnings, resultSentence(report, samples)]
+}
+
 /** Returns a table with a row for each member. Columns in which no member has a value are left out. */
 export function resultTable({ peers }: RehearsalReport): string[] {
   const metrics = [...new Set(peers.flatMap(({ metrics }) => Object.keys(metrics)))].filter(
     (name) => !['accuracy', 'loss', 'count'].includes(name),
   )
   const hasServers = new Set(peers.map(({ role }) => role)).size > 1
-  const digits = (value: number | null | undefined) => (typeof value === 'number' ? value.toPrecision(4) : '')
+  const digits = (value: number | null | undefined) => (typeof value === 'number' ? fourDigits(value) : '')
   return alignColumns([
     [
       ...['peer', 'role', 'data', 'test samples', 'accuracy', 'loss'],
@@ -75,11 +88,7 @@ export function resultTable({ peers }: RehearsalReport): string[] {
   ])
 }
 
-/**
- * Returns the result of a rehearsal in one sentence.
- *
- * @param samples what the test samples are called
- */
+/** Returns the result of a rehearsal in one sentence. */
 export function resultSentence(
   { swarm, spread, peers, seconds }: RehearsalReport,
   samples = 'their test samples',
@@ -101,14 +110,19 @@ export function resultSentence(
 function describeQuality(peers: readonly MemberReport[], samples: string): string {
   const accuracies = peers.flatMap(({ accuracy }) => accuracy ?? [])
   const losses = peers.flatMap(({ loss }) => loss ?? [])
-  const measured = peers.some((member) => member.samples > 0) ? samples : 'their last training samples'
+  const measured = peers.some(({ fromScript }) => fromScript === 'training')
+    ? 'their last training samples'
+    : samples
   if (accuracies.length > 0)
-    return `${accuracies.length} honest peers got ${range(accuracies)} of ${measured} right`
-  if (losses.length > 0) return `${losses.length} honest peers had a loss of ${range(losses)} on ${measured}`
+    return `${accuracies.length} honest peers got ${range(accuracies, (value) => value.toFixed(4))} of ${measured} right`
+  if (losses.length > 0)
+    return `${losses.length} honest peers had a loss of ${range(losses, fourDigits)} on ${measured}`
   return `${peers.filter(({ honest }) => honest).length} honest peers reported no loss or accuracy`
 }
 
-function range(values: readonly number[]): string {
-  const [least, most] = [Math.min(...values).toFixed(4), Math.max(...values).toFixed(4)]
+const fourDigits = (value: number) => value.toPrecision(4)
+
+function range(values: readonly number[], format: (value: number) => string): string {
+  const [least, most] = [format(Math.min(...values)), format(Math.max(...values))]
   return least === most ? least : `${least} to ${most}`
 }

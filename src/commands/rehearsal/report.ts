@@ -1,5 +1,5 @@
 /** The result of a rehearsal, which `--report` writes to a file. */
-import type { DaemonReport, DaemonStatus } from '../../daemon/status.ts'
+import type { DaemonReport, DaemonStatus, TestResult } from '../../daemon/status.ts'
 import type { RehearsalMember } from './members.ts'
 
 export interface RehearsalReport {
@@ -28,10 +28,14 @@ export interface MemberReport {
   readonly accuracy: number | null
   /** Null if the loss is not finite, or if the script reports none. */
   readonly loss: number | null
-  /** The number of test samples. With 0, the measurements are those of a script's last training. */
+  /** The number of test samples; 0 if a script does not count them. */
   readonly samples: number
   /** The metrics that fit the task, such as `auc`, or the script's own metrics. */
   readonly metrics: Readonly<Record<string, number>>
+  /** When the script measured: in an `evaluation`, or in its last `training`. Null without a script. */
+  readonly fromScript: TestResult['fromScript'] | null
+  /** What seemed wrong with the script, such as a model that never changed. */
+  readonly warnings: NonNullable<DaemonReport['warnings']>
   /**
    * The share of the test samples of other classes that the model gives the attacker's class once they carry the
    * trigger. Null unless an attacker plants a backdoor.
@@ -48,7 +52,8 @@ export interface MemberReport {
 }
 
 /** A member's report, or its last status if the member was stopped before it wrote a report. */
-export type FinalStatus = DaemonStatus & Partial<Pick<DaemonReport, 'stepMs' | 'modelPath' | 'failure'>>
+export type FinalStatus = DaemonStatus &
+  Partial<Pick<DaemonReport, 'stepMs' | 'modelPath' | 'failure' | 'warnings'>>
 
 export function reportMember(
   { attack, role, dataset }: RehearsalMember,
@@ -69,6 +74,8 @@ export function reportMember(
     loss: evaluation?.loss ?? null,
     samples: evaluation?.samples ?? 0,
     metrics: evaluation?.metrics ?? {},
+    fromScript: evaluation?.fromScript ?? null,
+    warnings: ending.warnings ?? [],
     ...measured,
     ...{ steps: step, bytesIn, bytesOut, rssBytes, stepMs: median(stepMs) },
   }

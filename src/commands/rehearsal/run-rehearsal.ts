@@ -15,7 +15,7 @@ import { watchRun } from '../page.ts'
 import type { Screen } from '../terminal.ts'
 import { LocalSwarm } from './local-swarm.ts'
 import { createMembers, type MemberChoices, type RehearsalMember, withMembers } from './members.ts'
-import { introduction, resultSentence, resultTable } from './output.ts'
+import { introduction, resultLines } from './output.ts'
 import { type FinalStatus, type RehearsalReport, reportMember } from './report.ts'
 import { backdoorSuccessAt, keepModel, modelSpread } from './trained-models.ts'
 
@@ -72,7 +72,7 @@ export async function runRehearsal(
     const members = await createMembers(root, rehearsal)
     const { model, training, agreement } = swarm.settings
     const rules = `${swarm.plan.rule.text} on gradients and ${agreement.modelRule} on models`
-    const trained = trainer === undefined ? model : `the model of "${trainer}"`
+    const trained = trainer === undefined ? model : "the script's model"
     screen.print(
       introduction(members.length, attacks, `${trained} for ${training.steps} steps with ${rules}`),
     )
@@ -89,7 +89,7 @@ export async function runRehearsal(
     const seconds = (performance.now() - startedAt) / 1000
     const report = await reportOf(rehearsal, { members, endings, seconds, kept, hasBackdoor })
     const samples = kind === 'demo' ? 'the test images' : undefined
-    for (const line of ['', ...resultTable(report), '', resultSentence(report, samples)]) screen.print(line)
+    for (const line of resultLines(report, samples)) screen.print(line)
     if (rehearsal.report !== undefined)
       await writeOutputFile(rehearsal.report, JSON.stringify(report, undefined, 2))
     return report

@@ -1,6 +1,7 @@
 /** Measures and keeps the models that the members of a rehearsal have saved. */
-import { copyFile, mkdir, readdir } from 'node:fs/promises'
-import { basename, join } from 'node:path'
+import { existsSync } from 'node:fs'
+import { cp } from 'node:fs/promises'
+import { basename, join, relative } from 'node:path'
 import { completeDataSource, trainingOptions } from '../../daemon/open-learner.ts'
 import type { ResolvedSwarm } from '../../daemon/resolve-swarm.ts'
 import { modelPath } from '../../daemon/state-directory.ts'
@@ -59,21 +60,24 @@ export async function backdoorSuccessAt(
   })
 }
 
+/** The files that only the daemon needs. A key, above all, must not lie beside a model that the user passes on. */
+const workingFile =
+  /^(?:identity\.key|\.in-use|lock|log|control\.sock|first-model\.onnx|checkpoint\.safetensors|runs\.sqlite.*|data-facts\.json.*|(?:floor|swarm|changes|member-ips|options|page|report)\.json|.*\.tmp)$/
+
 /**
- * Copies the member's model files to a directory of its own in `out`. Returns the path of the copied weights, or null
- * if the member has saved no model.
+ * Copies the member's model, and the files that its script has put into the state directory, to a directory of its own
+ * in `out`. Returns the path of the copied weights, or null if the member has saved no model.
  *
  * @throws COMMAND_NOT_WRITTEN
  */
 export async function keepModel({ data }: RehearsalMember, out: string): Promise<string | null> {
-  const names = (await readdir(data)).filter((name) => name.startsWith('model.') && !name.endsWith('.tmp'))
-  if (names.length === 0) return null
+  if (!existsSync(modelPath(data))) return null
   const directory = join(out, basename(data))
-  try {
-    await mkdir(directory, { recursive: true, mode: 0o700 })
-    for (const name of names) await copyFile(join(data, name), join(directory, name))
-  } catch (cause) {
-    throw commandError({ code: 'COMMAND_NOT_WRITTEN', file: directory, reason: String(cause) }, { cause })
-  }
+  await cp(data, directory, {
+    recursive: true,
+    filter: (path) => !workingFile.test(relative(data, path)),
+  }).catch((cause: Error) => {
+    throw commandError({ code: 'COMMAND_NOT_WRITTEN', file: directory, reason: cause.message }, { cause })
+  })
   return modelPath(directory)
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
+  resultLines,
   resultSentence,
   resultTable,
   statusSummary,
@@ -21,6 +22,8 @@ const peer = {
     loss: null,
     samples: 50,
     metrics: {},
+    fromScript: null,
+    warnings: [],
     backdoorSuccess: null,
     modelPath: null,
   },
@@ -80,4 +83,16 @@ test('a script gets a column for each of its metrics, and none for what it does 
   assert.doesNotMatch(attacker ?? '', /0\.8/)
   assert.match(resultSentence(scripted({}, null)), /the 2 honest peers reported no loss or accuracy after/)
   assert.match(resultSentence(scripted({}, 0.25)), /had a loss of 0\.2500 on their test samples after/)
+})
+
+test('the result repeats what seemed wrong with a script, and says if its figures come from training', () => {
+  const warnings = [{ code: 'IDLE', message: 'IDLE: The model never changed.' }]
+  const peers = report.peers.map((one, i) => ({
+    ...one,
+    fromScript: 'training' as const,
+    warnings: i === 1 ? warnings : [],
+  }))
+  const [warning, sentence] = resultLines({ ...report, peers }).slice(-2)
+  assert.equal(warning, 'peer 2: warning: IDLE: The model never changed.')
+  assert.match(sentence ?? '', /of their last training samples right/)
 })

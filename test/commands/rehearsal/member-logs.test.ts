@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { MemberLogs } from '../../../src/commands/rehearsal/member-logs.ts'
+import { createLog } from '../../../src/util/log.ts'
+
+const [a, b] = [
+  { peer: '12D3KooWa', number: 1, name: 'peer 1' },
+  { peer: '12D3KooWb', number: 2, name: 'peer 2' },
+]
+
+function open() {
+  const logs = new MemberLogs([a, b])
+  const logOf = (member: typeof a) =>
+    createLog({ level: 'debug', format: 'json', write: (line) => logs.add(member, line) })
+  return { logs, first: logOf(a), second: logOf(b) }
+}
+
+test("each script's output stays in one piece, and a warning appears once for each member", () => {
+  const { logs, first, second } = open()
+  second.info('trainer: Traceback')
+  first.info('trainer: epoch 1')
+  second.info('trainer: KeyError')
+  first.info('the swarm is complete')
+  for (const log of [second, first, second]) log.warn('sent nonsense', { code: 'MESH_BAD', peer: b.peer })
+  first.error('the disk is full\x1b[2J')
+  const lines = logs.takeLines()
+  assert.deepEqual(lines.slice(0, 4), [
+    'peer 1 | epoch 1',
+    'peer 2 | Traceback',
+    'peer 2 | KeyError',
+    'peers 1, 2: warning: MESH_BAD: sent nonsense peer=peer 2',
+  ])
+  assert.match(lines[4] ?? '', /^peer 1: error: the disk is full\P{C}*$/u)
+  first.warn('sent nonsense', { code: 'MESH_BAD', peer: b.peer })
+  assert.deepEqual(logs.takeLines(), [])
+})
+
+test('failures of a script count until it trains again, also if they are alike', () => {
+  const { logs, first } = open()
+  for (const restartsInMs of [1000, 2000])
+    first.warn('It ended.', { code: 'MODEL_TRAINER_EXITED', restartsInMs })
+  assert.deepEqual(logs.scriptFailuresOf(a), Array(2).fill('MODEL_TRAINER_EXITED: It ended.'))
+  assert.deepEqual(logs.scriptFailuresOf(b), [])
+  first.debug('trained')
+  assert.deepEqual(logs.scriptFailuresOf(a), [])
+})
+
+test("the text after the log is the member's error", () => {
+  const { logs, first } = open()
+  first.info('ready to train')
+  logs.add(a, 'DATA_MISSING: no file.')
+  assert.deepEqual([logs.errorOf(a), logs.errorOf(b)], ['DATA_MISSING: no file.', ''])
+})

@@ -1,0 +1,39 @@
+/**
+ * A training script that moves one number halfway to the number that names its `--dataset`, and reports who it is as metrics.
+ * With the data set `broken`, it fails in every round.
+ */
+import { openSync, readSync, writeFileSync, writeSync } from 'node:fs'
+import { connect } from 'node:net'
+import { basename, join } from 'node:path'
+import { createInterface } from 'node:readline'
+
+const { MEDOID_SOCKET = '', MEDOID_STATE = '', MEDOID_MEMBER, MEDOID_DATASET, OMP_NUM_THREADS } = process.env
+const data = basename(MEDOID_DATASET ?? '')
+const socket = connect(MEDOID_SOCKET)
+const send = (message: object) => socket.write(`${JSON.stringify(message)}\n`)
+const model = new Float32Array(1)
+let memory = -1
+
+send({ kind: 'hello', version: 1, tensors: [{ name: 'x', shape: [1] }], evaluates: true })
+for await (const line of createInterface({ input: socket })) {
+  const request = JSON.parse(line)
+  if (request.kind === 'end') break
+  if (request.kind === 'welcome') {
+    memory = openSync(request.memory, 'r+')
+    send({ kind: 'ready' })
+    continue
+  }
+  readSync(memory, model, 0, 4, 0)
+  const [x = 0] = model
+  if (request.kind === 'evaluate') {
+    const metrics = { x, member: Number(MEDOID_MEMBER), data: Number(data) || 0 }
+    send({ kind: 'evaluated', samples: 1, metrics: { ...metrics, threads: Number(OMP_NUM_THREADS) } })
+    continue
+  }
+  if (data === 'broken') throw new RangeError('no such column')
+  writeFileSync(join(MEDOID_STATE, 'notes.txt'), 'trained')
+  model[0] = (x + Number(data)) / 2
+  writeSync(memory, model, 0, 4, 0)
+  send({ kind: 'trained', samples: 1 })
+}
+socket.end()

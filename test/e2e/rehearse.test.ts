@@ -1,0 +1,78 @@
+import assert from 'node:assert/strict'
+import { readdir, readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { fileURLToPath } from 'node:url'
+import type { RehearsalReport } from '../../src/commands/rehearsal/report.ts'
+import { readTensorFile } from '../../src/model/model-file.ts'
+import { MedoidProcess, temporaryDirectory } from './daemons.ts'
+
+const script = fileURLToPath(new URL('member-script.ts', import.meta.url))
+const trainer = ['--trainer', [process.execPath, script].map((path) => JSON.stringify(path)).join(' ')]
+
+/** Runs `medoid init` with `settings`, and starts a rehearsal with a report. */
+async function start(directory: string, settings: string[], datasets: string[], ...flags: string[]) {
+  await new MedoidProcess(
+    directory,
+    'init',
+    's.yaml',
+    ...settings.flatMap((text) => ['--set', text]),
+  ).succeeds()
+  const data = datasets.flatMap((path) => ['--dataset', path])
+  return new MedoidProcess(
+    directory,
+    'rehearse',
+    '--swarm',
+    's.yaml',
+    '--report',
+    'r.json',
+    ...data,
+    ...flags,
+  )
+}
+
+const readReport = async (directory: string): Promise<RehearsalReport> =>
+  JSON.parse(await readFile(join(directory, 'r.json'), 'utf8'))
+
+test('each script gets its number and its data, and the rehearsal ends with its metrics and a model', async () => {
+  const directory = await temporaryDirectory()
+  const flags = [...trainer, '--attack', 'sign-flip:scale=10', '--no-page']
+  const rehearsal = await start(directory, ['training.steps=8'], ['10', '11', '12', '11'], ...flags)
+  await rehearsal.succeeds()
+
+  const { peers } = await readReport(directory)
+  assert.deepEqual(
+    peers.map(({ honest, loss, metrics }) => [honest, loss, metrics.member, metrics.data]),
+    [
+      [true, null, 1, 10],
+      [true, null, 2, 11],
+      [true, null, 3, 12],
+      [false, null, undefined, undefined],
+    ],
+  )
+  assert.deepEqual(
+    peers,
+    peers.toSorted((a, b) => (a.peer < b.peer ? -1 : 1)),
+  )
+  for (const { modelPath, metrics } of peers.slice(0, 3)) {
+    const x = (await readTensorFile(join(directory, modelPath ?? ''))).tensors[0]?.values[0] ?? 0
+    assert.equal(x, metrics.x)
+    assert.ok(x > 9 && x < 12, `${x}`)
+    assert.ok(Number(metrics.threads) >= 1)
+  }
+  const kept = await readdir(join(directory, '.medoid/rehearsal/run-1/peer-2'))
+  assert.deepEqual(kept.sort(), ['model.safetensors', 'notes.txt'])
+  assert.deepEqual((await readdir(join(directory, '.medoid/founder'))).sort(), ['.in-use', 'identity.key'])
+})
+
+test('a script that fails for ever ends the rehearsal, and its error is shown', async () => {
+  const directory = await temporaryDirectory()
+  const rehearsal = await start(directory, ['n=2', 'f=0'], ['1', 'broken'], ...trainer)
+  assert.equal(await rehearsal.ended(), 1)
+  assert.match(rehearsal.output, /^page: http:\/\/127\.0\.0\.1:/m)
+  assert.match(rehearsal.output, /^peer 2 \| RangeError: no such column$/m)
+  assert.match(
+    rehearsal.errors,
+    /^COMMAND_PEER_FAILED: .* peer 2 failed\. Its script failed 3 times in a row/,
+  )
+})
