@@ -42,6 +42,7 @@ import {
   reverseMean,
   uniformNoise,
 } from './simple-attacks.ts'
+import { boundedDeviation, edgeOfRange, forgeCoordinates } from './targeted-attacks.ts'
 
 const maxWhole = 1_000_000_000
 const ddof = whole(0, 1, 1)
@@ -137,6 +138,11 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
     },
     ({ size, at }) => oneCoordinate(at, size === 'search' ? undefined : size),
   ),
+  'forge-coordinates': individualVector(
+    'sends its own vector, with `value` in `count` coordinates from `at` on; a negative `at` counts from the end, and `at=-1,count=8` forges the last eight. Under local-steps, the attacker claims that these coordinates lie `value` below its model',
+    { at: whole(-maxWhole, maxWhole, -1), count: whole(1, maxWhole, 1), value: number(2) },
+    forgeCoordinates,
+  ),
   'anti-cge': commonVector(
     'sends the reversed mean of the shorter honest vectors, with a length that CGE accepts',
     {},
@@ -194,6 +200,18 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
       'honest mean, which is harder to detect but less effective',
     { tau: wordOr('any', ['any'], number(0)), ddof },
     ({ tau, ddof }) => (tau === 'any' ? ({ own }) => Float32Array.from(own) : clampToSpread(tau, ddof)),
+    'backdoor',
+  ),
+  'bounded-backdoor': individualVector(
+    'trains like `backdoor`, and sends the honest mean plus its deviation from it, scaled to `scale` times the median distance of the honest vectors',
+    { scale: between(0, 1000, 1) },
+    ({ scale }) => boundedDeviation(scale),
+    'backdoor',
+  ),
+  'edge-backdoor': individualVector(
+    'trains like `backdoor`, and pushes each coordinate towards the edge of the range that the clamp lets through, as far as the rule accepts',
+    {},
+    () => edgeOfRange,
     'backdoor',
   ),
   silent: sendingAttack('sends nothing', {}, (mesh, _, context) => silentMesh(mesh, context)),

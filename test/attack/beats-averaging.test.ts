@@ -136,6 +136,7 @@ const sideways: readonly [attack: string, more: number][] = [
   ['sign-noise:scale=10', 3],
   ['one-coordinate:size=100', 5],
   ['one-coordinate', 1e3],
+  ['forge-coordinates:count=4,value=50', 5],
   ['mimic:target=3', 0.2],
   ['mimic', 0.2],
 ]
