@@ -42,8 +42,10 @@ export async function evaluate(
       throw dataError({ code: 'DATA_MISSING', source: flags.data, remedy })
     }
     const counts = { samples: test.size - notFinite, leftOut, ...(notFinite > 0 && { notFinite }) }
-    if (flags.json) print(JSON.stringify({ ...counts, ...figures }))
-    else for (const line of formatFigures(figures, counts)) print(line)
+    if (flags.json) print(JSON.stringify({ ...counts, calibrated: model.isCalibrated, ...figures }))
+    else
+      for (const line of [...formatFigures(figures, counts), ...(model.isCalibrated ? calibrationNote : [])])
+        print(line)
   } finally {
     await local.close()
     await predictor.close()
@@ -126,6 +128,11 @@ function requireFit(
       : 'The data have one number for each sample. Choose the column with --set target=NAME',
   })
 }
+
+const calibrationNote = [
+  '',
+  "The outputs are calibrated to this member's class frequencies. For other data, add --no-calibration.",
+]
 
 const titles: Readonly<Partial<Record<keyof Figures, string>>> = {
   dice: 'Dice',

@@ -8,6 +8,7 @@ import { decodeSampleFormat } from '../data/decode-facts.ts'
 import { guessKind, openLocalData } from '../data/open-data.ts'
 import { isFirstReading } from '../data/reading.ts'
 import { combineSummaries, type DataSummary, emptySummary, type SampleFormat } from '../data/shared-facts.ts'
+import { readCalibration } from '../model/calibration.ts'
 import { onnxruntimeEngine } from '../model/engines/onnxruntime.ts'
 import { finalActivation, withLogits } from '../model/final-activation.ts'
 import type { Graph } from '../model/graph/graph.ts'
@@ -30,6 +31,8 @@ export interface TrainedFlags {
   /** Samples in a batch. */
   readonly batch: number
   readonly json: boolean
+  /** Whether to add the log class frequencies in a peer's state directory to the logits. @default true */
+  readonly calibration?: boolean
 }
 
 export interface TrainedModel {
@@ -42,6 +45,8 @@ export interface TrainedModel {
   readonly activation: string | undefined
   /** Whether the outputs are quantities. */
   readonly isQuantity: boolean
+  /** Whether the predictor adds the member's log class frequencies to the logits. */
+  readonly isCalibrated: boolean
 }
 
 /**
@@ -64,7 +69,7 @@ async function openBuiltIn(directory: string): Promise<Graph | undefined> {
  * @throws COMMAND_BAD_OPTION, MODEL_*, DATA_*
  */
 export async function openTrained(
-  { model, data, set }: TrainedFlags,
+  { model, data, set, calibration = true }: TrainedFlags,
   hasTargets: boolean,
 ): Promise<TrainedModel> {
   const isDirectory = (await stat(model).catch(() => undefined))?.isDirectory() === true
@@ -92,9 +97,20 @@ export async function openTrained(
         settings.classes.length === 0 &&
         (hasTargets || (!isFirstReading(settings) && activation !== 'Softmax'))
   const engine = onnxruntimeEngine({ threads: availableParallelism() })
-  const predictor = new Predictor(isQuantity ? graph : withLogits(graph), engine)
+  const own =
+    isDirectory && calibration && known && !isQuantity
+      ? await readCalibration(model, known.settings.classes)
+      : undefined
+  const predictor = new Predictor(isQuantity ? graph : withLogits(graph), engine, own)
   const facts = known?.facts ?? (await factsOf(settings, data, hasTargets))
-  return { predictor, format: { settings, facts }, loss, activation, isQuantity }
+  return {
+    predictor,
+    format: { settings, facts },
+    loss,
+    activation,
+    isQuantity,
+    isCalibrated: own !== undefined,
+  }
 }
 
 /** Returns the facts of the given data, for a model file that has none. */

@@ -1,6 +1,7 @@
 /** Draws the samples of a step. */
 import { seededRandom } from '../util/prng.ts'
 import { dataError } from './errors.ts'
+import type { Dataset } from './samples.ts'
 
 export interface BatchKey {
   readonly seed: number
@@ -29,6 +30,20 @@ export function drawBatch(key: BatchKey, samples: number, batch: number): Uint32
 }
 
 /**
+ * Like `drawBatch`, but also for fewer samples than a batch: the batch then has every sample as often as possible, and
+ * drawn samples fill the rest. So every member's batch has the size for which the model may have been exported.
+ *
+ * @throws DATA_BATCH_TOO_LARGE if there are no samples
+ */
+export function drawFullBatch(key: BatchKey, samples: number, batch: number): Uint32Array {
+  if (batch <= samples || samples === 0) return drawBatch(key, samples, batch)
+  const indices = Uint32Array.from({ length: batch }, (_, i) => i % samples)
+  const rest = drawBatch(key, samples, batch % samples)
+  indices.set(rest, batch - rest.length)
+  return indices
+}
+
+/**
  * How samples are drawn.
  *
  * - `uniform`: every sample is equally likely.
@@ -36,6 +51,10 @@ export function drawBatch(key: BatchKey, samples: number, batch: number): Uint32
  * - `auto`: `balanced` if samples have a class, otherwise `uniform`.
  */
 export type DrawKind = 'auto' | 'uniform' | 'balanced'
+
+export function isBalanced(kind: DrawKind | undefined, { target }: Pick<Dataset, 'target'>): boolean {
+  return kind === 'balanced' || (kind === 'auto' && target?.classes !== undefined)
+}
 
 /** Balanced batches leave out classes with fewer samples than this. */
 const minClassSamples = 5

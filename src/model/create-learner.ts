@@ -2,11 +2,14 @@
  * Creates a learner in the calling thread. Training blocks this thread, so a daemon uses `startLearner`
  * instead.
  */
+import { isBalanced } from '../data/batches.ts'
 import type { DataSettings } from '../data/data-settings.ts'
 import { dataError } from '../data/errors.ts'
 import { partitionDataset } from '../data/partition.ts'
 import { poisoned } from '../data/poison.ts'
 import { type Dataset, readClasses, subsetOf } from '../data/samples.ts'
+import { type Calibration, calibrationOf, writeCalibration } from './calibration.ts'
+import type { Loss } from './graph/losses.ts'
 import { GraphLearner } from './graph-learner.ts'
 import { withoutData, wrapLearner } from './learner.ts'
 import type { LearnerOptions, LearnerSummary, LocalLearner } from './learner-options.ts'
@@ -44,12 +47,14 @@ async function learnerOn(samples: OpenedSamples, options: LearnerOptions): Promi
   // If all members have the whole data set, they all draw batches as member 0. So they all get the same
   // batches.
   const member = data.split?.kind === 'whole' ? 0 : (data.index ?? 0)
-  const learner = new GraphLearner({
-    ...{ network, train, test, common, seed, member, batch, batches, optimiser, schedule },
-  })
   const classes = train.target?.classes
   const histogram = new Array<number>(classes?.length ?? 0).fill(0)
   if (classes) for (const label of await readClasses(train)) histogram[label] = (histogram[label] ?? 0) + 1
+  const calibration = ownCalibration(train, histogram, network.loss, options)
+  const learner = new GraphLearner({
+    ...{ network, train, test, common, seed, member, batch, batches, optimiser, schedule },
+    calibration: options.calibration === false ? undefined : calibration,
+  })
   const summary: LearnerSummary = {
     model,
     dimension: learner.dimension,
@@ -64,20 +69,42 @@ async function learnerOn(samples: OpenedSamples, options: LearnerOptions): Promi
     await network.close()
     await samples.close()
   }
-  const save: LocalLearner['save'] = async (directory, notes) =>
-    writeTrainedModel(directory, {
+  const save: LocalLearner['save'] = async (directory, notes) => {
+    await writeCalibration(directory, calibration)
+    await writeTrainedModel(directory, {
       ...(await learner.trainedModel()),
       notes: new Map(Object.entries({ ...notes, samples: samples.format, ...lossNotes(network.loss) })),
     })
+  }
   const trained = withMomentumAt(momentumAt, learner, { momentum, isServer })
   return Object.assign(wrapLearner(isServer ? withoutData(trained) : trained, { close }), { summary, save })
+}
+
+/**
+ * Returns the calibration for this member's own data. If the members divide one data set, or all have the same, their
+ * test set is a common one, and the result is undefined.
+ */
+function ownCalibration(
+  train: Dataset,
+  histogram: readonly number[],
+  { kind }: Loss,
+  { batches, data: { source, split, members = 1 } }: LearnerOptions,
+): Calibration | undefined {
+  const classes = train.target?.classes
+  const isOwn = source !== 'mnist' && members === 1 && split?.kind !== 'whole' && train.size > 0
+  const hasLogits = kind === 'cross-entropy' || kind === 'bce-logits'
+  return classes && isOwn && hasLogits && isBalanced(batches, train)
+    ? calibrationOf(classes, histogram)
+    : undefined
 }
 
 /** Returns this member's share of the training samples. If `data.poison` is set, the samples are poisoned. */
 async function ownSamples(train: Dataset, { data, seed, batch }: LearnerOptions): Promise<Dataset> {
   const { split, members = 1, index = 0, poison } = data
   if (split === undefined) return poison ? poisoned(train, poison) : train
-  const rows = (await partitionDataset(train, split, { seed, members, atLeast: batch }))[index]
+  // A member with its own data takes part even if they are fewer than a batch.
+  const atLeast = members === 1 ? 1 : batch
+  const rows = (await partitionDataset(train, split, { seed, members, atLeast }))[index]
   if (rows === undefined) {
     const reason = `share ${index} was asked for, of ${members} counted from 0`
     throw dataError({ code: 'DATA_BAD_SPLIT', reason })

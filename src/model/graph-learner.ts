@@ -3,13 +3,16 @@ import {
   type DrawKind,
   drawBalancedBatch,
   drawBatch,
+  drawFullBatch,
   findOwnClasses,
+  isBalanced,
   type OwnClasses,
 } from '../data/batches.ts'
 import { logitMetrics } from '../data/label-metrics.ts'
 import { type MetricsAccumulator, metricsFor } from '../data/metrics.ts'
 import { type Dataset, readClasses, type Samples, subsetOf, type TargetSpec } from '../data/samples.ts'
 import { freeArray } from '../util/typed-array.ts'
+import { type Calibration, calibrated } from './calibration.ts'
 import type { NamedTensors } from './engines/engine.ts'
 import { requireLength } from './flatten.ts'
 import type { Graph, Tensor } from './graph/graph.ts'
@@ -35,6 +38,8 @@ export interface GraphLearnerOptions {
   readonly batch: number
   /** How the samples of a batch are drawn. @default uniform */
   readonly batches?: DrawKind | undefined
+  /** Applied to the logits on `test`, and never on `common`. */
+  readonly calibration?: Calibration | undefined
   readonly optimiser: Optimiser
   readonly schedule: LearningRateSchedule
 }
@@ -66,13 +71,12 @@ export class GraphLearner implements Learner {
   /**
    * Draws the batch of `step` from the training samples, and returns the gradient of the loss on that batch.
    *
-   * @throws DATA_BATCH_TOO_LARGE if `batch` exceeds the number of training samples
+   * @throws DATA_BATCH_TOO_LARGE if `batch` exceeds both the learner's own batch and its training samples
    * @throws MODEL_* if the model cannot be trained on the samples
    */
   async gradient({ step, batch = this.#options.batch }: GradientOptions): Promise<Float32Array> {
-    const { network, batches = 'uniform', train, seed, member } = this.#options
-    const isBalanced = batches === 'balanced' || (batches === 'auto' && train.target?.classes !== undefined)
-    if (!isBalanced) return this.#gradientOn(await this.#draw(step, batch))
+    const { network, batches, train, seed, member } = this.#options
+    if (!isBalanced(batches, train)) return this.#gradientOn(await this.#draw(step, batch))
     this.#ownClasses ??= ownClassesOf(train)
     const { positions, offsets } = await this.#ownClasses
     const samples = await train.read(drawBalancedBatch({ seed, member, step }, positions, batch))
@@ -105,15 +109,21 @@ export class GraphLearner implements Learner {
   }
 
   async evaluate({ samples = Number.POSITIVE_INFINITY } = {}): Promise<Evaluation> {
-    const { test, common } = this.#options
+    const { test, common, calibration } = this.#options
     // Copy the parameters, because `apply` can change them between two batches.
     const parameters = this.#parameters.slice()
     const statistics = await this.#statistics(parameters)
-    const measure = (data: Dataset) => this.#measure(sampleOf(data, samples), parameters, statistics)
-    return { ...(await measure(test)), ...(common && { common: await measure(common) }) }
+    const measure = (data: Dataset, own?: Calibration) =>
+      this.#measure(sampleOf(data, samples), parameters, statistics, own)
+    return { ...(await measure(test, calibration)), ...(common && { common: await measure(common) }) }
   }
 
-  async #measure(test: Dataset, parameters: Float32Array, statistics: NamedTensors): Promise<Evaluation> {
+  async #measure(
+    test: Dataset,
+    parameters: Float32Array,
+    statistics: NamedTensors,
+    calibration: Calibration | undefined,
+  ): Promise<Evaluation> {
     const { network, batch } = this.#options
     const end = test.size
     if (end === 0) return { loss: Number.NaN, accuracy: Number.NaN, samples: 0 }
@@ -125,7 +135,8 @@ export class GraphLearner implements Learner {
       const chunk = await test.read(Uint32Array.from({ length: size }, (_, i) => start + i))
       const { loss, outputs } = await network.evaluate(parameters, chunk, statistics)
       total += loss * size
-      if (chunk.target) metrics?.add(outputs, chunk.target)
+      if (chunk.target)
+        metrics?.add(calibration ? calibrated(outputs, size, calibration) : outputs, chunk.target)
       freeInputs(chunk)
     }
     const figures = metrics?.figures
@@ -150,7 +161,8 @@ export class GraphLearner implements Learner {
 
   #draw(step: number, batch: number): Promise<Samples> {
     const { train, seed, member } = this.#options
-    return train.read(drawBatch({ seed, member, step }, train.size, batch))
+    const draw = batch <= this.#options.batch ? drawFullBatch : drawBatch
+    return train.read(draw({ seed, member, step }, train.size, batch))
   }
 
   /**
@@ -159,7 +171,7 @@ export class GraphLearner implements Learner {
    */
   async #statistics(parameters: Float32Array): Promise<NamedTensors> {
     const { network, train, batch } = this.#options
-    if (!network.estimatesStatistics || train.size < batch) return network.storedStatistics
+    if (!network.estimatesStatistics || train.size === 0) return network.storedStatistics
     const found: NamedTensors[] = []
     // Training uses the steps from 1 on. Steps up to 0 give different batches.
     for (let step = 0; step > -statisticsBatches; step--)

@@ -96,6 +96,12 @@ export interface LearnerOptions {
    * @default uniform
    */
   readonly batches?: DrawKind | undefined
+  /**
+   * Whether `evaluate` adds this member's log class frequencies to the logits on its own test data. This applies only
+   * to balanced batches, and only if the data are not divided among the members.
+   * @default true
+   */
+  readonly calibration?: boolean | undefined
   /** @default SGD without momentum, which the proofs of the rules assume */
   readonly optimiser?: Optimiser | undefined
   readonly schedule: LearningRateSchedule
@@ -140,7 +146,8 @@ export interface LocalLearner extends Learner {
   readonly summary: LearnerSummary
   /**
    * Writes the trained model to `directory`, as `model.onnx` and `model.safetensors`. The metadata of both files
-   * contain `notes`, the format of the samples, and the kind of loss.
+   * contain `notes`, the format of the samples, and the kind of loss. The member's log class frequencies go to
+   * `calibration.json`.
    *
    * @throws MODEL_FILE_FAILED
    */

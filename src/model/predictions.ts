@@ -1,8 +1,9 @@
 /** Runs a trained model on a data set, batch by batch. */
 import { type Dataset, type Samples, takeRows } from '../data/samples.ts'
+import { type Calibration, calibrated } from './calibration.ts'
 import type { Engine } from './engines/engine.ts'
 import type { Graph } from './graph/graph.ts'
-import { GraphNetwork } from './graph-network.ts'
+import { type BatchOutput, GraphNetwork } from './graph-network.ts'
 
 export interface PredictedBatch {
   /** The index, in the data set, of this batch's first sample. */
@@ -29,9 +30,11 @@ export class Predictor {
   readonly #parameters: Float32Array
   /** The batch size that the model file fixes; undefined if the model accepts any batch size. */
   readonly #fixedBatch: number | undefined
+  readonly #calibration: Calibration | undefined
 
   /** @throws MODEL_NO_PARAMETERS, MODEL_ONNX_UNSUPPORTED */
-  constructor(model: Graph, engine: Engine) {
+  constructor(model: Graph, engine: Engine, calibration?: Calibration) {
+    this.#calibration = calibration
     this.#network = new GraphNetwork({ model, engine, loss: { kind: 'output' }, seed: 0 })
     this.#parameters = this.#network.initialParameters()
     const [size] = model.inputs[0]?.shape ?? []
@@ -40,7 +43,15 @@ export class Predictor {
 
   /** Runs the model on `samples`. Returns its first output tensor as a flat array, one sample after the other. */
   async predict(samples: Samples): Promise<Float32Array> {
-    return (await this.#network.predict(this.#parameters, samples)).outputs
+    return (await this.#run(samples)).outputs
+  }
+
+  async #run(samples: Samples): Promise<BatchOutput> {
+    const { outputs, shape } = await this.#network.predict(this.#parameters, samples)
+    return {
+      outputs: this.#calibration ? calibrated(outputs, samples.size, this.#calibration) : outputs,
+      shape,
+    }
   }
 
   /** Yields the outputs for all samples of a data set, in order. */
@@ -56,7 +67,7 @@ export class Predictor {
       // If the model needs a full batch, repeat the last sample until the batch is full.
       const rows = Array.from({ length: isPadded ? length : size }, (_, i) => start + Math.min(i, size - 1))
       const samples = await dataset.read(rows)
-      const { outputs, shape } = await this.#network.predict(this.#parameters, samples)
+      const { outputs, shape } = await this.#run(samples)
       yield isPadded
         ? {
             start,

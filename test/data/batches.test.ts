@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
-import { drawBalancedBatch, drawBatch, findOwnClasses } from '../../src/data/batches.ts'
+import { drawBalancedBatch, drawBatch, drawFullBatch, findOwnClasses } from '../../src/data/batches.ts'
 import { isCodedError } from '../../src/util/coded-error.ts'
 
 test('a batch is a function of seed, member and step', () => {
@@ -70,4 +70,13 @@ test('balanced batches draw classes equally often, and leave out those with fewe
 
 test('a share without five samples of any class has its largest class', () => {
   assert.deepEqual(findOwnClasses(Uint8Array.of(3, 1, 1)), new Map([[1, Uint32Array.of(1, 2)]]))
+})
+
+test('a batch that exceeds the samples has each of them equally often, as far as possible', () => {
+  const key = { seed: 1, member: 0, step: 1 }
+  const counts = [...Map.groupBy(drawFullBatch(key, 30, 64), (index) => index).values()].map(
+    ({ length }) => length,
+  )
+  assert.deepEqual(counts.sort(), [...new Array(26).fill(2), 3, 3, 3, 3])
+  assert.deepEqual(drawFullBatch(key, 100, 64), drawBatch(key, 100, 64))
 })
