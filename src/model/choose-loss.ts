@@ -63,6 +63,12 @@ export function layoutFor(
   })
 }
 
+/** Returns how many outputs a built-in model needs: one for each class, token, label or quantity. */
+export function outputsFor(target: TargetSpec | undefined): number {
+  const { classes, cardinalities, shape = [] } = target ?? {}
+  return classes?.length ?? cardinalities?.[0] ?? (shape.length === 1 ? sizeOf(shape) : 1)
+}
+
 const mismatch = ({ kind }: Loss, { output }: LossTask, remedy: string) =>
   graphError({ code: 'MODEL_LOSS_MISMATCH', loss: kind, shape: output, remedy })
 

@@ -2,13 +2,13 @@
 import type { DataSettings } from '../data/data-settings.ts'
 import type { LogitLayout } from '../data/logit-layout.ts'
 import { openLocalData } from '../data/open-data.ts'
-import type { Dataset, Samples, TargetSpec } from '../data/samples.ts'
+import type { Dataset, Samples } from '../data/samples.ts'
 import { combineSummaries, encodeSampleFormat } from '../data/shared-facts.ts'
-import { chooseLoss, layoutFor } from './choose-loss.ts'
+import { chooseLoss, layoutFor, outputsFor } from './choose-loss.ts'
 import type { EngineResult } from './engines/choose-engine.ts'
 import { onnxruntimeEngine } from './engines/onnxruntime.ts'
 import { finalActivation } from './final-activation.ts'
-import { type Graph, sizeOf } from './graph/graph.ts'
+import type { Graph } from './graph/graph.ts'
 import type { Loss } from './graph/losses.ts'
 import { GraphNetwork } from './graph-network.ts'
 import type { LearnerData, LearnerOptions } from './learner-options.ts'
@@ -71,12 +71,6 @@ export function openModelFor(
   train: Dataset,
 ): Promise<Graph> {
   return openModel(model, { seed, task: { inputs: train.inputs, outputs: outputsFor(train.target) } })
-}
-
-/** Returns how many outputs a built-in model needs: one for each class, token, label or quantity. */
-export function outputsFor(target: TargetSpec | undefined): number {
-  const { classes, cardinalities, shape = [] } = target ?? {}
-  return classes?.length ?? cardinalities?.[0] ?? (shape.length === 1 ? sizeOf(shape) : 1)
 }
 
 type NetworkOptions = Omit<LearnerOptions, 'data'> & { readonly data: Pick<LearnerData, 'split'> }
