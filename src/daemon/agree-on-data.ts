@@ -16,6 +16,7 @@
  * Members skip the agreement if their data need no shared facts, such as text that is read as bytes (`needsFacts`).
  */
 import { decodeSummary } from '../data/decode-facts.ts'
+import type { Reading } from '../data/reading.ts'
 import { combineSummaries, type DataSummary, encodeSummary, maxSummaryBytes } from '../data/shared-facts.ts'
 import { bytes, fixedBytes } from '../mesh/codec.ts'
 import { exchange } from '../mesh/exchange.ts'
@@ -75,7 +76,7 @@ async function waitForSummaries(mesh: Mesh, f: number, signal: AbortSignal): Pro
   throw signal.reason
 }
 
-export interface DataAgreementOptions {
+export interface DataAgreementOptions extends Reading {
   /** The members that have data, in the order in which the mesh lists them. */
   readonly trainers: readonly PeerId[]
   readonly f: number
@@ -93,7 +94,7 @@ export interface DataAgreementOptions {
 export async function agreeOnData(
   mesh: Mesh,
   summary: DataSummary | undefined,
-  { trainers, f, deadlineMs, onWaiting, signal }: DataAgreementOptions,
+  { trainers, f, deadlineMs, onWaiting, signal, reading }: DataAgreementOptions,
 ): Promise<DataSummary> {
   const { payloads } = await agreedBroadcast(mesh, summary && encodeSummary(summary), {
     step: 0,
@@ -112,7 +113,7 @@ export async function agreeOnData(
     if (payload && decoded === undefined) mesh.blame({ peer, kind: 'AGREEMENT_BAD_SUMMARY' })
     return decoded ?? []
   })
-  return combineSummaries(summaries, f)
+  return combineSummaries(summaries, f, { reading })
 }
 
 /** Describes the messages of `waitUntilDataAreRead` and `agreeOnData`, so that the mesh accepts them. */

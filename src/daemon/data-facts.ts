@@ -6,8 +6,9 @@
  */
 
 import { readFile, rm } from 'node:fs/promises'
-import type { DataSettings } from '../data/data-settings.ts'
+import { type DataSettings, predictsClass } from '../data/data-settings.ts'
 import { decodeSampleFormat } from '../data/decode-facts.ts'
+import { isFirstReading } from '../data/reading.ts'
 import {
   combineSummaries,
   type DataSummary,
@@ -113,10 +114,11 @@ export interface StatisticsOptions {
 
 /**
  * Whether members must agree on facts about their data, such as means or a vocabulary, before they can encode their
- * samples.
+ * samples. They also compare their classes, so that the founder learns of those that it lacks.
  */
-function needsFacts({ kind, normalise, tokens }: DataSettings): boolean {
-  if (kind === 'table') return true
+function needsFacts(settings: DataSettings): boolean {
+  const { kind, normalise, tokens } = settings
+  if (kind === 'table' || (predictsClass(settings) && !isFirstReading(settings))) return true
   return kind === 'text' ? tokens !== 'bytes' : kind === 'images' && normalise === 'all'
 }
 
@@ -181,7 +183,7 @@ function sentPath(factsPath: string, { members }: Mesh): string {
 
 async function agree(
   mesh: Mesh,
-  { swarm, summarise, path, onWaiting, signal }: StatisticsOptions,
+  { swarm, samples, summarise, path, onWaiting, signal }: StatisticsOptions,
 ): Promise<DataSummary> {
   const { protocol, settings } = swarm
   const own = await summarise()
@@ -196,7 +198,7 @@ async function agree(
   })
   const repeating = await repeatPublished(mesh, sentPath(path, mesh))
   return agreeOnData(repeating, trainers.includes(mesh.self) ? own : undefined, {
-    ...{ trainers, f, onWaiting, signal },
+    ...{ trainers, f, onWaiting, signal, reading: samples.reading },
     deadlineMs: fixedDeadlineMs(settings.synchrony.deadlineMs),
   })
 }

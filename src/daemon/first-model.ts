@@ -7,7 +7,9 @@
  */
 import { readFile } from 'node:fs/promises'
 import { basename } from 'node:path'
+import { differencesFromFacts } from '../data/compare-facts.ts'
 import type { DataSettings } from '../data/data-settings.ts'
+import type { LocalData } from '../data/local-data.ts'
 import { openLocalData } from '../data/open-data.ts'
 import type { TensorSpec } from '../data/samples.ts'
 import { combineSummaries } from '../data/shared-facts.ts'
@@ -158,6 +160,8 @@ export interface ReceiveFirstModelOptions extends FirstModelOptions {
   readonly onDoing: (doing: string) => void
   /** Called with the members that this member waits for. */
   readonly onWaiting: (missing: readonly PeerId[]) => void
+  /** Called with each difference between this member's data and the agreed facts, such as an unknown category. */
+  readonly onDifference?: (sentence: string) => void
 }
 
 /**
@@ -169,7 +173,7 @@ export interface ReceiveFirstModelOptions extends FirstModelOptions {
 export async function receiveFirstModel(
   mesh: Mesh,
   swarm: ResolvedSwarm,
-  { data, dataset, fetchFile, founder, onDoing, onWaiting, signal }: ReceiveFirstModelOptions,
+  { data, dataset, fetchFile, founder, onDoing, onWaiting, onDifference, signal }: ReceiveFirstModelOptions,
 ): Promise<FileModel> {
   const { source, samples } = completeDataSource(swarm, dataset)
   onDoing('receiving the model')
@@ -180,8 +184,10 @@ export async function receiveFirstModel(
       await fetchFirstModel(mesh, swarm.settings, { fetchFile, founder, onWaiting, signal }),
     )
   onDoing('agreeing on the data')
+  let opened: Promise<LocalData> | undefined
   const summarise = async () => {
-    const own = await openLocalData(samples, source)
+    opened = openLocalData(samples, source)
+    const own = await opened
     await own.close()
     return own.summary
   }
@@ -189,6 +195,8 @@ export async function receiveFirstModel(
     ...{ swarm, samples, source, summarise, fetchFile, onWaiting, signal },
     path: dataFactsPath(data),
   })
+  for (const sentence of opened ? differencesFromFacts(await opened, facts, samples) : [])
+    onDifference?.(sentence)
   return { path, source, samples, facts }
 }
 

@@ -1,17 +1,18 @@
 /** Checks a member's data before training. Each finding of the report says what to do about it. */
-import { isCodedError } from '../util/coded-error.ts'
+import { isCodedError, printable } from '../util/coded-error.ts'
 import type { DataSettings } from './data-settings.ts'
 import { findIgnoredFiles } from './find-files.ts'
+import {
+  type Finding,
+  errorFinding as failure,
+  inQuotes,
+  listSome as list,
+  maxListed,
+  warningFinding as warning,
+} from './findings.ts'
 import { countDuplicates } from './fingerprint.ts'
 import type { LocalData, LocalDataOptions, PartSurvey } from './local-data.ts'
 import { openLocalData } from './open-data.ts'
-
-export interface Finding {
-  /** `error`: training on these data is impossible. */
-  readonly level: 'error' | 'warning'
-  /** The problem, and what to do about it. */
-  readonly text: string
-}
 
 export interface PartReport {
   readonly samples: number
@@ -57,13 +58,18 @@ export async function reportData(
     ...(test ? findingsOfPart(test, 'test', settings) : []),
     ...findingsOfClasses(train, test, settings),
     ...findingsOfDuplicates(train, test),
+    ...findingsOfHeldOut(train, settings),
+    ...(train.findings ?? []),
+    ...(test?.findings ?? []),
   ]
   return {
     path,
     kind: settings.kind,
     train: partReport(train),
     ...(test && { test: partReport(test) }),
-    findings: findings.toSorted((a, b) => (a.level < b.level ? -1 : a.level > b.level ? 1 : 0)),
+    findings: [...new Map(findings.map((one) => [one.text, one])).values()].sort((a, b) =>
+      a.level < b.level ? -1 : a.level > b.level ? 1 : 0,
+    ),
   }
 }
 
@@ -71,15 +77,6 @@ function partReport({ samples, classes }: PartSurvey): PartReport {
   const sorted = [...classes].sort(([a, x], [b, y]) => y - x || (a < b ? -1 : 1))
   return { samples, classes: sorted.map(([name, count]) => ({ name, samples: count })) }
 }
-
-const warning = (text: string): Finding => ({ level: 'warning', text })
-const failure = (text: string): Finding => ({ level: 'error', text })
-
-/** Maximum number of files or classes that a finding lists by name. */
-const maxListed = 5
-
-const list = (names: readonly string[]) =>
-  `${names.slice(0, maxListed).join(', ')}${names.length > maxListed ? `, and ${names.length - maxListed} more` : ''}`
 
 /**
  * If no sampled pixel is brighter than this (0 to 255), the report warns that the pictures are nearly black. The usual
@@ -100,9 +97,13 @@ function* findingsOfPart(part: PartSurvey, name: string, settings: DataSettings)
     yield warning(
       `The ${name} pictures are nearly black: the brightest sampled pixel is ${part.brightest} of 255. If they are 12-bit scans in 16-bit files, scale them to the full range.`,
     )
-  for (const { column, kind, missing, odd } of columns) {
-    const isTarget = column === settings.target
-    if (kind === 'prose')
+  for (const { column: raw, kind, missing, odd, oddValues, reason } of columns) {
+    const isTarget = raw === settings.target
+    const column = printable(raw)
+    if (reason !== undefined) yield warning(`"${column}" is left out: ${reason}.`)
+    else if (isTarget && settings.predict === 'number' && kind !== 'number')
+      yield failure(`"${column}" has mostly texts, so no number can be predicted. Set data.predict to class.`)
+    else if (kind === 'prose')
       yield isTarget
         ? failure(
             `"${column}" has too many different texts to be classes. Set data.target to another column.`,
@@ -110,7 +111,7 @@ function* findingsOfPart(part: PartSurvey, name: string, settings: DataSettings)
         : warning(
             `"${column}" is left out: its texts are too many or too long to be categories. Name the columns to use under data.inputs to silence this.`,
           )
-    if (missing > 0 && samples > 0)
+    if (missing > 0 && samples > 0 && kind !== 'prose')
       yield warning(
         isTarget
           ? `"${column}" is missing in ${share(missing)} ${name} rows, which are left out. Fill it in if you can.`
@@ -118,7 +119,7 @@ function* findingsOfPart(part: PartSurvey, name: string, settings: DataSettings)
       )
     if (odd > 0)
       yield warning(
-        `"${column}" is not a number in ${share(odd)} ${name} rows, and replaced by the mean. Correct them, or list the column under data.categories.`,
+        `"${column}" is not a number in ${share(odd)} ${name} rows (${oddValues}), ${isTarget ? 'which are left out' : 'and replaced by the mean'}. Correct them, or list the column under data.categories.`,
       )
   }
   if (unreadable.length > 0) {
@@ -139,7 +140,7 @@ function* findingsOfClasses(
   const { target, classes } = settings
   if (train.classes.size === 1)
     yield warning(
-      `All training samples are of the class "${[...train.classes.keys()][0]}". The model learns the others from the other members alone.`,
+      `All training samples are of the class ${inQuotes([...train.classes.keys()].join())}, so these data cannot teach the model to tell classes apart. It learns that from the other members alone. A founder must list all classes under data.classes.`,
     )
   const absent = classes.filter((name) => !train.classes.has(name))
   if (absent.length > 0 && absent.length === classes.length)
@@ -153,7 +154,7 @@ function* findingsOfClasses(
   const unknown = [...train.classes.keys()].filter((name) => classes.length > 0 && !classes.includes(name))
   if (unknown.length > 0 && unknown.length < train.classes.size)
     yield warning(
-      `The swarm does not know the classes ${list(unknown)}: their samples are left out. Rename them if the swarm has the same classes under other names.`,
+      `The swarm does not know the classes ${list(unknown)}: their samples are left out. Rename them if the swarm has the same classes under other names. The founder can add them with data.classes, or merge them with data.merge.`,
     )
   const untested = [...train.classes.keys()].filter((name) => test && !test.classes.has(name))
   if (untested.length > 0)
@@ -168,7 +169,7 @@ function* findingsOfClasses(
 }
 
 async function findingsOfIgnored(path: string, settings: DataSettings): Promise<Finding[]> {
-  const ignored = path === 'mnist' ? [] : await findIgnoredFiles(path, settings.kind)
+  const ignored = path === 'mnist' ? [] : await findIgnoredFiles(path, settings)
   if (ignored.length === 0) return []
   return [
     warning(
@@ -190,6 +191,21 @@ function* findingsOfDuplicates(train: PartSurvey, test: PartSurvey | undefined):
     )
 }
 
+function* findingsOfHeldOut(
+  { samples, heldOut }: PartSurvey,
+  { holdout, group }: DataSettings,
+): Generator<Finding> {
+  if (group === undefined || samples === 0 || holdout === 0 || holdout === 1) return
+  if (heldOut === samples)
+    yield failure(
+      `All samples are held out for testing, because ${inQuotes(group)} has so few values. Choose another data.group, or lower data.holdout.`,
+    )
+  else if (heldOut === 0)
+    yield warning(
+      `No sample is held out for testing, because ${inQuotes(group)} has so few values. Add test data, or raise data.holdout.`,
+    )
+}
+
 const percent = (part: number, whole: number) => `${((100 * part) / whole).toFixed(1)} %`
 
 /** Maximum number of classes that the report lists. Further classes are only counted. */
@@ -205,7 +221,7 @@ export function renderDataReport({ path, kind, train, test, findings }: DataRepo
     const width = Math.max(5, ...train.classes.slice(0, maxClasses).map(({ name }) => name.length))
     for (const { name, samples } of train.classes.slice(0, maxClasses))
       lines.push(
-        `  ${name.padEnd(width)}  ${`${samples}`.padStart(9)}  ${percent(samples, train.samples).padStart(7)}`,
+        `  ${printable(name).padEnd(width)}  ${`${samples}`.padStart(9)}  ${percent(samples, train.samples).padStart(7)}`,
       )
     if (train.classes.length > maxClasses)
       lines.push(`  and ${train.classes.length - maxClasses} more classes`)

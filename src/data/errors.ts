@@ -13,6 +13,13 @@ export type DataProblem =
       readonly column: string
       readonly known: readonly string[]
     }
+  | { readonly code: 'DATA_UNKNOWN_CHARSET'; readonly file: string }
+  | {
+      readonly code: 'DATA_AMBIGUOUS_NUMBER'
+      readonly file: string
+      readonly column: string
+      readonly value: string
+    }
   | { readonly code: 'DATA_BAD_TARGET'; readonly target: string; readonly reason: string }
   | { readonly code: 'DATA_BAD_ARRAYS'; readonly path: string; readonly reason: string }
   | { readonly code: 'DATA_BAD_PICTURES'; readonly path: string; readonly reason: string }
@@ -76,7 +83,11 @@ export const dataSentences: Sentences<DataProblem> = {
     `The first row of ${file} does not name its columns: ${reason}. Correct that row.`,
   DATA_TABLE_BAD_ROW: ({ file, reason }) => `${file} has an invalid row: ${reason}. Correct the row.`,
   DATA_COLUMN_MISSING: ({ file, column, known }) =>
-    `${file} has no column "${printable(column, 80)}". Its columns are: ${printable(known.join(', '))}. Name the right column (--set data.target=NAME, or --swarm FILE). If the swarm requires this name, rename yours.`,
+    `${file} has no column "${printable(column, 80)}". Its columns are: ${printable(known.join(', '))}. Name the right column (--set data.target=NAME, or --swarm FILE). If the swarm requires this name, rename yours, or add an empty column if you have no such values.${known[0] === '1' ? ' Columns without a header are named by their position.' : ''}`,
+  DATA_UNKNOWN_CHARSET: ({ file }) =>
+    `The encoding of ${file} is not UTF-8, UTF-16 or Windows-1252. Save the file as UTF-8, or name its encoding in data.charset, such as windows-1251 or shift_jis.`,
+  DATA_AMBIGUOUS_NUMBER: ({ file, column, value }) =>
+    `${printable(value, 80)} in the column "${printable(column, 80)}" of ${file} can have a decimal mark or a thousands mark, and the file does not show which. Set data.decimal to point or comma, or save the file without thousands marks and with another number of decimals.`,
   DATA_BAD_TARGET: ({ target, reason }) => `"${printable(target, 80)}" cannot be predicted: ${reason}.`,
   DATA_BAD_ARRAYS: ({ path, reason }) =>
     `The arrays in ${printable(path)} cannot be used as samples: ${printable(reason, 400)}.`,

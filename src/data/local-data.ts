@@ -2,6 +2,8 @@
  * The result of reading a member's data once: a summary to send to the other members, more detailed statistics for the
  * data's owner (the survey), and access to the samples.
  */
+import type { Finding } from './findings.ts'
+import type { Reading } from './reading.ts'
 import type { Dataset } from './samples.ts'
 import type { DataSummary } from './shared-facts.ts'
 
@@ -18,6 +20,12 @@ export interface PartSurvey {
   readonly unreadable: readonly { readonly file: string; readonly reason: string }[]
   /** A fingerprint of each sample, to find duplicates; empty unless `isThorough` is set. */
   readonly fingerprints: Float64Array
+  /** For training data without test data: how many samples are held out. Absent if `data.holdout` tells it. */
+  readonly heldOut?: number
+  /** The columns of a table that `data.inputs` does not list. */
+  readonly unusedColumns?: readonly string[]
+  /** Problems that the reader of this kind of data has found. */
+  readonly findings?: readonly Finding[]
 }
 
 export interface ColumnNote {
@@ -27,11 +35,17 @@ export interface ColumnNote {
   readonly missing: number
   /** The number of invalid values in a numeric column. */
   readonly odd: number
+  /** Some of the invalid values, ready to be printed. */
+  readonly oddValues?: string
+  /** For `prose` that is left out for another cause than its variety: the cause and the remedy. */
+  readonly reason?: string
 }
 
 export interface TrainAndTest {
   readonly train: Dataset
   readonly test: Dataset
+  /** The values that could not be used in the file with the test samples, in sentences for the user. */
+  readonly warnings?: readonly string[]
 }
 
 export interface LocalData {
@@ -50,7 +64,7 @@ export interface LocalData {
   close(): Promise<void>
 }
 
-export interface LocalDataOptions {
+export interface LocalDataOptions extends Reading {
   /** Directory for data that do not fit into memory. @default the system's directory for temporary files */
   readonly scratch?: string
   /** Whether to read every sample to the end, and to look for duplicates, as `medoid data` does. @default false */

@@ -1,7 +1,7 @@
 /** Opens a member's data with the reader for that kind of data. */
 import type { DataSettings } from './data-settings.ts'
 import { dataError } from './errors.ts'
-import { arrayPattern, findFiles, picturePattern, textPattern } from './find-files.ts'
+import { arrayPattern, findFiles, listTables, picturePattern, textPattern } from './find-files.ts'
 import type { LocalData, LocalDataOptions } from './local-data.ts'
 import { mnistDirectory } from './mnist.ts'
 import { tablePattern } from './table-formats.ts'
@@ -15,8 +15,9 @@ import { tablePattern } from './table-formats.ts'
 export async function openLocalData(
   settings: DataSettings,
   path: string,
-  options: LocalDataOptions = {},
+  given: LocalDataOptions = {},
 ): Promise<LocalData> {
+  const options = { ...given, reading: settings.reading }
   const directory = path === 'mnist' ? mnistDirectory() : path
   switch (settings.kind) {
     case 'images':
@@ -43,6 +44,8 @@ export async function guessKind(path: string): Promise<DataSettings['kind']> {
   if ((await holds(picturePattern)) || (await holds(/idx\d/i))) return 'images'
   if (await holds(tablePattern)) return 'table'
   if (await holds(arrayPattern)) return 'arrays'
+  const [plain] = await listTables(path)
+  if (plain !== undefined && (await (await import('./tables/csv.ts')).looksLikeTable(plain))) return 'table'
   if (await holds(textPattern)) return 'text'
   const remedy =
     'no file has a known extension. Convert the data to a format of docs/DATA.md, such as .csv, .png or .npy'

@@ -6,7 +6,7 @@ import { textsOf } from './elements.ts'
 import { dataError, printableReason } from './errors.ts'
 import { arrayPattern, findFiles } from './find-files.ts'
 import { fingerprintOf } from './fingerprint.ts'
-import { heldOut } from './held-out.ts'
+import { holdOutSamples, isTestKey } from './held-out.ts'
 import { findArrays, type LabelledArrays } from './labelled-arrays.ts'
 import { classesOf, countLabels, type LabelledInputs, labelledDataset } from './labelled-dataset.ts'
 import type { LocalData, LocalDataOptions, PartSurvey } from './local-data.ts'
@@ -21,11 +21,15 @@ import {
   pictureProblem,
   pictureTensor,
 } from './pictures.ts'
+import { isFirstReading } from './reading.ts'
 import { type DataSummary, emptySummary, type Moments } from './shared-facts.ts'
+import { nameLabels, withClassesOf } from './values/terms.ts'
 
 interface Part {
   readonly source: PictureSource
   readonly labels: readonly string[]
+  /** For picture files: pictures with the same key are held out together. */
+  readonly keys?: readonly string[]
   readonly survey: PartSurvey
 }
 
@@ -35,14 +39,18 @@ export async function openPictureData(
   path: string,
   options: LocalDataOptions,
 ): Promise<LocalData> {
-  const { train, test } = await openParts(settings, path, options)
+  const found = await openParts(settings, path, options)
+  const train = withClassNames(found.train, settings)
+  const test = found.test && withClassNames(found.test, withClassesOf(settings, train.survey.classes))
+  const isTest = train.keys?.map((key) => Number(isTestKey(key, settings.holdout)))
+  const heldOut = test === undefined && !isFirstReading(settings) ? isTest?.filter(Boolean).length : undefined
   const close = async () => {
     await train.source.close()
     await test?.source.close()
   }
   const channels = settings.normalise === 'all' ? await channelMoments(train.source, settings) : []
   return {
-    train: train.survey,
+    train: { ...train.survey, ...(heldOut !== undefined && { heldOut }) },
     ...(test && { test: test.survey }),
     summary: {
       ...emptySummary,
@@ -52,11 +60,25 @@ export async function openPictureData(
     async open(facts) {
       const classes = classesOf(settings, facts)
       const samples = datasetOf(train, settings, facts, classes)
+      const known = new Set(classes)
       return test === undefined
-        ? heldOut(samples, settings.holdout)
+        ? holdOutSamples(
+            samples,
+            settings,
+            isTest?.filter((_, i) => known.has(train.labels[i] ?? '')),
+          )
         : { train: samples, test: datasetOf(test, settings, facts, classes) }
     },
     close,
+  }
+}
+
+function withClassNames(part: Part, settings: DataSettings): Part {
+  const { labels, classes, findings } = nameLabels(part.labels, settings)
+  return {
+    ...part,
+    labels,
+    survey: { ...part.survey, classes, findings: [...(part.survey.findings ?? []), ...findings] },
   }
 }
 
@@ -96,13 +118,17 @@ async function openParts(
   path: string,
   options: LocalDataOptions,
 ): Promise<{ readonly train: Part; readonly test?: Part }> {
-  if ((await findFiles(path, arrayPattern)).train.length > 0) {
+  if ((await findFiles(path, arrayPattern, settings)).train.length > 0) {
     const arrays = await findArrays(path, settings.target, options)
     const train = await partOfArrays(arrays.train, settings, options)
     return { train, ...(arrays.test && { test: await partOfArrays(arrays.test, settings, options) }) }
   }
-  const found = await findPictures(path, settings.target, options)
-  const train = await partOfFiles(found.train, settings, options)
+  const found = await findPictures(path, settings, options)
+  const part = await partOfFiles(found.train, settings, options)
+  const train = {
+    ...part,
+    survey: { ...part.survey, findings: [...found.findings, ...(part.survey.findings ?? [])] },
+  }
   return { train, ...(found.test && { test: await partOfFiles(found.test, settings, options) }) }
 }
 
@@ -111,7 +137,7 @@ async function openParts(
  * file must not end a run of several days.
  */
 async function partOfFiles(
-  { files, labels, unreadable }: PictureFiles,
+  { files, labels, keys, unreadable }: PictureFiles,
   size: PictureSize,
   { isThorough = false }: LocalDataOptions,
 ): Promise<Part> {
@@ -135,7 +161,12 @@ async function partOfFiles(
     .map(([i, reason]) => ({ file: files[i] ?? '', reason }))
   const source = decodedPictures(good.length, size, (index) => decodePicture(good[index] ?? '', size))
   const survey = surveyOf(goodLabels, [...unreadable, ...refused], Float64Array.from(fingerprints.values()))
-  return { source, labels: goodLabels, survey: { ...survey, brightest: await brightestPixel(source) } }
+  return {
+    source,
+    labels: goodLabels,
+    keys: keys.filter(isGood),
+    survey: { ...survey, brightest: await brightestPixel(source) },
+  }
 }
 
 /**

@@ -1,18 +1,30 @@
 /** Finds the pictures of a directory, and their classes: from the names of folders, or from a table of file names. */
-import { dirname, extname, relative, sep } from 'node:path'
+import { dirname } from 'node:path'
 import type { StoreOptions } from './byte-source.ts'
+import type { DataSettings } from './data-settings.ts'
 import { dataError } from './errors.ts'
-import { type FoundFiles, findFiles, picturePattern } from './find-files.ts'
+import { type FoundFiles, findFiles, listFiles, picturePattern } from './find-files.ts'
+import { type Finding, listSome, warningFinding } from './findings.ts'
+import {
+  type LabelledPicture,
+  type LabelledPictures,
+  labelByFirstReading,
+  labelByFolder,
+  placePictures,
+} from './folders/class-folders.ts'
+import { type ListedPictures, labelByTable, pictureFinder } from './folders/picture-table.ts'
 import type { PartSurvey } from './local-data.ts'
 import { openTables } from './open-table.ts'
-import { tablePattern } from './table-formats.ts'
-import type { TableReader } from './table-reader.ts'
-import { textOf } from './table-survey.ts'
+import { isFirstReading } from './reading.ts'
+import { plainTablePattern, tablePatternOf } from './table-formats.ts'
+import { sharedGroupFindings } from './tables/table-parts.ts'
 
 export interface PictureFiles {
   readonly files: readonly string[]
-  /** The class of each file. */
+  /** The class of each file, as its folder or table spells it. */
   readonly labels: readonly string[]
+  /** The key of each file. Files with the same key are held out together. */
+  readonly keys: readonly string[]
   /** Pictures that do not exist, although the data set's table of file names lists them. */
   readonly unreadable: PartSurvey['unreadable']
 }
@@ -20,6 +32,11 @@ export interface PictureFiles {
 export interface FoundPictures {
   readonly train: PictureFiles
   readonly test?: PictureFiles
+  readonly findings: readonly Finding[]
+}
+
+interface Found extends LabelledPictures {
+  readonly unreadable?: { readonly [Part in 'train' | 'test']: PartSurvey['unreadable'] }
 }
 
 /**
@@ -28,130 +45,114 @@ export interface FoundPictures {
  * - One folder for each class: `cat/1.png`, `dog/2.png`.
  * - A table, such as `labels.csv`, that lists the file name and the class (column `target`) of each picture.
  *
- * A folder or table with a name such as `test` or `validation` holds test data. The rest is training data.
+ * A folder or table with a name such as `test` or `validation` holds test data, and so may a split column. The rest is
+ * training data.
  *
  * @throws DATA_MISSING, DATA_BAD_PICTURES, DATA_COLUMN_MISSING, DATA_UNREADABLE, DATA_TABLE_*
  */
 export async function findPictures(
   path: string,
-  target: string,
+  settings: DataSettings,
   options: StoreOptions,
 ): Promise<FoundPictures> {
-  const tables = await findFiles(path, tablePattern)
-  const isTable = tables.train[0] === path
-  const root = isTable ? dirname(path) : path
-  const pictures = await findFiles(root, picturePattern)
-  if (pictures.train.length === 0) {
+  const isPlainTable = !isFirstReading(settings) && plainTablePattern.test(path)
+  const tables = await findFiles(path, isPlainTable ? plainTablePattern : tablePatternOf(settings), settings)
+  const root = tables.train[0] === path ? dirname(path) : path
+  const files = await listFiles(root, picturePattern, settings)
+  if (files.length === 0) {
     const remedy = 'put .png or .jpg files there, in a folder for each class'
     throw dataError({ code: 'DATA_MISSING', source: path, remedy })
   }
-  if (tables.train.length === 0) return byFolder(root, pictures)
-  const pathsByName = indexByName(root, [...pictures.train, ...pictures.test])
-  const read = async (files: readonly string[]) => {
-    const table = await openTables(files, options)
-    try {
-      return await byTable(table, target, pathsByName)
-    } finally {
-      await table.close()
-    }
+  const { pictures, findings, unreadable }: Found =
+    tables.train.length > 0
+      ? await byTables({ root, files, tables, isTableGiven: root !== path }, settings, options)
+      : isFirstReading(settings)
+        ? labelByFirstReading(root, await findFiles(root, picturePattern, settings))
+        : labelByFolder(root, files, settings)
+  const [train, test] = [pictures.filter(({ isTest }) => !isTest), pictures.filter(({ isTest }) => isTest)]
+  const absent = [...(unreadable?.train ?? []), ...(unreadable?.test ?? [])]
+  // If all pictures look like test data, they are the training data.
+  if (tables.test.length === 0 ? train.length === 0 || test.length === 0 : pictures.length === 0)
+    return { train: filesOf(pictures, absent), findings }
+  const parts = { train: filesOf(train, unreadable?.train), test: filesOf(test, unreadable?.test) }
+  const { group } = settings
+  const shared = group === undefined ? [] : sharedGroupFindings(group, parts.train.keys, parts.test.keys)
+  return { ...parts, findings: [...findings, ...shared] }
+}
+
+function filesOf(
+  pictures: readonly LabelledPicture[],
+  unreadable: PartSurvey['unreadable'] = [],
+): PictureFiles {
+  return {
+    files: pictures.map(({ file }) => file),
+    labels: pictures.map(({ label }) => label),
+    keys: pictures.map(({ key }) => key),
+    unreadable,
   }
-  return { train: await read(tables.train), ...(tables.test.length > 0 && { test: await read(tables.test) }) }
 }
 
-/**
- * Labels each picture with a folder name. For example, `cat/1.png`, `train/cat/2.png` and `test/cat/3.png` all have the
- * class `cat`.
- */
-function byFolder(root: string, { train, test }: FoundFiles): FoundPictures {
-  const foldersOf = (file: string) => relative(root, file).split(sep).slice(0, -1)
-  const classAt = (depth: number, files: readonly string[], remedy: string): PictureFiles => {
-    const labels = files.map((file) => foldersOf(file)[depth] ?? '')
-    const bare = labels.indexOf('')
-    if (bare === -1) return { files, labels, unreadable: [] }
-    const reason = `${files[bare]} lies in no folder with the name of its class; ${remedy}`
-    throw dataError({ code: 'DATA_BAD_PICTURES', path: root, reason })
-  }
-  const move = 'move it, or add a table of file names and classes'
-  const folders = train.map(foldersOf)
-  const isTrainFolder = (name = '') => /^train(?:ing)?$/i.test(name)
-  if (test.length === 0)
-    return { train: classAt(folders.every(([first]) => isTrainFolder(first)) ? 1 : 0, train, move) }
-  const tested = classAt(1, test, `${move}; if its folder is a class and no test data, rename the folder`)
-  const classes = new Set(tested.labels)
-  const isBesideTest = folders.some(
-    ([first = '', ...inner]) =>
-      !isTrainFolder(first) && (classes.has(first) || (first !== '' && inner.length === 0)),
-  )
-  return { train: classAt(isBesideTest ? 0 : 1, train, move), test: tested }
+interface TabledFolder {
+  readonly root: string
+  /** All pictures below `root`. */
+  readonly files: readonly string[]
+  readonly tables: FoundFiles
+  /** Whether the user named the table itself, and not its folder. */
+  readonly isTableGiven: boolean
 }
 
-/**
- * Indexes the paths of pictures by name. For example, `cat/1.png` is found under `cat/1.png`, `cat/1`, `1.png` and `1`.
- * Names that match several pictures are left out.
- */
-function indexByName(root: string, files: readonly string[]): ReadonlyMap<string, string> {
-  const pathsByName = new Map<string, string>()
-  const ambiguous = new Set<string>()
-  for (const file of files) {
-    const parts = relative(root, file).split(sep)
-    const paths = parts.map((_, depth) => parts.slice(depth).join('/'))
-    for (const name of [...paths, ...paths.map((path) => path.slice(0, -extname(file).length))]) {
-      if (pathsByName.has(name)) ambiguous.add(name)
-      pathsByName.set(name, file)
+async function byTables(
+  { root, files, tables, isTableGiven }: TabledFolder,
+  settings: DataSettings,
+  options: StoreOptions,
+): Promise<Found> {
+  const isFirst = isFirstReading(settings)
+  const find = pictureFinder(root, files, settings)
+  const read = async (paths: readonly string[]) => {
+    const lists: ListedPictures[] = []
+    // Reading 1 looks for the column of names once, in all tables together.
+    for (const group of isFirst && paths.length > 0 ? [paths] : paths.map((path) => [path])) {
+      const table = await openTables(group, { ...options, ...settings, root })
+      lists.push(await labelByTable(table, { root, find }, settings).finally(() => table.close()))
     }
+    return lists
   }
-  for (const name of ambiguous) pathsByName.delete(name)
-  return pathsByName
-}
-
-/**
- * Reads the file name and the class of each picture from a table. The classes are in the column `target`. The column of
- * file names is guessed from the first rows: it is the column with the most names of existing pictures.
- *
- * @param pathsByName the path of each existing picture, under each name that the table may use for it
- */
-async function byTable(
-  table: TableReader,
-  target: string,
-  pathsByName: ReadonlyMap<string, string>,
-): Promise<PictureFiles> {
-  if (!table.columns.includes(target))
-    throw dataError({ code: 'DATA_COLUMN_MISSING', file: table.file, column: target, known: table.columns })
-  const column = await columnOfNames(table, target, pathsByName)
-  const files: string[] = []
-  const labels: string[] = []
-  const unreadable: { file: string; reason: string }[] = []
-  for await (const block of table.blocks([column, target]))
-    for (const [name, label] of block) {
-      const file = name === undefined ? undefined : pathsByName.get(withoutDot(textOf(name)))
-      if (label === undefined) continue
-      if (file === undefined)
-        unreadable.push({ file: textOf(name), reason: `${table.file} names it, but it is not there` })
-      else {
-        files.push(file)
-        labels.push(textOf(label))
-      }
-    }
-  return { files, labels, unreadable }
-}
-
-const withoutDot = (name: string) => name.replaceAll('\\', '/').replace(/^\.\//, '')
-
-async function columnOfNames(
-  table: TableReader,
-  target: string,
-  pathsByName: ReadonlyMap<string, string>,
-): Promise<string> {
-  const columns = table.columns.filter((column) => column !== target)
-  for await (const block of table.blocks(columns)) {
-    const hits = columns.map(
-      (_, i) => block.filter((row) => pathsByName.has(withoutDot(textOf(row[i])))).length,
+  const [train, test] = [await read(tables.train), await read(tables.test)]
+  const placed = isFirst ? [] : placePictures(root, files, settings)
+  const inTestFolder = new Set(placed.filter(({ part }) => part === 'test').map(({ file }) => file))
+  const trainListed = train.flatMap(({ pictures }) => pictures)
+  const testListed = test.flatMap(({ pictures }) => pictures)
+  const testFiles = new Set(isFirst ? [] : testListed.map(({ file }) => file))
+  const listed = [
+    // A table of all pictures may lie beside a table of the test pictures.
+    ...trainListed
+      .filter(({ file }) => !testFiles.has(file))
+      .map((picture) => ({ ...picture, isTest: picture.isTest || inTestFolder.has(picture.file) })),
+    ...testListed.map((picture) => ({ ...picture, isTest: true })),
+  ]
+  const lists = [...train, ...test]
+  const named = new Set([...listed.map(({ file }) => file), ...lists.flatMap(({ unlabelled }) => unlabelled)])
+  const unlisted = files.filter((file) => !named.has(file))
+  const findings = lists.flatMap((list) => list.findings)
+  const unreadable = {
+    train: train.flatMap((list) => list.unreadable),
+    test: test.flatMap((list) => list.unreadable),
+  }
+  // Only the test pictures have a table, and the training pictures lie in the folders of their classes.
+  const others = unlisted.filter((file) => !inTestFolder.has(file))
+  const isByFolder =
+    !isTableGiven && others.length > 0 && listed.length > 0 && listed.every(({ isTest }) => isTest)
+  const byFolder = isByFolder && !isFirst ? labelByFolder(root, others, settings) : undefined
+  const leftOut = byFolder ? unlisted.filter((file) => inTestFolder.has(file)) : unlisted
+  if (leftOut.length > 0)
+    findings.push(
+      warningFinding(
+        `${leftOut.length} pictures are left out, because no table lists them: ${listSome(leftOut)}. Add them to the table if they are samples.`,
+      ),
     )
-    const most = Math.max(...hits)
-    const column = columns[hits.indexOf(most)]
-    if (most > 0 && column !== undefined) return column
-    break
+  return {
+    pictures: [...(byFolder?.pictures ?? []), ...listed],
+    findings: [...findings, ...(byFolder?.findings ?? [])],
+    unreadable,
   }
-  const reason = `no column of ${table.file} names pictures that are there; write their names as they are on the disk`
-  throw dataError({ code: 'DATA_BAD_PICTURES', path: table.file, reason })
 }

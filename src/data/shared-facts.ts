@@ -5,7 +5,8 @@
  */
 import { aggregate } from '../gar/aggregate.ts'
 import type { DataSettings } from './data-settings.ts'
-import { newestReading } from './reading.ts'
+import { isFirstReading, newestReading, type Reading } from './reading.ts'
+import { spellingKey } from './values/spelling.ts'
 
 export interface Moments {
   readonly mean: number
@@ -33,16 +34,27 @@ export const emptySummary: DataSummary = { numbers: new Map(), terms: new Map(),
  * - A category is kept if more than f members list it, because at least one of these members is honest.
  * - For text, each word gets the (f+1)-th largest frequency that members report, so attackers cannot inflate it.
  *
+ * With `reading` above 1, the spellings of a category count together. A column that is empty or constant at a member
+ * does not count for the medians, if it varies at 2f+1 others.
+ *
  * The same summaries in the same order give the same result at every member, bit for bit.
  */
-export function combineSummaries(summaries: readonly DataSummary[], f: number): DataSummary {
+export function combineSummaries(
+  summaries: readonly DataSummary[],
+  f: number,
+  reading: Reading = { reading: 1 },
+): DataSummary {
+  const isFirst = isFirstReading(reading)
   const isMajority = (count: number) => 2 * count > summaries.length
   const terms = new Map<string, readonly string[]>()
   for (const [name, lists] of grouped(summaries.map((summary) => summary.terms)))
-    if (isMajority(lists.length)) terms.set(name, commonTerms(lists, f))
+    if (isMajority(lists.length)) terms.set(name, commonTerms(lists, f, isFirst ? String : spellingKey))
   const numbers = new Map<string, Moments>()
   for (const [name, moments] of grouped(summaries.map((summary) => summary.numbers)))
-    if (isMajority(moments.length) && !terms.has(name)) numbers.set(name, medianMoments(moments))
+    if (isMajority(moments.length) && !terms.has(name)) {
+      const varying = moments.filter(({ deviation }) => deviation > 0)
+      numbers.set(name, medianMoments(!isFirst && varying.length > 2 * f ? varying : moments))
+    }
   const words = new Map<string, number>()
   for (const [word, shares] of grouped(summaries.map((summary) => summary.words))) {
     const share = shares.toSorted((a, b) => b - a)[f]
@@ -78,10 +90,20 @@ function medianMoments(moments: readonly Moments[]): Moments {
   return { mean, deviation }
 }
 
-function commonTerms(lists: readonly (readonly string[])[], f: number): string[] {
-  const counts = new Map<string, number>()
-  for (const list of lists) for (const term of new Set(list)) counts.set(term, (counts.get(term) ?? 0) + 1)
-  return sortTerms([...counts].filter(([, count]) => count > f).map(([term]) => term))
+/** Returns the terms whose key is in more than f lists, each in the spelling that most lists have. */
+function commonTerms(
+  lists: readonly (readonly string[])[],
+  f: number,
+  keyOf: (term: string) => string,
+): string[] {
+  const votes = lists.flatMap((list) => [...new Map(list.map((term) => [keyOf(term), term]))])
+  const shared = [...Map.groupBy(votes, ([key]) => key).values()].filter((group) => group.length > f)
+  return sortTerms(
+    shared.flatMap((group) => {
+      const spellings = [...Map.groupBy(group, ([, term]) => term)]
+      return spellings.sort(([a, x], [b, y]) => y.length - x.length || (a < b ? -1 : 1))[0]?.[0] ?? []
+    }),
+  )
 }
 
 /**

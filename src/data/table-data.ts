@@ -1,46 +1,60 @@
 /** Data of kind `table`: rows of files in one of the `tableFormats`. */
 import type { DataSettings } from './data-settings.ts'
-import { dataError } from './errors.ts'
-import { requireFiles } from './find-files.ts'
+import { requireTables } from './find-files.ts'
+import { type Finding, inQuotes, warningFinding } from './findings.ts'
 import { fingerprintOf } from './fingerprint.ts'
-import { heldOut } from './held-out.ts'
+import { holdOutSamples } from './held-out.ts'
 import type { LocalData, LocalDataOptions, PartSurvey } from './local-data.ts'
-import { openTables } from './open-table.ts'
+import { isFirstReading } from './reading.ts'
 import { type DataSummary, emptySummary } from './shared-facts.ts'
 import { tableDataset, tableLayout } from './table-dataset.ts'
-import { missingTableRemedy, tablePattern } from './table-formats.ts'
 import type { TableReader } from './table-reader.ts'
-import { surveyTable, type TableSurvey } from './table-survey.ts'
+import { type SurveyOptions, surveyTable, type TableSurvey } from './table-survey.ts'
+import { openTableParts, requireColumns } from './tables/table-parts.ts'
+import { withClassesOf } from './values/terms.ts'
 
 /**
  * Opens the table files at `path`, and collects statistics on their columns.
  *
- * @throws DATA_MISSING, DATA_UNREADABLE, DATA_TABLE_*, DATA_COLUMN_MISSING, DATA_NO_SPACE
+ * @throws DATA_*
  */
 export async function openTableData(
   settings: DataSettings,
   path: string,
   options: LocalDataOptions,
 ): Promise<LocalData> {
-  const found = await requireFiles(path, tablePattern, missingTableRemedy)
-  const train = await openTables(found.train, options)
-  const test = found.test.length === 0 ? undefined : await openTables(found.test, options)
-  const close = async () => {
-    await train.close()
-    await test?.close()
-  }
+  const parts = await openTableParts(settings, path, await requireTables(path, settings), options)
+  const { train, test, close } = parts
   try {
-    const trained = await surveyPart(train, settings, options)
-    const tested = test && (await surveyPart(test, settings, options))
+    const { columns, findings } = chooseColumns(train, settings)
+    const trained = await surveyPart(train, columns, { settings }, options)
+    const tested = test && (await surveyTest(test, trained, settings, options))
+    const isTest = test === undefined && !isFirstReading(settings) ? await parts.heldOutRows() : undefined
     return {
-      train: trained.part,
+      train: {
+        ...trained.part,
+        unusedColumns: train.columns.filter(
+          (column) => !columns.includes(column) && column !== settings.group,
+        ),
+        ...(isTest && { heldOut: isTest.reduce((sum, one) => sum + one, 0) }),
+        findings: [...parts.findings, ...findings, ...trained.part.findings],
+      },
       ...(tested && { test: tested.part }),
       summary: summaryOf(trained.survey),
       async open(facts) {
         const layout = tableLayout(settings, facts)
-        const samples = await tableDataset(train, layout, options)
-        if (test === undefined) return heldOut(samples, settings.holdout)
-        return { train: samples, test: await tableDataset(test, layout, options) }
+        const { samples, rows, warnings } = await tableDataset(train, layout, options)
+        if (test === undefined)
+          return {
+            ...holdOutSamples(
+              samples,
+              settings,
+              rows.map((row) => isTest?.[row] ?? 0),
+            ),
+            warnings,
+          }
+        const measured = await tableDataset(test, layout, options)
+        return { train: samples, test: measured.samples, warnings: measured.warnings }
       },
       close,
     }
@@ -50,27 +64,76 @@ export async function openTableData(
   }
 }
 
+/** Returns the inputs and the target. Unless `inputs` lists it, the index of a table is no input. */
+function chooseColumns(
+  { columns, indexColumns = [] }: TableReader,
+  settings: DataSettings,
+): { readonly columns: readonly string[]; readonly findings: readonly Finding[] } {
+  const { target, inputs, group } = settings
+  const isInput = (column: string) => column !== target && column !== group
+  if (inputs.length > 0) return { columns: [...inputs.filter(isInput), target], findings: [] }
+  const index = isFirstReading(settings) ? [] : [...new Set(indexColumns)].filter(isInput)
+  return {
+    columns: columns.filter((column) => column === target || (isInput(column) && !index.includes(column))),
+    findings: index.map((column) =>
+      warningFinding(
+        `The column ${inQuotes(column)} is left out: it has no name or is a row index, as pandas and R write it. List it under data.inputs to learn from it.`,
+      ),
+    ),
+  }
+}
+
+interface SurveyedPart {
+  readonly part: PartSurvey & { readonly findings: readonly Finding[] }
+  readonly survey: TableSurvey
+}
+
+/** The test data must have the columns that are learnt from. */
+function surveyTest(
+  table: TableReader,
+  { part, survey }: SurveyedPart,
+  settings: DataSettings,
+  options: LocalDataOptions,
+): Promise<SurveyedPart> {
+  const columns = survey.columns
+    .filter(({ name, kind }) => kind !== 'prose' || table.columns.includes(name))
+    .map(({ name }) => name)
+  return surveyPart(
+    table,
+    columns,
+    { settings: withClassesOf(settings, part.classes), like: survey },
+    options,
+  )
+}
+
 async function surveyPart(
   table: TableReader,
-  { target, inputs, categories, predict }: DataSettings,
+  wanted: readonly string[],
+  given: SurveyOptions,
   { isThorough = false }: LocalDataOptions,
-): Promise<{ readonly part: PartSurvey; readonly survey: TableSurvey }> {
-  const wanted = inputs.length > 0 ? [...inputs.filter((column) => column !== target), target] : table.columns
-  const column = [...wanted, target].find((name) => !table.columns.includes(name))
-  if (column !== undefined)
-    throw dataError({ code: 'DATA_COLUMN_MISSING', file: table.file, column, known: table.columns })
+): Promise<SurveyedPart> {
+  const { target, predict } = given.settings
+  requireColumns(table, [...wanted, target])
   const fingerprints: number[] = []
   const survey = await surveyTable(table, wanted, {
-    categories,
-    classes: predict === 'class' ? target : undefined,
+    ...given,
     ...(isThorough && { onRow: (row) => fingerprints.push(fingerprintOf(JSON.stringify(row))) }),
   })
-  const part: PartSurvey = {
+  const leftOut = new Set(given.like?.columns.filter(({ kind }) => kind === 'prose').map(({ name }) => name))
+  const columns = survey.columns.filter(({ name }) => !leftOut.has(name))
+  const part = {
     samples: survey.rows,
-    classes: survey.columns.find(({ name }) => predict === 'class' && name === target)?.counts ?? new Map(),
-    columns: survey.columns.map(({ name, kind, missing, odd }) => ({ column: name, kind, missing, odd })),
+    classes: columns.find(({ name }) => predict === 'class' && name === target)?.counts ?? new Map(),
+    columns: columns.map(({ name, counts, findings, mean, deviation, ...note }) => ({
+      column: name,
+      ...note,
+    })),
     unreadable: [],
     fingerprints: Float64Array.from(fingerprints),
+    findings: [
+      ...(table.warnings?.() ?? []).map(warningFinding),
+      ...columns.flatMap(({ findings }) => findings),
+    ],
   }
   return { part, survey }
 }

@@ -8,8 +8,12 @@ import type { DataSettings } from './data-settings.ts'
 import { dataError } from './errors.ts'
 import { type BatchTensor, type Dataset, type Samples, type TensorSpec, takeRows } from './samples.ts'
 import type { DataSummary, Moments } from './shared-facts.ts'
-import { type Cell, numberOf, type TableReader } from './table-reader.ts'
-import { textOf } from './table-survey.ts'
+import { type Cell, type TableReader, textOf } from './table-reader.ts'
+import { textColumns } from './table-survey.ts'
+import { categoryEncoder, numberEncoder } from './tables/cell-encoders.ts'
+import { requireColumns } from './tables/table-parts.ts'
+import { numberReader } from './values/numbers.ts'
+import { classMatcher } from './values/terms.ts'
 
 /** How each column is encoded. */
 export interface TableLayout {
@@ -17,7 +21,7 @@ export interface TableLayout {
   readonly categories: readonly { readonly column: string; readonly terms: readonly string[] }[]
   /** The column to predict. Absent for new data, whose targets are unknown. */
   readonly target?: Target
-  readonly encoding: DataSettings['encoding']
+  readonly settings: DataSettings
 }
 
 type Target = { readonly column: string } & (
@@ -34,7 +38,7 @@ const unscaled: Moments = { mean: 0, deviation: 1 }
  * @throws DATA_BAD_TARGET, DATA_NO_INPUTS
  */
 export function tableLayout(settings: DataSettings, facts: DataSummary): TableLayout {
-  const { target, predict, inputs, normalise, encoding } = settings
+  const { target, predict, inputs, normalise } = settings
   const refuse = (reason: string) => dataError({ code: 'DATA_BAD_TARGET', target, reason })
   const isInput = ([column]: readonly [string, unknown]) =>
     column !== target && (inputs.length === 0 || inputs.includes(column))
@@ -49,11 +53,19 @@ export function tableLayout(settings: DataSettings, facts: DataSummary): TableLa
     const classes = settings.classes.length > 0 ? settings.classes : (facts.terms.get(target) ?? [])
     if (classes.length < 2)
       throw refuse(`it has ${classes.length} classes that members share; list them under data.classes`)
-    return { numbers, categories, target: { column: target, classes }, encoding }
+    return { numbers, categories, target: { column: target, classes }, settings }
   }
   const scale = facts.numbers.get(target)
   if (scale === undefined) throw refuse('it contains no numbers; set data.predict to class')
-  return { numbers, categories, target: { column: target, scale: scaleOf(scale) }, encoding }
+  return { numbers, categories, target: { column: target, scale: scaleOf(scale) }, settings }
+}
+
+export interface EncodedTable {
+  readonly samples: Dataset
+  /** The row of each sample, counted from 0. */
+  readonly rows: readonly number[]
+  /** The lines and values that could not be used, in sentences for the user. */
+  readonly warnings: readonly string[]
 }
 
 /**
@@ -62,53 +74,53 @@ export function tableLayout(settings: DataSettings, facts: DataSummary): TableLa
  * A missing number becomes the mean. A missing or unknown category becomes 0; known categories are numbered from 1.
  * Rows without a known target are left out.
  *
- * @throws DATA_COLUMN_MISSING, DATA_UNREADABLE, DATA_TABLE_BAD_ROW, DATA_NO_SPACE
+ * @throws DATA_COLUMN_MISSING, DATA_UNREADABLE, DATA_TABLE_BAD_ROW, DATA_AMBIGUOUS_NUMBER, DATA_NO_SPACE
  */
 export async function tableDataset(
   table: TableReader,
   layout: TableLayout,
   options: StoreOptions = {},
-): Promise<Dataset> {
-  const { numbers, categories, target } = layout
+): Promise<EncodedTable> {
+  const { numbers, categories, target, settings } = layout
   const columns = [...numbers, ...categories, ...(target ? [target] : [])].map(({ column }) => column)
-  const column = columns.find((name) => !table.columns.includes(name))
-  if (column !== undefined)
-    throw dataError({ code: 'DATA_COLUMN_MISSING', file: table.file, column, known: table.columns })
-  const indexOf = categories.map(({ terms }) => new Map(terms.map((term, i) => [term, i + 1])))
-  const targetOf = target && targetReader(target)
-  const width = numbers.length + categories.length
+  requireColumns(table, columns)
+  // Positions of categories below 2^24 are exact in float32.
+  const encoders = [
+    ...numbers.map((scale) => numberEncoder(scale.column, scale, settings)),
+    ...categories.map(({ column, terms }) => categoryEncoder(column, terms, settings)),
+  ]
+  const targetOf = target && targetReader(target, settings)
   const store = new ByteStore(table.file, options)
   const targets: number[] = []
-  let size = 0
-  for await (const block of table.blocks(columns)) {
-    const packed = new Float32Array(block.length * width)
+  const rows: number[] = []
+  let position = -1
+  for await (const block of table.blocks(columns, textColumns(settings))) {
+    const packed = new Float32Array(block.length * encoders.length)
     let length = 0
     for (const row of block) {
-      const value = targetOf?.(row[width])
+      position += 1
+      const value = targetOf?.(row[encoders.length])
       if (value !== undefined) targets.push(value)
       else if (targetOf) continue
-      size += 1
-      for (const [i, { mean, deviation }] of numbers.entries())
-        packed[length++] = ((numberOf(row[i]) ?? mean) - mean) / deviation
-      // Positions below 2^24 are exact in float32.
-      for (const [i, index] of indexOf.entries()) {
-        const cell = row[numbers.length + i]
-        packed[length++] = (cell !== undefined && index.get(textOf(cell))) || 0
-      }
+      rows.push(position)
+      for (const [i, { encode }] of encoders.entries()) packed[length++] = encode(row[i])
     }
     await store.append(new Uint8Array(packed.buffer, 0, 4 * length))
   }
-  return packedDataset(store, layout, { size, targets })
+  const warnings = [...(table.warnings?.() ?? []), ...encoders.flatMap((one) => one.warnings(table.file))]
+  return { samples: packedDataset(store, layout, { size: rows.length, targets }), rows, warnings }
 }
 
-function targetReader(target: Target): (cell: Cell) => number | undefined {
+function targetReader(target: Target, settings: DataSettings): (cell: Cell) => number | undefined {
   if ('classes' in target) {
-    const index = new Map(target.classes.map((name, i) => [name, i]))
-    return (cell) => (cell === undefined ? undefined : index.get(textOf(cell)))
+    const classOf = classMatcher({ ...settings, classes: [...target.classes] })
+    const index = new Map<string | undefined, number>(target.classes.map((name, i) => [name, i]))
+    return (cell) => (cell === undefined ? undefined : index.get(classOf(textOf(cell))))
   }
   const { mean, deviation } = target.scale
+  const numberIn = numberReader(settings)
   return (cell) => {
-    const value = numberOf(cell)
+    const value = numberIn(cell)
     return value === undefined ? undefined : (value - mean) / deviation
   }
 }
@@ -118,10 +130,10 @@ function packedDataset(
   layout: TableLayout,
   { size, targets: values }: { readonly size: number; readonly targets: readonly number[] },
 ): Dataset {
-  const { numbers, categories, target, encoding } = layout
+  const { numbers, categories, target, settings } = layout
   const width = numbers.length + categories.length
   const cardinalities = categories.map(({ terms }) => terms.length + 1)
-  const isOneHot = encoding === 'one-hot'
+  const isOneHot = settings.encoding === 'one-hot'
   const oneHotWidth = isOneHot ? cardinalities.reduce((sum, count) => sum + count, 0) : 0
   const numbersSpec: TensorSpec = { name: 'numbers', type: 'float32', shape: [numbers.length + oneHotWidth] }
   const categoriesSpec: TensorSpec = {

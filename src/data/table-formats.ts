@@ -3,7 +3,8 @@
  * texts use it too, so this file must not import anything that is slow to load.
  */
 import type { ByteSource } from './byte-source.ts'
-import type { TableReader } from './table-reader.ts'
+import { isFirstReading, type Reading } from './reading.ts'
+import type { TableFile, TableOptions } from './table-reader.ts'
 
 export interface TableFormat {
   readonly name: string
@@ -12,13 +13,16 @@ export interface TableFormat {
   /** The text with which every file of this format begins, if there is one. */
   readonly magic?: string
   /** Imports the parser only when it is called, because parsers take megabytes of memory. */
-  open(source: ByteSource): Promise<TableReader>
+  open(source: ByteSource, options: TableOptions): Promise<TableFile>
 }
 
 const csv: TableFormat = {
   name: 'CSV',
   extensions: ['csv'],
-  open: async (source) => (await import('./csv.ts')).openCsv(source),
+  open: async (source, options) =>
+    isFirstReading(options)
+      ? (await import('./tables/first-csv.ts')).openFirstCsv(source)
+      : (await import('./tables/csv.ts')).openCsv(source, options),
 }
 
 export const tableFormats: readonly TableFormat[] = [
@@ -28,12 +32,30 @@ export const tableFormats: readonly TableFormat[] = [
     name: 'Parquet',
     extensions: ['parquet', 'pq'],
     magic: 'PAR1',
-    open: async (source) => (await import('./parquet.ts')).openParquet(source),
+    open: async (source, options) => (await import('./tables/parquet.ts')).openParquet(source, options),
+  },
+  {
+    name: 'Excel',
+    extensions: ['xlsx', 'xlsm'],
+    open: async (source, options) => (await import('./tables/workbook.ts')).openWorkbook(source, options),
+  },
+  {
+    name: 'JSON Lines',
+    extensions: ['jsonl', 'ndjson'],
+    open: async (source, options) => (await import('./tables/json-lines.ts')).openJsonLines(source, options),
   },
 ]
 
 /** Matches the file names of tables, compressed or not. */
 export const tablePattern = patternOf(tableFormats.flatMap(({ extensions }) => extensions))
+
+/** Matches files that may be tables or something else. They are read only where no file matches `tablePattern`. */
+export const plainTablePattern = patternOf(['data', 'dat', 'txt', 'test'])
+
+const firstTablePattern = patternOf(['csv', 'tsv', 'tab', 'parquet', 'pq'])
+
+export const tablePatternOf = (reading: Reading): RegExp =>
+  isFirstReading(reading) ? firstTablePattern : tablePattern
 
 const usualExtensions = tableFormats.map(({ extensions }) => `.${extensions[0]}`)
 

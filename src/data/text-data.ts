@@ -27,7 +27,7 @@ export async function openTextData(
   path: string,
   options: LocalDataOptions,
 ): Promise<LocalData> {
-  const found = await requireFiles(path, textPattern, 'put .txt files there, in UTF-8')
+  const found = await requireFiles(path, textPattern, 'put .txt files there, in UTF-8', settings)
   const train = await surveyText(found.train, settings, options)
   const test = found.test.length === 0 ? undefined : await surveyText(found.test, settings, options)
   return {

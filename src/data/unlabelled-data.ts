@@ -4,7 +4,7 @@ import { printable } from '../util/coded-error.ts'
 import { arrayInputs } from './array-data.ts'
 import type { StoreOptions } from './byte-source.ts'
 import { dataError } from './errors.ts'
-import { arrayPattern, findFiles, picturePattern, requireFiles } from './find-files.ts'
+import { arrayPattern, findFiles, picturePattern, requireFiles, requireTables } from './find-files.ts'
 import { findInputArrays } from './labelled-arrays.ts'
 import type { LabelledInputs } from './labelled-dataset.ts'
 import { mnistDirectory } from './mnist.ts'
@@ -14,8 +14,8 @@ import { decodedPictures, decodePicture, pictureProblem } from './pictures.ts'
 import type { Dataset } from './samples.ts'
 import type { SampleFormat } from './shared-facts.ts'
 import { tableDataset, tableLayout } from './table-dataset.ts'
-import { missingTableRemedy, tablePattern } from './table-formats.ts'
 import type { TableReader } from './table-reader.ts'
+import { nameMatcher } from './values/spelling.ts'
 
 export interface NewDataOptions extends StoreOptions {
   /** For tables: the column that names the rows, such as a patient id. @default rows are numbered from 1 */
@@ -27,6 +27,8 @@ export interface UnlabelledSamples {
   readonly samples: Dataset
   /** Returns a name for a sample: its file, its id, or its row number. */
   nameOf(index: number): string
+  /** The lines and values that could not be used, in sentences for the user. */
+  readonly warnings?: readonly string[]
 }
 
 /**
@@ -45,10 +47,10 @@ export async function* openNewData(
   const { settings, facts } = format
   const source = path === 'mnist' ? mnistDirectory() : path
   if (settings.kind === 'table') yield* tables(format, source, options)
-  else if (settings.kind === 'images' && (await findFiles(source, arrayPattern)).train.length === 0)
+  else if (settings.kind === 'images' && (await findFiles(source, arrayPattern, settings)).train.length === 0)
     yield await pictureFiles(format, source, onUnreadable)
   else
-    for (const arrays of await findInputArrays(source, settings.target, options)) {
+    for (const arrays of await findInputArrays(source, settings.target, { ...options, ...settings })) {
       const pictures = settings.kind === 'images' ? storedPictures(arrays, settings, source) : undefined
       const inputs = pictures ? pictureInputs(pictures, settings, facts) : arrayInputs(arrays, settings)
       const close = async () => {
@@ -80,29 +82,33 @@ async function* tables(
   path: string,
   options: NewDataOptions,
 ): AsyncGenerator<UnlabelledSamples, void, undefined> {
-  const { train, test } = await requireFiles(path, tablePattern, missingTableRemedy)
+  const { train, test } = await requireTables(path, settings)
   const { target: _, ...layout } = tableLayout(settings, facts)
+  const inputs = [...layout.numbers, ...layout.categories].map(({ column }) => column)
   for (const file of [...train, ...test]) {
-    const table = await openTable(file, options)
+    const table = await openTable(file, { ...options, ...settings, inputs, root: path })
     try {
       const part = file === path ? '' : `${relative(path, file)}:`
       const ids = options.id === undefined ? undefined : await readIds(table, options.id)
       const nameOf = (i: number) => ids?.[i] ?? `${part}${i + 1}`
-      yield { samples: await tableDataset(table, layout, options), nameOf }
+      const { samples, warnings } = await tableDataset(table, layout, options)
+      yield { samples, nameOf, warnings }
     } finally {
       await table.close()
     }
   }
 }
 
-async function readIds(table: TableReader, column: string): Promise<string[]> {
+async function readIds(table: TableReader, name: string): Promise<string[]> {
   const { file, columns } = table
+  const column = nameMatcher(columns)(name) ?? name
   if (!columns.includes(column)) {
     const remedy = `choose one of its columns for --id: ${printable(columns.join(', '))}`
     throw dataError({ code: 'DATA_MISSING', source: `${file}, column "${printable(column, 80)}"`, remedy })
   }
   const ids: string[] = []
-  for await (const block of table.blocks([column])) for (const [cell] of block) ids.push(`${cell ?? ''}`)
+  for await (const block of table.blocks([column], [column]))
+    for (const [cell] of block) ids.push(`${cell ?? ''}`)
   return ids
 }
 
@@ -111,7 +117,7 @@ async function pictureFiles(
   path: string,
   onUnreadable: (file: string, reason: string) => void,
 ): Promise<UnlabelledSamples> {
-  const { train, test } = await requireFiles(path, picturePattern, 'put .png or .jpg files there')
+  const { train, test } = await requireFiles(path, picturePattern, 'put .png or .jpg files there', settings)
   const files: string[] = []
   for (const file of [...train, ...test]) {
     const problem = await pictureProblem(file)

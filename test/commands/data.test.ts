@@ -43,11 +43,11 @@ test('an unknown setting is rejected, and the error lists the known ones', async
 
 test('files of an unknown format are named, not left out silently', async () => {
   const folder = await mkdtemp(join(directory, 'mixed-'))
-  await writeFile(join(folder, 'more.xlsx'), '')
+  await writeFile(join(folder, 'more.sav'), '')
   await assert.rejects(printed({ path: folder }), { code: 'DATA_MISSING', message: /known extension/ })
   await writeFile(join(folder, 'rows.csv'), 'age,outcome\n1,a\n2,b\n')
   await writeFile(join(folder, 'README.md'), '')
   const report = await printed({ path: folder, set: ['data.target=outcome'] })
-  assert.match(report, /warning: These files are left out.*more\.xlsx/)
+  assert.match(report, /warning: These files are left out.*more\.sav/)
   assert.doesNotMatch(report, /README/)
 })

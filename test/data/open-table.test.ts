@@ -37,6 +37,8 @@ for (const name of [
   'people-zstd.parquet',
   'people-gzip.parquet',
   'people-none.parquet',
+  'people.xlsx',
+  'people.jsonl',
 ])
   test(`${name} has the rows that Python wrote`, async () => {
     const table = await openTable(fileOf(name))

@@ -1,4 +1,4 @@
-"""Writes the files beside it with the tools that people use: python3 make.py (NumPy, Pillow, pandas and PyArrow)."""
+"""Writes the files beside it with the tools that people use: python3 make.py (NumPy, Pillow, pandas, PyArrow and openpyxl)."""
 import gzip
 import os
 import sys
@@ -25,6 +25,17 @@ people.to_csv("people-german.csv", index=False, sep=";", decimal=",", encoding="
 table = pa.table({name: people[name].astype(object).where(people[name].notna(), None).tolist() for name in people})
 for compression in ["snappy", "zstd", "gzip", "none"]:
     pq.write_table(table, f"people-{compression}.parquet", compression=compression, row_group_size=4)
+people.to_excel("people.xlsx", index=False)
+people.to_json("people.jsonl", orient="records", lines=True)
+with pd.ExcelWriter("people-report.xlsx") as book:
+    pd.DataFrame({"column": ["income"], "meaning": ["per year"]}).to_excel(book, sheet_name="About", index=False)
+    people.assign(seen=pd.Timestamp("2024-01-31")).to_excel(book, sheet_name="Data", index=False, startrow=3, startcol=1)
+    book.sheets["Data"]["A1"] = "People of 2024"
+
+# Parquet as pandas writes it: an index, truth values, a class None, and a list of int64.
+pd.DataFrame({
+    "row": [7, 3, 5], "smoker": [True, False, True], "grade": ["None", "Mild", "None"], "visits": [[1, 2], [3], []],
+}).set_index("row").to_parquet("grades.parquet")
 
 # Arrays: every order, byte order, version and type of number.
 grid = np.arange(6).reshape(2, 3)

@@ -1,12 +1,10 @@
-/** Reads tables from text files whose values are separated by commas, semicolons, tabs or `|`. */
+/** Reads CSV files as reading 1 does, for the swarms and models that have it (reading.ts). */
 import { Readable } from 'node:stream'
 import { parse } from 'csv-parse'
-import { type ByteSource, chunksOf, sliceSource } from './byte-source.ts'
-import { dataError, printableReason } from './errors.ts'
-import { type Cell, cellOf, numberOf, type TableReader } from './table-reader.ts'
+import { type ByteSource, chunksOf, sliceSource } from '../byte-source.ts'
+import { dataError, printableReason } from '../errors.ts'
+import { blockRows, type Cell, firstCellOf, numberOf, type TableReader } from '../table-reader.ts'
 
-/** The number of rows that the reader yields at a time. */
-const blockRows = 1024
 /**
  * Maximum size of a row in bytes. Without this limit, a missing closing quote would make the rest of the file one row.
  */
@@ -20,14 +18,14 @@ const separators = [',', ';', '\t', '|'] as const
  *
  * @throws DATA_UNREADABLE, DATA_TABLE_BAD_HEADER, DATA_TABLE_BAD_ROW
  */
-export async function openCsv(source: ByteSource): Promise<TableReader> {
+export async function openFirstCsv(source: ByteSource): Promise<TableReader> {
   const separator = await separatorOf(source)
   const first = await firstRow(source, separator)
   if (first === undefined)
     throw dataError({ code: 'DATA_TABLE_BAD_HEADER', file: source.file, reason: 'the file is empty' })
   const isHeader = !first.some((value) => numberOf(value.trim()) !== undefined)
   const columns = first.map((value, i) => (isHeader && value.trim()) || `${i + 1}`)
-  const read = separator === ';' ? decimalCommaCell : cellOf
+  const read = separator === ';' ? decimalCommaCell : firstCellOf
   return {
     file: source.file,
     columns,
@@ -47,7 +45,7 @@ export async function openCsv(source: ByteSource): Promise<TableReader> {
 }
 
 function decimalCommaCell(text: string): string | undefined {
-  const cell = cellOf(text)
+  const cell = firstCellOf(text)
   return cell !== undefined && /^[+-]?\d*,\d+$/.test(cell) ? cell.replace(',', '.') : cell
 }
 

@@ -1,6 +1,7 @@
 /** Reads Parquet files, one row group after the other, because Parquet encodes each row group as a whole. */
 import {
   type ColumnData,
+  type FileMetaData,
   parquetMetadataAsync,
   parquetRead,
   parquetSchema,
@@ -8,15 +9,13 @@ import {
   type SchemaTree,
 } from 'hyparquet'
 import { compressors } from 'hyparquet-compressors'
-import type { ByteSource } from './byte-source.ts'
-import { dataError, printableReason } from './errors.ts'
-import { type Cell, cellOf, type TableReader } from './table-reader.ts'
-
-/** The maximum number of rows that the reader yields at a time. */
-const blockRows = 1024
+import type { ByteSource } from '../byte-source.ts'
+import { dataError, printableReason } from '../errors.ts'
+import { isFirstReading, type Reading } from '../reading.ts'
+import { blockRows, type Cell, firstCellOf, type TableFile } from '../table-reader.ts'
 
 /** @throws DATA_UNREADABLE */
-export async function openParquet(source: ByteSource): Promise<TableReader> {
+export async function openParquet(source: ByteSource, reading: Reading): Promise<TableFile> {
   const { file, size } = source
   const buffer = {
     byteLength: size,
@@ -45,17 +44,28 @@ export async function openParquet(source: ByteSource): Promise<TableReader> {
   return {
     file,
     columns: schema.children.map(({ element }) => element.name),
+    indexColumns: pandasIndex(metadata),
     async *blocks(columns) {
       let groupStart = 0
       for (const group of metadata.row_groups) {
         const groupEnd = groupStart + Number(group.num_rows)
         const pieces = await readGroup(columns, groupStart, groupEnd)
         for (let start = groupStart; start < groupEnd; start += blockRows)
-          yield rowsOf(pieces, start, Math.min(groupEnd, start + blockRows))
+          yield rowsOf(pieces, start, Math.min(groupEnd, start + blockRows), reading)
         groupStart = groupEnd
       }
     },
     close: () => source.close(),
+  }
+}
+
+/** Returns the columns in which pandas has stored its index. */
+function pandasIndex({ key_value_metadata: notes }: FileMetaData): string[] {
+  try {
+    const { index_columns: columns } = JSON.parse(notes?.find(({ key }) => key === 'pandas')?.value ?? '{}')
+    return Array.isArray(columns) ? columns.filter((column) => typeof column === 'string') : []
+  } catch {
+    return []
   }
 }
 
@@ -73,23 +83,30 @@ function matchesSchema({ columns }: RowGroup, schema: SchemaTree): boolean {
   )
 }
 
-function rowsOf(columns: readonly (readonly ColumnData[])[], start: number, end: number): Cell[][] {
+function rowsOf(
+  columns: readonly (readonly ColumnData[])[],
+  start: number,
+  end: number,
+  reading: Reading,
+): Cell[][] {
   const rows = Array.from({ length: end - start }, () => new Array<Cell>(columns.length))
   columns.forEach((pieces, column) => {
     for (const { columnData, rowStart, rowEnd } of pieces)
       for (let row = Math.max(start, rowStart); row < Math.min(end, rowEnd); row++) {
         const cells = rows[row - start]
-        if (cells) cells[column] = parquetCell(columnData[row - rowStart])
+        if (cells) cells[column] = parquetCell(columnData[row - rowStart], reading)
       }
   })
   return rows
 }
 
 /** Converts integers and booleans to numbers, and times to milliseconds since 1970. */
-function parquetCell(value: unknown): Cell {
+function parquetCell(value: unknown, reading: Reading): Cell {
   if (typeof value === 'number') return Number.isFinite(value) ? value : undefined
   if (typeof value === 'bigint' || typeof value === 'boolean' || value instanceof Date) return Number(value)
-  if (typeof value === 'string') return cellOf(value)
+  if (typeof value === 'string')
+    return isFirstReading(reading) ? firstCellOf(value) : value.trim() || undefined
   if (value instanceof Uint8Array) return value
-  return value === null || value === undefined ? undefined : JSON.stringify(value)
+  if (value === null || value === undefined) return undefined
+  return JSON.stringify(value, (_, part: unknown) => (typeof part === 'bigint' ? Number(part) : part))
 }

@@ -1,0 +1,128 @@
+/** Takes the class of each picture from a table of file names. */
+import { dirname, extname, posix, relative, sep } from 'node:path'
+import type { DataSettings } from '../data-settings.ts'
+import { dataError } from '../errors.ts'
+import { inQuotes, warningFinding } from '../findings.ts'
+import type { PartSurvey } from '../local-data.ts'
+import { isFirstReading, type Reading } from '../reading.ts'
+import { type Cell, type TableReader, textOf } from '../table-reader.ts'
+import { findSplitColumn } from '../tables/split-column.ts'
+import { requireColumns } from '../tables/table-parts.ts'
+import { nameMatcher, spellingKey } from '../values/spelling.ts'
+import type { LabelledPicture, LabelledPictures } from './class-folders.ts'
+
+/** Returns the picture that `name` means in the table file `table`. */
+export type FindPicture = (name: string, table: string) => string | undefined
+
+/**
+ * Indexes pictures by name. For example, `cat/1.png` is found under `cat/1.png`, `cat/1`, `1.png` and `1`, and under a
+ * path from another machine that ends with one of these. A name that several pictures have finds the one below the
+ * table's folder, or none.
+ */
+export function pictureFinder(root: string, files: readonly string[], reading: Reading): FindPicture {
+  const filesByName = new Map<string, string[]>()
+  for (const file of files) {
+    const parts = relative(root, file).split(sep)
+    const paths = parts.map((_, depth) => parts.slice(depth).join('/'))
+    for (const name of [...paths, ...paths.map((path) => path.slice(0, -extname(file).length))]) {
+      if (!filesByName.has(name)) filesByName.set(name, [])
+      filesByName.get(name)?.push(file)
+    }
+  }
+  const only = (found: readonly string[] = []) => (found.length === 1 ? found[0] : undefined)
+  const withoutDot = (name: string) => name.replaceAll('\\', '/').replace(/^\.\//, '')
+  if (isFirstReading(reading)) return (name) => only(filesByName.get(withoutDot(name)))
+  let findName: ReturnType<typeof nameMatcher> | undefined
+  const filesNamed = (name: string) => {
+    if (filesByName.has(name)) return filesByName.get(name)
+    findName ??= nameMatcher([...filesByName.keys()])
+    return filesByName.get(findName(name) ?? '')
+  }
+  return (name, table) => {
+    const parts = posix.normalize(withoutDot(name)).split('/')
+    for (const depth of parts.keys()) {
+      const tail = parts.slice(depth).join('/')
+      // `dog/1.png` must not find `cat/1.png`, so a shortened path must be the picture's whole path.
+      const isWhole = (file: string) => relative(root, file).split(sep).length === parts.length - depth
+      const found = filesNamed(tail)?.filter((file) => depth === 0 || isWhole(file)) ?? []
+      if (found.length > 0)
+        return only(found) ?? only(found.filter((file) => file.startsWith(dirname(table) + sep)))
+    }
+    return undefined
+  }
+}
+
+/** Returns the column with the most names of existing pictures in the first rows; undefined if no column has one. */
+export async function columnOfNames(
+  table: TableReader,
+  { target }: DataSettings,
+  find: FindPicture,
+): Promise<string | undefined> {
+  const columns = table.columns.filter((column) => column !== target)
+  for await (const block of table.blocks(columns, columns)) {
+    const hits = columns.map(
+      (_, i) => block.filter((row) => find(textOf(row[i]), table.file) !== undefined).length,
+    )
+    const most = Math.max(...hits)
+    const best = columns.filter((_, i) => hits[i] === most && most > 0)
+    // The row numbers 0, 1, 2 also look like the names of 0.png, 1.png and 2.png.
+    return best.find((column) => !table.indexColumns?.includes(column)) ?? best[0]
+  }
+  return undefined
+}
+
+export interface ListedPictures extends LabelledPictures {
+  /** The names in the table that match no picture. */
+  readonly unreadable: PartSurvey['unreadable']
+  /** The pictures that the table lists without a class. */
+  readonly unlabelled: readonly string[]
+}
+
+/**
+ * Reads the file name and the class of each picture from a table. A split column marks test pictures.
+ *
+ * @throws DATA_COLUMN_MISSING, DATA_BAD_PICTURES, DATA_TABLE_BAD_ROW
+ */
+export async function labelByTable(
+  table: TableReader,
+  { root, find }: { readonly root: string; readonly find: FindPicture },
+  settings: DataSettings,
+): Promise<ListedPictures> {
+  const { target, group, holdout } = settings
+  requireColumns(table, group === undefined || holdout === 1 ? [target] : [target, group])
+  const column = await columnOfNames(table, settings, find)
+  if (column === undefined) {
+    const reason = `no column of ${table.file} names pictures that are there; write their names as they are on the disk`
+    throw dataError({ code: 'DATA_BAD_PICTURES', path: table.file, reason })
+  }
+  const split = isFirstReading(settings) ? undefined : await findSplitColumn(table, settings)
+  const pictures: LabelledPicture[] = []
+  const unreadable: { file: string; reason: string }[] = []
+  const unlabelled: string[] = []
+  const others = [group, split?.column].filter((name) => name !== undefined && table.columns.includes(name))
+  const columns = [...new Set([column, target, ...others])].filter((name) => name !== undefined)
+  const cellIn = (row: readonly Cell[], name: string | undefined) => row[columns.indexOf(name ?? '')]
+  for await (const block of table.blocks(columns, columns))
+    for (const row of block) {
+      const [name, label] = row
+      const file = name === undefined ? undefined : find(textOf(name), table.file)
+      if (label === undefined) unlabelled.push(file ?? textOf(name ?? ''))
+      else if (file === undefined)
+        unreadable.push({
+          file: textOf(name ?? ''),
+          reason: `${table.file} names it, but no picture or more than one has that name`,
+        })
+      else {
+        const key = spellingKey(textOf(cellIn(row, group) ?? relative(root, file).replaceAll(sep, '/')))
+        pictures.push({
+          file,
+          label: textOf(label),
+          isTest: split?.isTest(cellIn(row, split.column)) ?? false,
+          key,
+        })
+      }
+    }
+  const missing = `${inQuotes(target)} is missing in ${unlabelled.length} rows of ${table.file}, which are left out. Fill it in if you can.`
+  const warnings = [...(table.warnings?.() ?? []), ...(unlabelled.length > 0 ? [missing] : [])]
+  return { pictures, unreadable, unlabelled, findings: warnings.map(warningFinding) }
+}

@@ -1,0 +1,155 @@
+/** Reads tables from text files whose values are separated by commas, semicolons, tabs, `|` or spaces. */
+import { finished } from 'node:stream/promises'
+import { type Options, parse } from 'csv-parse'
+import { parse as parseAll } from 'csv-parse/sync'
+import { type ByteSource, openUnpacked } from '../byte-source.ts'
+import { dataError, printableReason } from '../errors.ts'
+import { blockRows, expectedColumns, type TableFile, type TableOptions } from '../table-reader.ts'
+import { nameMatcher } from '../values/spelling.ts'
+import { type DecodedText, decodeText, utf16Of } from './decode-text.ts'
+import { type GridRow, isNumberCell, usualLength } from './find-header.ts'
+import { openGrid } from './grid.ts'
+
+/**
+ * Maximum size of a row in bytes. Without this limit, a missing closing quote would make the rest of the file one row.
+ */
+const maxRowBytes = 2 ** 22
+
+/** The first wins a tie. Commas come last, because they also occur in numbers. */
+const separators = ['\t', ';', '|', ','] as const
+
+/** The number of rows from which the separator is guessed. */
+const sampleRows = 100
+
+/** @throws DATA_UNREADABLE, DATA_UNKNOWN_CHARSET, DATA_TABLE_BAD_HEADER, DATA_TABLE_BAD_ROW */
+export async function openCsv(source: ByteSource, options: TableOptions): Promise<TableFile> {
+  const { file } = source
+  const text = await decodeText(source, options.charset)
+  let head = ''
+  for await (head of text.pieces()) if (head !== '') break
+  // Excel reads a first line such as `sep=;`.
+  const [, declared] = /^"?sep=([^"\r\n])"?[,;\t]*[\r\n]/i.exec(head) ?? []
+  const separator = declared ?? guessSeparator(head, file, expectedColumns(options))
+  const rows = () => rowsOf(text, { file, separator, firstLine: declared === undefined ? 1 : 2 })
+  const warnings = text.warning === undefined ? [] : [text.warning]
+  return { ...(await openGrid({ file, rows, warnings, close: () => source.close() }, options)), separator }
+}
+
+const dialect = (separator: string): Options => ({
+  delimiter: separator,
+  record_delimiter: ['\r\n', '\n', '\r'],
+  max_record_size: maxRowBytes,
+  relax_column_count: true,
+  relax_quotes: true,
+  // With `ltrim`, a quote may follow a space, and a run of spaces is one separator.
+  ltrim: separator !== '\t',
+})
+
+/** Returns the separator that reveals an expected column, or else gives the most rows the same number of cells. */
+function guessSeparator(head: string, file: string, expected: readonly string[]): string {
+  const findColumn = nameMatcher(expected.filter((name) => !/^\d+$/.test(name)))
+  const scoreOf = (separator: string) => {
+    const rows = sampleOf(head, separator)
+    const length = usualLength(rows)
+    const usual = length > 1 ? rows.filter((row) => row.length === length) : []
+    const hasColumn = rows.some((row) => row.length > 1 && row.some((cell) => findColumn(cell) !== undefined))
+    return usual.length + (hasColumn ? sampleRows : 0)
+  }
+  const scores = separators.map(scoreOf)
+  const best = Math.max(...scores)
+  if (!/\.(?:csv|tsv|tab)(?:\.gz)?$/i.test(file) && scoreOf(' ') > best) return ' '
+  return (best > 0 && separators[scores.indexOf(best)]) || ','
+}
+
+/** Whether a file that may be prose, such as a `.txt` file, has rows with the same number of cells. */
+export async function looksLikeTable(file: string): Promise<boolean> {
+  if (!/\.txt(?:\.gz)?$/i.test(file)) return true
+  const source = await openUnpacked(file)
+  const bytes = await source.read(0, Math.min(source.size, 2 ** 16)).finally(() => source.close())
+  const head = new TextDecoder(utf16Of(bytes)).decode(bytes)
+  return [...separators, ' '].some((separator) => {
+    const rows = sampleOf(head, separator)
+    const length = usualLength(rows)
+    const usual = rows.filter((row) => row.length === length)
+    // Sentences have commas and spaces too, but seldom a number between them.
+    const hasNumbers = 2 * usual.filter((row) => row.some(isNumberCell)).length > usual.length
+    const isProse = separator === ' ' && 2 * usual.flat().filter(isNumberCell).length < usual.length * length
+    return (
+      length > 1 &&
+      usual.length > 2 &&
+      usual.length >= 0.8 * rows.length &&
+      (separator === '\t' || hasNumbers) &&
+      !isProse
+    )
+  })
+}
+
+function sampleOf(head: string, separator: string): string[][] {
+  try {
+    const lenient = { skip_empty_lines: true, skip_records_with_error: true }
+    return parseAll(head, { ...dialect(separator), ...lenient, to: sampleRows })
+  } catch {
+    return []
+  }
+}
+
+interface Layout {
+  readonly file: string
+  readonly separator: string
+  /** The first line to read, counted from 1. */
+  readonly firstLine: number
+}
+
+async function* rowsOf(
+  text: DecodedText,
+  { file, separator, firstLine }: Layout,
+): AsyncGenerator<GridRow[], void, undefined> {
+  let line = firstLine
+  const rowOf = (texts: readonly string[]): GridRow => {
+    const row = { line, cells: texts.map((cell) => cell.trim() || undefined) }
+    line += 1 + linesWithin(texts, line)
+    return row
+  }
+  try {
+    for await (const records of recordsOf(text, { ...dialect(separator), from_line: firstLine }))
+      for (let start = 0; start < records.length; start += blockRows)
+        yield records.slice(start, start + blockRows).map(rowOf)
+  } catch (cause) {
+    throw dataError({ code: 'DATA_TABLE_BAD_ROW', file, reason: printableReason(cause) }, { cause })
+  }
+}
+
+/** Yields the records of each piece of text. This saves the promise for each record that a pipe would need. */
+async function* recordsOf(text: DecodedText, options: Options): AsyncGenerator<string[][], void, undefined> {
+  const parser = parse(options)
+  const records: string[][] = []
+  parser.on('data', (record: string[]) => records.push(record))
+  const ended = finished(parser)
+  // The failure is thrown below, where the promise is awaited.
+  ended.catch(() => {})
+  try {
+    for await (const piece of text.pieces()) {
+      await Promise.race([ended, new Promise((resolve) => parser.write(piece, resolve))])
+      yield records.splice(0)
+      if (parser.destroyed) break
+    }
+    parser.end()
+    await ended
+    yield records
+  } finally {
+    parser.destroy()
+  }
+}
+
+/** Counts the line breaks in quoted cells. Throws if a quote that was never closed has swallowed rows. */
+function linesWithin(cells: readonly string[], line: number): number {
+  let breaks = 0
+  for (const cell of cells) {
+    if (!cell.includes('\n') && !cell.includes('\r')) continue
+    // The parser keeps the opening quote of a cell whose next quote does not end it.
+    if (cell.startsWith('"') && !/^"[^"\r\n]*"/.test(cell))
+      throw new Error(`a quote in line ${line} is not closed`)
+    breaks += cell.split(/\r\n?|\n/).length - 1
+  }
+  return breaks
+}

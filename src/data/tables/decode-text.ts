@@ -1,0 +1,86 @@
+/** Finds the character encoding of a text file, and decodes the file. */
+import { isUtf8 } from 'node:buffer'
+import { type ByteSource, chunksOf } from '../byte-source.ts'
+import { dataError } from '../errors.ts'
+import { inQuotes } from '../findings.ts'
+
+export interface DecodedText {
+  /** Yields the text in pieces, without a byte order mark. */
+  pieces(): AsyncGenerator<string, void, undefined>
+  /** Says which encoding was assumed, if the file did not show it. */
+  readonly warning?: string
+}
+
+/** The encoding of Excel's plain CSV in Western Europe and the Americas. */
+const western = 'windows-1252'
+
+/**
+ * Recognises UTF-8 and UTF-16. Another file has the encoding `charset`, or else Windows-1252.
+ *
+ * @throws DATA_UNKNOWN_CHARSET if the file does not look like Windows-1252, and `charset` is not given
+ */
+export async function decodeText(source: ByteSource, charset: string | undefined): Promise<DecodedText> {
+  const wide = utf16Of(await source.read(0, Math.min(source.size, 1024)))
+  if (wide !== undefined) return { pieces: () => decode(source, wide) }
+  const foreign = await firstForeignLines(source)
+  if (foreign === undefined) return { pieces: () => decode(source, 'utf-8') }
+  if (charset !== undefined) return { pieces: () => decode(source, charset) }
+  const text = decodeWestern(foreign.subarray(0, 2 ** 20), true)
+  // Western words have single accents among ASCII letters. Cyrillic, Greek or Japanese words have only such bytes.
+  const lengthOf = (pattern: RegExp) => text.match(pattern)?.join('').length ?? 0
+  if (2 * lengthOf(/\P{ASCII}{3,}|[\x80-\x9fƒ]/gu) > lengthOf(/\P{ASCII}/gu))
+    throw dataError({ code: 'DATA_UNKNOWN_CHARSET', file: source.file })
+  const [example = ''] = /\p{L}{0,20}\P{ASCII}\p{L}{0,20}/u.exec(text) ?? []
+  return {
+    // A file that was put together from several may have lines in UTF-8 too.
+    async *pieces() {
+      for await (const lines of wholeLines(source)) yield decodeWestern(lines, false)
+    },
+    warning: `${source.file} is not UTF-8, and is read as Windows-1252. If ${inQuotes(example)} is misspelled, save the file as UTF-8, or name its encoding in data.charset.`,
+  }
+}
+
+/** Recognises UTF-16 by its byte order mark, or by the zero bytes of its ASCII characters. */
+export function utf16Of(head: Uint8Array): 'utf-16le' | 'utf-16be' | undefined {
+  const areZeros = (parity: number) =>
+    4 * head.filter((byte, i) => byte === 0 && i % 2 === parity).length > head.length
+  if ((head[0] === 0xff && head[1] === 0xfe) || areZeros(1)) return 'utf-16le'
+  return (head[0] === 0xfe && head[1] === 0xff) || areZeros(0) ? 'utf-16be' : undefined
+}
+
+async function* decode(source: ByteSource, encoding: string): AsyncGenerator<string, void, undefined> {
+  const decoder = new TextDecoder(encoding)
+  for await (const chunk of chunksOf(source)) yield decoder.decode(chunk, { stream: true })
+  yield decoder.decode()
+}
+
+/** Decodes each line that is not UTF-8 as Windows-1252. */
+function decodeWestern(bytes: Buffer, skipsUtf8: boolean): string {
+  const decoder = new TextDecoder(western)
+  return bytes.toString('latin1').replaceAll(/[^\r\n]+/g, (text) => {
+    const line = Buffer.from(text, 'latin1')
+    // Without `stream`, some versions of Node.js decode Windows-1252 as Latin-1, which has no €.
+    if (!isUtf8(line)) return decoder.decode(line, { stream: true })
+    return skipsUtf8 ? '' : line.toString()
+  })
+}
+
+/** Yields the bytes in pieces that end with a line. A longer line than a chunk is cut after an ASCII character. */
+async function* wholeLines(source: ByteSource): AsyncGenerator<Buffer, void, undefined> {
+  let rest: Uint8Array = new Uint8Array()
+  for await (const chunk of chunksOf(source)) {
+    const bytes = Buffer.concat([rest, chunk])
+    const end =
+      Math.max(bytes.lastIndexOf(10), bytes.lastIndexOf(13)) + 1 ||
+      bytes.findLastIndex((byte) => byte < 0x80) + 1 ||
+      bytes.length
+    yield bytes.subarray(0, end)
+    rest = bytes.subarray(end)
+  }
+  yield Buffer.from(rest)
+}
+
+async function firstForeignLines(source: ByteSource): Promise<Buffer | undefined> {
+  for await (const lines of wholeLines(source)) if (!isUtf8(lines)) return lines
+  return undefined
+}

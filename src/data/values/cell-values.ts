@@ -1,0 +1,105 @@
+/**
+ * Turns the texts of a table into cells, in the same way for every format and command. A missing value becomes
+ * undefined, and a number gets a decimal point and loses its thousands marks.
+ */
+import { dataError } from '../errors.ts'
+import type { Cell, TableFile, TableOptions } from '../table-reader.ts'
+import { missingTexts } from './missing.ts'
+import { type DecimalMark, parseWrittenNumber } from './numbers.ts'
+
+/** Numbers that need no rewriting, and that mean the same with either decimal mark. */
+const plainNumber = /^-?(?:\d+(?:\.(?:\d{1,2}|\d{4,}))?|0\.\d+)$/
+
+/** The evidence of a column on its decimal mark. */
+interface Evidence {
+  readonly marks: Set<DecimalMark>
+  integers: number
+  numbers: number
+  texts: number
+}
+
+const noEvidence = (): Evidence => ({ marks: new Set(), integers: 0, numbers: 0, texts: 0 })
+
+function addEvidence(evidence: Evidence, cell: Cell): void {
+  if (typeof cell !== 'string' || missingTexts.has(cell)) return
+  const number = parseWrittenNumber(cell)
+  evidence[number === undefined ? 'texts' : 'numbers'] += 1
+  if (number === undefined || number.mark === 'either') return
+  if (number.mark === undefined) evidence.integers += 1
+  else evidence.marks.add(number.mark)
+}
+
+/** Reads the whole file for evidence. Columns that are mostly text prove nothing. */
+async function evidenceOfFile(table: TableFile): Promise<ReadonlyMap<string, Evidence>> {
+  const found = table.columns.map((column) => [column, noEvidence()] as const)
+  for await (const block of table.blocks(table.columns))
+    for (const row of block) for (const [i, [, evidence]] of found.entries()) addEvidence(evidence, row[i])
+  return new Map(found.filter(([, { numbers, texts }]) => numbers > texts))
+}
+
+const onlyMark = (marks: ReadonlySet<DecimalMark>) => (marks.size === 1 ? [...marks][0] : undefined)
+
+/**
+ * Returns a function that decides the decimal mark of a number such as 3.900. The other numbers of its column decide,
+ * then those of its file, then the setting, then the separator.
+ */
+function markDecider(table: TableFile, { decimal }: TableOptions) {
+  let scan: ReturnType<typeof evidenceOfFile> | undefined
+  return async (column: string, value: string, nearby: readonly Cell[]): Promise<DecimalMark> => {
+    const near = noEvidence()
+    for (const cell of nearby) addEvidence(near, cell)
+    const nearMark = onlyMark(near.marks)
+    if (nearMark !== undefined) return nearMark
+    scan ??= evidenceOfFile(table)
+    const columns = await scan
+    const own = columns.get(column)
+    if (own === undefined) return 'point'
+    const all = new Set([...columns.values()].flatMap(({ marks }) => [...marks]))
+    const proven = onlyMark(own.marks) ?? onlyMark(all)
+    if (proven !== undefined) return proven
+    const { file, separator } = table
+    const hasPoint = value.includes('.')
+    // A swarm's setting must not change the ordinary CSV files of its other members.
+    if (separator === ',' && hasPoint) return 'point'
+    if (decimal !== undefined) return decimal
+    const hasFixedDecimals = hasPoint && own.integers === 0 && separator !== ';'
+    if (all.size === 0 && (separator === ',' || hasFixedDecimals)) return 'point'
+    throw dataError({ code: 'DATA_AMBIGUOUS_NUMBER', file, column, value })
+  }
+}
+
+/**
+ * Returns `table` with its texts turned into cells. Its `blocks` throws DATA_AMBIGUOUS_NUMBER.
+ *
+ * @param table yields trimmed texts, and undefined for an empty cell
+ */
+export function withCellValues(table: TableFile, options: TableOptions): TableFile {
+  const decide = markDecider(table, options)
+  const marks = new Map<string, DecimalMark>()
+  const { target, classes = [], merge = {} } = options
+  const listed = new Set([...classes, ...Object.values(merge).flat()])
+
+  const convert = async (block: Cell[][], place: number, column: string, isText: boolean) => {
+    const texts = block.map((row) => row[place])
+    for (const row of block) {
+      const text = row[place]
+      if (typeof text !== 'string') continue
+      if (missingTexts.has(text) && !(column === target && listed.has(text))) row[place] = undefined
+      const number = isText || plainNumber.test(text) ? undefined : parseWrittenNumber(text)
+      if (number === undefined) continue
+      if (number.mark === 'either' && !marks.has(column)) marks.set(column, await decide(column, text, texts))
+      row[place] = number.rewrite(marks.get(column) ?? 'point')
+    }
+  }
+
+  return {
+    ...table,
+    async *blocks(columns, asText = []) {
+      for await (const block of table.blocks(columns)) {
+        for (const [place, column] of columns.entries())
+          await convert(block, place, column, asText.includes(column))
+        yield block
+      }
+    },
+  }
+}

@@ -1,0 +1,34 @@
+/** Recognises the names that mark files, folders, arrays and rows as training or test data. */
+import { isFirstReading, type Reading } from '../reading.ts'
+
+export type DataPart = 'train' | 'test'
+
+const firstTestWord = /(?:^|[^a-z])(?:tests?|t10k|val|valid|validation|holdout|eval)(?:[^a-z]|$)/i
+
+const ending = '(?:[-_ ]?(?:sets?|data|split|images))?'
+const testWords = `(?:test(?:s|ing)?|t10k|val|valid|validat(?:e|ion)|h[eo]ld[-_ ]?out|eval(?:uation)?)${ending}`
+const trainWords = `train(?:ing|val)?${ending}`
+const within = (words: string) => new RegExp(`(?:^|\\P{L})${words}(?:\\P{L}|$)`, 'iu')
+const [testWord, trainWord] = [within(testWords), within(trainWords)]
+const [onlyTest, onlyTrain] = [new RegExp(`^${testWords}\\d*$`, 'i'), new RegExp(`^${trainWords}\\d*$`, 'i')]
+
+/** Returns the part that a word of `name` marks, as in `heartTest.csv`. A name with words of both parts marks none. */
+export function partInName(name: string): DataPart | undefined {
+  const words = name.replaceAll(/(?<=\p{Ll})(?=\p{Lu})/gu, ' ')
+  const [isTest, isTrain] = [testWord.test(words), trainWord.test(words)]
+  return isTest === isTrain ? undefined : isTest ? 'test' : 'train'
+}
+
+/** Returns the part whose name is all of `value`, such as `Testing`. */
+export function partNamed(value: string): DataPart | undefined {
+  return onlyTest.test(value) ? 'test' : onlyTrain.test(value) ? 'train' : undefined
+}
+
+/** Whether the name of a file, folder or array marks it as test data. */
+export function isTestName(name: string, reading: Reading = {}): boolean {
+  return isFirstReading(reading) ? firstTestWord.test(name) : partInName(name) === 'test'
+}
+
+/** Whether a column or a partition with this name usually says which rows are for testing. */
+export const isSplitName = (name: string): boolean =>
+  /^(?:data[-_ ]?)?(?:split|set|subset|partition|usage|train[-_ /]?test(?:[-_ ]?split)?)$/i.test(name)

@@ -1,0 +1,119 @@
+/** Turns the texts of a column, or the labels of pictures and arrays, into categories and classes. */
+import type { DataSettings } from '../data-settings.ts'
+import { type Finding, inQuotes, listSome, warningFinding } from '../findings.ts'
+import { isFirstReading, type Reading } from '../reading.ts'
+import { numberOf } from '../table-reader.ts'
+import { isDash, isPlaceholder } from './missing.ts'
+import { commonSpellings, nameMatcher, usualSpelling } from './spelling.ts'
+
+/** The settings that decide which text is which term. For a column of categories, only `reading` is set. */
+export type TermSettings = Reading & Partial<Pick<DataSettings, 'classes' | 'merge'>>
+
+/** Returns a function that finds the class of a text: the one that `merge` gives it, or the one that it spells. */
+export function classMatcher(settings: TermSettings): (text: string) => string | undefined {
+  const { classes = [], merge = {} } = settings
+  const merged = new Map([
+    ...Object.keys(merge).map((name) => [name, name] as const),
+    ...Object.entries(merge).flatMap(([name, values]) => values.map((value) => [value, name] as const)),
+  ])
+  const findValue = nameMatcher([...merged.keys()], settings)
+  const findClass = nameMatcher(classes, settings)
+  return (text) => {
+    const value = findValue(text)
+    const name = value === undefined ? undefined : merged.get(value)
+    return findClass(name ?? text) ?? name
+  }
+}
+
+export interface NamedTerms {
+  /** The term of each text. Texts that stand for a missing value have none. */
+  readonly termOf: ReadonlyMap<string, string>
+  readonly counts: ReadonlyMap<string, number>
+  /** The number of values that stand for a missing value. */
+  readonly missing: number
+  readonly findings: readonly Finding[]
+}
+
+/**
+ * Gives each text its term. Unless the settings name it, a dash is missing where no text has a plus, and a word such as
+ * None is missing where all other texts are numbers.
+ *
+ * @param texts how often each text occurs
+ */
+export function nameTerms(
+  column: string,
+  texts: ReadonlyMap<string, number>,
+  settings: TermSettings,
+): NamedTerms {
+  const listed = classMatcher(settings)
+  const isFirst = isFirstReading(settings)
+  const values = [...texts.keys()].filter((text) => !isPlaceholder(text))
+  const hasPlus = values.some((text) => text.includes('+'))
+  const areNumbers = values.length > 1 && values.every((text) => numberOf(usualSpelling(text)) !== undefined)
+  const isMissing = (text: string) =>
+    !isFirst && (isDash(text) ? !hasPlus : areNumbers && isPlaceholder(text))
+  const spellings = isFirst ? undefined : commonSpellings(texts)
+  const termOf = new Map<string, string>()
+  const counts = new Map<string, number>()
+  let missing = 0
+  for (const [text, count] of texts) {
+    const term = listed(text) ?? (isMissing(text) ? undefined : (spellings?.get(text) ?? text))
+    if (term === undefined) missing += count
+    else {
+      termOf.set(text, term)
+      counts.set(term, (counts.get(term) ?? 0) + count)
+    }
+  }
+  return {
+    termOf,
+    counts,
+    missing,
+    findings: spellings ? findingsOfSpellings(column, termOf, spellings) : [],
+  }
+}
+
+/** Reports the texts that count as one term although a reader can see that they differ. */
+function findingsOfSpellings(
+  column: string,
+  termOf: ReadonlyMap<string, string>,
+  spellings: ReadonlyMap<string, string>,
+): Finding[] {
+  const groups = Map.groupBy(termOf.keys(), (text) => JSON.stringify([termOf.get(text), spellings.get(text)]))
+  const joined = [...groups.values()]
+    .map((texts) => [...new Set(texts.map(usualSpelling))])
+    .filter((texts) => texts.length > 1)
+    .map((texts) => texts.map(inQuotes).join(' = '))
+  if (joined.length === 0) return []
+  return [
+    warningFinding(
+      `${inQuotes(column)} has several spellings that count as one value: ${listSome(joined)}. If they are different values, rename them.`,
+    ),
+  ]
+}
+
+export interface NamedLabels {
+  /** The class of each sample. A label that stands for a missing value stays as it is, and is no class. */
+  readonly labels: readonly string[]
+  readonly classes: ReadonlyMap<string, number>
+  readonly findings: readonly Finding[]
+}
+
+/** Gives each sample its class. For test data, pass the settings that `withClassesOf` returns. */
+export function nameLabels(labels: readonly string[], settings: DataSettings): NamedLabels {
+  const texts = new Map<string, number>()
+  for (const label of labels) texts.set(label, (texts.get(label) ?? 0) + 1)
+  const { termOf, counts, missing, findings } = nameTerms(settings.target, texts, settings)
+  const unlabelled = warningFinding(
+    `${missing} samples have no class, and are left out. Label them if you can.`,
+  )
+  return {
+    labels: labels.map((label) => termOf.get(label) ?? label),
+    classes: counts,
+    findings: missing === 0 ? findings : [...findings, unlabelled],
+  }
+}
+
+/** Returns the settings for test data, whose classes must be spelled like those of the training data. */
+export function withClassesOf(settings: DataSettings, trained: ReadonlyMap<string, number>): DataSettings {
+  return { ...settings, classes: [...new Set([...settings.classes, ...trained.keys()])] }
+}
