@@ -1,16 +1,20 @@
 /**
- * Creates the learners of one arm. Each member that trains gets a share of the training data. The synthetic task
- * `quadratic` has no data: each member's gradient pulls the model towards a random point, the member's center.
+ * Creates the learners of one arm. Each member that trains gets a share of the training data, or a data set of its own.
+ * The synthetic task `quadratic` has no data: each member's gradient pulls the model towards a random point, the
+ * member's center.
  */
 import type { Split } from '../data/partition.ts'
 import { measureBackdoor } from '../model/backdoor-success.ts'
+import { createLearner } from '../model/create-learner.ts'
 import { countTrained, learnerMakers } from '../model/create-learners.ts'
 import type { Learner } from '../model/learner.ts'
-import { withoutData } from '../model/learner.ts'
+import { withoutData, wrapLearner } from '../model/learner.ts'
+import type { LearnerData, LearnerOptions } from '../model/learner-options.ts'
 import { withMomentumAt } from '../model/momentum.ts'
 import { quadraticLearner } from '../model/quadratic-learner.ts'
 import { learnerSettings, learningRateSchedule } from '../settings/training.ts'
 import { seededRandom } from '../util/prng.ts'
+import { memberData } from './member-datasets.ts'
 import type { ResolvedArm } from './resolve-arm.ts'
 import type { ArmSettings } from './scenario-schema.ts'
 
@@ -28,6 +32,8 @@ export interface ArmLearners {
   recreate(position: number): Learner
   /** Evaluates the model of `learners[position]` on at most `samples` test samples. */
   measure(position: number, samples?: number): Promise<ModelScore>
+  /** Whether each member has test samples of its own. */
+  readonly hasOwnTests?: boolean
   /** Measures the success of a backdoor in the model of `learners[position]`. Absent if no attacker plants one. */
   readonly measureBackdoor?: (position: number) => Promise<number | null>
 }
@@ -39,21 +45,14 @@ export interface ArmLearners {
  */
 export async function createArmLearners(arm: ResolvedArm): Promise<ArmLearners> {
   const { settings, protocol, attacks } = arm
-  if (settings.task.data === 'quadratic') return quadraticLearners(arm)
-  const { n, model, backend, seed, task, training } = settings
+  const { n, task } = settings
+  if (task.data === 'quadratic') return quadraticLearners(arm)
+  if (task.datasets !== undefined) return datasetLearners(arm)
   const { servers, data, momentum: momentumAt } = protocol
-  const isShared = data === 'shared'
-  const options = {
-    model,
-    backend,
-    seed,
-    ...learnerSettings(training),
-    momentum: training.momentum,
-    momentumAt,
-  }
+  const options = { ...modelOptions(settings), momentumAt }
   const makers = await learnerMakers({
     ...options,
-    data: { ...sourceOf(settings), split: isShared ? { kind: 'whole' } : splitOf(task), members: n },
+    data: { ...sourceOf(settings), split: data === 'shared' ? { kind: 'whole' } : splitOf(task), members: n },
     servers: servers.length,
     poison: (position) => attacks.get(position + servers.length)?.poison,
   })
@@ -61,16 +60,108 @@ export async function createArmLearners(arm: ResolvedArm): Promise<ArmLearners> 
   return {
     learners,
     recreate: recreateIn(learners, makers),
-    measure: async (position, samples) => {
-      const evaluated = await learners[position]?.evaluate(samples === undefined ? {} : { samples })
-      const { loss = Number.NaN, accuracy = Number.NaN } = evaluated ?? {}
-      return { loss, accuracy: Number.isNaN(accuracy) ? null : accuracy }
-    },
-    ...([...attacks.values()].some(({ poison }) => poison === 'backdoor') && {
+    measure: (position, samples) => scoreOf(learners[position], samples),
+    ...(hasBackdoor(arm) && {
       measureBackdoor: async (position) =>
         measureBackdoor({ ...options, data: sourceOf(settings) }, await learners[position]?.parameters()),
     }),
   }
+}
+
+/**
+ * Creates the learners of members that each have a data set of their own. A server has none, so its model gets the mean
+ * of its scores at the honest members that train.
+ */
+async function datasetLearners(arm: ResolvedArm): Promise<ArmLearners> {
+  const { settings, protocol, roles, attacks, honest } = arm
+  const first = protocol.servers.length
+  const data = await memberData(settings)
+  const optionsOf = (position: number): LearnerOptions => ({
+    ...modelOptions(settings),
+    momentumAt: protocol.momentum,
+    data: {
+      ...(data[Math.max(0, position - first)] as LearnerData),
+      ...(position < first ? { index: undefined } : { poison: attacks.get(position)?.poison }),
+    },
+  })
+  const opened: Promise<Learner>[] = []
+  const open = (position: number) => {
+    const learner = createLearner(optionsOf(position))
+    opened.push(learner)
+    return learner
+  }
+  // All learners are closed at the same time, so the first to be closed also closes those that only measure.
+  const close = async () => {
+    await Promise.allSettled(opened.splice(0).map(async (learner) => (await learner).close()))
+  }
+  const learners: Learner[] = []
+  for (const position of roles.keys()) learners.push(wrapLearner(await open(position), { close }))
+  const trainers = honest.filter((position) => position >= first)
+  // Servers can be measured at the same time, so each needs learners of its own for that.
+  const testers = await Promise.all(protocol.servers.map(() => Promise.all(trainers.map(open))))
+  const dimension = learners[0]?.dimension ?? 0
+  return {
+    learners,
+    hasOwnTests: true,
+    recreate: recreateIn(
+      learners,
+      roles.map((_, position) => () => ({ ...pendingLearner(open(position), dimension), close })),
+    ),
+    async measure(position, samples) {
+      if (position >= first) return scoreOf(learners[position], samples)
+      const parameters = (await learners[position]?.parameters()) ?? new Float32Array()
+      const scores: ModelScore[] = []
+      for (const tester of testers[position] ?? []) {
+        await tester.load(parameters)
+        scores.push(await scoreOf(tester, samples))
+      }
+      return {
+        loss: meanOf(scores.map(({ loss }) => loss)) ?? Number.NaN,
+        accuracy: meanOf(scores.map(({ accuracy }) => accuracy)),
+      }
+    },
+    ...(hasBackdoor(arm) && {
+      async measureBackdoor(position) {
+        const parameters = await learners[position]?.parameters()
+        const successes = []
+        for (const at of position < first ? trainers : [position])
+          successes.push(await measureBackdoor(optionsOf(at), parameters))
+        return meanOf(successes)
+      },
+    }),
+  }
+}
+
+/** Returns a learner whose calls wait until `opening` has resolved. */
+function pendingLearner(opening: Promise<Learner>, dimension: number): Omit<Learner, 'close'> {
+  return {
+    dimension,
+    gradient: async (options) => (await opening).gradient(options),
+    apply: async (direction, step) => (await opening).apply(direction, step),
+    parameters: async () => (await opening).parameters(),
+    load: async (parameters) => (await opening).load(parameters),
+    evaluate: async (options) => (await opening).evaluate(options),
+  }
+}
+
+/** Returns the mean of the values that are not null; null if there are none. */
+function meanOf(values: readonly (number | null)[]): number | null {
+  const present = values.filter((value) => value !== null)
+  return present.length === 0 ? null : present.reduce((sum, value) => sum + value, 0) / present.length
+}
+
+async function scoreOf(learner: Learner | undefined, samples: number | undefined): Promise<ModelScore> {
+  const evaluated = await learner?.evaluate(samples === undefined ? {} : { samples })
+  const { loss = Number.NaN, accuracy = Number.NaN } = evaluated ?? {}
+  return { loss, accuracy: Number.isNaN(accuracy) ? null : accuracy }
+}
+
+function hasBackdoor({ attacks }: ResolvedArm): boolean {
+  return [...attacks.values()].some(({ poison }) => poison === 'backdoor')
+}
+
+function modelOptions({ model, backend, seed, training }: ArmSettings): Omit<LearnerOptions, 'data'> {
+  return { model, backend, seed, ...learnerSettings(training), momentum: training.momentum }
 }
 
 /**
@@ -81,7 +172,11 @@ export async function createArmLearners(arm: ResolvedArm): Promise<ArmLearners> 
 export async function readDimension(settings: ArmSettings): Promise<number> {
   const { model, seed, task, training } = settings
   if (task.data === 'quadratic') return task.dimension
-  return countTrained({ model, seed, selection: training, data: sourceOf(settings) })
+  const [data] = await memberData(settings)
+  if (data === undefined) return countTrained({ model, seed, selection: training, data: sourceOf(settings) })
+  const learner = await createLearner({ ...modelOptions(settings), data })
+  await learner.close()
+  return learner.dimension
 }
 
 function sourceOf({ task, data }: ArmSettings) {

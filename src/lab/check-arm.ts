@@ -19,11 +19,26 @@ export function checkArm(settings: ArmSettings): ArmSettings {
   below('f', f)
   if (byzantine !== 'f') below('byzantine', byzantine)
   const arm = resolveArm(settings)
+  checkDatasets(arm)
   checkOptimiser(settings)
   checkPositions(settings, arm.protocol.servers.length)
   checkOrder(arm)
   checkCrashes(arm)
   return settings
+}
+
+function checkDatasets({ settings: { n, task }, protocol }: ResolvedArm): void {
+  const { datasets, data, split } = task
+  if (datasets === undefined) return
+  const bad = (field: string, value: string, allowed: string) =>
+    scenarioError({ code: 'SCENARIO_BAD_VALUE', field: `task.${field}`, value, allowed })
+  const list = `a list of ${datasets.length}`
+  if (datasets.length !== n)
+    throw bad('datasets', list, `a list with a path for each of the n = ${n} members`)
+  if (protocol.data === 'shared')
+    throw bad('datasets', list, `absent under ${protocol.text}, whose members all have the same data`)
+  if (data !== 'mnist') throw bad('data', `"${data}"`, 'absent where task.datasets is set')
+  if (split !== 'iid') throw bad('split', `"${split}"`, 'absent where task.datasets is set')
 }
 
 function checkOptimiser({ task, training: { optimiser } }: ArmSettings): void {

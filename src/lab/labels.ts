@@ -38,7 +38,7 @@ export function makeUnique(labels: readonly string[]): string[] {
 /** Returns a setting as text. For a rule object or an attack object, this is the property `text`. */
 export function formatSetting(value: unknown): string {
   if (typeof value === 'object' && value !== null && 'text' in value) return String(value.text)
-  return typeof value === 'string' ? value : JSON.stringify(value)
+  return typeof value === 'string' ? value : (JSON.stringify(value) ?? 'none')
 }
 
 /** Returns the path of every setting, such as `agreement.rule`. An arm's label lists settings in this order. */

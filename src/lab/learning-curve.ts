@@ -7,7 +7,7 @@ import type { ArmLearners, ModelScore } from './arm-learners.ts'
 import type { CurvePoint, FinalMeasurement, Measurement } from './results.ts'
 
 export interface LearningCurveOptions {
-  readonly swarm: Pick<ArmLearners, 'learners' | 'measure' | 'measureBackdoor'>
+  readonly swarm: Pick<ArmLearners, 'learners' | 'measure' | 'measureBackdoor' | 'hasOwnTests'>
   /** The indices of the members to measure. They are honest and never crash. */
   readonly honest: readonly number[]
   /** Number of steps from one measurement to the next; 0 for no measurements before the last step. */
@@ -61,14 +61,22 @@ export class LearningCurve {
     const backdoorSuccess: (number | null)[] = []
     for (const position of positions) {
       const model = (await swarm.learners[position]?.parameters()) ?? new Float32Array()
-      // Members with equal models have equal scores.
-      const alike = models.findIndex((other) => areEqual(other, model))
+      // Members with equal models and the same test samples have equal scores.
+      const alike = swarm.hasOwnTests ? -1 : models.findIndex((other) => areEqual(other, model))
       scores.push(scores[alike] ?? (await swarm.measure(position)))
       if (swarm.measureBackdoor)
         backdoorSuccess.push(backdoorSuccess[alike] ?? (await swarm.measureBackdoor(position)))
       models.push(model)
     }
-    return { ...summary(scores, models), ...(swarm.measureBackdoor && { backdoorSuccess }) }
+    const byMember = scores.map(({ loss, accuracy }) => ({
+      loss: Number.isFinite(loss) ? loss : null,
+      accuracy,
+    }))
+    return {
+      ...summary(scores, models),
+      ...(swarm.hasOwnTests && { byMember }),
+      ...(swarm.measureBackdoor && { backdoorSuccess }),
+    }
   }
 
   async #measure(position: number, step: number): Promise<void> {

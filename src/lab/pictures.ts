@@ -141,7 +141,10 @@ function markOf({ outcome, curve }: RunResult): { x: number; text: string }[] {
 /** Returns the settings that all arms share, as a subtitle. */
 export function describeSharedSettings({ about, arms }: Scenario): string {
   const facts: ((settings: ArmSettings) => string)[] = [
-    ({ task, model }) => (task.data === 'quadratic' ? 'quadratic loss' : `${task.data}, ${model}`),
+    ({ task, model }) =>
+      task.data === 'quadratic'
+        ? 'quadratic loss'
+        : `${task.datasets ? 'a data set for each member' : task.data}, ${model}`,
     ({ n }) => `n = ${n}`,
     ({ f }) => `f = ${f}`,
     ({ attack }) => (attack === 'none' ? 'nobody attacks' : `attack ${formatSetting(attack)}`),
@@ -157,6 +160,6 @@ export function describeSharedSettings({ about, arms }: Scenario): string {
 }
 
 function splitOf({ task }: ArmSettings): string {
-  if (task.data === 'quadratic') return ''
+  if (task.data === 'quadratic' || task.datasets) return ''
   return task.split === 'dirichlet' ? `Dirichlet ${task.alpha}` : task.split
 }

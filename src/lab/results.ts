@@ -89,6 +89,8 @@ export interface Measurement {
 }
 
 export interface FinalMeasurement extends Measurement {
+  /** The result of each measured member on its own test data. Absent unless `task.datasets` is set. */
+  readonly byMember?: readonly Pick<Measurement, 'loss' | 'accuracy'>[]
   /**
    * For each measured member: the share of the test samples of other classes that its model gives the attacker's class
    * once they carry the trigger, or null if there are no such samples. Absent if no attacker plants a backdoor.
@@ -132,7 +134,12 @@ const fields = z.strictObject({
   outcome: z.enum(['done', 'diverged', 'stalled', 'refused']),
   sentence: z.string().nullable(),
   standing: z.enum(['proven', 'outside-proof', 'impossible']),
-  final: measurement.extend({ backdoorSuccess: z.array(number).exactOptional() }).nullable(),
+  final: measurement
+    .extend({
+      byMember: z.array(z.strictObject({ loss: number, accuracy: number })).exactOptional(),
+      backdoorSuccess: z.array(number).exactOptional(),
+    })
+    .nullable(),
   curve: z.array(measurement.extend({ step: z.int() })),
   steps: z.int(),
   unprovenRounds: z.int(),

@@ -64,6 +64,13 @@ const task = z
       'For sizes: the number of samples of each of the n members.',
       describeAllowed('a list of whole numbers', z.array(z.int().min(1)).max(maxMembers)).default([]),
     ),
+    datasets: setting(
+      'Instead of data and split: a file or directory for each of the n members, in the format of the section data. Each member trains and is measured on its own.',
+      describeAllowed(
+        'a list of paths',
+        z.array(z.string().regex(/^\S\P{C}{0,1023}$/u)).max(maxMembers),
+      ).optional(),
+    ),
     dimension: setting('For quadratic: length of the vectors.', wholeSetting(1, 10_000_000).default(100)),
     apart: setting(
       'For quadratic: standard deviation of each coordinate of the centers. The mean is 1.',
@@ -225,7 +232,7 @@ export const armSchema = z.strictObject({
     wholeSetting(0, 4_294_967_295).default(1),
   ),
   task: setting('The data and how they are divided.', task),
-  data: setting('The format of a sample, if task.data is a path.', dataSettings),
+  data: setting('The format of a sample, if task.data is a path or task.datasets is set.', dataSettings),
   model: setting(
     modelSetting.about,
     textSetting('an ONNX file or a built-in model', modelSetting.pattern).default(modelSetting.default),

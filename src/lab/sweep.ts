@@ -13,6 +13,7 @@ const plainLists = new Set([
   'network.partitions',
   'slow',
   'crashes',
+  'task.datasets',
   'task.sizes',
   'data.classes',
   'data.inputs',

@@ -1,0 +1,32 @@
+/** Prepares the data of an arm in which each member has a data set of its own (`task.datasets`). */
+import { predictsClass } from '../data/data-settings.ts'
+import { openLocalData } from '../data/open-data.ts'
+import { combineSummaries, type DataSummary, sortTerms } from '../data/shared-facts.ts'
+import type { LearnerData } from '../model/learner-options.ts'
+import type { ArmSettings } from './scenario-schema.ts'
+
+/**
+ * Returns the data of each member that trains, or none without `task.datasets`. All members encode their samples by the
+ * same facts, which are combined from their summaries as in a real swarm. The classes are the first member's, and those
+ * that more than f members have.
+ *
+ * @throws DATA_*
+ */
+export async function memberData({ task, data: samples, f }: ArmSettings): Promise<LearnerData[]> {
+  const { datasets } = task
+  if (datasets === undefined) return []
+  const summaries: DataSummary[] = []
+  for (const source of datasets) {
+    const local = await openLocalData(samples, source)
+    await local.close()
+    summaries.push(local.summary)
+  }
+  const combined = combineSummaries(summaries, f)
+  const terms = new Map(combined.terms)
+  if (predictsClass(samples)) {
+    const classes = [combined, summaries[0]].flatMap((summary) => summary?.terms.get(samples.target) ?? [])
+    terms.set(samples.target, sortTerms([...new Set(classes)]))
+  }
+  const facts = { ...combined, terms }
+  return datasets.map((source) => ({ source, samples, facts, split: { kind: 'iid' }, members: 1, index: 0 }))
+}
