@@ -46,6 +46,10 @@ export function checkBeforeStart(
   logPhases(log, protocol.text, guarantee)
   const warning = learner && isExternal(learner) ? momentumWarning(swarm) : undefined
   if (warning !== undefined) log.warn(...logLineOf(warning))
+  if (learner !== undefined && attack?.kind.poison !== undefined)
+    log.warn(
+      `${attack.kind.text} cannot poison the data of your own script or learner: that must do so itself`,
+    )
 
   const { name, n, f, model, training, agreement } = swarm.settings
   const { profile, rule, modelRule } = agreement

@@ -6,7 +6,12 @@ export type ModelProblem =
   | { readonly code: 'MODEL_WRONG_LENGTH'; readonly length: number; readonly dimension: number }
   | { readonly code: 'MODEL_WORKER_DIED'; readonly reason: string }
   | { readonly code: 'MODEL_WORKER_FAILED'; readonly reason: string }
-  | { readonly code: 'MODEL_TRAINER_EXITED'; readonly how: string; readonly lastLine: string }
+  | {
+      readonly code: 'MODEL_TRAINER_EXITED'
+      readonly how: string
+      readonly lastLine: string
+      readonly pythonFolder: string
+    }
   | { readonly code: 'MODEL_TRAINER_TOO_SLOW'; readonly seconds: number; readonly awaited: string }
   | { readonly code: 'MODEL_TRAINER_BAD_MESSAGE'; readonly reason: string }
   | { readonly code: 'MODEL_TRAINER_NOT_FINITE'; readonly tensor: string }
@@ -61,7 +66,7 @@ export const modelSentences: Sentences<ModelProblem> = {
   MODEL_WORKER_DIED: (p) => `The training thread ended unexpectedly (${p.reason}). Start the peer again.`,
   MODEL_WORKER_FAILED: (p) => `The training thread failed: ${p.reason}. Report this error, with the log.`,
   MODEL_TRAINER_EXITED: (p) =>
-    `The trainer ended unexpectedly (${p.how}). ${p.lastLine === '' ? 'It printed nothing' : `Its last line: ${printable(p.lastLine)}`}. Run its command alone to see more.`,
+    `The trainer ended unexpectedly (${p.how}). ${p.lastLine === '' ? 'It printed nothing' : `Its last line: ${printable(p.lastLine)}`}. To see more, run its command alone, with PYTHONPATH=${p.pythonFolder}.`,
   MODEL_TRAINER_TOO_SLOW: (p) =>
     `The trainer has not sent "${p.awaited}" within ${p.seconds} s. If it needs longer, set --trainer-timeout.`,
   MODEL_TRAINER_BAD_MESSAGE: (p) =>

@@ -7,7 +7,7 @@ import type { ScriptRunFacts } from './messages.ts'
  * The folder of the Python package `medoid`. It is added to PYTHONPATH, so that scripts can import this
  * package.
  */
-const pythonFolder = fileURLToPath(new URL('../../../python', import.meta.url))
+export const pythonFolder = fileURLToPath(new URL('../../../python', import.meta.url))
 
 export interface EnvironmentOptions {
   readonly run?: ScriptRunFacts | undefined

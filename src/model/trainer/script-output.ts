@@ -6,7 +6,7 @@ import { splitLines } from './messages.ts'
 const maxLineLength = 4096
 
 /** The last line of a traceback, such as `ValueError: ...`. Under torchrun it starts with the rank: `[rank1]: `. */
-const exceptionPattern = /^(?:\[rank\d+\]: )?[\w.]*(?:Error|Exception)\b(?::|$)/
+const exceptionPattern = /^(?:\[rank\d+\]: )?[\w.]*(?:Error|Exception|Aborted)\b(?::|$)/
 
 /** An exception explains a crash only if few lines follow it, such as the summary that torchrun prints. */
 const maxLinesAfterException = 100

@@ -23,7 +23,7 @@ import {
   type TrainerRequest,
   trainerVersion,
 } from './messages.ts'
-import { type EnvironmentOptions, scriptEnvironment } from './script-environment.ts'
+import { type EnvironmentOptions, pythonFolder, scriptEnvironment } from './script-environment.ts'
 import { ScriptOutput } from './script-output.ts'
 import { placeTensors, type ScriptTensors } from './script-tensors.ts'
 import { SharedModel } from './shared-model.ts'
@@ -90,7 +90,14 @@ export class TrainerScript {
     for (const stream of [this.#child.stdout, this.#child.stderr]) this.#output.read(stream)
     // End the processes that the script has left behind. They would keep its output open, which would delay
     // `close`.
-    this.#child.on('exit', () => this.#kill())
+    this.#child.on('exit', () => {
+      this.#kill()
+      // Processes in groups of their own, such as torchrun's workers, survive that.
+      const stopReading = () => {
+        for (const stream of this.#child.stdio) stream?.destroy()
+      }
+      setTimeout(stopReading, exitMs).unref()
+    })
     this.#child.on('error', (error) => this.#end(error.message))
     this.#child.on('close', (code, signal) => this.#end(signal ?? `exit code ${code}`))
   }
@@ -316,7 +323,7 @@ export class TrainerScript {
 
   #end(how: string): void {
     this.#socket?.destroy()
-    this.#fail(modelError({ code: 'MODEL_TRAINER_EXITED', how, lastLine: this.#output.cause }))
+    this.#fail(modelError({ code: 'MODEL_TRAINER_EXITED', how, lastLine: this.#output.cause, pythonFolder }))
     this.#closed.resolve()
   }
 

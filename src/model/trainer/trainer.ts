@@ -56,7 +56,8 @@ export async function startTrainer(options: TrainerOptions): Promise<Trainer> {
     timeoutMs,
     run: run && { ...run, ...chosenIdentity() },
     isPlain,
-    onOutput: (line) => log.info(`trainer: ${line}`),
+    // The Python package marks its own findings like this. A progress bar may precede them on their line.
+    onOutput: (line) => log[line.includes('medoid: warning: ') ? 'warn' : 'info'](`trainer: ${line}`),
     signal: signal === undefined ? closed.signal : AbortSignal.any([signal, closed.signal]),
   }
   const { script, model } = await TrainerScript.start(scriptOptions)
