@@ -92,11 +92,11 @@ export function requireGuarantee({ protocol, plan }: ResolvedSwarm, outsideProof
 export async function checkOwnData(
   swarm: ResolvedSwarm,
   dataset: string | undefined,
-  { isThorough = false } = {},
+  { isThorough = false, isTest = false } = {},
 ): Promise<DataReport | undefined> {
   const { source, samples } = dataSource(swarm, dataset)
   if (samples === undefined) return undefined
-  const data = await openLocalData(samples, source, { isThorough })
+  const data = await openLocalData(isTest ? { ...samples, holdout: 1 } : samples, source, { isThorough })
   await data.close()
   const report = await reportData(data, samples, source)
   const failure = report.findings.find(({ level }) => level === 'error')
@@ -147,7 +147,7 @@ export async function checkMachineBeforeStart(
   const report = await checkOwnData(swarm, dataset)
   requireOneBatch(swarm, report)
   for (const { text } of report?.findings ?? []) log.warn(text)
-  if (commonTest !== undefined) await checkOwnData(swarm, commonTest)
+  if (commonTest !== undefined) await checkOwnData(swarm, commonTest, { isTest: true })
 }
 
 /**

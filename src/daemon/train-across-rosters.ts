@@ -242,6 +242,7 @@ async function loadLearner(run: Run, term: Term): Promise<OpenedLearner> {
           founder: swarm.document.founder,
           onDoing: (doing) => tracker.enterPhase('loading', doing),
           onWaiting: (missing) => tracker.setWaitingFor(missing),
+          onDifference: (sentence) => log.warn(sentence),
           fetchFile,
           signal: term.signal,
         })
