@@ -35,7 +35,11 @@ export function tolerateSlowTrainer(
       )
       if (gradient !== undefined) {
         pending = undefined
-        if (missedSteps > 0) log.info('the trainer has answered', { step, missedSteps })
+        if (missedSteps > 0) {
+          log.info('the trainer has answered', { step, missedSteps })
+          // The buffers have moved meanwhile. Their old change could now make a variance negative.
+          gradient.fill(0, gradient.length - (learner.script?.buffers ?? 0))
+        }
         missedSteps = 0
         return gradient
       }

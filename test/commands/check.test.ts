@@ -106,3 +106,19 @@ test('a swarm file that names a missing model is refused before anything is prin
   const { lines, code } = await checked({ ...proven, model: 'none.onnx' })
   assert.deepEqual([lines, code === exitCodes.ok], [[], false])
 })
+
+test('a rule without the clamp is told of it, and a clamped one gets the proof of the rounds', async () => {
+  const textFor = async (rule: string) =>
+    (await checked({ ...proven, agreement: { protocol: 'local-steps', rule } })).text
+  const [plain, clamped] = [await textFor('nnm>trmean'), await textFor('nnm>trmean>clamp')]
+  assert.match(plain, /^note .*agreement\.rule: nnm>trmean>clamp /m)
+  assert.doesNotMatch(plain, /provably stays/)
+  assert.match(clamped, /^proof .*each coordinate of an honest model provably stays between honest/m)
+  assert.doesNotMatch(clamped, /^note .*clamp/m)
+})
+
+test('a momentum that would apply to scripts gets a note', async () => {
+  assert.match((await checked(proven)).text, /^note +with --trainer, DAEMON_SCRIPT_MOMENTUM/m)
+  for (const training of [{ momentum: 0 }, { scriptMomentum: 0.5 }])
+    assert.doesNotMatch((await checked({ ...proven, training })).text, /MOMENTUM/)
+})

@@ -97,3 +97,24 @@ test('names such as __proto__ cannot change anything but the settings', async ()
   await assert.rejects(run('no.yaml', ['constructor.prototype.polluted=3']))
   assert.equal(Reflect.get({}, 'polluted'), undefined)
 })
+
+test('naming the default protocol, with or without parameters, keeps its defaults', async () => {
+  const read = async (name: string, set: string[]) =>
+    (await readSwarmFile((await run(name, set)).file)).settings
+  const plain = await read('unnamed.yaml', [])
+  for (const [i, protocol] of ['local-steps', 'local-steps:bits=8'].entries())
+    assert.deepEqual(await read(`named-${i}.yaml`, [`agreement.protocol=${protocol}`]), {
+      ...plain,
+      agreement: { ...plain.agreement, protocol },
+    })
+})
+
+test('it writes the clamp and no momentum for scripts, unless the user chooses a rule and a momentum', async () => {
+  const read = async (name: string, set: string[]) => {
+    const { agreement, training } = (await readSwarmFile((await run(name, set)).file)).settings
+    return [agreement.rule, training.momentum, training.scriptMomentum]
+  }
+  assert.deepEqual(await read('clamped.yaml', []), ['arc>caf>clamp', 0.9, 0])
+  const chosen = ['agreement.rule=arc>caf', 'training.momentum=0.5']
+  assert.deepEqual(await read('chosen.yaml', chosen), ['arc>caf', 0.5, undefined])
+})

@@ -9,7 +9,7 @@ import { simulate } from '../../src/sim/world.ts'
 import { createLog } from '../../src/util/log.ts'
 
 /** Four members, of which one may attack. The first one's trainer answers when the test lets it. */
-function slowPeer() {
+function slowPeer(buffers = 0) {
   const describe = () => () => ({ maxBytes: 8, codec: bytes, audience: 'all' }) as const
   const { clock, meshes } = simulate({ n: 4, seed: 1, describe })
   const [mesh, ...others] = meshes as readonly Mesh[] as [Mesh, ...Mesh[]]
@@ -25,7 +25,12 @@ function slowPeer() {
       return answer.promise
     },
   })
-  const trainer: ExternalLearner = { ...wrapped, layout: [], firstModel: '' }
+  const trainer: ExternalLearner = {
+    ...wrapped,
+    layout: [],
+    firstModel: '',
+    script: { buffers, frozen: 'none' },
+  }
   const warnings: string[] = []
   const log = createLog({
     level: 'warn',
@@ -57,6 +62,15 @@ for (const [when, step, phase] of [
     assert.deepEqual([...(await learner.gradient({ step: 2 }))], [1, 2])
     assert.deepEqual(requests, [1])
   })
+
+test('a late gradient does not move the buffers, and the wait follows the round, not the batch', async () => {
+  const { clock, learner, answer, publish } = slowPeer(1)
+  const first = learner.gradient({ step: 10, round: 1 })
+  for (const member of [0, 1]) await publish(member, 2, 'gradient')
+  await clock.until(first)
+  answer.resolve(Float32Array.of(1, 2))
+  assert.deepEqual([...(await learner.gradient({ step: 20, round: 2 }))], [1, 0])
+})
 
 test('one member that claims to be ahead does not make a peer go on without its trainer', async () => {
   const { clock, learner, answer, warnings, publish } = slowPeer()

@@ -62,3 +62,12 @@ test('after a return, momentum is the mean of the new gradients until their weig
   }
   assert.deepEqual(sent, [12, 6, 4, 3, 2.25])
 })
+
+test('buffers get no momentum, wherever it is applied', async () => {
+  for (const place of ['worker', 'step'] as const) {
+    const plain = quadraticLearner({ center: Float32Array.of(8, 8), schedule: { kind: 'constant', rate: 1 } })
+    const learner = withMomentumAt(place, plain, { momentum: 0.75, buffers: 1 })
+    await learner.apply(await learner.gradient({ step: 1 }), 1)
+    assert.deepEqual(await learner.parameters(), Float32Array.of(2, 8), place)
+  }
+})

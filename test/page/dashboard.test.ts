@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
+import { figuresOf, formatCsv } from '../../src/page/figures.ts'
 import { formatMetrics } from '../../src/page/metrics.ts'
 import { sampleSwarm } from './sample-swarm.ts'
 
@@ -15,6 +16,16 @@ test('every metric in deploy/grafana.json is exported', async () => {
     [...asked].filter((name) => !exported.has(name)),
     [],
   )
+})
+
+test("a script's own metrics are exported, and their names stay text", async () => {
+  const evaluation = { step: 1, accuracy: null, loss: null, samples: 3, metrics: { dice: 0.8, '=A1"': 2 } }
+  const { text } = await formatMetrics(sampleSwarm(1, { evaluation }))
+  assert.match(text, /^medoid_model_metric\{.*metric="dice"\} 0\.8$/m)
+  assert.match(text, /metric="=A1\\""\} 2$/m)
+  assert.doesNotMatch(text, /^medoid_loss\{/m)
+  const csv = formatCsv([{ curve: 'peer', step: 1, timeMs: 0, figures: figuresOf(evaluation) }])
+  assert.equal(csv.split('\n')[0], `curve,step,time,"'=A1""",dice`)
 })
 
 // The rules of `promtool check metrics` that a name can break.

@@ -1,6 +1,7 @@
 /** The scripts of this folder as commands for `--trainer`. */
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
+import type { Behaviour } from './normalised.ts'
 
 const pathOf = (name: string) => JSON.stringify(fileURLToPath(new URL(name, import.meta.url)))
 const hasPython = spawnSync('python3', ['--version']).status === 0
@@ -18,3 +19,8 @@ export function lineTrainer(...parameters: readonly (string | number)[]): string
 }
 
 const quote = (parameter: string | number) => JSON.stringify(`${parameter}`)
+
+/** Runs `normalised.ts`. */
+export function normalisedTrainer(behaviour: Behaviour = {}): string {
+  return `${JSON.stringify(process.execPath)} ${pathOf('normalised.ts')} '${JSON.stringify(behaviour)}'`
+}

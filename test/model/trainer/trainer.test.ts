@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { startTrainer, type TrainerOptions } from '../../../src/model/trainer/trainer.ts'
 import { createLog, silentLog } from '../../../src/util/log.ts'
-import { lineTrainer, nodeTrainer } from './line-trainer.ts'
+import { lineTrainer, nodeTrainer, normalisedTrainer } from './line-trainer.ts'
 
 const folder = await mkdtemp(join(tmpdir(), 'medoid-test-'))
 after(() => rm(folder, { recursive: true }))
@@ -120,4 +120,83 @@ test('a script that is busy ends when medoid is killed', async (t) => {
   const [socket] = await once(server, 'connection')
   medoid.send('die')
   await once(socket.resume(), 'close')
+})
+
+test('buffers are the last coordinates, by their mark or else by their name, unless the swarm is plain', async () => {
+  const marked = ['a', 'norm.running_var', 'b'].map((name) => ({ name, shape: [1], buffer: name === 'a' }))
+  const cases = [
+    [{}, false, 'a b norm.running_var', [5, 0, 1], 1],
+    [{ tensors: marked }, false, 'norm.running_var b a', [1, 0, 5], 1],
+    [{ tensors: marked }, true, 'a norm.running_var b', [5, 1, 0], undefined],
+  ] as const
+  for (const [hello, isPlain, names, model, buffers] of cases) {
+    const { trainer, log } = await open(normalisedTrainer({ hello, first: 5 }), { isPlain })
+    assert.equal(trainer.layout.map(({ name }) => name).join(' '), names)
+    assert.deepEqual([[...(await trainer.parameters())], trainer.script?.buffers], [model, buffers])
+    await trainer.close()
+    assert.match(log(), /end.* with variance 1"/)
+    assert.equal(log().includes('state_dict'), isPlain)
+  }
+})
+
+test("applying the script's own gradient gives the script's model, bit for bit", async () => {
+  const { trainer } = await open(normalisedTrainer({ variance: 1e-9 }))
+  await trainer.apply(await trainer.gradient({ step: 1 }))
+  assert.deepEqual(await trainer.parameters(), Float32Array.of(0.1, -0.1 / 30, 1e-9))
+  await trainer.gradient({ step: 2 })
+  await trainer.apply(Float32Array.of(0, 0, -1))
+  assert.deepEqual(await trainer.parameters(), Float32Array.of(0.1, -0.1 / 30, 1))
+  await trainer.close()
+})
+
+test('a script that changes only its buffers, or reports NaN, gets one warning of each kind', async () => {
+  const trained = { metrics: { loss: null, dice: 0.5 }, nanOutput: true }
+  const { trainer, codes } = await open(normalisedTrainer({ change: 0, trained }))
+  for (const step of [1, 2, 3]) await trainer.gradient({ step })
+  assert.deepEqual(codes(), [
+    'MODEL_TRAINER_UNCHANGED',
+    'MODEL_TRAINER_NAN_OUTPUT',
+    'MODEL_TRAINER_NAN_METRIC',
+  ])
+  assert.match(trainer.warnings.all[0]?.message ?? '', /in 3 of 3 rounds/)
+  assert.deepEqual((await trainer.evaluate()).fromScript, { source: 'training', metrics: { dice: 0.5 } })
+  await trainer.close()
+})
+
+test('a missing loss is not 0, and no reason for a warning', async () => {
+  const { trainer, codes } = await open(normalisedTrainer())
+  await trainer.gradient({ step: 1 })
+  assert.deepEqual([(await trainer.evaluate()).loss, codes()], [Number.NaN, []])
+  await trainer.close()
+})
+
+test('an aborted script gets the reason if it understands that, and never the end', async () => {
+  for (const aborts of [true, false]) {
+    const { trainer, log } = await open(normalisedTrainer({ hello: { aborts } }))
+    await trainer.abort('refused')
+    await trainer.close()
+    assert.equal(/abort.*refused/.test(log()), aborts)
+    assert.doesNotMatch(log(), /\\"end\\"/)
+  }
+})
+
+test('a script learns its run and round, and starts again only if its number changes', async () => {
+  const run = { member: 2, name: 'north', steps: 9, state: '/state', dataset: '/scans' }
+  const { trainer, log, codes } = await open(normalisedTrainer(), { run })
+  trainer.setMember(2)
+  trainer.setMember(3)
+  await trainer.gradient({ step: 40, round: 4 })
+  await trainer.close()
+  const lines = log().replaceAll('\\"', '')
+  const starts = lines.matchAll(
+    /MEDOID_MEMBER:(\d),MEDOID_NAME:north,MEDOID_STATE:\/state,MEDOID_DATASET:\/scans/g,
+  )
+  assert.deepEqual([Array.from(starts, ([, member]) => member), codes()], [['2', '3'], []])
+  assert.match(lines, /kind:train,step:4,steps:9,member:3,name:north} as 3/)
+})
+
+test("the error of a crash names the script's exception, not the summary of torchrun", async () => {
+  const lines = ['[rank1]: ValueError: no such file', 'torch.errors.ChildFailedError:', '=====']
+  const command = `printf '%s\\n' '${lines.join("' '")}'; exit 1`
+  await assert.rejects(startTrainer({ command, log: silentLog }), { message: /ValueError: no such file/ })
 })

@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { dequantise, quantise } from '../../../src/protocols/local-steps/quantisation.ts'
-import { encodeUpdate, positionAt, updateDecoder } from '../../../src/protocols/local-steps/updates.ts'
+import {
+  encodeUpdate,
+  movePosition,
+  positionAt,
+  updateDecoder,
+} from '../../../src/protocols/local-steps/updates.ts'
 import { add, subtract } from '../../../src/protocols/vectors.ts'
 import { loadVector, readLength, storeBytes } from '../../../src/util/stored-data.ts'
 import { scratchFor } from '../../scratch.ts'
@@ -29,4 +34,28 @@ test('an update in a file with NaN in its last block is refused as a whole', (t)
   assert.deepEqual(updateDecoder(d, { bits: 4 }).decodeStored?.(storeBytes(scratchFor(t), payload)), {
     fault: 'CODEC_NOT_FINITE',
   })
+})
+
+for (const buffers of [1, 301, 302, readLength + 400, d])
+  test(`${buffers} buffers arrive unrounded, and leave the rounding of the parameters as it is`, (t) => {
+    const format = { bits: 4, buffers } as const
+    const scratch = scratchFor(t)
+    const { payload } = encodeUpdate(positionAt(first), model, format) ?? assert.fail()
+    const update = updateDecoder(d, format).decodeStored?.(storeBytes(scratch, payload))
+    assert.ok(update !== undefined && 'value' in update)
+    const moved = movePosition(positionAt(first), update.value.change, format, scratch) ?? assert.fail()
+    const count = d - buffers
+    const alone =
+      encodeUpdate(positionAt(first.slice(0, count)), model.slice(0, count), { bits: 4 }) ?? assert.fail()
+    const expected = model.slice()
+    expected.set(loadVector(alone.moved.vector))
+    assert.deepEqual(loadVector(moved.vector), expected)
+    assert.equal(moved.digest, update.value.after)
+  })
+
+test('an update with a buffer that is not finite is refused', () => {
+  const format = { bits: 4, buffers: 2 } as const
+  const { payload } = encodeUpdate(positionAt(first), model, format) ?? assert.fail()
+  new DataView(payload.buffer).setFloat32(payload.length - 4, Number.NEGATIVE_INFINITY, true)
+  assert.deepEqual(updateDecoder(d, format).decode(payload), { fault: 'CODEC_NOT_FINITE' })
 })
