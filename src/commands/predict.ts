@@ -131,8 +131,11 @@ async function* sampleOutputs(
   const onUnreadable = (file: string, reason: string) => warn(`${file} is left out: ${reason}`)
   const named: string[] = []
   let unused = 0
-  for await (const { samples, nameOf } of openNewData(model.format, data, onUnreadable, { id }))
+  for await (const { samples, nameOf, warnings = [] } of openNewData(model.format, data, onUnreadable, {
+    id,
+  }))
     try {
+      for (const warning of warnings) warn(warning)
       for await (const batch of model.predictor.predictAll(samples, options)) {
         const reader = readerOf(model, batch)
         const unusable = unusableRows(batch)

@@ -10,10 +10,9 @@ import {
 import type { DataSettings } from './data-settings.ts'
 import { copyNumbers, textsOf } from './elements.ts'
 import { dataError } from './errors.ts'
-import { isTestName } from './find-files.ts'
-import { heldOut } from './held-out.ts'
+import { holdOutSamples } from './held-out.ts'
 import { findArrays, type LabelledArrays } from './labelled-arrays.ts'
-import { classesOf, countLabels, type LabelledInputs, labelledDataset } from './labelled-dataset.ts'
+import { classesOf, type LabelledInputs, labelledDataset } from './labelled-dataset.ts'
 import type { LocalData, LocalDataOptions, PartSurvey } from './local-data.ts'
 import { isFirstReading } from './reading.ts'
 import {
@@ -25,6 +24,8 @@ import {
   type ValueRange,
 } from './samples.ts'
 import { type DataSummary, emptySummary } from './shared-facts.ts'
+import { isTestName, partNamed } from './values/part-names.ts'
+import { nameLabels, withClassesOf } from './values/terms.ts'
 
 /** @throws DATA_MISSING, DATA_UNREADABLE, DATA_BAD_ARRAYS, DATA_NPY_*, DATA_IDX_*, DATA_NO_SPACE */
 export async function openArrayData(
@@ -38,7 +39,8 @@ export async function openArrayData(
     const range = values.train && joinRanges(values.train.range, values.test?.range)
     const isClass = hasClasses(train.target, range, settings)
     const trained = await surveyPart(train, { isClass, values: values.train }, settings, options)
-    const tested = test && (await surveyPart(test, { isClass, values: values.test }, settings, options))
+    const named = withClassesOf(settings, trained.classes)
+    const tested = test && (await surveyPart(test, { isClass, values: values.test }, named, options))
     const open = (arrays: LabelledArrays, facts: DataSummary) =>
       datasetOf(arrays, { isClass, range }, settings, facts)
     return {
@@ -48,7 +50,7 @@ export async function openArrayData(
       async open(facts) {
         const samples = await open(train, facts)
         return test === undefined
-          ? heldOut(samples, settings.holdout)
+          ? holdOutSamples(samples, settings)
           : { train: samples, test: await open(test, facts) }
       },
       close,
@@ -96,10 +98,11 @@ async function surveyPart(
   for (const array of usedArrays(arrays.inputs, settings))
     if (array.format.kind === 'float')
       findings.push(...notFiniteFindings(array, await scanValues(array), settings))
+  const labels = nameLabels(isClass ? await labelsOf(arrays) : [], settings)
   return {
-    ...{ findings },
+    findings: [...findings, ...labels.findings],
     samples: arrays.target.shape[0] ?? 0,
-    classes: isClass ? countLabels(await labelsOf(arrays)) : new Map(),
+    classes: labels.classes,
     columns: [],
     unreadable: [],
     fingerprints: isThorough ? await fingerprintRows(arrays.inputs) : new Float64Array(),
@@ -117,20 +120,22 @@ export function arrayInputs(
   settings: DataSettings,
 ): Pick<LabelledInputs, 'inputs' | 'readInputs'> {
   const wanted = usedArrays(arrays, settings)
-  const inputs = wanted.map((array) => ({ ...specOf(array), name: inputName(array.name) }))
+  const inputs = wanted.map((array) => ({ ...specOf(array), name: inputName(array.name, settings) }))
   const readInputs = (indices: ArrayLike<number>) =>
     Promise.all(wanted.map((array, i) => readTensor(array, inputs[i] ?? specOf(array), indices)))
   return { inputs, readInputs }
 }
 
 function usedArrays(arrays: readonly ArrayFile[], settings: DataSettings): ArrayFile[] {
-  const names = settings.inputs.map(inputName)
-  return arrays.filter(({ name }) => names.length === 0 || names.includes(inputName(name)))
+  const names = settings.inputs.map((name) => inputName(name, settings))
+  return arrays.filter(({ name }) => names.length === 0 || names.includes(inputName(name, settings)))
 }
 
 /** Removes words such as "train" and "test" from an array's name: `x_train` and `test_x` both become `x`. */
-function inputName(array: string): string {
-  const words = array.split('_').filter((word) => word !== 'train' && !isTestName(word))
+function inputName(array: string, settings: DataSettings): string {
+  const isTrain = (word: string) =>
+    isFirstReading(settings) ? word === 'train' : partNamed(word) === 'train'
+  const words = array.split('_').filter((word) => !isTrain(word) && !isTestName(word, settings))
   return words.join('_') || array
 }
 
@@ -145,8 +150,9 @@ async function datasetOf(
     for (const array of [...arrays.inputs, arrays.target]) await array.close()
   }
   if (isClass) {
-    const labels = await labelsOf(arrays)
-    return labelledDataset({ inputs, labels, readInputs, close }, settings.target, classesOf(settings, facts))
+    const classes = [...classesOf(settings, facts)]
+    const { labels } = nameLabels(await labelsOf(arrays), { ...settings, classes })
+    return labelledDataset({ inputs, labels, readInputs, close }, settings.target, classes)
   }
   const { target } = arrays
   const targetSpec = { ...specOf(target), name: settings.target, ...(range && { range }) }

@@ -7,8 +7,6 @@ import { isFirstReading, type Reading } from './reading.ts'
 import { missingTableRemedy, plainTablePattern, tablePatternOf } from './table-formats.ts'
 import { type DataPart, isSplitName, isTestName, partInName } from './values/part-names.ts'
 
-export { isTestName }
-
 export interface FoundFiles {
   readonly train: readonly string[]
   /** Files with a word such as test, validation or holdout in their name, or in the name of their folder. */

@@ -38,7 +38,7 @@ export function holdOutSamples(
   settings: Pick<DataSettings, 'holdout' | 'reading'>,
   isTest: ArrayLike<number> = chooseTestRows(dataset.size, settings.holdout),
 ): TrainAndTest {
-  if (isFirstReading(settings)) return heldOut(dataset, settings.holdout)
+  if (isFirstReading(settings)) return heldOutByShuffle(dataset, settings.holdout)
   const all = Uint32Array.from({ length: dataset.size }, (_, i) => i)
   return {
     train: subsetOf(
@@ -52,7 +52,7 @@ export function holdOutSamples(
   }
 }
 
-export function heldOut(dataset: Dataset, share: number): TrainAndTest {
+function heldOutByShuffle(dataset: Dataset, share: number): TrainAndTest {
   const order = permutation(dataset.size, seededRandom(0, 'held out'))
   const count = Math.round(share * dataset.size)
   return {

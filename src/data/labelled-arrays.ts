@@ -5,7 +5,9 @@
 import { type ArrayFile, openArrays } from './array-file.ts'
 import type { StoreOptions } from './byte-source.ts'
 import { dataError } from './errors.ts'
-import { arrayPattern, isTestName, requireFiles } from './find-files.ts'
+import { arrayPattern, requireFiles } from './find-files.ts'
+import type { Reading } from './reading.ts'
+import { isTestName } from './values/part-names.ts'
 
 export interface LabelledArrays {
   readonly inputs: readonly ArrayFile[]
@@ -25,8 +27,12 @@ export interface FoundArrays {
  *
  * @throws DATA_MISSING, DATA_BAD_ARRAYS, and what `openArrays` throws
  */
-export async function findArrays(path: string, target: string, options: StoreOptions): Promise<FoundArrays> {
-  const found = await requireFiles(path, arrayPattern, 'put .npy, .npz or IDX files there')
+export async function findArrays(
+  path: string,
+  target: string,
+  options: StoreOptions & Reading,
+): Promise<FoundArrays> {
+  const found = await requireFiles(path, arrayPattern, 'put .npy, .npz or IDX files there', options)
   const opened: ArrayFile[] = []
   const close = async () => {
     for (const array of opened) await array.close()
@@ -37,7 +43,7 @@ export async function findArrays(path: string, target: string, options: StoreOpt
       for (const file of found[part]) {
         const arrays = await openArrays(file, options)
         opened.push(...arrays)
-        for (const array of arrays) parts[isTestName(array.name) ? 'test' : part].push(array)
+        for (const array of arrays) parts[isTestName(array.name, options) ? 'test' : part].push(array)
       }
     const train = matched(parts.train, target, path)
     return { train, ...(parts.test.length > 0 && { test: matched(parts.test, target, path) }), close }
@@ -60,14 +66,14 @@ export async function findArrays(path: string, target: string, options: StoreOpt
 export async function findInputArrays(
   path: string,
   target: string,
-  options: StoreOptions,
+  options: StoreOptions & Reading,
 ): Promise<ArrayFile[][]> {
-  const { train, test } = await requireFiles(path, arrayPattern, 'put .npy, .npz or IDX files there')
+  const { train, test } = await requireFiles(path, arrayPattern, 'put .npy, .npz or IDX files there', options)
   const arrays: ArrayFile[] = []
   let parts: ArrayFile[][] = []
   try {
     for (const file of [...train, ...test]) arrays.push(...(await openArrays(file, options)))
-    parts = groupInputs(arrays, target, test, path)
+    parts = groupInputs(arrays, target, test, path, options)
     return parts
   } finally {
     const returned = new Set(parts.flat())
@@ -80,6 +86,7 @@ function groupInputs(
   target: string,
   testFiles: readonly string[],
   path: string,
+  reading: Reading,
 ): ArrayFile[][] {
   const others = arrays.filter(
     (array) => array.name !== target && !(isColumn(array) && labelName.test(array.name)),
@@ -87,7 +94,10 @@ function groupInputs(
   const rows = others.filter(({ shape }) => shape.length > 1)
   const inputs = rows.length > 0 ? rows : others
   const parts = [
-    ...Map.groupBy(inputs, ({ name, file }) => isTestName(name) || testFiles.includes(file)).values(),
+    ...Map.groupBy(
+      inputs,
+      ({ name, file }) => isTestName(name, reading) || testFiles.includes(file),
+    ).values(),
   ]
   for (const part of parts)
     if (part.some(({ shape }) => shape[0] !== part[0]?.shape[0])) {
