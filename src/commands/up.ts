@@ -32,6 +32,7 @@ export interface UpFlags extends OriginFlags, NetworkFlags {
   readonly data?: string
   readonly dataset?: string
   readonly commonTest?: string
+  readonly calibration?: boolean
   readonly backend: BackendChoice
   /** The command that starts the user's own training script. */
   readonly trainer?: string
@@ -126,6 +127,7 @@ export async function up(typed: UpFlags, { stdout, stderr, signal }: UpContext):
       stream: flags.stream,
       dataset: flags.dataset,
       commonTest: flags.commonTest,
+      calibration: flags.calibration,
       ownRule,
       attack,
       outsideProof: flags.outsideProof,

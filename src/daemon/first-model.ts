@@ -11,10 +11,11 @@ import { differencesFromFacts } from '../data/compare-facts.ts'
 import type { DataSettings } from '../data/data-settings.ts'
 import type { LocalData } from '../data/local-data.ts'
 import { openLocalData } from '../data/open-data.ts'
-import type { TensorSpec } from '../data/samples.ts'
+import type { Dataset } from '../data/samples.ts'
 import { combineSummaries } from '../data/shared-facts.ts'
 import type { Mesh, PeerId } from '../mesh/mesh.ts'
 import type { ModelTask } from '../model/built-in/define-model.ts'
+import { outputsFor } from '../model/choose-loss.ts'
 import { pictureSizeOf } from '../model/export-warnings.ts'
 import { graphError } from '../model/graph/errors.ts'
 import type { Graph } from '../model/graph/graph.ts'
@@ -74,7 +75,7 @@ export async function makeFirstModel(
     const model = `${settings.model}`
     const categories = categoryCounts(samples, summary, !isModelFile(model))
     const facts = fitCategoryLists(combineSummaries([summary], 0), samples, categories)
-    const task = isModelFile(model) ? undefined : taskOf(samples, (await own.open(facts)).train.inputs)
+    const task = isModelFile(model) ? undefined : taskOf(samples, (await own.open(facts)).train)
     const path = firstModelPath(directory)
     const file = await writeFirstModel(path, { ...settings, data: samples }, task)
     const learner = await startLearner(
@@ -144,11 +145,8 @@ function requirePictureSize(graph: Graph, data: DataSettings): void {
 }
 
 /** Returns the inputs and outputs that a built-in model needs for samples with these settings. */
-function taskOf(
-  { kind, classes, tokens, vocabulary }: DataSettings,
-  inputs: readonly TensorSpec[],
-): ModelTask {
-  if (kind !== 'text') return { inputs, outputs: classes.length || 1 }
+function taskOf({ kind, tokens, vocabulary }: DataSettings, { inputs, target }: Dataset): ModelTask {
+  if (kind !== 'text') return { inputs, outputs: outputsFor(target) }
   const outputs = tokens === 'bytes' ? 256 : vocabulary
   return { inputs: inputs.map((input) => ({ ...input, cardinalities: [outputs] })), outputs }
 }

@@ -40,6 +40,7 @@ export interface OpenLearnerOptions {
   readonly dataset?: string | undefined
   /** The file or directory with test samples that all members have. */
   readonly commonTest?: string | undefined
+  readonly calibration?: boolean | undefined
   /** The model file; absent if members do not receive the model as a file. */
   readonly file?: FileModel | undefined
   /** The attack that this peer runs. Some attacks change the attacker's training data. */
@@ -167,6 +168,7 @@ export function learnerOptions(options: OpenLearnerOptions): LearnerOptions {
     model: file?.path ?? `${model}`,
     backend: requiredBackend(swarm, backend),
     data: localData(options),
+    calibration: options.calibration,
     momentum: training.momentum,
     momentumAt: swarm.protocol.momentum,
   }

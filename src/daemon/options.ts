@@ -82,6 +82,11 @@ export interface DaemonOptions {
   readonly dataset?: string | undefined
   /** The file or directory with test samples that all members have. Not used with `learner`. */
   readonly commonTest?: string | undefined
+  /**
+   * Whether results on this peer's own test data are calibrated to its class frequencies. Not used with `learner`.
+   * @default true
+   */
+  readonly calibration?: boolean | undefined
   /** The attack that this peer runs, to test a swarm's resilience. */
   readonly attack?: AttackChoice | undefined
   /**

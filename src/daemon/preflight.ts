@@ -105,7 +105,8 @@ export async function checkOwnData(
 }
 
 /**
- * Checks that this peer has enough training samples for one batch. The check is skipped:
+ * Checks that this peer can draw a batch. A member that trains on all its own data repeats them to fill a batch. If the
+ * members divide one data set, each needs a whole batch. The check is skipped:
  * - for text, which has no fixed number of samples
  * - in protocols with servers, because a server needs no samples
  *
@@ -116,8 +117,14 @@ export function requireOneBatch({ settings, protocol }: ResolvedSwarm, report: D
   const { batch } = settings.training
   const { train, test, path } = report
   const samples = train.samples - (test ? 0 : Math.round(settings.data.holdout * train.samples))
-  if (samples >= batch) return
-  const reason = `There are ${samples} training samples, fewer than a batch of ${batch}. Add samples, or lower training.batch in the swarm file.`
+  const { data, split } = settings.task
+  const isOwn = protocol.data === 'own' && (split === 'own' || (split === 'auto' && data === 'own'))
+  const batches = protocol.data === 'own' ? settings.n : 1
+  if (samples >= (isOwn || settings.n === 1 ? 1 : batches * batch)) return
+  const reason =
+    samples === 0
+      ? 'No sample is left to train on. Add samples, or lower data.holdout in the swarm file.'
+      : `There are ${samples} training samples, fewer than a batch of ${batch} for each member. Add samples, or lower training.batch in the swarm file.`
   throw daemonError({ code: 'DAEMON_UNFIT_DATA', path, reason })
 }
 

@@ -21,9 +21,9 @@ test('a peer whose data cannot be read ends before it can be admitted to a swarm
   assert.equal(isRunning, false)
 })
 
-test('a peer with fewer samples than a batch is refused before it asks to join', async () => {
+test('a peer whose share of divided data is less than a batch is refused before it asks to join', async () => {
   const swarm = resolveSwarm({
-    task: { data: 'own' },
+    task: { data: 'own', split: 'iid' },
     data: { classes: ['red', 'blue'] },
     synchrony: { late: 0 },
   })

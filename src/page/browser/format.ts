@@ -6,6 +6,7 @@ import type { FiguresByName } from '../page-state.ts'
 const labels = new Map([
   ['perplexity', 'Perplexity'],
   ['meanAbsoluteError', 'Mean absolute error'],
+  ['dice', 'Dice'],
   ['accuracy', 'Accuracy'],
   ['loss', 'Loss'],
   ['balancedAccuracy', 'Balanced accuracy'],
