@@ -371,6 +371,7 @@ withRehearsalOptions(
     .addOption(trainingOptions.rule)
     .addOption(trainingOptions.outsideProof)
     .option('--threads <n>', 'threads of each member (default: its share of the processors)', wholeNumber)
+    .option('--no-baseline', 'do not train each member alone afterwards, to show whether the swarm helped it')
     .option('--out <dir>', 'new directory for the trained models (default: .medoid/rehearsal/run-1, ...)'),
 )
   .addHelpText(

@@ -20,7 +20,7 @@ import {
 export interface RehearseFlags
   extends RehearsalFlags,
     AttackFlags,
-    Pick<Rehearsal, 'trainer' | 'trainerTimeout' | 'outsideProof' | 'threads'> {
+    Pick<Rehearsal, 'trainer' | 'trainerTimeout' | 'outsideProof' | 'threads' | 'baseline'> {
   /** The swarm file. */
   readonly swarm: string
   /** The data of each member, the founder's first. */

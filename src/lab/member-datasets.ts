@@ -2,6 +2,7 @@
 import { predictsClass } from '../data/data-settings.ts'
 import { openLocalData } from '../data/open-data.ts'
 import { combineSummaries, type DataSummary, sortTerms } from '../data/shared-facts.ts'
+import { nameMatcher } from '../data/values/spelling.ts'
 import type { LearnerData } from '../model/learner-options.ts'
 import type { ArmSettings } from './scenario-schema.ts'
 
@@ -21,11 +22,15 @@ export async function memberData({ task, data: samples, f }: ArmSettings): Promi
     await local.close()
     summaries.push(local.summary)
   }
-  const combined = combineSummaries(summaries, f)
+  const combined = combineSummaries(summaries, f, samples)
   const terms = new Map(combined.terms)
   if (predictsClass(samples)) {
-    const classes = [combined, summaries[0]].flatMap((summary) => summary?.terms.get(samples.target) ?? [])
-    terms.set(samples.target, sortTerms([...new Set(classes)]))
+    const [first = [], common = []] = [summaries[0], combined].map((one) => one?.terms.get(samples.target))
+    const findInFirst = nameMatcher(first, samples)
+    terms.set(
+      samples.target,
+      sortTerms([...first, ...common.filter((name) => findInFirst(name) === undefined)]),
+    )
   }
   const facts = { ...combined, terms }
   return datasets.map((source) => ({ source, samples, facts, split: { kind: 'iid' }, members: 1, index: 0 }))

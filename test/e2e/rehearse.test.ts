@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict'
-import { readdir, readFile } from 'node:fs/promises'
+import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import type { RehearsalReport } from '../../src/commands/rehearsal/report.ts'
+import { writeGraph } from '../../src/model/graph/write.ts'
 import { readTensorFile } from '../../src/model/model-file.ts'
+import { openModel } from '../../src/model/open-model.ts'
 import { MedoidProcess, temporaryDirectory } from './daemons.ts'
 
 const script = fileURLToPath(new URL('member-script.ts', import.meta.url))
@@ -12,10 +14,11 @@ const trainer = ['--trainer', [process.execPath, script].map((path) => JSON.stri
 
 /** Runs `medoid init` with `settings`, and starts a rehearsal with a report. */
 async function start(directory: string, settings: string[], datasets: string[], ...flags: string[]) {
+  await mkdir(join(directory, 'swarm'), { recursive: true })
   await new MedoidProcess(
     directory,
     'init',
-    's.yaml',
+    'swarm/s.yaml',
     ...settings.flatMap((text) => ['--set', text]),
   ).succeeds()
   const data = datasets.flatMap((path) => ['--dataset', path])
@@ -23,7 +26,7 @@ async function start(directory: string, settings: string[], datasets: string[], 
     directory,
     'rehearse',
     '--swarm',
-    's.yaml',
+    'swarm/s.yaml',
     '--report',
     'r.json',
     ...data,
@@ -75,4 +78,44 @@ test('a script that fails for ever ends the rehearsal, and its error is shown', 
     rehearsal.errors,
     /^COMMAND_PEER_FAILED: .* peer 2 failed\. Its script failed 3 times in a row/,
   )
+})
+
+/** Writes a site with 40 training and 20 test rows. Every third patient is ill, and has a positive x. */
+async function writeSite(path: string): Promise<void> {
+  const row = (i: number) => (i % 3 === 0 ? `${1 + i / 100},ill` : `${-1 - i / 100},well`)
+  const table = (first: number, length: number) =>
+    ['x,y', ...Array.from({ length }, (_, i) => row(first + i))].join('\n')
+  await mkdir(path)
+  await writeFile(join(path, 'train.csv'), table(0, 40))
+  await writeFile(join(path, 'test.csv'), table(42, 20))
+}
+
+test('a model file beside the swarm file is trained, and a swarm of one does exactly as well as its member alone', async () => {
+  const directory = await temporaryDirectory()
+  const task = { inputs: [{ name: 'numbers', type: 'float32', shape: [1] }], outputs: 2 } as const
+  await mkdir(join(directory, 'swarm'))
+  await writeFile(
+    join(directory, 'swarm/m.onnx'),
+    writeGraph(await openModel('table:hidden=8', { seed: 1, task })),
+  )
+  const settings = [
+    'n=1',
+    'f=0',
+    'model=m.onnx',
+    'task.data=own',
+    'data.kind=table',
+    'data.target=y',
+    'training.batch=16',
+    'training.steps=6',
+  ]
+  await writeSite(join(directory, 'a'))
+  const rehearsal = await start(directory, settings, ['a'], '--no-page', '--out', 'models')
+  await rehearsal.succeeds()
+
+  const [{ verdict, loss, modelPath } = assert.fail()] = (await readReport(directory)).peers
+  assert.equal(modelPath, 'models/peer-1/model.safetensors')
+  assert.deepEqual([verdict?.samples, verdict?.together.accuracy, verdict?.together.loss], [20, 1, loss])
+  assert.deepEqual(verdict?.alone, verdict?.together)
+  assert.deepEqual([verdict?.mostFrequent?.class, verdict?.mostFrequent?.accuracy], ['well', 13 / 20])
+  assert.match(rehearsal.output, /^The swarm did not help peer 1: training alone is as accurate\.$/m)
 })

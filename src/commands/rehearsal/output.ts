@@ -3,6 +3,7 @@ import type { DaemonStatus } from '../../daemon/status.ts'
 import { printable } from '../../util/coded-error.ts'
 import { describeActivity } from '../progress-line.ts'
 import { alignColumns } from '../terminal.ts'
+import { verdictLines } from '../verdict/verdict.ts'
 import type { RehearsalMember } from './members.ts'
 import type { MemberReport, RehearsalReport } from './report.ts'
 
@@ -58,7 +59,13 @@ export function resultLines(report: RehearsalReport, samples?: string): string[]
   const warnings = report.peers.flatMap(({ warnings }, i) =>
     warnings.map(({ message }) => `peer ${i + 1}: warning: ${printable(message, 1024)}`),
   )
-  return ['', ...resultTable(report), '', ...warnings, resultSentence(report, samples)]
+  const verdicts = new Map(
+    report.peers.flatMap(({ verdict }, i) => (verdict ? [[`peer ${i + 1}`, verdict]] : [])),
+  )
+  return [
+    ...['', ...resultTable(report), '', ...warnings, resultSentence(report, samples)],
+    ...(verdicts.size === 0 ? [] : ['', ...verdictLines(verdicts)]),
+  ]
 }
 
 /** Returns a table with a row for each member. Columns in which no member has a value are left out. */
@@ -103,6 +110,7 @@ export function resultSentence(
   const took = `${Math.max(...peers.map(({ steps }) => steps))} steps in ${seconds.toFixed(0)} s`
   if (spread === null)
     return `${who}; ${rules}, learning diverged after ${took}; when last measured, the ${got}.`
+  if (peers.length === 1) return `The ${got} after ${took}.`
   const apart = spread === 0 ? 'are equal' : `differ by ${(100 * spread).toPrecision(2)} % of their norm`
   return `${who}; ${rules}, the ${got} after ${took}, and their models ${apart}.`
 }
@@ -114,11 +122,13 @@ function describeQuality(peers: readonly MemberReport[], samples: string): strin
     ? 'their last training samples'
     : samples
   if (accuracies.length > 0)
-    return `${accuracies.length} honest peers got ${range(accuracies, (value) => value.toFixed(4))} of ${measured} right`
+    return `${honestPeers(accuracies.length)} got ${range(accuracies, (value) => value.toFixed(4))} of ${measured} right`
   if (losses.length > 0)
-    return `${losses.length} honest peers had a loss of ${range(losses, fourDigits)} on ${measured}`
-  return `${peers.filter(({ honest }) => honest).length} honest peers reported no loss or accuracy`
+    return `${honestPeers(losses.length)} had a loss of ${range(losses, fourDigits)} on ${measured}`
+  return `${honestPeers(peers.filter(({ honest }) => honest).length)} reported no loss or accuracy`
 }
+
+const honestPeers = (count: number) => (count === 1 ? 'honest peer' : `${count} honest peers`)
 
 const fourDigits = (value: number) => value.toPrecision(4)
 

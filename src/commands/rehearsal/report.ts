@@ -1,5 +1,6 @@
 /** The result of a rehearsal, which `--report` writes to a file. */
 import type { DaemonReport, DaemonStatus, TestResult } from '../../daemon/status.ts'
+import type { MemberVerdict } from '../verdict/verdict.ts'
 import type { RehearsalMember } from './members.ts'
 
 export interface RehearsalReport {
@@ -41,6 +42,8 @@ export interface MemberReport {
    * trigger. Null unless an attacker plants a backdoor.
    */
   readonly backdoorSuccess: number | null
+  /** The comparison with training alone. Null if there was none, as for an attacker or a script. */
+  readonly verdict: MemberVerdict | null
   /** The file with the trained weights; null if none is kept. */
   readonly modelPath: string | null
   readonly steps: number
@@ -58,7 +61,7 @@ export type FinalStatus = DaemonStatus &
 export function reportMember(
   { attack, role, dataset }: RehearsalMember,
   ending: FinalStatus,
-  measured: Pick<MemberReport, 'backdoorSuccess' | 'modelPath'>,
+  measured: Pick<MemberReport, 'backdoorSuccess' | 'verdict' | 'modelPath'>,
 ): MemberReport {
   const { peer, pid, evaluation, step, bytesIn, bytesOut, rssBytes, stepMs = [] } = ending
   return {

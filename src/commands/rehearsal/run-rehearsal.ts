@@ -7,21 +7,24 @@ import { requireGuarantee } from '../../daemon/preflight.ts'
 import { formatSwarmFile } from '../../daemon/swarm-file.ts'
 import type { Poison } from '../../data/poison.ts'
 import { isScriptPath, readScriptFile } from '../../lab/script-file.ts'
+import type { BackendChoice } from '../../model/learner-options.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { stateRoot } from '../choices.ts'
 import { commandError } from '../errors.ts'
 import { checkOutputFile, writeOutputFile } from '../output-file.ts'
 import { watchRun } from '../page.ts'
 import type { Screen } from '../terminal.ts'
+import type { MemberVerdict } from '../verdict/verdict.ts'
 import { LocalSwarm } from './local-swarm.ts'
 import { createMembers, type MemberChoices, type RehearsalMember, withMembers } from './members.ts'
 import { introduction, resultLines } from './output.ts'
 import { type FinalStatus, type RehearsalReport, reportMember } from './report.ts'
 import { backdoorSuccessAt, keepModel, modelSpread } from './trained-models.ts'
+import { findVerdicts } from './verdicts.ts'
 
 /** The options that `rehearse` and `demo` share. */
 export interface RehearsalFlags {
-  readonly backend: string
+  readonly backend: BackendChoice
   /** The JSON file for the report. */
   readonly report?: string
   /** Whether to serve the page of the run on this machine. */
@@ -40,6 +43,8 @@ export interface Rehearsal extends RehearsalFlags, MemberChoices {
   /** The file with the user's own rule, if the swarm uses one. */
   readonly ruleFile?: string | undefined
   readonly outsideProof?: boolean
+  /** Whether members that medoid trains on their own data also train alone, for comparison. */
+  readonly baseline?: boolean
   /** The threads of each daemon and of each script. @default a member's share of the processors */
   readonly threads?: number
   /** The directory to which the trained models are copied. Without it, they end with the temporary directory. */
@@ -62,8 +67,8 @@ export async function runRehearsal(
   rehearsal: Rehearsal,
   context: RehearsalContext,
 ): Promise<RehearsalReport> {
-  const { kind, swarm, attacks, trainer, out } = rehearsal
-  const { screen } = context
+  const { kind, swarm, attacks, trainer, out, backend } = rehearsal
+  const { screen, signal } = context
   requireGuarantee(swarm, rehearsal.outsideProof ?? false)
   const hasBackdoor = (await poisonsOf(rehearsal)).includes('backdoor')
   await checkOutputFile(rehearsal.report)
@@ -87,11 +92,17 @@ export async function runRehearsal(
       if (first !== undefined) screen.print(`models: ${out}, such as ${first}`)
     })
     const seconds = (performance.now() - startedAt) / 1000
-    const report = await reportOf(rehearsal, { members, endings, seconds, kept, hasBackdoor })
+    const print = (line: string) => screen.print(line)
+    const verdicts =
+      rehearsal.baseline && trainer === undefined
+        ? await findVerdicts(members, endings, { trainer: swarm.protocol.trainer, backend, print, signal })
+        : undefined
+    const report = await reportOf(rehearsal, { members, endings, seconds, kept, hasBackdoor, verdicts })
     const samples = kind === 'demo' ? 'the test images' : undefined
     for (const line of resultLines(report, samples)) screen.print(line)
     if (rehearsal.report !== undefined)
       await writeOutputFile(rehearsal.report, JSON.stringify(report, undefined, 2))
+    signal.throwIfAborted()
     return report
   } finally {
     if (rehearsal.keep) screen.print(`kept: ${root}`)
@@ -159,18 +170,20 @@ interface EndedRun {
   /** For each member, the path of its kept model. */
   readonly kept: readonly (string | null)[]
   readonly hasBackdoor: boolean
+  readonly verdicts: ReadonlyMap<RehearsalMember, MemberVerdict> | undefined
 }
 
 async function reportOf(
   { swarm, ruleFile }: Rehearsal,
-  { members, endings, seconds, kept, hasBackdoor }: EndedRun,
+  { members, endings, seconds, kept, hasBackdoor, verdicts }: EndedRun,
 ): Promise<RehearsalReport> {
   const peers = []
   for (const [i, member] of members.entries()) {
     const ending = endings[i] as FinalStatus
     const isMeasured = hasBackdoor && ending.modelPath !== undefined
-    const backdoorSuccess = isMeasured ? await backdoorSuccessAt(member, swarm) : null
-    peers.push(reportMember(member, ending, { backdoorSuccess, modelPath: kept[i] ?? null }))
+    const backdoorSuccess = isMeasured ? await backdoorSuccessAt(member) : null
+    const verdict = verdicts?.get(member) ?? null
+    peers.push(reportMember(member, ending, { backdoorSuccess, verdict, modelPath: kept[i] ?? null }))
   }
   const honest = endings.filter(({ attack }) => attack === undefined)
   const failure = honest.find(({ failure }) => failure !== undefined)?.failure ?? null

@@ -2,15 +2,13 @@
 import { existsSync } from 'node:fs'
 import { cp } from 'node:fs/promises'
 import { basename, join, relative } from 'node:path'
-import { completeDataSource, trainingOptions } from '../../daemon/open-learner.ts'
-import type { ResolvedSwarm } from '../../daemon/resolve-swarm.ts'
 import { modelPath } from '../../daemon/state-directory.ts'
-import { decodeSampleFormat } from '../../data/decode-facts.ts'
 import { measureBackdoor } from '../../model/backdoor-success.ts'
 import { readTensorFile } from '../../model/model-file.ts'
 import type { TensorFile } from '../../model/safetensors.ts'
 import { onnxName } from '../../model/trained-model.ts'
 import { commandError } from '../errors.ts'
+import { readStoredLearner } from '../verdict/stored-learner.ts'
 import type { RehearsalMember } from './members.ts'
 
 /**
@@ -46,18 +44,9 @@ function distance(model: TensorFile, other?: TensorFile): number {
  *
  * @throws MODEL_*, DATA_*
  */
-export async function backdoorSuccessAt(
-  { data, dataset }: RehearsalMember,
-  swarm: ResolvedSwarm,
-): Promise<number | null> {
-  const format = decodeSampleFormat((await readTensorFile(modelPath(data))).metadata.samples ?? '')
-  const { source } = completeDataSource(swarm, dataset)
-  return measureBackdoor({
-    ...trainingOptions(swarm),
-    model: join(data, onnxName),
-    backend: 'cpu',
-    data: { source, samples: format?.settings, facts: format?.facts },
-  })
+export async function backdoorSuccessAt(member: RehearsalMember): Promise<number | null> {
+  const { options } = await readStoredLearner(member, 'auto')
+  return measureBackdoor({ ...options, model: join(member.data, onnxName), backend: 'cpu' })
 }
 
 /** The files that only the daemon needs. A key, above all, must not lie beside a model that the user passes on. */

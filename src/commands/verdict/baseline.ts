@@ -1,0 +1,65 @@
+/** Finds out what a member would have achieved without the swarm. */
+import { parseAgreementRule } from '../../agreement/rule.ts'
+import type { ResolvedSwarm } from '../../daemon/resolve-swarm.ts'
+import { runSimulatedSwarm } from '../../lab/simulated-swarm.ts'
+import type { Learner } from '../../model/learner.ts'
+import type { BackendChoice } from '../../model/learner-options.ts'
+import { startLearner } from '../../model/worker-learner.ts'
+import { parseProtocol } from '../../protocols/protocol-table.ts'
+import { isCodedError } from '../../util/coded-error.ts'
+import { abortable } from '../../util/signal.ts'
+import { readStoredLearner, type TrainedMember } from './stored-learner.ts'
+import type { Baseline } from './verdict.ts'
+
+export interface BaselineOptions {
+  readonly backend: BackendChoice
+  readonly signal: AbortSignal
+}
+
+/**
+ * Trains the swarm's first model on the member's data alone, in a thread of its own. The settings, the batches and the
+ * number of gradients are the member's in the swarm, and so are the test samples.
+ *
+ * @throws MODEL_*, DATA_*, and the reason of `signal`
+ */
+export async function measureBaseline(
+  member: TrainedMember,
+  { backend, signal }: BaselineOptions,
+): Promise<Baseline> {
+  const { swarm, options } = await readStoredLearner(member, backend)
+  const learner = await startLearner(options, { signal })
+  try {
+    const isTrained = await abortable(trainAlone(learner, swarm), signal)
+    const { accuracy, loss, figures } = await abortable(learner.evaluate(), signal)
+    const { histogram } = learner.summary
+    const mostFrequent = figures?.byClass?.[histogram.indexOf(histogram.reduce((a, b) => Math.max(a, b), 0))]
+    return {
+      alone:
+        isTrained && Number.isFinite(loss)
+          ? { accuracy: Number.isNaN(accuracy) ? null : accuracy, loss }
+          : null,
+      mostFrequent: mostFrequent ? { name: mostFrequent.name, samples: mostFrequent.samples } : null,
+    }
+  } finally {
+    await learner.close()
+  }
+}
+
+/** Runs a swarm of one. Returns false if training diverges. */
+async function trainAlone(learner: Learner, { settings, protocol }: ResolvedSwarm): Promise<boolean> {
+  const { seed, training, agreement } = settings
+  const rule = parseAgreementRule('average')
+  try {
+    await runSimulatedSwarm({
+      ...{ seed, n: 1, f: 0, steps: training.steps, rule, modelRule: rule, measure: 'nothing' },
+      // Other protocols take one gradient in a step, and some cannot run with one member.
+      protocol: protocol.text.startsWith('local-steps') ? protocol : parseProtocol('local-steps:local=1'),
+      ...(agreement.growingBatch && { batch: (step) => Math.min(step, training.batch) }),
+      learner: () => learner,
+    })
+    return true
+  } catch (error) {
+    if (isCodedError(error, 'AGREEMENT_DIVERGED')) return false
+    throw error
+  }
+}

@@ -1,0 +1,40 @@
+/** Finds out from a member's state directory how it has trained, so that its learner can be opened again. */
+import { completeDataSource, learnerOptions } from '../../daemon/open-learner.ts'
+import type { ResolvedSwarm } from '../../daemon/resolve-swarm.ts'
+import { firstModelPath, modelPath, readMembership } from '../../daemon/state-directory.ts'
+import { parseSwarmDescription } from '../../daemon/swarm-file.ts'
+import { decodeSampleFormat } from '../../data/decode-facts.ts'
+import type { PeerId } from '../../mesh/mesh.ts'
+import type { BackendChoice, LearnerOptions } from '../../model/learner-options.ts'
+import { readTensorFile } from '../../model/model-file.ts'
+import { commandError } from '../errors.ts'
+
+/** A member that has saved a model, which medoid itself has trained. */
+export interface TrainedMember {
+  readonly peer: PeerId
+  /** The state directory. */
+  readonly data: string
+  readonly dataset: string | undefined
+}
+
+/**
+ * Returns the swarm as its founder signed it, and the options of the member's learner: the first model, the member's
+ * samples, and their encoding.
+ *
+ * @throws COMMAND_NO_RUNS, MODEL_FILE_FAILED, DAEMON_BAD_STATE
+ */
+export async function readStoredLearner(
+  { peer, data, dataset }: TrainedMember,
+  backend: BackendChoice,
+): Promise<{ readonly swarm: ResolvedSwarm; readonly options: LearnerOptions }> {
+  const membership = await readMembership(data)
+  const format = decodeSampleFormat((await readTensorFile(modelPath(data))).metadata.samples ?? '')
+  if (membership === undefined || format === undefined) throw commandError({ code: 'COMMAND_NO_RUNS', data })
+  const swarm = parseSwarmDescription(membership.document.description)
+  const file =
+    swarm.modelKind === 'file'
+      ? { path: firstModelPath(data), ...completeDataSource(swarm, dataset), facts: format.facts }
+      : undefined
+  const { members } = membership.signed.roster
+  return { swarm, options: learnerOptions({ swarm, members, self: peer, backend, dataset, file }) }
+}

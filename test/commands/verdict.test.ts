@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { compareWithBaseline, verdictLines, wilsonInterval } from '../../src/commands/verdict/verdict.ts'
+
+/** The verdict for numbers of correct answers among `samples`. */
+function judge(samples: number, together: number, alone: number | null, guessed: number, loss = 1) {
+  return compareWithBaseline(
+    { samples, accuracy: together / samples, loss },
+    {
+      alone: alone === null ? null : { accuracy: alone / samples, loss: 1 },
+      mostFrequent: { name: 'ill', samples: guessed },
+    },
+  )
+}
+
+const sentence = (verdict: ReturnType<typeof judge>) => verdictLines(new Map([['A', verdict]])).at(-1)
+
+test('the intervals are those of scipy.stats.binomtest(k, n).proportion_ci(method="wilson")', () => {
+  const interval = (right: number, samples: number) =>
+    wilsonInterval(right / samples, samples).map((x) => x.toFixed(4))
+  assert.deepEqual(interval(81, 263), ['0.2553', '0.3662'])
+  assert.deepEqual(interval(0, 20), ['0.0000', '0.1611'])
+  assert.deepEqual(interval(1, 29), ['0.0061', '0.1718'])
+})
+
+test('the same gain is clear among many test samples, and may be chance among few', () => {
+  assert.equal(sentence(judge(1000, 800, 700, 500)), 'The swarm helped A.')
+  assert.equal(
+    sentence(judge(20, 16, 14, 10)),
+    'The swarm may have helped A, but 20 test samples are too few to rule out chance.',
+  )
+  assert.deepEqual([judge(10, 9, 3, 0).isSignificant, judge(10, 9, 6, 0).isSignificant], [true, false])
+})
+
+test('a swarm has not helped unless it beats both training alone and the most frequent class', () => {
+  assert.equal(
+    sentence(judge(1000, 700, 800, 500)),
+    'The swarm did not help A: training alone is more accurate.',
+  )
+  assert.match(
+    sentence(judge(16, 14, 10, 15)) ?? '',
+    /not help A: always answering "ill" is more accurate, although 16 test/,
+  )
+  assert.match(
+    sentence(judge(16, 15, 15, 15, 0.5)) ?? '',
+    /not help A: training alone is as accurate\. Only the loss is lower/,
+  )
+})
+
+test('if training alone diverges, only the most frequent class is left to beat', () => {
+  const verdict = judge(100, 90, null, 50)
+  assert.deepEqual([verdict.alone, verdict.hasHelped, verdict.isSignificant], [null, true, true])
+  assert.match(
+    verdictLines(new Map([['A', verdict]]))[2] ?? '',
+    /^A +100 +0\.900 \(0\.83 to 0\.94\) .* diverged$/,
+  )
+})
+
+test('without one class for each sample the loss decides, and no interval is claimed', () => {
+  const of = (loss: number | null) =>
+    compareWithBaseline(
+      { samples: 50, accuracy: 0.9, loss },
+      { alone: { accuracy: 0.1, loss: 2 }, mostFrequent: null },
+    )
+  assert.deepEqual(
+    [1, 3, null].map((loss) => of(loss).hasHelped),
+    [true, false, false],
+  )
+  assert.deepEqual([of(1).together.interval, of(1).isSignificant], [null, null])
+  assert.match(sentence(of(3)) ?? '', /^The swarm did not help A: its loss is no lower than alone\./)
+})
