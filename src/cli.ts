@@ -253,6 +253,10 @@ program
   .addOption(peerOptions.certificate)
   .addOption(peerOptions.dataset)
   .option('--common-test <path>', 'test data that all members have; the model is measured on them too')
+  .option(
+    '--no-calibration',
+    "do not add this member's log class frequencies to the outputs on its test data",
+  )
   .addOption(trainingOptions.trainer)
   .addOption(trainingOptions.trainerTimeout)
   .addOption(trainingOptions.rule)
@@ -486,6 +490,7 @@ const withTrainedModel = (command: Command) =>
       [],
     )
     .option('--batch <n>', 'samples in a batch', wholeNumber, 64)
+    .option('--no-calibration', "do not add the member's log class frequencies to the outputs")
 
 withTrainedModel(program.command('evaluate'))
   .description('measure a trained model on labelled data, overall and by class')
@@ -506,7 +511,7 @@ If <data> has a separate test part, only this part is used. Otherwise all sample
 
 withTrainedModel(program.command('predict'))
   .description('use a trained model on new data: a line for each sample, or the continuation of a text')
-  .option('--out <file>', 'write to this file instead of printing')
+  .option('--out <file>', 'write to this file instead of printing; masks need a name that ends in .npy')
   .option('--id <column>', 'for tables: the column that names the rows (default: rows are numbered)')
   .option('--length <n>', 'for text models: number of tokens to generate', wholeNumber, 200)
   .option('--seed <seed>', 'for text models: random seed for the choice of tokens', wholeNumber, 1)
