@@ -9,6 +9,7 @@ from __future__ import annotations
 import array
 import contextlib
 import hashlib
+import itertools
 import json
 import os
 import signal
@@ -161,7 +162,9 @@ class Follower:
                 "or call medoid.join on rank 0 only and broadcast the model in the script."
             )
         path = str(_meeting_point())
-        while True:
+        for attempt in itertools.count():
+            if attempt == round(_GATHER_SECONDS / _POLL_SECONDS):
+                say("This rank waits for rank 0 to call medoid.join. If the script has one process, unset WORLD_SIZE.")
             self._socket = socket.socket(socket.AF_UNIX)
             try:
                 self._socket.connect(path)

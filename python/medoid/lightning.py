@@ -60,7 +60,7 @@ class SwarmCallback(Callback):
         self.swarm = Swarm(pl_module, measure, exchange=self._exchange, local=self._local)
         self._receive(trainer, self.swarm)
         if trainer.is_global_zero:
-            say(f"The swarm decides when fit ends: {self.swarm.rounds} rounds of {self._epochs} epochs.")
+            say(f"The swarm decides when fit ends. It has {self.swarm.rounds} rounds, with epochs={self._epochs}.")
         trainer.fit_loop.epoch_loop.max_steps = -1
         trainer.fit_loop.min_epochs = trainer.fit_loop.epoch_loop.min_steps = None
 
