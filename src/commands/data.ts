@@ -27,7 +27,7 @@ export async function data(
   { path, swarm, set, json }: DataFlags,
   print: (line: string) => void,
 ): Promise<void> {
-  const base = swarm === undefined ? { kind: await guessKind(path) } : await settingsOfSwarm(swarm)
+  const base = swarm === undefined ? await guessSettings(path, set) : await settingsOfSwarm(swarm)
   const settings = changeSettings(base, set)
   const report: DataReport = await checkData(settings, path)
   print(json ? JSON.stringify(report) : renderDataReport(report))
@@ -37,6 +37,13 @@ export async function data(
       path,
       reason: 'Correct the errors that are listed above.',
     })
+}
+
+/** A text has no target, so a `.txt` file for which the user names one is a table. */
+async function guessSettings(path: string, set: readonly string[]): Promise<Partial<DataSettings>> {
+  if (set.some((text) => /^(?:data\.)?kind=/.test(text))) return {}
+  const kind = await guessKind(path)
+  return { kind: kind === 'text' && set.some((text) => /^(?:data\.)?target=/.test(text)) ? 'table' : kind }
 }
 
 /**
@@ -50,7 +57,13 @@ export function changeSettings(base: Partial<DataSettings>, set: readonly string
     const { name, value } = parseAssignment(text, 'target=income')
     return [name.replace(/^data\./, ''), value] as const
   })
-  const value = { ...base, ...Object.fromEntries(changes) }
+  const isMerge = ([name]: readonly [string, unknown]) => name.startsWith('merge.')
+  const merged = changes.filter(isMerge).map(([name, values]) => [name.slice('merge.'.length), values])
+  const value = {
+    ...base,
+    ...(merged.length > 0 && { merge: { ...base.merge, ...Object.fromEntries(merged) } }),
+    ...Object.fromEntries(changes.filter((change) => !isMerge(change))),
+  }
   const { data: settings, error } = dataSettings.safeParse(value)
   if (error === undefined) return settings
   const problem = firstProblem(error, value, dataSettings.unwrap())

@@ -4,7 +4,7 @@ import type { StoreOptions } from './byte-source.ts'
 import type { DataSettings } from './data-settings.ts'
 import { dataError } from './errors.ts'
 import { type FoundFiles, findFiles, listFiles, picturePattern } from './find-files.ts'
-import { type Finding, listSome, warningFinding } from './findings.ts'
+import { type Finding, inQuotes, listSome, warningFinding } from './findings.ts'
 import {
   type LabelledPicture,
   type LabelledPictures,
@@ -12,7 +12,13 @@ import {
   labelByFolder,
   placePictures,
 } from './folders/class-folders.ts'
-import { type ListedPictures, labelByTable, pictureFinder } from './folders/picture-table.ts'
+import {
+  columnOfNames,
+  type FindPicture,
+  type ListedPictures,
+  labelByTable,
+  pictureFinder,
+} from './folders/picture-table.ts'
 import type { PartSurvey } from './local-data.ts'
 import { openTables } from './open-table.ts'
 import { isFirstReading } from './reading.ts'
@@ -56,19 +62,27 @@ export async function findPictures(
   options: StoreOptions,
 ): Promise<FoundPictures> {
   const isPlainTable = !isFirstReading(settings) && plainTablePattern.test(path)
-  const tables = await findFiles(path, isPlainTable ? plainTablePattern : tablePatternOf(settings), settings)
-  const root = tables.train[0] === path ? dirname(path) : path
+  const found = await findFiles(path, isPlainTable ? plainTablePattern : tablePatternOf(settings), settings)
+  const root = found.train[0] === path ? dirname(path) : path
   const files = await listFiles(root, picturePattern, settings)
   if (files.length === 0) {
     const remedy = 'put .png or .jpg files there, in a folder for each class'
     throw dataError({ code: 'DATA_MISSING', source: path, remedy })
   }
-  const { pictures, findings, unreadable }: Found =
-    tables.train.length > 0
+  const unrelated =
+    root === path && !isFirstReading(settings)
+      ? await unrelatedTables({ root, files, tables: found }, settings, options)
+      : []
+  const isRelated = (file: string) => !unrelated.includes(file)
+  const tables = { train: found.train.filter(isRelated), test: found.test.filter(isRelated) }
+  const { pictures, unreadable, ...labelled }: Found =
+    tables.train.length + tables.test.length > 0
       ? await byTables({ root, files, tables, isTableGiven: root !== path }, settings, options)
       : isFirstReading(settings)
         ? labelByFirstReading(root, await findFiles(root, picturePattern, settings))
         : labelByFolder(root, files, settings)
+  const ignored = `These tables are left out, because they have neither file names of pictures nor a column ${inQuotes(settings.target)}: ${listSome(unrelated)}.`
+  const findings = [...labelled.findings, ...(unrelated.length > 0 ? [warningFinding(ignored)] : [])]
   const [train, test] = [pictures.filter(({ isTest }) => !isTest), pictures.filter(({ isTest }) => isTest)]
   const absent = [...(unreadable?.train ?? []), ...(unreadable?.test ?? [])]
   // If all pictures look like test data, they are the training data.
@@ -99,6 +113,27 @@ interface TabledFolder {
   readonly tables: FoundFiles
   /** Whether the user named the table itself, and not its folder. */
   readonly isTableGiven: boolean
+}
+
+/** Returns the tables that label no pictures, such as a list of scanners. */
+async function unrelatedTables(
+  { root, files, tables }: Omit<TabledFolder, 'isTableGiven'>,
+  settings: DataSettings,
+  options: StoreOptions,
+): Promise<string[]> {
+  const unrelated: string[] = []
+  let find: FindPicture | undefined
+  for (const file of [...tables.train, ...tables.test]) {
+    const table = await openTables([file], { ...options, ...settings, root })
+    try {
+      if (table.columns.includes(settings.target)) continue
+      find ??= pictureFinder(root, files, settings)
+      if ((await columnOfNames(table, settings, find)) === undefined) unrelated.push(file)
+    } finally {
+      await table.close()
+    }
+  }
+  return unrelated
 }
 
 async function byTables(

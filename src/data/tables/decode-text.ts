@@ -26,10 +26,7 @@ export async function decodeText(source: ByteSource, charset: string | undefined
   if (foreign === undefined) return { pieces: () => decode(source, 'utf-8') }
   if (charset !== undefined) return { pieces: () => decode(source, charset) }
   const text = decodeWestern(foreign.subarray(0, 2 ** 20), true)
-  // Western words have single accents among ASCII letters. Cyrillic, Greek or Japanese words have only such bytes.
-  const lengthOf = (pattern: RegExp) => text.match(pattern)?.join('').length ?? 0
-  if (2 * lengthOf(/\P{ASCII}{3,}|[\x80-\x9fƒ]/gu) > lengthOf(/\P{ASCII}/gu))
-    throw dataError({ code: 'DATA_UNKNOWN_CHARSET', file: source.file })
+  if (!looksWestern(text)) throw dataError({ code: 'DATA_UNKNOWN_CHARSET', file: source.file })
   const [example = ''] = /\p{L}{0,20}\P{ASCII}\p{L}{0,20}/u.exec(text) ?? []
   return {
     // A file that was put together from several may have lines in UTF-8 too.
@@ -38,6 +35,14 @@ export async function decodeText(source: ByteSource, charset: string | undefined
     },
     warning: `${source.file} is not UTF-8, and is read as Windows-1252. If ${inQuotes(example)} is misspelled, save the file as UTF-8, or name its encoding in data.charset.`,
   }
+}
+
+/** Western words have a few accents among ASCII letters. Cyrillic, Greek or Japanese words have only such bytes. */
+function looksWestern(text: string): boolean {
+  const lengthOf = (pattern: RegExp) => text.match(pattern)?.join('').length ?? 0
+  const foreign = lengthOf(/\P{ASCII}{3,}|(?<![A-Za-z])\P{ASCII}{2}(?![A-Za-z])/gu)
+  // Windows-1252 has no character for five bytes, which become control characters.
+  return !/[\x80-\x9f]/.test(text) && 2 * foreign <= lengthOf(/\P{ASCII}/gu)
 }
 
 /** Recognises UTF-16 by its byte order mark, or by the zero bytes of its ASCII characters. */

@@ -1,5 +1,5 @@
 /** Finds the header of a table among the first rows of a text file or a worksheet. */
-import { isPlaceholder, missingTexts } from '../values/missing.ts'
+import { isDash, isPlaceholder, missingTexts } from '../values/missing.ts'
 import { parseWrittenNumber } from '../values/numbers.ts'
 import { cleanText, nameMatcher } from '../values/spelling.ts'
 
@@ -115,13 +115,12 @@ function startAt(rows: readonly GridRow[], at: number): TableStart {
   }
 }
 
-/** Whether the row has words above columns of numbers, and no value that could be data. */
+/** Whether the row has words or dashes above columns of numbers, and no value that could be data. */
 function isUnitsRow({ cells }: GridRow, below: readonly GridRow[]): boolean {
   const recurs = (cell: GridCell, place: number) =>
     isWord(cell) && below.some((row) => row.cells[place] === cell)
   if (cells.some(isNumberCell) || cells.some(recurs)) return false
-  const words = cells.filter((cell, place) => isWord(cell) && hasNumbers(below, place))
-  return words.length > 0
+  return cells.some((cell, place) => (isWord(cell) || isDash(`${cell}`)) && hasNumbers(below, place))
 }
 
 /** Whether each row begins with a name for which the header has no cell, as R's `write.table` writes it. */

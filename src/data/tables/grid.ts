@@ -67,7 +67,7 @@ export async function openGrid(grid: Grid, options: TableOptions): Promise<Table
       ...(skipped.count === 0
         ? []
         : [
-            `${skipped.count} lines of ${file} are left out as titles, units or notes: ${skipped.text}. Correct them if they are samples.`,
+            `Titles, units, notes and totals in ${file} are left out: ${skipped.text} (${skipped.count} in all). Correct these lines if they are samples.`,
           ]),
     ],
     close: () => grid.close(),

@@ -50,8 +50,11 @@ export function nameTerms(
   const values = [...texts.keys()].filter((text) => !isPlaceholder(text))
   const hasPlus = values.some((text) => text.includes('+'))
   const areNumbers = values.length > 1 && values.every((text) => numberOf(usualSpelling(text)) !== undefined)
+  // The grades None, 1, 2 have no other way to say 0.
+  const isGrade = (text: string) =>
+    /^none$/i.test(text) && !values.some((value) => usualSpelling(value) === '0')
   const isMissing = (text: string) =>
-    !isFirst && (isDash(text) ? !hasPlus : areNumbers && isPlaceholder(text))
+    !isFirst && (isDash(text) ? !hasPlus : areNumbers && isPlaceholder(text) && !isGrade(text))
   const spellings = isFirst ? undefined : commonSpellings(texts)
   const termOf = new Map<string, string>()
   const counts = new Map<string, number>()
@@ -64,12 +67,13 @@ export function nameTerms(
       counts.set(term, (counts.get(term) ?? 0) + count)
     }
   }
-  return {
-    termOf,
-    counts,
-    missing,
-    findings: spellings ? findingsOfSpellings(column, termOf, spellings) : [],
-  }
+  const dropped = [...texts.keys()].filter((text) => !termOf.has(text)).map(inQuotes)
+  const asMissing = `In ${inQuotes(column)}, ${listSome(dropped)} counts as a missing value. If it is a class, list it under data.classes.`
+  const findings = [
+    ...(spellings ? findingsOfSpellings(column, termOf, spellings) : []),
+    ...(dropped.length > 0 && settings.classes !== undefined ? [warningFinding(asMissing)] : []),
+  ]
+  return { termOf, counts, missing, findings }
 }
 
 /** Reports the texts that count as one term although a reader can see that they differ. */
@@ -102,15 +106,8 @@ export interface NamedLabels {
 export function nameLabels(labels: readonly string[], settings: DataSettings): NamedLabels {
   const texts = new Map<string, number>()
   for (const label of labels) texts.set(label, (texts.get(label) ?? 0) + 1)
-  const { termOf, counts, missing, findings } = nameTerms(settings.target, texts, settings)
-  const unlabelled = warningFinding(
-    `${missing} samples have no class, and are left out. Label them if you can.`,
-  )
-  return {
-    labels: labels.map((label) => termOf.get(label) ?? label),
-    classes: counts,
-    findings: missing === 0 ? findings : [...findings, unlabelled],
-  }
+  const { termOf, counts, findings } = nameTerms(settings.target, texts, settings)
+  return { labels: labels.map((label) => termOf.get(label) ?? label), classes: counts, findings }
 }
 
 /** Returns the settings for test data, whose classes must be spelled like those of the training data. */

@@ -31,6 +31,9 @@ with pd.ExcelWriter("people-report.xlsx") as book:
     pd.DataFrame({"column": ["income"], "meaning": ["per year"]}).to_excel(book, sheet_name="About", index=False)
     people.assign(seen=pd.Timestamp("2024-01-31")).to_excel(book, sheet_name="Data", index=False, startrow=3, startcol=1)
     book.sheets["Data"]["A1"] = "People of 2024"
+with pd.ExcelWriter("far-cell.xlsx") as book:
+    people.to_excel(book, sheet_name="Data", index=False)
+    book.sheets["Data"]["XFD1000000"] = "note"
 
 # Parquet as pandas writes it: an index, truth values, a class None, and a list of int64.
 pd.DataFrame({
