@@ -157,9 +157,8 @@ export interface SampleFormat {
   readonly facts: DataSummary
 }
 
+/** Reading 1 is not stated, so that members and programs of a release that has no other can read the format. */
 export function encodeSampleFormat({ settings, facts }: SampleFormat): string {
-  return JSON.stringify({
-    settings: { ...settings, reading: settings.reading ?? newestReading },
-    facts: summaryValues(facts),
-  })
+  const reading = isFirstReading(settings) ? undefined : (settings.reading ?? newestReading)
+  return JSON.stringify({ settings: { ...settings, reading }, facts: summaryValues(facts) })
 }
