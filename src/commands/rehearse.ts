@@ -37,6 +37,8 @@ export interface RehearseFlags
  */
 export async function rehearse(flags: RehearseFlags, context: RehearsalContext): Promise<RehearsalReport> {
   const { rule: ruleFile, dataset: datasets } = flags
+  if (flags.threads === 0)
+    throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--threads', value: '0', allowed: 'at least 1' })
   const ownRule = ruleFile === undefined ? undefined : await readOwnRule(ruleFile)
   const swarm = withOwnRule(await readSwarmFile(flags.swarm), ownRule)
   checkDatasets(swarm, flags)

@@ -38,9 +38,10 @@ test('each member needs one data set, unless the swarm trains on MNIST or with a
   )
 })
 
-test('a swarm without a proof, and an attack that a script would escape, are refused before anything starts', async () => {
+test('a swarm without a proof, an attack that a script would escape, and no threads are refused before anything starts', async () => {
   assert.match(await refusal('n: 3', {}), /^AGREEMENT_OUTSIDE_PROOF/)
   assert.match(await refusal('', { trainer: 'true', attack: 'label-flip' }), /cannot poison data/)
+  assert.match(await refusal('', { threads: 0 }), /--threads is "0"/)
   assert.deepEqual(await readdir(join(directory, 'out')), [])
 })
 

@@ -92,7 +92,7 @@ export class LocalSwarm implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#isStopped = true
     clearInterval(this.#timer)
-    this.#options.screen.settle()
+    this.#options.screen.show([])
     await stopMembers(this.#processes, memberGraceMs)
     this.#printLogs()
   }

@@ -9,6 +9,7 @@ import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { askStatus } from '../../daemon/control-socket.ts'
 import type { DaemonReport, DaemonStatus } from '../../daemon/status.ts'
+import { maxThreads } from '../../gar/threads/aggregator.ts'
 import { siblingModule } from '../../util/module-file.ts'
 import type { RehearsalMember } from './members.ts'
 
@@ -46,7 +47,16 @@ export async function startMember(
     process.execPath,
     [
       ...[...lessMemory.options, fileURLToPath(siblingModule(import.meta.url, '../../cli'))],
-      ...['up', ...options, '--data', data, '--listen', '/ip4/127.0.0.1/tcp/0', '--threads', `${threads}`],
+      ...[
+        'up',
+        ...options,
+        '--data',
+        data,
+        '--listen',
+        '/ip4/127.0.0.1/tcp/0',
+        '--threads',
+        `${Math.min(threads, maxThreads)}`,
+      ],
       ...['--no-page', '--log', 'json', '--report', reportPath(member)],
       ...(dataset === undefined ? [] : ['--dataset', dataset]),
       ...(attack === undefined ? [] : ['--attack', attack]),

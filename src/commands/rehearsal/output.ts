@@ -107,7 +107,7 @@ export function resultSentence(
       : `${attacks.length} of ${peers.length} peers attacked (${attacks.join(', ')})`
   const rules = `with ${swarm.rule} on gradients and ${swarm.modelRule} on models`
   const got = describeQuality(peers, samples)
-  const took = `${Math.max(...peers.map(({ steps }) => steps))} steps in ${seconds.toFixed(0)} s`
+  const took = `${Math.max(...peers.map(({ honest, steps }) => (honest ? steps : 0)))} steps in ${seconds.toFixed(0)} s`
   if (spread === null)
     return `${who}; ${rules}, learning diverged after ${took}; when last measured, the ${got}.`
   if (peers.length === 1) return `The ${got} after ${took}.`

@@ -111,24 +111,24 @@ export async function runRehearsal(
 }
 
 /**
- * Returns what the attackers do to their data. Loads attack scripts, so that an error in one is reported now, rather
+ * Returns what medoid does to the attackers' data. Loads attack scripts, so that an error in one is reported now, rather
  * than as the failure of a member.
  *
- * @throws COMMAND_BAD_OPTION if the data to be poisoned are read by the user's script
+ * @throws COMMAND_BAD_OPTION for an attack that only poisons data, if the user's script reads them
  */
 async function poisonsOf({ attacks, trainer }: Rehearsal): Promise<Poison[]> {
   const poisons: Poison[] = []
   for (const text of new Set(attacks)) {
-    const { poison } = isScriptPath(text) ? (await readScriptFile(text)).attack : parseAttack(text)
+    const { poison, forge } = isScriptPath(text) ? (await readScriptFile(text)).attack : parseAttack(text)
     if (poison === undefined) continue
-    if (trainer !== undefined)
+    if (trainer === undefined) poisons.push(poison)
+    else if (forge === undefined)
       throw commandError({
         ...{ code: 'COMMAND_BAD_OPTION', option: '--attack', value: text },
         allowed: 'an attack on messages, such as sign-flip or alie',
         explanation:
           'medoid cannot poison data that the script of --trainer reads. To try poisoned data, give them to one member with --dataset.',
       })
-    poisons.push(poison)
   }
   return poisons
 }
@@ -187,15 +187,12 @@ async function reportOf(
   }
   const honest = endings.filter(({ attack }) => attack === undefined)
   const failure = honest.find(({ failure }) => failure !== undefined)?.failure ?? null
-  const results = honest.flatMap(
-    ({ role, modelPath }) => (role === swarm.protocol.resultRole && modelPath) || [],
-  )
   const { n, f, rule, modelRule, steps, model } = (endings[0] as FinalStatus).swarm
   const { protocol } = swarm.settings.agreement
   return {
     swarm: { n, f, rule: ruleFile ?? rule, modelRule, protocol, steps, model },
     seconds,
-    spread: failure === null ? await modelSpread(results) : null,
+    spread: failure === null ? await modelSpread(honest.flatMap(({ modelPath }) => modelPath ?? [])) : null,
     failure,
     peers,
   }
