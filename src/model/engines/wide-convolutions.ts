@@ -51,7 +51,7 @@ export function widenConvolutions(graph: Graph): Graph {
     const outputs = rewrite(b, transpose, node, inputs)
     for (const [index, name] of node.outputs.entries()) {
       const output = outputs[index]
-      if (output !== undefined) values.set(name, output)
+      if (output !== undefined && name !== '') values.set(name, output)
     }
   }
   const results = new Map<string, Value>()
