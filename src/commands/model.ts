@@ -109,7 +109,7 @@ function engineText({ engine, card, milliseconds, difference, reason }: EngineRe
   const name = card === undefined ? engine : `${engine} (${card})`
   const use = reason === undefined ? 'used' : `not used: ${reason}`
   if (milliseconds === undefined) return `${name}: ${use}`
-  const figures = `${milliseconds.toPrecision(3)} ms for a gradient`
+  const figures = `${milliseconds.toLocaleString('en', { maximumSignificantDigits: 3 })} ms for a gradient`
   const deviation = difference ? `, ${difference.toExponential(1)} from that of the CPU` : ''
   return `${name}: ${figures}${deviation}; ${use}`
 }

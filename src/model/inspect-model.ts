@@ -5,9 +5,11 @@
 import { seededRandom } from '../util/prng.ts'
 import { type ComparisonOptions, compareEngines, type EngineComparison } from './engines/choose-engine.ts'
 import type { NamedTensors } from './engines/engine.ts'
-import { exportWarnings } from './export-warnings.ts'
+import { warningsOfFile } from './export-warnings.ts'
 import { graphError } from './graph/errors.ts'
-import { elementTypes, type Graph, intOf, type Signature, sizeOf, type Tensor } from './graph/graph.ts'
+import { freezeNormalisation } from './graph/fixed-layers.ts'
+import { forwardPass } from './graph/forward.ts'
+import { elementTypes, type Graph, type Signature, sizeOf, type Tensor } from './graph/graph.ts'
 import type { Loss } from './graph/losses.ts'
 import {
   type ModelParameter,
@@ -64,21 +66,21 @@ export async function inspectModel(
   options: InspectOptions,
   comparison?: ComparisonOptions,
 ): Promise<Inspection> {
-  const model = separateMerged(file)
+  const model = freezeNormalisation(separateMerged(file), options.selection)
   const parameters = parametersOf(model, options.selection)
   const trained = new Set(parameters.filter((one) => one.trained).map(({ name }) => name))
   const isLarge = ([, { data }]: [string, Tensor]) => data.length > maxConstantLength
   const shapes = new Map(model.inputs.map((input) => [input.name, shapeOf(input, options)]))
-  const loss = options.loss ?? lossFor(model.outputs[0])
   const task: TrainingTask = {
     inputs: shapes,
-    loss: { kind: loss },
+    loss: { kind: 'output' },
     trained,
     fed: new Set([...model.initializers].filter(isLarge).map(([name]) => name)),
     dropout: false,
-    batchStatistics: model.nodes.some((node) => intOf(node, 'training_mode', 0) === 1),
   }
-  const graph = trainingGraph(model, task)
+  // The shape that the file declares can be unknown in every axis.
+  const loss = options.loss ?? lossFor(forwardPass(model, task).output.shape)
+  const graph = trainingGraph(model, { ...task, loss: { kind: loss } })
   const { engines, check, lengths } = await compareEngines(
     { graph, feeds: syntheticFeeds(graph, model) },
     comparison,
@@ -94,7 +96,7 @@ export async function inspectModel(
     bytes: graph.bytes,
     engines,
     ...(check && { check }),
-    warnings: exportWarnings(model, parameters),
+    warnings: warningsOfFile(file, options.selection),
   }
 }
 
@@ -112,10 +114,9 @@ function shapeOf({ name, shape = [] }: Signature, { batch, sizes }: InspectOptio
  * - one number per sample: mean squared error;
  * - several numbers per sample: cross-entropy.
  */
-function lossFor(output: Signature | undefined): Loss['kind'] {
-  const shape = output?.shape
-  if (shape?.length === 0) return 'output'
-  return shape?.length === 1 || shape?.at(-1) === 1 ? 'mse' : 'cross-entropy'
+function lossFor(shape: readonly number[]): Loss['kind'] {
+  if (shape.length === 0) return 'output'
+  return shape.length === 1 || shape.at(-1) === 1 ? 'mse' : 'cross-entropy'
 }
 
 /**

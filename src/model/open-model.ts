@@ -4,12 +4,15 @@ import type { ModelTask } from './built-in/define-model.ts'
 import { modelError } from './errors.ts'
 import type { Graph } from './graph/graph.ts'
 import { readGraphFile } from './graph/read-file.ts'
+import { restoreModule } from './graph/restore-module.ts'
 
 export interface OpenModelOptions {
   /** The seed for the initial weights of a built-in model. */
   readonly seed: number
   /** The task that determines the inputs and outputs of a built-in model. @default the model's example task */
   readonly task?: ModelTask
+  /** Whether to return a file's graph without `restoreModule`. @default false */
+  readonly asExported?: boolean
 }
 
 /** Whether the setting `model` is the path of an ONNX file. Otherwise it is a built-in model. */
@@ -24,13 +27,14 @@ export function isModelFile(model: string): boolean {
  *
  * @throws MODEL_FILE_FAILED, MODEL_UNKNOWN and other MODEL_*
  */
-export async function openModel(text: string, { seed, task }: OpenModelOptions): Promise<Graph> {
+export async function openModel(text: string, { seed, task, asExported }: OpenModelOptions): Promise<Graph> {
   if (!isModelFile(text)) {
     const { example, toGraph } = parseBuiltInModel(text)
     return toGraph(task ?? example, seed)
   }
   try {
-    return await readGraphFile(text)
+    const exported = await readGraphFile(text)
+    return asExported ? exported : restoreModule(exported)
   } catch (error) {
     const { code, syscall } = error as NodeJS.ErrnoException
     if (code === undefined || syscall === undefined) throw error

@@ -27,13 +27,25 @@ function entriesOf(model: Graph): Entry[] {
   const taken = new Set(model.initializers.keys())
   return Array.from(model.initializers).flatMap(([initializer, { type, shape, data }]) => {
     const parameter = parameters.get(initializer)
-    if (type !== 'float32' || (parameter === undefined && isGeneratedName(initializer))) return []
+    const isConstant = model.roles?.get(initializer) === 'constant' || isGeneratedName(initializer)
+    if (type !== 'float32' || (parameter === undefined && isConstant)) return []
     const { originalName = initializer, transposed = false } = parameter ?? {}
     const isRestored = originalName !== initializer && !taken.has(originalName) && shape.length === 2
     taken.add(originalName)
     return isRestored && transposed
       ? { initializer, name: originalName, shape: shape.toReversed(), isTransposed: true, values: data }
       : { initializer, name: initializer, shape, isTransposed: false, values: data }
+  })
+}
+
+/** Returns the buffers of integers or truth values, as float32. `load_state_dict` converts them back. */
+function wholeBuffersOf({ initializers, roles }: Graph): Entry[] {
+  return Array.from(initializers).flatMap(([name, { type, shape, data }]) => {
+    if (roles?.get(name) !== 'buffer' || /float/.test(type)) return []
+    const values = Float32Array.from<number | bigint>(data, Number)
+    return values.every((value) => Math.abs(value) < 2 ** 24)
+      ? { initializer: name, name, shape, isTransposed: false, values }
+      : []
   })
 }
 
@@ -44,7 +56,7 @@ export interface StateDict {
 }
 
 export function stateDictOf(model: Graph): StateDict {
-  const entries = entriesOf(model)
+  const entries = [...entriesOf(model), ...wholeBuffersOf(model)]
   return {
     tensors: entries.map(({ name, shape, isTransposed, values }) => ({
       name,

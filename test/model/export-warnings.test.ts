@@ -17,7 +17,10 @@ function withConvolution(layer: string, weight: string): Graph {
 // Layers and weights are named as both exporters of PyTorch 2.13 name them.
 test('batch normalisation that an exporter merged into a convolution is reported', () => {
   assert.match(`${exportWarnings(withConvolution('stem.0', 'onnx::Conv_62'), [])}`, /merged.*stem\.0/)
-  assert.match(`${exportWarnings(withConvolution('stem.1', 'stem.0.weight'), [])}`, /merged.*dynamo=False/)
+  assert.match(
+    `${exportWarnings(withConvolution('stem.1', 'stem.0.weight'), [])}`,
+    /merged.*docs\/EXPORTS\.md/,
+  )
   assert.deepEqual(exportWarnings(withConvolution('stem.0', 'stem.0.weight'), []), [])
 })
 

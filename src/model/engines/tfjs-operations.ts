@@ -153,6 +153,15 @@ function flatPlaces(indices: Tensor, shape: readonly number[], axis: number): Te
   return tf.reshape(sum(coordinates), [-1])
 }
 
+/** Writes `updates` into `x` like the operation ScatterND, or adds them if the attribute `reduction` is `add`. */
+function scatter(call: OperationCall, x: Tensor, indices: Tensor, updates: Tensor): Tensor {
+  const reduction = stringOf(call, 'reduction', 'none')
+  if (reduction === 'add') return tf.add(x, tf.scatterND(indices, updates, x.shape as [number]))
+  if (reduction !== 'none') throw new Error(`${call.operation} with the reduction ${reduction} is missing`)
+  const sizes = tf.tensor1d(x.shape.slice(0, indices.shape.at(-1)), 'int32')
+  return tf.tensorScatterUpdate(x, tf.mod(indices, sizes), updates)
+}
+
 /**
  * Returns a matrix product. Broadcasts the batch axes first, because TensorFlow.js computes wrong results if
  * they differ.
@@ -265,6 +274,15 @@ export const operations: Readonly<Record<string, Operation>> = {
   Or: comparison((a, b) => tf.logicalOr(a, b)),
   Xor: comparison((a, b) => tf.logicalXor(a, b)),
   Not: comparison((x) => tf.logicalNot(x)),
+  IsNaN: comparison((x) => tf.isNaN(x)),
+  IsInf: (call, x) => {
+    const finds = (attribute: string, value: number) =>
+      intOf(call, attribute, 1) === 1 ? tf.equal(x, value) : tf.zeros(x.shape, 'bool')
+    return constant(
+      () => tf.logicalOr(finds('detect_positive', Infinity), finds('detect_negative', -Infinity)),
+      [x],
+    )
+  },
   Where: (_, condition, a, b) => tf.where(condition, a, b),
   Cast: (call, x) => tf.cast(x, dataTypeOf(intOf(call, 'to', 1))),
 
@@ -383,9 +401,9 @@ export const operations: Readonly<Record<string, Operation>> = {
   },
   ScatterElements: (call, x, indices, updates) => {
     const places = tf.expandDims(flatPlaces(indices, x.shape, axisOf(call, 0)), 1)
-    return tf.add(x, tf.reshape(tf.scatterND(places, tf.reshape(updates, [-1]), [x.size]), x.shape))
+    return tf.reshape(scatter(call, tf.reshape(x, [-1]), places, tf.reshape(updates, [-1])), x.shape)
   },
-  ScatterND: (_, x, indices, updates) => tf.add(x, tf.scatterND(indices, updates, x.shape as [number])),
+  ScatterND: scatter,
   Range: (call) =>
     tf.range(
       numbersOf(call, 0)[0] ?? 0,

@@ -32,17 +32,20 @@ export type GraphProblem =
   | { readonly code: 'MODEL_NO_PARAMETERS' }
   | { readonly code: 'MODEL_WEIGHTS_MISSING'; readonly file: string; readonly reason: string }
 
+const waysOut =
+  'Export it with one of the recipes in docs/EXPORTS.md. If both fail, train it with your own script (--trainer).'
+
 export const graphSentences: Sentences<GraphProblem> = {
   MODEL_ONNX_DAMAGED: ({ reason }) =>
     `The model is not a valid ONNX file (${printable(reason)}). Copy or export it again.`,
   MODEL_ONNX_TOO_LARGE: ({ what, value, limit }) =>
     `The model has ${printable(what)} of ${value}, and the limit is ${limit}. Export a smaller model.`,
   MODEL_ONNX_UNSUPPORTED: ({ reason }) =>
-    `The model uses a part of ONNX that medoid does not read: ${printable(reason)}. Export it with torch.onnx.export.`,
+    `The model uses a part of ONNX that medoid does not read: ${printable(reason)}. ${waysOut}`,
   MODEL_FOREIGN_OPERATION: (problem) =>
     `${place(problem)} is not an operation of ONNX itself, but of the tool that optimised the file. Export the model again from PyTorch.`,
   MODEL_OPERATION_UNKNOWN: (problem) =>
-    `medoid does not know ${place(problem)}. Write the layer with other operations, or export the model without it.`,
+    `medoid does not know ${place(problem)}. Write the layer with other operations, or train the model with your own script (--trainer).`,
   MODEL_NO_GRADIENT: (problem) =>
     `medoid cannot train through ${place(problem)}. Freeze the layers before it, or export the part before it.`,
   MODEL_SHAPE_MISMATCH: ({ shapes, reason, ...problem }) =>

@@ -15,6 +15,7 @@ const unary: Readonly<Record<string, (x: number) => number>> = {
   Sqrt: Math.sqrt,
   Reciprocal: (x) => 1 / x,
   Not: (x) => Number(x === 0),
+  IsNaN: (x) => Number(Number.isNaN(x)),
   Cast: (x) => x,
 }
 
@@ -36,27 +37,62 @@ const binary: Readonly<Record<string, (a: number, b: number) => number>> = {
   Or: (a, b) => a | b,
 }
 
+/** Reductions that exporters apply to shapes. Other reductions are left to the engine. */
+const reductions: Readonly<Record<string, (a: number, b: number) => number>> = {
+  ReduceSum: (a, b) => a + b,
+  ReduceProd: (a, b) => a * b,
+  ReduceMax: (a, b) => Math.max(a, b),
+  ReduceMin: (a, b) => Math.min(a, b),
+}
+
 /**
- * Computes the elements of an operation's output. Returns undefined if the elements of an input are unknown, or if the
- * operation is not supported here.
+ * Computes the elements of each output of an operation. Returns undefined if the elements of an input are unknown, or
+ * if the operation is not supported here.
  */
 export function evaluateOperation(
   call: OperationCall,
+  outputs: readonly TensorType[],
+): readonly (readonly number[])[] | undefined {
+  const known = call.inputs.filter((input) => input !== undefined)
+  const [[x], [output]] = [known, outputs]
+  if (x === undefined || output === undefined || known.some(({ numbers }) => numbers === undefined))
+    return undefined
+  if (call.operation === 'Split') return split(x, outputs, intOf(call, 'axis', 0))
+  const numbers = evaluateSingle(call, output, x)
+  return numbers && [numbers]
+}
+
+function split(x: Value, parts: readonly TensorType[], along: number): number[][] {
+  const axis = normaliseAxis(along, x.shape.length)
+  let end = 0
+  return parts.map(({ shape }) => {
+    const count = shape[axis] ?? 0
+    end += count
+    return view(x, shape, { slices: [{ axis, start: end - count, step: 1, count }] })
+  })
+}
+
+/** Evaluates an operation with one output. `a` is its first input. */
+function evaluateSingle(
+  call: OperationCall,
   { type, shape }: TensorType,
+  a: Value,
 ): readonly number[] | undefined {
-  const { operation, inputs } = call
-  const known = inputs.filter((input) => input !== undefined)
-  if (known.some(({ numbers }) => numbers === undefined)) return undefined
-  const [a, b, c] = known
+  const { operation } = call
+  const known = call.inputs.filter((input) => input !== undefined)
+  const [, b, c] = known
   // With `fmod`, the remainder has the sign of the dividend. The engine computes this variant.
-  if (a === undefined || intOf(call, 'fmod', 0) === 1) return undefined
-  const [one, two] = [unary[operation], binary[operation]]
+  if (intOf(call, 'fmod', 0) === 1) return undefined
+  const [one, two, reduce] = [unary[operation], binary[operation], reductions[operation]]
   if (one !== undefined) return (a.numbers ?? []).map((x) => store(type, one(x)))
-  if (two !== undefined || operation === 'Where' || operation === 'Expand') {
+  if (two !== undefined || operation === 'Where') {
     const [p = [], q = [], r = []] = known.map((input) => view(input, shape))
     if (two !== undefined) return p.map((x, index) => store(type, two(x, q[index] ?? 0)))
-    return operation === 'Expand' ? p : p.map((condition, index) => (condition === 0 ? r : q)[index] ?? 0)
+    return p.map((condition, index) => (condition === 0 ? r : q)[index] ?? 0)
   }
+  if (reduce !== undefined && type === 'int64' && sizeOf(shape) === 1 && a.numbers?.length)
+    return [a.numbers.reduce(reduce)]
+  if (operation === 'Expand') return view(a, shape)
   if (operation === 'Reshape') return a.numbers
   if (operation === 'Range') {
     const [start = 0, step = 1] = [a.numbers?.[0], c?.numbers?.[0]]
@@ -91,6 +127,8 @@ function view(
   wanted: readonly number[],
   { order, slices = [] }: View = {},
 ): number[] {
+  // The other axes of an empty tensor can have any size.
+  if (sizeOf(wanted) === 0) return []
   // The distance in `numbers` between neighbours along each axis. It is 0 for an axis of size 1, so that the
   // axis can be repeated.
   const strides = shape.map((size, axis) => (size === 1 ? 0 : sizeOf(shape.slice(axis + 1))))

@@ -99,6 +99,32 @@ export interface Graph {
   readonly outputs: readonly Signature[]
   /** Metadata that medoid stores in the model file, such as the format of the samples. */
   readonly notes?: ReadonlyMap<string, string>
+  /** The role of each initializer whose role is known. `parameters.ts` guesses the others. */
+  readonly roles?: ReadonlyMap<string, Role>
+  /** What the exporter recorded about the module. It is never written, so files of medoid have none. */
+  readonly record?: ExportRecord
+}
+
+/** Only a parameter is trained. A buffer is part of PyTorch's `state_dict`, and a constant is not. */
+export const allRoles = ['parameter', 'buffer', 'constant'] as const
+export type Role = (typeof allRoles)[number]
+
+export interface ExportRecord {
+  /** All tensors of the PyTorch module by name, also those that the file lacks. */
+  readonly tensors: ReadonlyMap<string, Role>
+  /** The PyTorch call that a node comes from, by the name of the node's first output. */
+  readonly calls: ReadonlyMap<string, Call>
+  /** For an initializer that the exporter computed in advance, the names of all values that it computed it from. */
+  readonly foldedFrom: ReadonlyMap<string, readonly string[]>
+}
+
+export interface Call {
+  /** The name of PyTorch's operator, such as `layer_norm`. */
+  readonly operator: string
+  /** For each argument, its name if it is a tensor of the module. */
+  readonly tensors: readonly (string | undefined)[]
+  /** All tensors among the arguments, also in lists: a tensor of the module by its name, any other as `%name`. */
+  readonly mentions: readonly string[]
 }
 
 /** Number of elements of a tensor of this shape. */

@@ -7,7 +7,7 @@
  * them during training.
  */
 import { graphError } from './errors.ts'
-import type { Graph, Node, Tensor } from './graph.ts'
+import type { Graph, Node, Role, Tensor } from './graph.ts'
 
 export interface ModelParameter {
   /** The parameter's name in the ONNX file. */
@@ -40,8 +40,8 @@ const stops = new Set(
 
 /**
  * Returns all parameters of a model in the order of the file. `train` and `freeze` decide which of them are
- * trained. A parameter is a floating-point tensor with at least one axis. Running statistics and constants that
- * the exporter added are not parameters.
+ * trained. `Graph.roles` says which tensors are parameters. Without a role, a parameter is a floating-point tensor
+ * with at least one axis, unless it is a running statistic or a constant that the exporter added.
  *
  * @throws MODEL_NO_PARAMETERS
  */
@@ -54,8 +54,9 @@ export function parametersOf(
   const parameters: ModelParameter[] = []
   for (const [name, tensor] of model.initializers) {
     const own = uses.get(name) ?? []
-    if (!isParameter(name, tensor, own)) continue
-    const original = originalOf(name, own, uses)
+    const role = model.roles?.get(name)
+    if (!isParameter(name, tensor, own, role)) continue
+    const original = role === undefined ? originalOf(name, own, uses) : restoredOriginalOf(name)
     const chosen = train === undefined || matches(train, original.originalName)
     const trained = reached.has(name) && chosen && !matches(freeze, original.originalName)
     parameters.push({ name, ...original, shape: tensor.shape, trained })
@@ -85,9 +86,18 @@ const isStatistic = ({ node: { operation }, input }: Use) => operation === 'Batc
 /** Whether the ONNX export generated this name, such as `onnx::MatMul_38` or `val_12`. */
 export const isGeneratedName = (name: string) => /^(?:onnx::|val_|\/)/.test(name)
 
-function isParameter(name: string, { type, shape }: Tensor, uses: readonly Use[]): boolean {
-  if (!/float/.test(type) || shape.length === 0 || uses.some(isStatistic)) return false
-  return !isGeneratedName(name) || uses.some(isWeight)
+function isParameter(name: string, { type, shape }: Tensor, uses: readonly Use[], role?: Role): boolean {
+  if (!/float/.test(type) || uses.some(isStatistic)) return false
+  if (role !== undefined) return role === 'parameter'
+  return shape.length > 0 && (!isGeneratedName(name) || uses.some(isWeight))
+}
+
+/** `restoreModule` appends this to the name of a parameter that the file stores transposed. */
+export const transposedSuffix = '/transposed'
+
+function restoredOriginalOf(name: string) {
+  const transposed = name.endsWith(transposedSuffix)
+  return { originalName: transposed ? name.slice(0, -transposedSuffix.length) : name, transposed }
 }
 
 /** Returns the names of all tensors that backpropagation reaches, starting from the model's first output. */
@@ -115,7 +125,8 @@ function originalOf(name: string, own: readonly Use[], uses: ReadonlyMap<string,
     : { originalName: `${node.layer}.weight`, transposed: true }
 }
 
-function matches(patterns: readonly string[], name: string): boolean {
+/** Whether `name` matches one of the patterns of a `ParameterSelection`. */
+export function matches(patterns: readonly string[], name: string): boolean {
   const literal = (text: string) => text.replace(/[^\w]/g, '\\$&')
   return patterns.some((pattern) => new RegExp(`^${pattern.split('*').map(literal).join('.*')}$`).test(name))
 }
@@ -123,11 +134,13 @@ function matches(patterns: readonly string[], name: string): boolean {
 /**
  * Separates parameters that the exporter merged because their values were equal, so that each layer has its own. This
  * applies only to tensors of all zeros or all ones, such as untrained biases and scales. Weights that layers share on
- * purpose have other values, and remain shared.
+ * purpose have other values, and remain shared. So does a tensor with a known role.
  */
 export function separateMerged(model: Graph): Graph {
   const initializers = new Map(model.initializers)
-  const uniform = new Set([...initializers.keys()].filter((name) => isUniform(initializers.get(name))))
+  const uniform = new Set(
+    [...initializers.keys()].filter((name) => !model.roles?.has(name) && isUniform(initializers.get(name))),
+  )
   const addCopy = (name: string, copy: string) => {
     const tensor = initializers.get(name)
     if (tensor !== undefined) initializers.set(copy, tensor)
@@ -155,7 +168,7 @@ export function separateMerged(model: Graph): Graph {
 }
 
 /** Whether all values are 0, or all values are 1, as in biases and scales before training. */
-function isUniform(tensor: Tensor | undefined): boolean {
+export function isUniform(tensor: Tensor | undefined): boolean {
   if (tensor?.type !== 'float32' || tensor.shape.length === 0) return false
   const [first] = tensor.data
   return (first === 0 || first === 1) && tensor.data.every((value) => value === first)

@@ -4,13 +4,15 @@
  * The file may come from a stranger. Every size is compared with the available bytes before memory is
  * allocated. Parts of ONNX that training does not need are refused: nested graphs, functions, operations
  * outside ONNX's standard, sparse tensors. Documentation, source lines and paths that exporters write into a
- * file are dropped. The metadata entries that medoid itself wrote are kept.
+ * file are dropped. The metadata entries that medoid itself wrote are kept, and so is the exporter's record of the module.
  */
 
 import { graphError } from './errors.ts'
+import { metadataOf, readExportRecord } from './export-record.ts'
 import {
   type Attribute,
   type Attributes,
+  allRoles,
   type ElementType,
   elementTypes,
   type Graph,
@@ -18,8 +20,10 @@ import {
   type Signature,
   type Tensor,
 } from './graph.ts'
+import { withoutNameClashes } from './name-clashes.ts'
 import { Message, throwDamaged } from './protobuf.ts'
-import { notePrefix } from './write.ts'
+import { stridedIndices } from './strided-loop.ts'
+import { notePrefix, producer } from './write.ts'
 
 /** Where to find a tensor that is stored in a separate file (ONNX external data). */
 export interface ExternalPiece {
@@ -55,10 +59,16 @@ export function readGraph(bytes: Uint8Array, readExternal: ReadExternal = refuse
       value: graph.all(1).length,
       limit: maxNodes,
     })
-  const initializers = readInitializers(graph.messages(5), readExternal)
-  const read: Graph = {
+  const tensors = graph.messages(5)
+  const roles = tensors.flatMap((tensor) =>
+    allRoles
+      .filter((role) => tensor.text(12) === notePrefix + role)
+      .map((role) => [tensor.text(8), role] as const),
+  )
+  const initializers = readInitializers(tensors, readExternal)
+  const read = withoutNameClashes({
     opset: opsetOf(model),
-    nodes: graph.messages(1).map(readNode),
+    nodes: readNodes(graph.messages(1)),
     initializers,
     // Files from before 2019 also list the initializers as inputs.
     inputs: graph
@@ -66,7 +76,9 @@ export function readGraph(bytes: Uint8Array, readExternal: ReadExternal = refuse
       .map(readSignature)
       .filter(({ name }) => !initializers.has(name)),
     outputs: graph.messages(12).map(readSignature),
-  }
+    ...(roles.length > 0 && { roles: new Map(roles) }),
+    ...(model.text(2) !== producer && { record: readExportRecord(graph) }),
+  })
   requireOrder(read)
   const notes = model
     .messages(14)
@@ -107,6 +119,13 @@ function readName(name: string): string {
   return name
 }
 
+function readNodes(messages: readonly Message[]): Node[] {
+  const nodes = messages.flatMap((node) => stridedIndices(node, readName(layerOf(node))) ?? readNode(node))
+  // A replaced Loop leaves an unused empty list behind.
+  const used = new Set(nodes.flatMap(({ inputs }) => inputs))
+  return nodes.filter(({ operation, outputs }) => operation !== 'SequenceEmpty' || used.has(outputs[0] ?? ''))
+}
+
 function readNode(node: Message): Node {
   const [operation, domain] = [readName(node.text(4)), readName(node.text(7))]
   const layer = readName(layerOf(node))
@@ -117,7 +136,7 @@ function readNode(node: Message): Node {
     layer,
     inputs: node.texts(1).map(readName),
     outputs: node.texts(2).map(readName),
-    attributes: readAttributes(node.messages(5), operation),
+    attributes: readAttributes(node.messages(5), layer === '' ? operation : `${operation} in layer ${layer}`),
   }
 }
 
@@ -128,8 +147,8 @@ function readNode(node: Message): Node {
  * - New exporter: a list in the node's metadata, such as `['', 'blocks.0', 'blocks.0.attn', 'node_name']`.
  */
 function layerOf(node: Message): string {
-  const scopes = node.messages(9).find((entry) => entry.text(1) === 'pkg.torch.onnx.name_scopes')
-  if (scopes !== undefined) return [...scopes.text(2).matchAll(/'([^']*)'/g)].at(-2)?.[1] ?? ''
+  const scopes = metadataOf(node, 9, 'pkg.torch.onnx.name_scopes')
+  if (scopes !== undefined) return [...scopes.matchAll(/'([^']*)'/g)].at(-2)?.[1] ?? ''
   const path = node.text(3).split('/')
   if (path[0] !== '') return node.text(3)
   // For a layer in a list, the path repeats the name of the list, as in `/blocks/blocks.0/attn/MatMul`.
@@ -137,6 +156,7 @@ function layerOf(node: Message): string {
   return layers.filter((layer, i) => !layers[i + 1]?.startsWith(`${layer}.`)).join('.')
 }
 
+/** @param operation the operation and its layer, for error messages */
 function readAttributes(attributes: readonly Message[], operation: string): Attributes {
   const read = attributes.map((attribute) => [
     readName(attribute.text(1)),
@@ -155,7 +175,7 @@ function readAttribute(attribute: Message, operation: string): Attribute {
   if (type === 6) return { floats: attribute.floats(7) }
   if (type === 7) return { ints: attribute.ints(8) }
   if (type === 8) return { strings: attribute.texts(9) }
-  if (type === 5 || type === 10) return unsupported(`${operation}, which runs a graph within the graph`)
+  if (type === 5 || type === 10) return unsupported(`${operation}, which is control flow`)
   return unsupported(`an attribute of type ${type} of ${operation}`)
 }
 

@@ -53,6 +53,12 @@ const isRandom = (operation: string) => /^(?:Dropout|Random|Bernoulli)/.test(ope
 const isRaw = (type: ElementType) => type === 'float16' || type === 'bfloat16'
 const isFloat = (type: ElementType) => /float/.test(type)
 
+/**
+ * Exporters write the largest int64 for "to the end of the axis". As a number it is rounded up to 2^63, which would
+ * wrap around to the smallest int64.
+ */
+const toInt64 = (number: number) => (number >= 2 ** 63 ? 2n ** 63n - 1n : BigInt(number))
+
 export class Recorder {
   /** The recorded operations, in the order in which they run. */
   readonly steps: RecordedOperation[] = []
@@ -109,7 +115,9 @@ export class Recorder {
     const broken = type === 'int64' ? numbers.find((number) => !Number.isInteger(number)) : undefined
     if (broken !== undefined) throw graphError({ code: 'MODEL_ONNX_DAMAGED', reason: `a size of ${broken}` })
     const data =
-      type === 'int64' ? BigInt64Array.from(numbers, BigInt) : elementTypes[type].array.from(numbers as never)
+      type === 'int64'
+        ? BigInt64Array.from(numbers, toInt64)
+        : elementTypes[type].array.from(numbers as never)
     return this.constant({ type, shape, data } as unknown as Tensor)
   }
 
@@ -124,10 +132,10 @@ export class Recorder {
     return this.#once(key, () => {
       const call = { operation, layer: this.layer, attributes, inputs, outputCount }
       const kinds = outputTypesOf(call)
-      const [kind] = kinds
-      const few = kind && !isRaw(kind.type) && sizeOf(kind.shape) <= maxKnownNumbers
-      const numbers = few && evaluateOperation(call, kind)
-      if (kind && numbers) return [this.numbers(kind.type, numbers, kind.shape)]
+      const few = kinds.every(({ type, shape }) => !isRaw(type) && sizeOf(shape) <= maxKnownNumbers)
+      const numbers = few && evaluateOperation(call, kinds)
+      if (numbers)
+        return kinds.map(({ type, shape }, index) => this.numbers(type, numbers[index] ?? [], shape))
       const trained = inputs.some((input) => input?.trained)
       const outputs = kinds.map((one) => ({
         ...one,

@@ -151,6 +151,7 @@ const rules: Readonly<Record<string, ShapeRule>> = {
   ...each('ReduceSum ReduceMean ReduceMax ReduceMin ReduceProd ReduceL1 ReduceL2', reduction),
   ...each('ReduceSumSquare ReduceLogSumExp', reduction),
   ...each('ArgMax ArgMin', argument),
+  ...each('IsNaN IsInf', (_, { shape }) => ({ type: 'bool', shape })),
 
   Cast: (call, { shape }) => {
     const code = intOf(call, 'to', 0)
@@ -244,7 +245,10 @@ const rules: Readonly<Record<string, ShapeRule>> = {
   },
   Split: (call, { type, shape }, sizes) => {
     const axis = normaliseAxis(intOf(call, 'axis', 0), shape.length)
-    return known(call, sizes).map((size) => ({ type, shape: shape.with(axis, size) }))
+    const parts = known(call, sizes)
+    if (parts.reduce((sum, size) => sum + size, 0) !== shape[axis])
+      return mismatch(call, `the sizes of the parts must add up to ${shape[axis]}`)
+    return parts.map((size) => ({ type, shape: shape.with(axis, size) }))
   },
   Slice: (call, { type, shape }) => {
     const sizes = [...shape]

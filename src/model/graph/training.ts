@@ -11,17 +11,14 @@
  * | `gradient/NAME` | the gradient of the loss with respect to a parameter |
  * | `statistic/NAME` | a new running mean or variance of batch normalisation; only with `TrainingTask.updatesStatistics` |
  */
-import { Builder } from './builder.ts'
+import type { Builder } from './builder.ts'
 import { differentiate } from './differentiate.ts'
-import { graphError } from './errors.ts'
+import { type ForwardTask, forwardPass } from './forward.ts'
 import type { Graph, Node } from './graph.ts'
 import { type Loss, lossOf } from './losses.ts'
 import type { Value } from './shapes.ts'
-import { translate } from './translate.ts'
 
-export interface TrainingTask {
-  /** The shape of each input for a whole batch, by name. Each batch size needs its own graph. */
-  readonly inputs: ReadonlyMap<string, readonly number[]>
+export interface TrainingTask extends ForwardTask {
   readonly loss: Loss
   /**
    * Whether the graph has the input `offsets`: one number for each class, added to its logit before the loss. An offset
@@ -29,26 +26,11 @@ export interface TrainingTask {
    * @default false
    */
   readonly hasOffsets?: boolean
-  /** Names of the weight tensors (ONNX initializers) to train. */
-  readonly trained: ReadonlySet<string>
-  /** Names of frozen weight tensors that become inputs of the graph. All other frozen tensors become constants. */
-  readonly fed?: ReadonlySet<string>
-  /** Whether Dropout is active. @default true */
-  readonly dropout?: boolean
-  /**
-   * Whether batch normalisation uses the statistics of the batch instead of stored statistics.
-   * @default the choice in the model file
-   */
-  readonly batchStatistics?: boolean
   /**
    * Whether the graph also outputs the updated running mean and variance of batch normalisation layers.
    * @default false
    */
   readonly updatesStatistics?: boolean
-  /** The seed of Dropout's random numbers. */
-  readonly seed?: number
-  /** Limit on the size of all intermediate values together, in bytes. */
-  readonly maxBytes?: number
 }
 
 export interface TrainingGraph extends Graph {
@@ -62,7 +44,7 @@ export interface TrainingGraph extends Graph {
  * @throws MODEL_* if the model cannot be trained. The message names the operation, its layer and a remedy
  */
 export function trainingGraph(model: Graph, task: TrainingTask): TrainingGraph {
-  const { b, output, parameters, statistics } = forward(model, task)
+  const { b, output, parameters, statistics } = forwardPass(model, task)
   const classes = output.shape.at(-1)
   const scores =
     task.hasOffsets && classes !== undefined
@@ -89,7 +71,7 @@ export function trainingGraph(model: Graph, task: TrainingTask): TrainingGraph {
  * uses its stored statistics.
  */
 export function evaluationGraph(model: Graph, task: TrainingTask): Graph {
-  const { b, output } = forward(model, { ...task, dropout: false, batchStatistics: false })
+  const { b, output } = forwardPass(model, { ...task, dropout: false, batchStatistics: false })
   return b.toGraph(
     new Map([
       ['loss', addLoss(b, task.loss, output)],
@@ -100,7 +82,7 @@ export function evaluationGraph(model: Graph, task: TrainingTask): Graph {
 
 /** Returns the graph for predictions. It computes only the output and needs no targets. */
 export function predictionGraph(model: Graph, task: TrainingTask): Graph {
-  const { b, output } = forward(model, { ...task, dropout: false, batchStatistics: false })
+  const { b, output } = forwardPass(model, { ...task, dropout: false, batchStatistics: false })
   return b.toGraph(new Map([['output', output]]))
 }
 
@@ -120,61 +102,12 @@ export function statisticsGraph(model: Graph, task: TrainingTask): Graph {
   const nodes = model.nodes.map((node) =>
     node.operation === 'BatchNormalization' ? withoutMomentum(node) : node,
   )
-  const { b, statistics } = forward({ ...model, nodes }, { dropout: false, ...task })
+  const { b, statistics } = forwardPass({ ...model, nodes }, { dropout: false, ...task })
   return b.toGraph(new Map(namedStatistics(statistics)))
 }
 
 const namedStatistics = (statistics: ReadonlyMap<string, Value>) =>
   Array.from(statistics, ([name, value]) => [`statistic/${name}`, value] as const)
-
-function forward(model: Graph, task: TrainingTask) {
-  const b = new Builder(task.maxBytes === undefined ? {} : { maxBytes: task.maxBytes })
-  const values = new Map<string, Value>()
-  const parameters = new Map<string, Value>()
-  const statistics = new Map<string, Value>()
-  for (const { name, type = 'float32' } of model.inputs) {
-    const shape = task.inputs.get(name)
-    if (shape === undefined)
-      throw graphError({
-        code: 'MODEL_INPUT_MISSING',
-        input: name,
-        known: [...task.inputs.keys()].join(', '),
-      })
-    values.set(name, b.input(`input/${name}`, type, shape))
-  }
-  for (const [name, tensor] of model.initializers) {
-    const isTrained = task.trained.has(name)
-    const isFed = isTrained || task.fed?.has(name)
-    const value = isFed
-      ? b.input(`parameter/${name}`, tensor.type, tensor.shape, isTrained)
-      : b.constant(tensor)
-    if (isTrained) parameters.set(name, value)
-    values.set(name, value)
-  }
-  for (const node of model.nodes) {
-    b.layer = node.layer
-    const outputs = translate({
-      ...node,
-      b,
-      inputs: node.inputs.map((name) => values.get(name)),
-      outputCount: node.outputs.length,
-      opset: model.opset,
-      training: task.dropout ?? true,
-      batchStatistics: task.batchStatistics,
-      seed: task.seed ?? 0,
-      keepStatistics: (input, after) => statistics.set(node.inputs[input] ?? '', after),
-    })
-    for (const [index, name] of node.outputs.entries()) {
-      const output = outputs[index]
-      if (output !== undefined && name !== '') values.set(name, output)
-    }
-  }
-  b.layer = ''
-  const output = values.get(model.outputs[0]?.name ?? '')
-  if (output === undefined)
-    throw graphError({ code: 'MODEL_ONNX_DAMAGED', reason: 'the model has no output' })
-  return { b, output, parameters, statistics }
-}
 
 const addLoss = (b: Builder, loss: Loss, output: Value) =>
   lossOf(b, loss, output, (type, shape) => b.input('target', type, shape))

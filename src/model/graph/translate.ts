@@ -5,6 +5,7 @@
 import { axesOf } from './builder.ts'
 import { type Attributes, floatOf, intOf, intsOf, sizeOf, stringOf } from './graph.ts'
 import { attention } from './layers/attention.ts'
+import { gatherND } from './layers/indexing.ts'
 import { type Layer, type Translation, throwUnsupported } from './layers/layer.ts'
 import {
   batchNormalization,
@@ -367,6 +368,7 @@ const translations: Readonly<Record<string, Translation>> = {
   InstanceNormalization: instanceNormalization,
   GroupNormalization: groupNormalization,
   RMSNormalization: rmsNormalization,
+  GatherND: gatherND,
   Attention: attention,
   LSTM: lstm,
   GRU: gru,

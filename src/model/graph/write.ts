@@ -2,7 +2,15 @@
  * Writes a graph as an ONNX file. Unlike PyTorch's exporter, this code embeds no file paths and no Python source lines.
  */
 import { bytesOf } from '../../util/typed-array.ts'
-import { type Attribute, elementTypes, type Graph, type Node, type Signature, type Tensor } from './graph.ts'
+import {
+  type Attribute,
+  elementTypes,
+  type Graph,
+  type Node,
+  type Role,
+  type Signature,
+  type Tensor,
+} from './graph.ts'
 import { bytesField, fieldParts, floatField, textField, varintField } from './protobuf.ts'
 
 /** Returns the ONNX file's `ir_version`. Old operator sets get version 8, so that older programs can read the file. */
@@ -10,6 +18,9 @@ const fileVersion = (opset: number) => (opset < 18 ? 8 : 9)
 
 /** Byte arrays shorter than this are concatenated before they are written to a file. */
 const minLargeBytes = 65_536
+
+/** The name by which a file tells that medoid wrote it. */
+export const producer = 'medoid'
 
 /** Prefix for the keys of medoid's notes in the metadata of a file. Other programs have their own keys there. */
 export const notePrefix = 'medoid.'
@@ -24,18 +35,28 @@ export const writeGraph = (graph: Graph): Uint8Array => Buffer.concat(graphParts
  * Encodes a graph as an ONNX file. Returns byte arrays that the caller writes one after another. Large tensors are not
  * copied: their arrays share memory with the graph.
  */
-export function graphParts({ opset, nodes, initializers, inputs, outputs, notes }: Graph): Uint8Array[] {
+export function graphParts({
+  opset,
+  nodes,
+  initializers,
+  inputs,
+  outputs,
+  notes,
+  roles,
+}: Graph): Uint8Array[] {
   const graph = [
     ...nodes.map((node, index) => bytesField(1, ...writeNode(node, index))),
     textField(2, 'model'),
-    ...[...initializers].flatMap(([name, tensor]) => fieldParts(5, writeTensor(tensor, name))),
+    ...[...initializers].flatMap(([name, tensor]) =>
+      fieldParts(5, writeTensor(tensor, name, roles?.get(name))),
+    ),
     ...inputs.map((input) => bytesField(11, ...writeSignature(input))),
     ...outputs.map((output) => bytesField(12, ...writeSignature(output))),
   ]
   const operations = bytesField(8, textField(1, ''), varintField(2, opset))
   return joinSmallParts([
     varintField(1, fileVersion(opset)),
-    textField(2, 'medoid'),
+    textField(2, producer),
     operations,
     ...fieldParts(7, graph),
     ...Array.from(notes ?? [], ([key, text]) =>
@@ -79,11 +100,13 @@ function writeAttribute(value: Attribute): Uint8Array[] {
   return [...value.strings.map((text) => textField(9, text)), varintField(20, 8)]
 }
 
-function writeTensor({ type, shape, data }: Tensor, name = ''): Uint8Array[] {
+function writeTensor({ type, shape, data }: Tensor, name = '', role?: Role): Uint8Array[] {
   return [
     ...shape.map((size) => varintField(1, size)),
     varintField(2, elementTypes[type].code),
     textField(8, name),
+    // The field `doc_string`.
+    ...(role === undefined ? [] : [textField(12, notePrefix + role)]),
     ...fieldParts(9, [bytesOf(data)]),
   ]
 }

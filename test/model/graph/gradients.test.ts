@@ -169,6 +169,27 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
     [(b, x) => b.gather(x, ints(b, 1, -1, 1), 1), [2, 3, 2]],
     [(b, x) => b.gather(x, b.numbers('int64', [0, 2, 2, 1], [2, 2]), 0), [3, 2]],
   ],
+  ScatterElements: ['none', 'add'].map(
+    (reduction): Case => [
+      (b, x, updates) =>
+        b.one('ScatterElements', [x, b.numbers('int64', [2, 0], [2, 1]), updates], {
+          axis: { int: 1 },
+          reduction: { string: reduction },
+        }),
+      [2, 3],
+      [2, 1],
+    ],
+  ),
+  ScatterND: ['none', 'add'].map(
+    (reduction): Case => [
+      (b, x, updates) =>
+        b.one('ScatterND', [x, b.numbers('int64', [1, -1, 0, 0], [2, 2]), updates], {
+          reduction: { string: reduction },
+        }),
+      [2, 3, 2],
+      [2, 2],
+    ],
+  ),
   GatherElements: [
     [
       (b, x) => b.one('GatherElements', [x, b.numbers('int64', [0, 1, 1, 1], [2, 2])], { axis: { int: 1 } }),
@@ -202,6 +223,15 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
           b.numbers('float32', [1, 2, 3]),
         ]),
       [2, 3, 4],
+      [3],
+      [3],
+    ],
+    [
+      (b, x, scale, bias, mean, variance) =>
+        b.one('BatchNormalization', [x, scale, bias, mean, positive(b, variance)]),
+      [2, 3, 4],
+      [3],
+      [3],
       [3],
       [3],
     ],

@@ -10,7 +10,12 @@ import type { Gradients } from './gradient.ts'
 
 export const normalisation: Gradients = {
   // y = e^x / Σe^x, so the gradient of x is y (g - Σ g y).
-  Softmax: ({ b, g, y, ...node }) => {
+  Softmax: ({ b, g, y: raw, ...node }) => {
+    // A row that a mask hides completely is NaN. PyTorch's attention replaces it by zeros, and its gradient is 0.
+    const isChecked = b.steps.some(
+      ({ operation, inputs }) => operation === 'IsNaN' && inputs[0]?.name === raw.name,
+    )
+    const y = isChecked ? b.where(b.one('IsNaN', [raw]), 0, raw) : raw
     const product = b.mul(g, y)
     return [
       b.sub(product, b.mul(y, b.sum(product, [normaliseAxis(intOf(node, 'axis', -1), y.shape.length)]))),
@@ -32,7 +37,8 @@ export const normalisation: Gradients = {
     const correction = b.add(b.mean(scaled, axes), b.mul(normalised, b.mean(b.mul(scaled, normalised), axes)))
     return [b.mul(b.sub(scaled, correction), inverse), b.mul(g, normalised), g]
   },
-  // Batch normalisation with stored statistics. It multiplies each channel by a constant and adds a constant.
+  // y = (x - mean) scale / √(variance + ε) + bias. The mean and the variance are usually stored, but a layer without
+  // running statistics computes them from x.
   BatchNormalization: ({ b, g, inputs: [, , , mean, variance], ...node }, x, scale) => {
     if (mean === undefined || variance === undefined) return []
     const rest = axesOf(x.shape.length).toSpliced(1, 1)
@@ -40,10 +46,14 @@ export const normalisation: Gradients = {
       b.reshape(value, [value.shape[0] ?? 1, ...rest.slice(1).map(() => 1)])
     const deviation = b.sqrt(b.add(variance, floatOf(node, 'epsilon', 1e-5)))
     const normalised = b.div(b.sub(x, perChannel(mean)), perChannel(deviation))
+    const factor = b.div(scale, deviation)
+    const [ofScale, ofBias] = [b.sum(b.mul(g, normalised), rest, false), b.sum(g, rest, false)]
     return [
-      b.mul(g, perChannel(b.div(scale, deviation))),
-      b.sum(b.mul(g, normalised), rest, false),
-      b.sum(g, rest, false),
+      b.mul(g, perChannel(factor)),
+      ofScale,
+      ofBias,
+      b.neg(b.mul(ofBias, factor)),
+      b.mul(b.mul(ofScale, b.div(factor, deviation)), -0.5),
     ]
   },
 }

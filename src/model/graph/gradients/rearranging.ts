@@ -4,10 +4,12 @@
  */
 
 import { axesOf, type Builder } from '../builder.ts'
-import { intOf, intsOf, sizeOf } from '../graph.ts'
+import { graphError } from '../errors.ts'
+import { intOf, intsOf, sizeOf, stringOf } from '../graph.ts'
+import { gatherTuples, notNegative } from '../layers/indexing.ts'
 import { resizeMatrices } from '../resize.ts'
 import { type AxisSlice, normaliseAxis, slicesOf, type Value } from '../shapes.ts'
-import type { Gradients } from './gradient.ts'
+import type { Backward, Gradients } from './gradient.ts'
 
 export const rearranging: Gradients = {
   Reshape: ({ b, g }, x) => [b.reshape(g, x.shape)],
@@ -68,6 +70,16 @@ export const rearranging: Gradients = {
   GatherElements: ({ b, g, ...node }, x, indices) => [
     b.scatterAdd(x.shape, indices, g, normaliseAxis(intOf(node, 'axis', 0), x.shape.length)),
   ],
+  ScatterElements: (at, _, indices, updates) => [
+    keptGradient(at, indices, updates),
+    undefined,
+    at.b.one('GatherElements', [at.g, indices], { axis: { int: intOf(at, 'axis', 0) } }),
+  ],
+  ScatterND: (at, _, indices, updates) => [
+    keptGradient(at, indices, updates),
+    undefined,
+    gatherTuples(at.b, at.g, indices),
+  ],
   TopK: ({ b, g, outputs: [, indices], ...node }, x) => [
     indices && b.scatterAdd(x.shape, indices, g, normaliseAxis(intOf(node, 'axis', -1), x.shape.length)),
   ],
@@ -122,11 +134,19 @@ function only(rank: number, axis: number, before: number, after: number): [numbe
   return [zeros.with(axis, before), zeros.with(axis, after)]
 }
 
-/** Converts negative indices, which count from the end of the axis, to indices that count from its start. */
-function notNegative(b: Builder, indices: Value, size: number): Value {
-  return indices.numbers?.every((index) => index >= 0)
-    ? indices
-    : b.where(b.less(indices, 0), b.add(indices, size), indices)
+/**
+ * Returns the gradient of the tensor into which a scatter operation writes. An element that an update replaces has
+ * the gradient 0.
+ */
+function keptGradient(
+  { b, g, operation, layer, attributes }: Backward,
+  indices: Value,
+  updates: Value,
+): Value {
+  const reduction = stringOf({ attributes }, 'reduction', 'none')
+  if (reduction === 'add') return g
+  if (reduction !== 'none') throw graphError({ code: 'MODEL_NO_GRADIENT', operation, layer })
+  return b.one(operation, [g, indices, b.zeros(updates.shape, updates.type)], attributes)
 }
 
 /** Applies `matrix` along one axis of `x`. For axis 0 of a 2-D tensor, each column v becomes `matrix` * v. */
