@@ -20,14 +20,16 @@ export async function evaluate(
   flags: TrainedFlags,
   print: (line: string) => void,
   signal: AbortSignal,
+  warn: (line: string) => void = console.error,
 ): Promise<void> {
   const model = await openTrained(flags, true)
   const { predictor, format } = model
   const { settings, facts } = format
   const local = await openLocalData({ ...settings, holdout: 1 }, flags.data)
   try {
-    const { test } = await local.open(facts)
-    const samples = (local.test ?? local.train).samples
+    const { test, warnings = [] } = await local.open(facts)
+    const { samples, findings = [] } = local.test ?? local.train
+    for (const text of [...findings.map((finding) => finding.text), ...warnings]) warn(text)
     const leftOut = settings.kind === 'text' ? 0 : samples - test.size
     if (test.size === 0) {
       const remedy =

@@ -36,9 +36,10 @@ export function chooseLoss(task: LossTask): Loss {
   const isAlike = sizeOf(output) === samples.size * sizeOf(target.shape)
   if (target.classes) {
     const { length } = target.classes
-    const loss = given ?? { kind: isAlike ? 'bce-logits' : 'cross-entropy' }
-    const isSingle = loss.kind === 'bce-logits' || (loss.kind === 'mse' && !isFirstReading(task.settings))
-    if (!isSingle || length <= 2) return loss
+    const loss = given ?? { kind: isAlike && length === 2 ? 'bce-logits' : 'cross-entropy' }
+    // A single output tells two classes apart.
+    const places = Math.max(2, sizeOf(output) / samples.size)
+    if (length <= places || loss.kind === 'output' || isFirstReading(task.settings)) return loss
     const remedy = `The data have ${length} classes. Give the model one output for each class and choose cross-entropy, or set data.predict to number`
     throw mismatch(loss, task, remedy)
   }

@@ -128,3 +128,22 @@ test('what is neither a model file nor a state directory is refused', async () =
   await assert.rejects(predicted({ model: 'mlp', data: newTrees }), { code: 'COMMAND_BAD_OPTION' })
   await assert.rejects(predicted({ model: directory, data: newTrees }), { code: 'COMMAND_BAD_OPTION' })
 })
+
+test('predict counts and names the values that it could not use, and writes no formula', async () => {
+  const wards = join(directory, 'wards.csv')
+  const rows = heights.map((x) => `${x},${x % 2 ? 'Oncology,=1+1' : 'Surgery,@home'}`)
+  await writeFile(wards, ['age,ward,outcome', ...rows].join('\n'))
+  const samples = { kind: 'table', target: 'outcome' } as const
+  const model = await saved('wards', { model: 'table:hidden=8', source: wards, samples }, 40)
+  const data = join(directory, 'patients.csv')
+  await writeFile(data, 'id,age,ward\n=A1,30,ONCOLOGY\nb,old,Surgery\nc,40,Radiology\nd,41,Radiology\n')
+  const lines: string[] = []
+  const warnings: string[] = []
+  await predict(
+    { ...defaults, model, data, id: 'id' },
+    { print: (line) => lines.push(line), warn: (line) => warnings.push(line), signal },
+  )
+  assert.match(lines.join('\n'), /^'=A1,'=1\+1,.*\nb,'@home,/m)
+  assert.match(`${warnings.find((line) => line.includes('"ward"'))}`, /\b2\b.*"Radiology"/)
+  assert.match(`${warnings.find((line) => line.includes('"age"'))}`, /\b1\b.*"old"/)
+})

@@ -89,6 +89,11 @@ export async function predictions(model: string, data: string, flags: Partial<Pr
 
 export async function evaluated(model: string, data: string, flags: Partial<PredictFlags> = {}) {
   const lines: string[] = []
-  await evaluate({ ...defaults, model, data, ...flags }, (line) => lines.push(line), signal)
+  await evaluate(
+    { ...defaults, model, data, ...flags },
+    (line) => lines.push(line),
+    signal,
+    () => {},
+  )
   return flags.json === false ? lines.join('\n') : JSON.parse(lines.join(''))
 }
