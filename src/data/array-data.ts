@@ -11,7 +11,7 @@ import type { DataSettings } from './data-settings.ts'
 import { copyNumbers, textsOf } from './elements.ts'
 import { dataError } from './errors.ts'
 import { holdOutSamples } from './held-out.ts'
-import { findArrays, type LabelledArrays } from './labelled-arrays.ts'
+import { findArrays, inputName, type LabelledArrays } from './labelled-arrays.ts'
 import { classesOf, type LabelledInputs, labelledDataset } from './labelled-dataset.ts'
 import type { LocalData, LocalDataOptions, PartSurvey } from './local-data.ts'
 import { isFirstReading } from './reading.ts'
@@ -24,7 +24,6 @@ import {
   type ValueRange,
 } from './samples.ts'
 import { type DataSummary, emptySummary } from './shared-facts.ts'
-import { isTestName, partNamed } from './values/part-names.ts'
 import { nameLabels, withClassesOf } from './values/terms.ts'
 
 /** @throws DATA_MISSING, DATA_UNREADABLE, DATA_BAD_ARRAYS, DATA_NPY_*, DATA_IDX_*, DATA_NO_SPACE */
@@ -129,14 +128,6 @@ export function arrayInputs(
 function usedArrays(arrays: readonly ArrayFile[], settings: DataSettings): ArrayFile[] {
   const names = settings.inputs.map((name) => inputName(name, settings))
   return arrays.filter(({ name }) => names.length === 0 || names.includes(inputName(name, settings)))
-}
-
-/** Removes words such as "train" and "test" from an array's name: `x_train` and `test_x` both become `x`. */
-function inputName(array: string, settings: DataSettings): string {
-  const isTrain = (word: string) =>
-    isFirstReading(settings) ? word === 'train' : partNamed(word) === 'train'
-  const words = array.split('_').filter((word) => !isTrain(word) && !isTestName(word, settings))
-  return words.join('_') || array
 }
 
 async function datasetOf(

@@ -147,6 +147,35 @@ function rowsOf(elements: ByteSource, layout: Layout, owner: ByteSource): ArrayF
   }
 }
 
+/** Returns one array with the rows of all `arrays`; undefined if their rows differ in shape or type. */
+export function joinRows(arrays: readonly ArrayFile[]): ArrayFile | undefined {
+  const [first, ...others] = arrays
+  const kindOf = ({ format, shape }: ArrayFile) => JSON.stringify([format, shape.length, shape.slice(1)])
+  if (first === undefined || others.length === 0) return first
+  if (others.some((array) => kindOf(array) !== kindOf(first))) return undefined
+  const rowsIn = ({ shape }: ArrayFile) => shape[0] ?? 0
+  const readRow = (index: number) => {
+    let row = index
+    for (const array of arrays) {
+      if (row < rowsIn(array)) return array.readRows([row])
+      row -= rowsIn(array)
+    }
+    throw new RangeError(`the arrays have no row ${index}`)
+  }
+  return {
+    ...first,
+    shape: [arrays.reduce((sum, array) => sum + rowsIn(array), 0), ...first.shape.slice(1)],
+    async readRows(indices) {
+      const rows: Uint8Array[] = []
+      for (const index of Array.from(indices)) rows.push(await readRow(index))
+      return new Uint8Array(Buffer.concat(rows))
+    },
+    async close() {
+      for (const array of arrays) await array.close()
+    },
+  }
+}
+
 /** `toRowMajor` converts this many bytes at a time. */
 const transposeChunkBytes = 2 ** 26
 

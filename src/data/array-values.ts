@@ -3,14 +3,10 @@ import { printable } from '../util/coded-error.ts'
 import type { ArrayFile } from './array-file.ts'
 import type { DataSettings } from './data-settings.ts'
 import { float32Of } from './elements.ts'
+import type { Finding } from './findings.ts'
 import { ignoredTarget } from './metrics.ts'
 import { isFirstReading } from './reading.ts'
 import { elementsPerSample, type ValueRange } from './samples.ts'
-
-interface Finding {
-  readonly level: 'error' | 'warning'
-  readonly text: string
-}
 
 export interface ArrayValues {
   /** The range of the finite numbers, except -100. */

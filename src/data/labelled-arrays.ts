@@ -2,12 +2,12 @@
  * Finds the arrays of a data set: one or more arrays of inputs, and one array of targets. The test data can have arrays
  * of their own.
  */
-import { type ArrayFile, openArrays } from './array-file.ts'
+import { type ArrayFile, joinRows, openArrays } from './array-file.ts'
 import type { StoreOptions } from './byte-source.ts'
 import { dataError } from './errors.ts'
 import { arrayPattern, requireFiles } from './find-files.ts'
-import type { Reading } from './reading.ts'
-import { isTestName } from './values/part-names.ts'
+import { isFirstReading, type Reading } from './reading.ts'
+import { isTestName, partNamed } from './values/part-names.ts'
 
 export interface LabelledArrays {
   readonly inputs: readonly ArrayFile[]
@@ -45,8 +45,12 @@ export async function findArrays(
         opened.push(...arrays)
         for (const array of arrays) parts[isTestName(array.name, options) ? 'test' : part].push(array)
       }
-    const train = matched(parts.train, target, path)
-    return { train, ...(parts.test.length > 0 && { test: matched(parts.test, target, path) }), close }
+    const train = matched(parts.train, target, path, options)
+    return {
+      train,
+      ...(parts.test.length > 0 && { test: matched(joinParts(parts.test, options), target, path, options) }),
+      close,
+    }
   } catch (error) {
     await close()
     throw error
@@ -89,14 +93,17 @@ function groupInputs(
   reading: Reading,
 ): ArrayFile[][] {
   const others = arrays.filter(
-    (array) => array.name !== target && !(isColumn(array) && labelName.test(array.name)),
+    (array) =>
+      array.name !== target &&
+      inputName(array.name, reading) !== target &&
+      !(isColumn(array) && labelName.test(array.name)),
   )
   const rows = others.filter(({ shape }) => shape.length > 1)
   const inputs = rows.length > 0 ? rows : others
   const parts = [
     ...Map.groupBy(
       inputs,
-      ({ name, file }) => isTestName(name, reading) || testFiles.includes(file),
+      ({ name, file }) => testWords(name, reading) || isTestName(name, reading) || testFiles.includes(file),
     ).values(),
   ]
   for (const part of parts)
@@ -108,16 +115,45 @@ function groupInputs(
   return parts
 }
 
+/** Removes words such as "train" and "test" from an array's name: `x_train` and `test_x` both become `x`. */
+export function inputName(array: string, settings: Reading): string {
+  const isTrain = (word: string) =>
+    isFirstReading(settings) ? word === 'train' : partNamed(word) === 'train'
+  const words = array.split('_').filter((word) => !isTrain(word) && !isTestName(word, settings))
+  return words.join('_') || array
+}
+
+const testWords = (array: string, reading: Reading) =>
+  `${array.split('_').filter((word) => isTestName(word, reading))}`
+
+/** Joins the arrays of several test sets, such as MedMNIST's `val_images` and `test_images`. */
+function joinParts(arrays: readonly ArrayFile[], reading: Reading): ArrayFile[] {
+  if (isFirstReading(reading)) return [...arrays]
+  const sorted = arrays.toSorted((a, b) =>
+    testWords(a.name, reading).localeCompare(testWords(b.name, reading), 'en'),
+  )
+  return [...Map.groupBy(sorted, ({ name }) => inputName(name, reading)).values()].flatMap(
+    (group) => joinRows(group) ?? group,
+  )
+}
+
 const labelName = /(?:^|_)(?:y|labels?|targets?)(?:_|$)/i
 
 const isColumn = ({ shape }: ArrayFile) => shape.length === 2 && shape[1] === 1
 
-function matched(arrays: readonly ArrayFile[], target: string, path: string): LabelledArrays {
+function matched(
+  arrays: readonly ArrayFile[],
+  target: string,
+  path: string,
+  reading: Reading,
+): LabelledArrays {
   const refuse = (reason: string) => dataError({ code: 'DATA_BAD_ARRAYS', path, reason })
   const shapes = arrays.map(({ name, shape }) => `${name} (${shape.join(', ')})`).join('; ')
   const flat = arrays.filter(({ shape }) => shape.length === 1)
   const single = flat.length > 0 ? flat : arrays.filter(isColumn)
-  const found = arrays.find(({ name }) => name === target) ?? (single.length === 1 ? single[0] : undefined)
+  const found =
+    arrays.find(({ name }) => name === target) ??
+    (single.length === 1 ? single[0] : arrays.find(({ name }) => inputName(name, reading) === target))
   if (found === undefined) throw refuse(`none of its arrays is the target: ${shapes}; name one "${target}"`)
   const inputs = arrays.filter((array) => array !== found && array.shape.length > 0)
   if (inputs.length === 0) throw refuse(`it has no array of inputs, only ${shapes}; add one`)
