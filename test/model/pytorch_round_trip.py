@@ -1,6 +1,6 @@
 """Exports a model from PyTorch, trains it with medoid, and loads both result files in Python: npm run test:pytorch
 
-Needs PyTorch, NumPy and onnx. On Debian: apt-get install python3-torch python3-onnx
+Needs PyTorch, NumPy and onnx.
 """
 
 import json
@@ -53,9 +53,9 @@ with tempfile.TemporaryDirectory() as name:
     probabilities = model.eval()(signals)[:, :2].softmax(1).detach()
     accuracy = float((probabilities.argmax(1) == labels).float().mean())
     assert accuracy > 0.8, accuracy
-    measured = json.loads(medoid(folder, "evaluate", state, "data.npz", "--json"))
+    measured = json.loads(medoid(folder, "evaluate", state, "data.npz", "--json", "--no-calibration"))
     assert abs(measured["accuracy"] - accuracy) < 0.01, (measured, accuracy)
-    lines = medoid(folder, "predict", state, "data.npz", "--json").splitlines()
+    lines = medoid(folder, "predict", state, "data.npz", "--json", "--no-calibration").splitlines()
     numpy.testing.assert_allclose([list(json.loads(line)["probabilities"].values()) for line in lines], probabilities, atol=1e-4)
 
     trained = onnx.load(str(state / "model.onnx"))

@@ -1,0 +1,74 @@
+"""The package with real daemons."""
+
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import torch
+from safetensors.torch import load_file
+
+ROOT = Path(__file__).resolve().parents[2]
+
+
+def medoid(folder, *arguments):
+    command = ["node", ROOT / "src/cli.ts", *arguments]
+    return subprocess.run(command, cwd=folder, capture_output=True, text=True, timeout=600)
+
+
+SCRIPT = """
+import sys, medoid, torch
+from torch import nn
+
+torch.manual_seed(medoid.member if "other" in sys.argv else 0)
+base = nn.Linear(4, 4).requires_grad_(False)
+torch.manual_seed(0)
+model = nn.Sequential(base, nn.Linear(4, 4), nn.BatchNorm1d(4), nn.Linear(4, 4))
+model[3].weight = model[1].weight
+model.register_buffer("mask", nn.Transformer.generate_square_subsequent_mask(4))
+optimizer = torch.optim.AdamW(model.parameters(), 0.01)
+swarm = medoid.join(model)
+while swarm.receive():
+    for x in torch.randn(5, 8, 4):
+        optimizer.zero_grad()
+        (model(x) - x).square().mean().backward()
+        optimizer.step()
+    swarm.send()
+torch.save(model.state_dict(), swarm.state_directory / "final.pt")
+"""
+
+
+def test_a_swarm_of_one_ends_with_the_model_of_the_script_alone(tmp_path):
+    (tmp_path / "train.py").write_text(SCRIPT)
+    subprocess.run([sys.executable, "train.py"], cwd=tmp_path, env={**os.environ, "MEDOID_ROUNDS": "4"}, check=True)
+    medoid(tmp_path, "init", "swarm.yaml", "--data=state", "--set=n=1", "--set=f=0", "--set=training.steps=4")
+    options = ["--data=state", "--listen=/ip4/127.0.0.1/tcp/0", "--no-page", "--threads=1"]
+    done = medoid(tmp_path, "up", "--swarm=swarm.yaml", *options, f"--trainer='{sys.executable}' train.py")
+    assert done.returncode == 0 and "warn" not in done.stdout + done.stderr, done
+    alone = torch.load(tmp_path / "final.pt")
+    torch.testing.assert_close(torch.load(tmp_path / "state/final.pt"), alone, rtol=0, atol=0)
+    saved = load_file(tmp_path / "state/model.safetensors")
+    assert set(alone) - set(saved) == {"mask", "0.weight", "0.bias", "2.num_batches_tracked", "3.weight"}
+    torch.testing.assert_close(saved, {name: alone[name] for name in saved}, rtol=0, atol=0)
+
+
+def test_a_member_with_other_frozen_weights_is_refused_and_saves_nothing(tmp_path):
+    (tmp_path / "train.py").write_text(SCRIPT)
+    medoid(tmp_path, "init", "swarm.yaml", "--set=n=2", "--set=f=0")
+    done = medoid(
+        tmp_path, "rehearse", "--swarm=swarm.yaml", "--no-page", f"--trainer='{sys.executable}' train.py other"
+    )
+    assert done.returncode != 0 and "DAEMON_OTHER_FROZEN_WEIGHTS" in done.stdout + done.stderr, done
+    assert not list(tmp_path.rglob("final.pt"))
+
+
+def test_the_example_for_lightning_learns_beside_an_attacker(tmp_path):
+    medoid(tmp_path, "init", "swarm.yaml", "--set=training.steps=8")
+    trainer = f"--trainer='{sys.executable}' '{ROOT}/examples/trainer/train_lightning.py'"
+    options = ["--attack=sign-flip", "--no-page", "--report=report.json"]
+    done = medoid(tmp_path, "rehearse", "--swarm=swarm.yaml", trainer, *options)
+    assert done.returncode == 0, done
+    report = json.loads((tmp_path / "report.json").read_text())
+    accuracies = [peer["accuracy"] for peer in report["peers"] if peer["honest"]]
+    assert len(accuracies) == 3 and min(accuracies) > 0.9
