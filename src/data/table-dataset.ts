@@ -107,7 +107,11 @@ export async function tableDataset(
     }
     await store.append(new Uint8Array(packed.buffer, 0, 4 * length))
   }
-  const warnings = [...(table.warnings?.() ?? []), ...encoders.flatMap((one) => one.warnings(table.file))]
+  const warnings = [
+    ...(position < 0 ? [`${table.file} has no rows.`] : []),
+    ...(table.warnings?.() ?? []),
+    ...encoders.flatMap((one) => one.warnings(table.file)),
+  ]
   return { samples: packedDataset(store, layout, { size: rows.length, targets }), rows, warnings }
 }
 

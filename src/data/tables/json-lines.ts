@@ -58,7 +58,7 @@ async function* recordsOf(
         throw new Error('it is no object')
       record = new Map(Object.entries(value).map(([key, part]) => [key, jsonCell(part)]))
     } catch (cause) {
-      const reason = `line ${number}: ${printableReason(cause)}`
+      const reason = `line ${number} must be one JSON object (${printableReason(cause)})`
       throw dataError({ code: 'DATA_TABLE_BAD_ROW', file, reason }, { cause })
     }
     yield record

@@ -4,11 +4,13 @@
  */
 import { dataError } from '../errors.ts'
 import type { Cell, TableFile, TableOptions } from '../table-reader.ts'
-import { missingTexts } from './missing.ts'
+import { isPlaceholder, missingTexts } from './missing.ts'
 import { type DecimalMark, parseWrittenNumber } from './numbers.ts'
 
 /** Numbers that need no rewriting, and that mean the same with either decimal mark. */
 const plainNumber = /^-?(?:\d+(?:\.(?:\d{1,2}|\d{4,}))?|0\.\d+)$/
+
+const withThreeDecimals = /^-?\d+\.\d{3}$/
 
 /** The evidence of a column on its decimal mark. */
 interface Evidence {
@@ -21,7 +23,7 @@ interface Evidence {
 const noEvidence = (): Evidence => ({ marks: new Set(), integers: 0, numbers: 0, texts: 0 })
 
 function addEvidence(evidence: Evidence, cell: Cell): void {
-  if (typeof cell !== 'string' || missingTexts.has(cell)) return
+  if (typeof cell !== 'string' || missingTexts.has(cell) || isPlaceholder(cell)) return
   const number = parseWrittenNumber(cell)
   evidence[number === undefined ? 'texts' : 'numbers'] += 1
   if (number === undefined || number.mark === 'either') return
@@ -29,12 +31,15 @@ function addEvidence(evidence: Evidence, cell: Cell): void {
   else evidence.marks.add(number.mark)
 }
 
-/** Reads the whole file for evidence. Columns that are mostly text prove nothing. */
+/** Reads the file until a block proves a mark. Columns that are mostly text prove nothing. */
 async function evidenceOfFile(table: TableFile): Promise<ReadonlyMap<string, Evidence>> {
   const found = table.columns.map((column) => [column, noEvidence()] as const)
-  for await (const block of table.blocks(table.columns))
+  const numeric = () => found.filter(([, { numbers, texts }]) => numbers >= texts)
+  for await (const block of table.blocks(table.columns)) {
     for (const row of block) for (const [i, [, evidence]] of found.entries()) addEvidence(evidence, row[i])
-  return new Map(found.filter(([, { numbers, texts }]) => numbers > texts))
+    if (numeric().some(([, { marks }]) => marks.size > 0)) break
+  }
+  return new Map(numeric())
 }
 
 const onlyMark = (marks: ReadonlySet<DecimalMark>) => (marks.size === 1 ? [...marks][0] : undefined)
@@ -52,8 +57,8 @@ function markDecider(table: TableFile, { decimal }: TableOptions) {
     if (nearMark !== undefined) return nearMark
     scan ??= evidenceOfFile(table)
     const columns = await scan
-    const own = columns.get(column)
-    if (own === undefined) return 'point'
+    const own = columns.get(column) ?? near
+    if (own.numbers < own.texts) return 'point'
     const all = new Set([...columns.values()].flatMap(({ marks }) => [...marks]))
     const proven = onlyMark(own.marks) ?? onlyMark(all)
     if (proven !== undefined) return proven
@@ -85,7 +90,9 @@ export function withCellValues(table: TableFile, options: TableOptions): TableFi
       const text = row[place]
       if (typeof text !== 'string') continue
       if (missingTexts.has(text) && !(column === target && listed.has(text))) row[place] = undefined
-      const number = isText || plainNumber.test(text) ? undefined : parseWrittenNumber(text)
+      if (isText || plainNumber.test(text) || (marks.get(column) === 'point' && withThreeDecimals.test(text)))
+        continue
+      const number = parseWrittenNumber(text)
       if (number === undefined) continue
       if (number.mark === 'either' && !marks.has(column)) marks.set(column, await decide(column, text, texts))
       row[place] = number.rewrite(marks.get(column) ?? 'point')

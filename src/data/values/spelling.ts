@@ -7,6 +7,7 @@ export function cleanText(text: string): string {
     .normalize('NFC')
     .replaceAll(/[\u00ad\u200b\u200e\u200f\u2060\ufeff]/g, '')
     .replaceAll(/\s+/g, ' ')
+    .replace(/(?<!\0)\0+$/, '')
     .trim()
 }
 

@@ -101,7 +101,7 @@ test('dates are no categories, so that they reach no other member', async () => 
 
 test('the spellings of a class count as one, under the most frequent', async () => {
   const { classes, said } = await readSaved(
-    withClasses(['yes', 'Yes', 'Yes', 'YES.', 'Ｙｅｓ', 'bénin', 'be\u0301nin', 'in  situ', 'in situ']),
+    withClasses(['yes', 'Yes', 'Yes', 'YES.', 'Ｙｅｓ', 'bénin', 'be\u0301nin', 'in  situ', 'in situ\0\0']),
   )
   assert.deepEqual(classes, { Yes: 5, bénin: 2, 'in situ': 2 })
   assert.match(said, /several spellings .* "yes" = "Yes" = "YES\."/)
