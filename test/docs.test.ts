@@ -231,7 +231,8 @@ function heldImportRules(): Record<string, string[]> {
 
 /** Why a command of the documents cannot be run as it stands; undefined where it can. */
 function problemOf(command: string): string | undefined {
-  const words = command.split(/\s+/).filter((word) => word !== 'npx')
+  // A quoted argument, such as the command of --trainer, is one word.
+  const words = (command.match(/'[^']*'|\S+/g) ?? []).filter((word) => word !== 'npx')
   const [program, first = '', second = ''] = words
   if (program === 'medoid') return problemOfMedoid(words.slice(1))
   if (program === 'node')

@@ -6,7 +6,7 @@ import { momentumWarning, requireGuarantee } from '../daemon/preflight.ts'
 import type { ResolvedSwarm } from '../daemon/resolve-swarm.ts'
 import { readSwarmFile } from '../daemon/swarm-file.ts'
 import { clampedText } from '../gar/clamp.ts'
-import { parametersOf } from '../model/graph/parameters.ts'
+import { warningsOfFile } from '../model/export-warnings.ts'
 import { isModelFile, openModel } from '../model/open-model.ts'
 import type { Protocol } from '../protocols/protocol.ts'
 import { alignColumns } from './terminal.ts'
@@ -30,8 +30,8 @@ export async function check(
 ): Promise<void> {
   const swarm = await readSwarmFile(file)
   const { model, seed, training } = swarm.settings
-  if (typeof model === 'string' && isModelFile(model))
-    parametersOf(await openModel(model, { seed }), training)
+  const isFile = typeof model === 'string' && isModelFile(model)
+  const warnings = isFile ? warningsOfFile(await openModel(model, { seed }), training) : []
   const guarantee = swarm.protocol.assess(swarm.plan)
   const report = checkReport(swarm, guarantee)
   if (json) print(JSON.stringify(report))
@@ -40,6 +40,7 @@ export async function check(
     for (const line of formatCheck(report, swarm.protocol).toSpliced(-1, 0, ...notes)) print(line)
   }
   if (!json) for (const note of optimiserNote(training)) print(`note       ${note}`)
+  if (!json) for (const warning of warnings) print(`warning    ${warning}`)
   if (!json && swarm.settings.saveEverySteps === 0)
     print('warning    with saveEverySteps=0, a power cut of all members leads back to the first model')
   requireGuarantee(swarm, outsideProof)

@@ -68,10 +68,14 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
  * - The caller supplies its own learner.
  * - The model needs no file.
  */
-async function settleModel({ options, data, signal }: PeerContext): Promise<SwarmOrigin> {
+async function settleModel({ options, data, log, signal }: PeerContext): Promise<SwarmOrigin> {
   const { origin, dataset, backend, learner, learnerFor } = options
   if (origin.kind !== 'found' || (learner ?? learnerFor) !== undefined) return origin
-  return { kind: 'found', swarm: await makeFirstModel(origin.swarm, { data, dataset, backend, signal }) }
+  const onWarning = (sentence: string) => log.warn(sentence)
+  return {
+    kind: 'found',
+    swarm: await makeFirstModel(origin.swarm, { data, dataset, backend, onWarning, signal }),
+  }
 }
 
 /** Checks that the swarm may start, and then begins to answer status requests. */

@@ -16,16 +16,17 @@ import { combineSummaries } from '../data/shared-facts.ts'
 import type { Mesh, PeerId } from '../mesh/mesh.ts'
 import type { ModelTask } from '../model/built-in/define-model.ts'
 import { outputsFor } from '../model/choose-loss.ts'
-import { pictureSizeOf } from '../model/export-warnings.ts'
+import { pictureSizeOf, warningsOfFile } from '../model/export-warnings.ts'
+import { firstGraphParts } from '../model/first-graph.ts'
 import { graphError } from '../model/graph/errors.ts'
 import type { Graph } from '../model/graph/graph.ts'
-import { graphParts } from '../model/graph/write.ts'
+import { restoreModule } from '../model/graph/restore-module.ts'
 import type { BackendChoice } from '../model/learner-options.ts'
 import { isModelFile, openModel } from '../model/open-model.ts'
-import { withWeights } from '../model/state-dict.ts'
 import { startLearner } from '../model/worker-learner.ts'
 import type { FetchFile } from '../peer/member-files.ts'
 import { sha256, toHex } from '../util/digest.ts'
+import { valueAt } from '../util/settings-table.ts'
 import { abortable, withChildSignal } from '../util/signal.ts'
 import { writeFileAtomic } from '../util/write-file.ts'
 import { agreeOnStatistics, categoryCounts, completeDataSettings, fitCategoryLists } from './data-facts.ts'
@@ -49,6 +50,8 @@ export interface FirstModelOptions {
 export interface MakeFirstModelOptions extends FirstModelOptions {
   /** @default auto */
   readonly backend?: BackendChoice
+  /** Called with each likely mistake in the export of the model, such as a lost batch normalisation. */
+  readonly onWarning?: (sentence: string) => void
 }
 
 /**
@@ -61,7 +64,7 @@ export interface MakeFirstModelOptions extends FirstModelOptions {
  */
 export async function makeFirstModel(
   founded: ResolvedSwarm,
-  { data: directory, dataset, backend = 'auto', signal }: MakeFirstModelOptions,
+  { data: directory, dataset, backend = 'auto', onWarning, signal }: MakeFirstModelOptions,
 ): Promise<ResolvedSwarm> {
   const stored = (await readMembership(directory))?.document.description
   const swarm = stored === undefined ? founded : withReadingOf(decodeSwarmDescription(stored), founded)
@@ -77,7 +80,8 @@ export async function makeFirstModel(
     const facts = fitCategoryLists(combineSummaries([summary], 0), samples, categories)
     const task = isModelFile(model) ? undefined : taskOf(samples, (await own.open(facts)).train)
     const path = firstModelPath(directory)
-    const file = await writeFirstModel(path, { ...settings, data: samples }, task)
+    const signed = stored && valueAt(decodeSwarmDescription(stored), ['modelFile', 'sha256'])
+    const file = await writeFirstModel(path, { ...settings, data: samples }, task, signed, onWarning)
     const learner = await startLearner(
       {
         ...trainingOptions(swarm),
@@ -110,12 +114,15 @@ export async function makeFirstModel(
  */
 async function writeFirstModel(
   path: string,
-  { model, weights, seed, data }: SwarmSettings,
+  { model, weights, seed, data, training }: SwarmSettings,
   task: ModelTask | undefined,
+  signed: unknown,
+  onWarning: MakeFirstModelOptions['onWarning'],
 ): Promise<Pick<SwarmSettings['modelFile'], 'sha256' | 'bytes'>> {
-  const graph = await openModel(`${model}`, { seed, ...(task && { task }) })
+  const graph = await openModel(`${model}`, { seed, asExported: true, ...(task && { task }) })
   if (data.kind === 'images') requirePictureSize(graph, data)
-  const parts = graphParts(weights === 'none' ? graph : await withWeights(graph, weights))
+  const parts = await firstGraphParts(graph, weights, signed)
+  if (graph.record) for (const warning of warningsOfFile(restoreModule(graph), training)) onWarning?.(warning)
   const bytes = parts.reduce((sum, { length }) => sum + length, 0)
   if (bytes > maxModelBytes)
     throw graphError({
