@@ -1,7 +1,8 @@
 /** `medoid data`: checks a member's own data before it joins a swarm. */
 import { daemonError } from '../daemon/errors.ts'
+import type { ResolvedSwarm } from '../daemon/resolve-swarm.ts'
 import { readSwarmFile } from '../daemon/swarm-file.ts'
-import { checkData, type DataReport, renderDataReport } from '../data/check-data.ts'
+import { checkData, renderDataReport } from '../data/check-data.ts'
 import { type DataSettings, dataSettings, mnistSettings } from '../data/data-settings.ts'
 import { guessKind } from '../data/open-data.ts'
 import { firstProblem } from '../util/settings-table.ts'
@@ -27,9 +28,15 @@ export async function data(
   { path, swarm, set, json }: DataFlags,
   print: (line: string) => void,
 ): Promise<void> {
-  const base = swarm === undefined ? await guessSettings(path, set) : await settingsOfSwarm(swarm)
-  const settings = changeSettings(base, set)
-  const report: DataReport = await checkData(settings, path)
+  const known = swarm === undefined ? undefined : await readSwarmFile(swarm)
+  const settings = changeSettings(known ? dataOf(known) : await guessSettings(path, set), set)
+  const checked = await checkData(settings, path)
+  const report = known
+    ? await (await import('./try-data.ts')).withModelTried(
+        { ...known, settings: { ...known.settings, data: settings } },
+        checked,
+      )
+    : checked
   print(json ? JSON.stringify(report) : renderDataReport(report))
   if (report.findings.some(({ level }) => level === 'error'))
     throw daemonError({
@@ -71,7 +78,6 @@ export function changeSettings(base: Partial<DataSettings>, set: readonly string
   throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--set', value: problem.field, allowed })
 }
 
-async function settingsOfSwarm(file: string): Promise<DataSettings> {
-  const { settings } = await readSwarmFile(file)
+function dataOf({ settings }: ResolvedSwarm): DataSettings {
   return settings.task.data === 'mnist' ? mnistSettings : settings.data
 }

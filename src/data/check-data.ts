@@ -12,6 +12,7 @@ import {
 } from './findings.ts'
 import { countDuplicates } from './fingerprint.ts'
 import type { LocalData, LocalDataOptions, PartSurvey } from './local-data.ts'
+import { medicalRemedy } from './medical-formats.ts'
 import { openLocalData } from './open-data.ts'
 
 export interface PartReport {
@@ -171,9 +172,10 @@ function* findingsOfClasses(
 async function findingsOfIgnored(path: string, settings: DataSettings): Promise<Finding[]> {
   const ignored = path === 'mnist' ? [] : await findIgnoredFiles(path, settings)
   if (ignored.length === 0) return []
+  const remedy = (await medicalRemedy(ignored)) ?? 'Convert them if they contain samples'
   return [
     warning(
-      `These files are left out, because data of kind "${settings.kind}" have other extensions: ${list(ignored)}. Convert them if they contain samples.`,
+      `These files are left out, because data of kind "${settings.kind}" have other extensions: ${list(ignored)}. ${remedy}.`,
     ),
   ]
 }

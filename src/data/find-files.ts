@@ -3,6 +3,7 @@ import { readdir, realpath, stat } from 'node:fs/promises'
 import { basename, join, relative, sep } from 'node:path'
 import type { DataSettings } from './data-settings.ts'
 import { dataError, printableReason } from './errors.ts'
+import { medicalRemedy } from './medical-formats.ts'
 import { isFirstReading, type Reading } from './reading.ts'
 import { missingTableRemedy, plainTablePattern, tablePatternOf } from './table-formats.ts'
 import { type DataPart, isSplitName, isTestName, partInName } from './values/part-names.ts'
@@ -106,8 +107,14 @@ export async function requireFiles(
   reading: Reading = {},
 ): Promise<FoundFiles> {
   const found = await findFiles(path, pattern, reading)
-  if (found.train.length === 0) throw dataError({ code: 'DATA_MISSING', source: path, remedy })
+  if (found.train.length === 0) throw await missingData(path, remedy)
   return found
+}
+
+/** Returns the error DATA_MISSING with `remedy`, or with the remedy for medical volumes if `path` has any. */
+export async function missingData(path: string, remedy: string): Promise<Error> {
+  const medical = await medicalRemedy(await listFiles(path, /./))
+  return dataError({ code: 'DATA_MISSING', source: path, remedy: medical ?? remedy })
 }
 
 /** Returns the tables at `path`. Files such as `.txt` and `.data` count only where there is no other table. */

@@ -1,7 +1,13 @@
 /** Opens a member's data with the reader for that kind of data. */
 import type { DataSettings } from './data-settings.ts'
-import { dataError } from './errors.ts'
-import { arrayPattern, findFiles, listTables, picturePattern, textPattern } from './find-files.ts'
+import {
+  arrayPattern,
+  findFiles,
+  listTables,
+  missingData,
+  picturePattern,
+  textPattern,
+} from './find-files.ts'
 import type { LocalData, LocalDataOptions } from './local-data.ts'
 import { mnistDirectory } from './mnist.ts'
 import { tablePattern } from './table-formats.ts'
@@ -49,5 +55,5 @@ export async function guessKind(path: string): Promise<DataSettings['kind']> {
   if (await holds(textPattern)) return 'text'
   const remedy =
     'no file has a known extension. Convert the data to a format of docs/DATA.md, such as .csv, .png or .npy'
-  throw dataError({ code: 'DATA_MISSING', source: path, remedy })
+  throw await missingData(path, remedy)
 }

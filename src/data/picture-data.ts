@@ -3,14 +3,15 @@
 import { type ArrayFile, fingerprintRows } from './array-file.ts'
 import type { DataSettings } from './data-settings.ts'
 import { textsOf } from './elements.ts'
-import { dataError, printableReason } from './errors.ts'
+import { dataError } from './errors.ts'
 import { arrayPattern, findFiles } from './find-files.ts'
-import { fingerprintOf } from './fingerprint.ts'
+import { warningFinding } from './findings.ts'
 import { holdOutSamples, isTestKey } from './held-out.ts'
 import { findArrays, type LabelledArrays } from './labelled-arrays.ts'
 import { classesOf, countLabels, type LabelledInputs, labelledDataset } from './labelled-dataset.ts'
 import type { LocalData, LocalDataOptions, PartSurvey } from './local-data.ts'
 import { findPictures, type PictureFiles } from './picture-files.ts'
+import { surveyPictures } from './picture-survey.ts'
 import {
   channelMoments,
   decodedPictures,
@@ -18,10 +19,10 @@ import {
   forEachPicture,
   type PictureSize,
   type PictureSource,
-  pictureProblem,
   pictureTensor,
 } from './pictures.ts'
 import { isFirstReading } from './reading.ts'
+import { elementsPerSample } from './samples.ts'
 import { type DataSummary, emptySummary, type Moments } from './shared-facts.ts'
 import { nameLabels, withClassesOf } from './values/terms.ts'
 
@@ -138,34 +139,27 @@ async function openParts(
  */
 async function partOfFiles(
   { files, labels, keys, unreadable }: PictureFiles,
-  size: PictureSize,
+  settings: DataSettings,
   { isThorough = false }: LocalDataOptions,
 ): Promise<Part> {
-  const problems = new Map<number, string>()
-  const fingerprints = new Map<number, number>()
-  await forEachPicture(files.length, async (i) => {
-    const file = files[i] ?? ''
-    const problem = await pictureProblem(file)
-    if (problem !== undefined) problems.set(i, problem)
-    else if (isThorough)
-      await decodePicture(file, size, { isStrict: true }).then(
-        (pixels) => void fingerprints.set(i, fingerprintOf(pixels)),
-        (cause: unknown) => void problems.set(i, printableReason(cause)),
-      )
-  })
+  const { problems, fingerprints, isDeep, warnings } = await surveyPictures(files, settings, isThorough)
   const isGood = (_: string, i: number) => !problems.has(i)
   const good = files.filter(isGood)
   const goodLabels = labels.filter(isGood)
   const refused = [...problems]
     .sort(([a], [b]) => a - b)
     .map(([i, reason]) => ({ file: files[i] ?? '', reason }))
-  const source = decodedPictures(good.length, size, (index) => decodePicture(good[index] ?? '', size))
-  const survey = surveyOf(goodLabels, [...unreadable, ...refused], Float64Array.from(fingerprints.values()))
+  const source = decodedPictures(good.length, settings, (index) => decodePicture(good[index] ?? '', settings))
+  const survey = surveyOf(goodLabels, [...unreadable, ...refused], fingerprints)
   return {
     source,
     labels: goodLabels,
     keys: keys.filter(isGood),
-    survey: { ...survey, brightest: await brightestPixel(source) },
+    survey: {
+      ...survey,
+      findings: warnings.map(warningFinding),
+      ...(!isDeep && { brightest: await brightestPixel(source) }),
+    },
   }
 }
 
@@ -190,6 +184,10 @@ async function partOfArrays(
   { isThorough = false }: LocalDataOptions,
 ): Promise<Part> {
   const pictures = storedPictures(inputs, size, target.file)
+  if (elementsPerSample({ shape: target.shape.slice(1) }) !== 1) {
+    const reason = `${target.name} (${target.shape.join(', ')}) has more than one class for each picture; for labels and masks set data.kind to arrays`
+    throw dataError({ code: 'DATA_BAD_PICTURES', path: target.file, reason })
+  }
   const labels = textsOf(
     await target.readRows(Uint32Array.from({ length: pictures.count }, (_, i) => i)),
     target.format,

@@ -2,8 +2,7 @@
 import { dirname } from 'node:path'
 import type { StoreOptions } from './byte-source.ts'
 import type { DataSettings } from './data-settings.ts'
-import { dataError } from './errors.ts'
-import { type FoundFiles, findFiles, listFiles, picturePattern } from './find-files.ts'
+import { type FoundFiles, findFiles, listFiles, missingData, picturePattern } from './find-files.ts'
 import { type Finding, inQuotes, listSome, warningFinding } from './findings.ts'
 import {
   type LabelledPicture,
@@ -67,7 +66,7 @@ export async function findPictures(
   const files = await listFiles(root, picturePattern, settings)
   if (files.length === 0) {
     const remedy = 'put .png or .jpg files there, in a folder for each class'
-    throw dataError({ code: 'DATA_MISSING', source: path, remedy })
+    throw await missingData(root, remedy)
   }
   const unrelated =
     root === path && !isFirstReading(settings)

@@ -1,10 +1,13 @@
 /** Decodes pictures and scales them to one size. Keeps decoded pictures in memory up to a limit. */
 import { stat } from 'node:fs/promises'
+import type { Metadata } from 'sharp'
+import { deepPixels, depthOf } from './deep-pictures.ts'
 import { dataError, printableReason } from './errors.ts'
+import { isFirstReading, type Reading } from './reading.ts'
 import type { BatchTensor } from './samples.ts'
 import type { Moments } from './shared-facts.ts'
 
-export interface PictureSize {
+export interface PictureSize extends Reading {
   readonly height: number
   readonly width: number
   readonly channels: 1 | 3
@@ -14,6 +17,9 @@ export interface PictureSize {
 export interface RawPicture extends PictureSize {
   readonly pixels: Uint8Array
 }
+
+/** Pixel values, where white is 255. Pictures with more than 8 bits have fractions, and may exceed the range. */
+export type Pixels = Uint8Array | Float32Array
 
 /** Loads the image library sharp on demand. Pixel arrays that need no scaling, such as MNIST, never load it. */
 const loadSharp = async () => (await import('sharp')).default
@@ -37,34 +43,39 @@ const decodedAtOnce = 16
 export interface PictureSource {
   readonly count: number
   /**
-   * Returns the pictures at `indices`, one after another. Each is stored row by row, and each pixel has one byte for
+   * Returns the pictures at `indices`, one after another. Each is stored row by row, and each pixel has one value for
    * each colour channel.
    */
-  read(indices: ArrayLike<number>): Promise<Uint8Array>
+  read(indices: ArrayLike<number>): Promise<Pixels>
   close(): Promise<void>
 }
 
 /**
  * Decodes a picture. Rotates it as its metadata says, stretches it to the given height and width, and makes
- * transparent parts black.
+ * transparent parts black. The first reading reduces every picture to 8 bits.
  *
  * @throws DATA_UNREADABLE
  */
 export async function decodePicture(
   input: string | RawPicture,
-  { height, width, channels }: PictureSize,
+  size: PictureSize,
   { isStrict = false } = {},
-): Promise<Uint8Array> {
+): Promise<Pixels> {
+  const { height, width, channels } = size
   const sharp = await loadSharp()
   const failOn = isStrict ? 'truncated' : 'none'
   try {
+    const metadata =
+      typeof input === 'string' && !isFirstReading(size) ? await pictureMetadata(input) : undefined
+    const depth = metadata && depthOf(metadata)
+    const ignoreIcc = depth !== undefined
     const picture =
       typeof input === 'string'
-        ? sharp(input, { failOn, limitInputPixels: await maxPixelsOf(input) }).autoOrient()
+        ? sharp(input, { failOn, ignoreIcc, limitInputPixels: await maxPixelsOf(input) }).autoOrient()
         : sharp(input.pixels, { raw: input })
-    const pixels = await picture
-      .flatten({ background: 'black' })
-      .resize(width, height, { fit: 'fill' })
+    const scaled = picture.flatten({ background: 'black' }).resize(width, height, { fit: 'fill' })
+    if (metadata && depth) return await deepPixels(scaled, metadata, depth, channels)
+    const pixels = await scaled
       .toColourspace(channels === 1 ? 'b-w' : 'srgb')
       .raw()
       .toBuffer({ resolveWithObject: true })
@@ -77,18 +88,10 @@ export async function decodePicture(
   }
 }
 
-/**
- * Returns the reason why a file is not a picture; undefined if the file is a picture. Checks only the beginning of the
- * file.
- */
-export async function pictureProblem(file: string): Promise<string | undefined> {
+/** Reads the beginning of a picture file. @throws the error of sharp if the file is not a picture */
+export async function pictureMetadata(file: string): Promise<Metadata> {
   const sharp = await loadSharp()
-  try {
-    await sharp(file, { failOn: 'none', limitInputPixels: await maxPixelsOf(file) }).metadata()
-    return undefined
-  } catch (cause) {
-    return printableReason(cause)
-  }
+  return sharp(file, { failOn: 'none', limitInputPixels: await maxPixelsOf(file) }).metadata()
 }
 
 /** Converts pixels to another number of channels: repeats the grey channel, or leaves channels out. */
@@ -106,24 +109,30 @@ function withChannels(pixels: Uint8Array, from: number, to: number): Uint8Array 
 export function decodedPictures(
   count: number,
   { height, width, channels }: PictureSize,
-  decode: (index: number) => Promise<Uint8Array>,
+  decode: (index: number) => Promise<Pixels>,
 ): PictureSource {
   const size = height * width * channels
-  const kept = new Map<number, Uint8Array>()
+  const kept = new Map<number, Pixels>()
+  let keptBytes = 0
   const readOne = async (index: number) => {
     const known = kept.get(index)
     if (known) return known
     const pixels = await decode(index)
-    if ((kept.size + 1) * size <= cacheBytes) kept.set(index, pixels)
+    if (keptBytes + pixels.byteLength <= cacheBytes && !kept.has(index)) {
+      kept.set(index, pixels)
+      keptBytes += pixels.byteLength
+    }
     return pixels
   }
   return {
     count,
     async read(indices) {
-      const pixels = new Uint8Array(indices.length * size)
-      await forEachPicture(indices.length, async (row) =>
-        pixels.set(await readOne(Number(indices[row])), row * size),
-      )
+      let pixels: Pixels = new Uint8Array(indices.length * size)
+      await forEachPicture(indices.length, async (row) => {
+        const picture = await readOne(Number(indices[row]))
+        if (picture instanceof Float32Array && pixels instanceof Uint8Array) pixels = new Float32Array(pixels)
+        pixels.set(picture, row * size)
+      })
       return pixels
     },
     close: async () => kept.clear(),
@@ -143,8 +152,8 @@ export async function forEachPicture(
 }
 
 /**
- * Reads the pictures at `indices` as a batch for a model, with the axes picture, channel, row and column. Pixel values
- * are scaled to the range 0 to 1.
+ * Reads the pictures at `indices` as a batch for a model, with the axes picture, channel, row and column. Black
+ * becomes 0 and white 1.
  *
  * @param scales the mean and deviation with which each channel is then normalised; empty for no normalisation
  */
@@ -156,17 +165,19 @@ export async function pictureTensor(
 ): Promise<BatchTensor> {
   const area = height * width
   const data = new Float32Array(indices.length * channels * area)
-  const values = Array.from({ length: channels }, (_, channel) => {
-    const { mean, deviation } = scales[channel] ?? { mean: 0, deviation: 1 }
-    return Float32Array.from({ length: 256 }, (_, byte) => (byte / 255 - mean) / deviation)
-  })
   const pixels = await source.read(indices)
-  for (let row = 0; row < indices.length; row++)
-    for (const [channel, scaled] of values.entries()) {
+  for (let channel = 0; channel < channels; channel++) {
+    const { mean, deviation } = scales[channel] ?? { mean: 0, deviation: 1 }
+    const scale = (value: number) => (value / 255 - mean) / deviation
+    const ofByte = Float32Array.from({ length: 256 }, (_, byte) => scale(byte))
+    for (let row = 0; row < indices.length; row++) {
       const from = row * channels * area + channel
       const to = (row * channels + channel) * area
-      for (let i = 0; i < area; i++) data[to + i] = scaled[pixels[from + i * channels] ?? 0] ?? 0
+      if (pixels instanceof Uint8Array)
+        for (let i = 0; i < area; i++) data[to + i] = ofByte[pixels[from + i * channels] ?? 0] ?? 0
+      else for (let i = 0; i < area; i++) data[to + i] = scale(pixels[from + i * channels] ?? 0)
     }
+  }
   return { name: 'image', type: 'float32', shape: [indices.length, channels, height, width], data }
 }
 
@@ -186,10 +197,10 @@ export async function channelMoments(
     Uint32Array.from({ length: count }, (_, i) => Math.floor((i * source.count) / count)),
   )
   const pixelCount = pixels.length / channels
-  for (const [i, byte] of pixels.entries()) {
+  for (const [i, value] of pixels.entries()) {
     const channel = i % channels
-    sums[channel] = Number(sums[channel]) + byte / 255
-    squares[channel] = Number(squares[channel]) + (byte / 255) ** 2
+    sums[channel] = Number(sums[channel]) + value / 255
+    squares[channel] = Number(squares[channel]) + (value / 255) ** 2
   }
   return Array.from(sums, (sum, channel) => {
     const mean = pixelCount === 0 ? 0 : sum / pixelCount

@@ -10,7 +10,8 @@ import type { LabelledInputs } from './labelled-dataset.ts'
 import { mnistDirectory } from './mnist.ts'
 import { openTable } from './open-table.ts'
 import { pictureInputs, storedPictures } from './picture-data.ts'
-import { decodedPictures, decodePicture, pictureProblem } from './pictures.ts'
+import { surveyPictures } from './picture-survey.ts'
+import { decodedPictures, decodePicture } from './pictures.ts'
 import type { Dataset } from './samples.ts'
 import type { SampleFormat } from './shared-facts.ts'
 import { tableDataset, tableLayout } from './table-dataset.ts'
@@ -118,15 +119,14 @@ async function pictureFiles(
   onUnreadable: (file: string, reason: string) => void,
 ): Promise<UnlabelledSamples> {
   const { train, test } = await requireFiles(path, picturePattern, 'put .png or .jpg files there', settings)
-  const files: string[] = []
-  for (const file of [...train, ...test]) {
-    const problem = await pictureProblem(file)
-    if (problem === undefined) files.push(file)
-    else onUnreadable(file, problem)
-  }
+  const all = [...train, ...test]
+  const { problems, warnings } = await surveyPictures(all, settings, false)
+  for (const [i, problem] of [...problems].sort(([a], [b]) => a - b)) onUnreadable(all[i] ?? '', problem)
+  const files = all.filter((_, i) => !problems.has(i))
   const source = decodedPictures(files.length, settings, (i) => decodePicture(files[i] ?? '', settings))
   return {
     samples: unlabelled(pictureInputs(source, settings, facts), files.length, () => source.close()),
     nameOf: (index) => relative(path, files[index] ?? '') || path,
+    warnings,
   }
 }

@@ -62,14 +62,14 @@ test('data that cannot be trained on are an error, whether the file, a column or
   assert.match(await levels({ kind: 'images' }), /^error: DATA_MISSING/)
 })
 
-test('12-bit scans in 16-bit files are reported as nearly black', async () => {
+test('the first reading reports 12-bit scans in 16-bit files as nearly black', async () => {
   const reportOn = async (value: number) => {
     const folder = await mkdtemp(join(directory, '.scans-'))
     await mkdir(join(folder, 'healthy'))
     await sharp(new Uint16Array(16).fill(value), { raw: { width: 4, height: 4, channels: 1 } })
       .toColourspace('grey16')
       .toFile(join(folder, 'healthy', 'scan.png'))
-    return renderDataReport(await check({ kind: 'images' }, folder))
+    return renderDataReport(await check({ kind: 'images', reading: 1 }, folder))
   }
   assert.match(await reportOn(4095), /nearly black/)
   assert.doesNotMatch(await reportOn(65_535), /nearly black/)

@@ -8,7 +8,7 @@ import sharp from 'sharp'
 import { type DataSettings, dataSettings } from '../../src/data/data-settings.ts'
 import type { LocalDataOptions } from '../../src/data/local-data.ts'
 import { openPictureData } from '../../src/data/picture-data.ts'
-import { decodePicture, pictureProblem } from '../../src/data/pictures.ts'
+import { decodePicture, pictureMetadata } from '../../src/data/pictures.ts'
 import { combineSummaries } from '../../src/data/shared-facts.ts'
 
 const pictures = fileURLToPath(new URL('files/pictures', import.meta.url))
@@ -172,7 +172,7 @@ test('a tiny file that declares a huge picture is refused before it is decoded',
     file,
     Buffer.from('R0lGODlhAgACAIAAAExpcf8AACH5BAUAAAAALHRoZSAAAAAAAgACAAACAoxTADs=', 'base64'),
   )
-  assert.match((await pictureProblem(file)) ?? '', /pixel limit/)
+  await assert.rejects(pictureMetadata(file), /pixel limit/)
   await assert.rejects(decodePicture(file, colour), { code: 'DATA_UNREADABLE' })
 })
 
