@@ -46,7 +46,7 @@ def model_of(model: object, check_output: bool) -> Model:
 
 
 class WholeStateDict(Model):
-    """The tensors of a swarm that medoid 0.1.0 founded. Their names, order and duplicates are part of its id.
+    """The tensors of a swarm without the setting `scriptModel`. Names, order and duplicates are part of its id.
 
     They are the floating-point entries of `state_dict`, without each frozen parameter's first name.
     """

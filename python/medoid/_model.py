@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import array
 import numbers
 import sys
 from abc import ABC, abstractmethod
 from enum import Enum, auto
 from typing import Hashable, Mapping, MutableMapping, NamedTuple
 
-from ._tensors import Number, Numbers, Tensor
+from ._tensors import Number, NumberList, Numbers, Tensor
 
 
 class Use(Enum):
@@ -83,8 +82,10 @@ def tensor_of(owner: Mapping[str, object], name: str) -> Tensor:
             return NumpyTensor(value)
     elif isinstance(value, numbers.Real) and isinstance(owner, MutableMapping):
         return Number(owner, name, float(value))
-    elif isinstance(value, (list, array.array)) and all(isinstance(x, numbers.Real) for x in value[:1]):
-        return Numbers(value)
+    elif isinstance(value, NumberList) and not isinstance(value, Mapping):
+        is_flat = len(value) == 0 or not hasattr(value[0], "__len__")
+        if is_flat:
+            return Numbers(value)
     raise TypeError(
         f"The model's entry {name!r} is of type {type(value).__name__}. "
         "Make it a tensor of PyTorch, a NumPy array of numbers, or a flat list of numbers."

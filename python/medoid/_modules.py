@@ -121,6 +121,8 @@ class StateDict(Model):
             if tensor.identity() in owners:
                 entry, root = owners[tensor.identity()]
                 roles[name] = entry.role(name, root)
+            elif isinstance(value, nn.Parameter) and not value.requires_grad:
+                roles[name] = Role(Use.CONSTANT if is_named_as_computed(name) else Use.FROZEN)
             elif isinstance(value, torch.Tensor) and not (value.is_floating_point() or value.is_complex()):
                 roles[name] = Role(Use.LOCAL, is_buffer=True)
             else:

@@ -8,6 +8,8 @@ from typing import Iterable, Iterator, Mapping
 import torch
 from torch import nn
 
+_LIGHTNING_MODULES = ("lightning.pytorch.core.module", "pytorch_lightning.core.module")
+
 
 class NanWatch:
     """The hooks exist only between `start` and `stop`, and copies and pickles of the module never have them."""
@@ -52,7 +54,7 @@ def _callable_parts(module: nn.Module) -> Iterator[nn.Module]:
     if isinstance(module, torch.jit.ScriptModule):
         return
     origin = getattr(module.forward, "__module__", None) or ""
-    if origin != nn.Module.__module__ and not origin.endswith("lightning.pytorch.core.module"):
+    if origin != nn.Module.__module__ and origin not in _LIGHTNING_MODULES:
         yield module
         return
     for child in module.children():

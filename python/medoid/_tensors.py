@@ -6,7 +6,7 @@ import array
 import math
 import zlib
 from abc import ABC, abstractmethod
-from typing import Hashable, Iterator, MutableMapping, MutableSequence, Sequence
+from typing import Hashable, Iterator, MutableMapping, Protocol, Sequence, runtime_checkable
 
 #: Large tensors are read in pieces of this many numbers, which bounds the memory for copies.
 PIECE = 1 << 22
@@ -73,10 +73,19 @@ class Tensor(ABC):
         return squares, first, second
 
 
-class Numbers(Tensor):
-    """A list of numbers or an `array.array`."""
+@runtime_checkable
+class NumberList(Protocol):
+    """A list of numbers, an `array.array`, or anything that is indexed like them."""
 
-    def __init__(self, values: MutableSequence[float]) -> None:
+    def __len__(self) -> int: ...
+
+    def __getitem__(self, index: int, /) -> float: ...
+
+    def __setitem__(self, index: int, value: float, /) -> None: ...
+
+
+class Numbers(Tensor):
+    def __init__(self, values: NumberList) -> None:
         self.shape = [len(values)]
         self._values = values
 
@@ -88,7 +97,7 @@ class Numbers(Tensor):
         memory[:] = b"".join(self.pieces())
 
     def pieces(self) -> Iterator[bytes]:
-        yield array.array("f", self._values).tobytes()
+        yield array.array("f", (self._values[i] for i in range(len(self._values)))).tobytes()
 
 
 class Number(Numbers):

@@ -52,6 +52,15 @@ def test_fit_ends_with_the_swarms_model(daemon, rounds):
     assert model.net[0].weight.tolist() == [[1, 1], [1, 1]]
 
 
+@pytest.mark.parametrize("package", [lightning, pytorch_lightning])
+def test_nan_is_noticed_in_a_module_without_forward(daemon, package):
+    model = module_of(package)
+    mock = daemon(("evaluate", lambda values: -numpy.ones_like(values)), "end")
+    callback = SwarmCallback(lambda: {"mean": model.net(torch.ones(1, 2)).mean()})
+    package.Trainer(max_epochs=1, callbacks=[callback], **QUIET).fit(model, DATA)
+    assert mock.reports[0]["nanOutput"]
+
+
 def test_early_stopping_is_an_error(daemon):
     daemon(*["train"] * 5, "end")
     callbacks = [SwarmCallback(), lightning.pytorch.callbacks.EarlyStopping("dice", patience=1)]

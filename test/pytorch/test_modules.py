@@ -1,6 +1,9 @@
 """Which tensors of a PyTorch model travel, and how."""
 
+import array
+import collections
 import copy
+import ctypes
 import subprocess
 import types
 
@@ -61,8 +64,15 @@ def test_a_script_may_refill_its_dict_with_copies(play):
 
 def test_a_dict_of_loose_tensors_keeps_its_masks_and_counters(play):
     state = {"w": torch.zeros(2), "mask": torch.tensor([0, -torch.inf]), "n": torch.tensor(3), "no": torch.zeros(0)}
+    state["base"] = nn.Parameter(torch.ones(2), requires_grad=False)
     assert play(state, ("end", plus(2))).names == ["w", "no"]
     assert [state["w"].tolist(), state["n"].item()] == [[2, 2], 3]
+
+
+def test_anything_indexed_like_a_list_travels(play):
+    model = {"a": array.array("d", [1]), "c": (ctypes.c_double * 1)(2), "d": collections.deque([3]), "x": 4.0}
+    play(model, ("end", plus(1)))
+    assert [model["a"][0], model["c"][0], model["d"][0], model["x"]] == [2, 3, 4, 5]
 
 
 @pytest.mark.parametrize("dtype", [torch.bfloat16, torch.float16])
@@ -214,6 +224,7 @@ def test_a_scripted_module_trains(play):
         (lambda: nn.Linear(2, 2).requires_grad_(False), {}, "nothing to train"),
         (lambda: nn.Linear(2, 2), {"local": ["head.*"]}, "No tensor matches 'head"),
         (lambda: {"w": "text"}, {}, "'w' is of type str"),
+        (lambda: {"w": [[1.0]]}, {}, "a flat list of numbers"),
         (lambda: [torch.zeros(2)], {}, "cannot train a list"),
     ],
 )
