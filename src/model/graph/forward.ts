@@ -7,6 +7,7 @@ import type { Graph } from './graph.ts'
 import type { Layer } from './layers/layer.ts'
 import { sequenceAt, splitToSequence } from './layers/sequences.ts'
 import { isGeneratedName } from './parameters.ts'
+import { maxNodes } from './read.ts'
 import type { Value } from './shapes.ts'
 import { translate } from './translate.ts'
 
@@ -58,6 +59,10 @@ export function forwardPass(file: Graph, task: ForwardTask): ForwardPass {
     if (whole.output.shape[0] === sizes.wanted) return whole
   } catch (error) {
     if (!isCodedError(error, 'MODEL_SHAPE_MISMATCH')) throw error
+  }
+  if (Math.ceil(sizes.wanted / sizes.exported) * model.nodes.length > maxNodes) {
+    const reason = `a batch size fixed at ${sizes.exported}, which is too small to compute batches of ${sizes.wanted} in parts`
+    throw graphError({ code: 'MODEL_ONNX_UNSUPPORTED', reason })
   }
   return forwardOf(model, task, sizes)
 }

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { onnxruntimeEngine } from '../../../src/model/engines/onnxruntime.ts'
 import { Builder } from '../../../src/model/graph/builder.ts'
+import { forwardPass } from '../../../src/model/graph/forward.ts'
 import type { Graph, Node } from '../../../src/model/graph/graph.ts'
 import { bytesField, textField, varintField } from '../../../src/model/graph/protobuf.ts'
 import { readGraph } from '../../../src/model/graph/read.ts'
@@ -87,4 +88,22 @@ test('a Loop is refused with its layer and a way out', () => {
   const loop = bytesField(1, textField(3, '/decoder/Loop'), textField(4, 'Loop'), body)
   const file = Buffer.concat([bytesField(7, loop), bytesField(8, varintField(2, 18))])
   assert.throws(() => readGraph(file), /Loop in layer decoder, which is control flow.*--trainer/)
+})
+
+test('a fixed batch size is refused if a batch would need too many parts', () => {
+  const reshape: Node = { ...product, operation: 'Reshape', inputs: ['y', 'shape'], outputs: ['z'] }
+  const model: Graph = {
+    ...linear,
+    nodes: [product, reshape],
+    initializers: new Map([
+      ...linear.initializers,
+      ['shape', { type: 'int64', shape: [1], data: BigInt64Array.of(2n) }],
+    ]),
+    inputs: [{ name: 'x', type: 'float32', shape: [2, 3] }],
+    outputs: [{ name: 'z', type: 'float32', shape: [2] }],
+  }
+  const outputFor = (batch: number) =>
+    forwardPass(model, { inputs: new Map([['x', [batch, 3]]]), trained: new Set() }).output
+  assert.deepEqual(outputFor(5).shape, [5])
+  assert.throws(() => outputFor(1_000_000), /fixed at 2.*docs\/EXPORTS\.md/)
 })
