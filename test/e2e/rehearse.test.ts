@@ -119,3 +119,11 @@ test('a model file beside the swarm file is trained, and a swarm of one does exa
   assert.deepEqual([verdict?.mostFrequent?.class, verdict?.mostFrequent?.accuracy], ['well', 13 / 20])
   assert.match(rehearsal.output, /^The swarm did not help peer 1: training alone is as accurate\.$/m)
 })
+
+test('a founder that a signal ends while it starts is reported, and nobody waits for it', async () => {
+  const directory = await temporaryDirectory()
+  // The parent of the script's shell is the founder's daemon.
+  const rehearsal = await start(directory, [], [], '--trainer', 'kill -KILL $PPID', '--no-page')
+  assert.equal(await rehearsal.ended(), 1)
+  assert.match(rehearsal.errors, /^COMMAND_PEER_FAILED: .* peer 1 failed\. Its process ended with SIGKILL\./)
+})
