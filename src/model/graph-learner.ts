@@ -93,9 +93,18 @@ export class GraphLearner implements Learner {
   /** @throws MODEL_WRONG_LENGTH */
   async apply(direction: Float32Array, step: number): Promise<void> {
     requireLength(direction, this.dimension)
-    const { optimiser, schedule } = this.#options
+    const { schedule } = this.#options
     const update = { parameters: this.#parameters, direction, rate: learningRate(schedule, step) }
-    this.#state = takeStep(optimiser, this.#state, update)
+    this.#state = takeStep(await this.#optimiser(), this.#state, update)
+  }
+
+  /** Returns the optimiser, with the weight decay that suits this learner's samples. */
+  async #optimiser(): Promise<Optimiser> {
+    const { optimiser, train } = this.#options
+    if (optimiser.kind !== 'sgd' || !optimiser.weightPrior || train.size === 0) return optimiser
+    // Balanced batches of one class have no gradient. Such a member would only pull the model towards 0.
+    if ((await this.#ownClasses)?.positions.size === 1) return optimiser
+    return { ...optimiser, weightDecay: optimiser.weightDecay + optimiser.weightPrior / train.size }
   }
 
   async parameters(): Promise<Float32Array> {

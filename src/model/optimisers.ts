@@ -21,6 +21,8 @@ interface Sgd {
   readonly momentum: number
   /** The strength of L2 regularisation: `weightDecay` times the parameters is added to the gradient. 0 for none. */
   readonly weightDecay: number
+  /** A learner with N training samples adds this, divided by N, to `weightDecay`. @default 0 */
+  readonly weightPrior?: number | undefined
 }
 
 interface Adam {

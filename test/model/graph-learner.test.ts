@@ -182,3 +182,31 @@ test('a growing batch keeps only the last few compiled programs, and each gives 
   await network.close()
   assert.equal(open.size, 0)
 })
+
+test('the weight prior is divided by the number of samples, and spares a member with one class', async () => {
+  const network = networkOf('file-dynamic-batch')
+  const shrinkage = async (train: Dataset) => {
+    const learner = new GraphLearner({
+      ...{ network, train, test: train, seed: 1, member: 0, batch: 8, batches: 'balanced' },
+      optimiser: { kind: 'sgd', momentum: 0, weightDecay: 0, weightPrior: 10 },
+      schedule: { kind: 'constant', rate: 1 },
+    })
+    const [before = 0] = await learner.parameters()
+    await learner.apply((await learner.gradient({ step: 1 })).fill(0), 1)
+    return (Number((await learner.parameters())[0]) / before).toFixed(4)
+  }
+  assert.equal(await shrinkage(samplesOf(100, [3, 4])), '0.9000')
+  assert.equal(await shrinkage(samplesOf(200, [3, 4])), '0.9500')
+  const all = samplesOf(100, [3, 4])
+  const labels = await readClasses(all)
+  assert.equal(
+    await shrinkage(
+      subsetOf(
+        all,
+        Uint32Array.from(labels.keys()).filter((i) => labels[i] === 0),
+      ),
+    ),
+    '1.0000',
+  )
+  await network.close()
+})
