@@ -8,6 +8,7 @@ import type { CompiledGraph, Engine, GradientTask, NamedTensors } from './engine
 import { withLogits } from './final-activation.ts'
 import { flatten, type Layout, layoutOf, unflatten } from './flatten.ts'
 import { graphError } from './graph/errors.ts'
+import { freezeNormalisation } from './graph/fixed-layers.ts'
 import { type Graph, intOf, type Signature, sizeOf, type Tensor } from './graph/graph.ts'
 import type { Loss } from './graph/losses.ts'
 import { type ParameterSelection, parametersOf, separateMerged } from './graph/parameters.ts'
@@ -132,7 +133,7 @@ export class GraphNetwork {
 
   /** @throws MODEL_NO_PARAMETERS, MODEL_ONNX_UNSUPPORTED */
   constructor(options: GraphNetworkOptions) {
-    const model = separateMerged(options.model)
+    const model = freezeNormalisation(separateMerged(options.model), options.selection)
     const trained = parametersOf(model, options.selection).filter((parameter) => parameter.trained)
     const normalisations = model.nodes.filter(({ operation }) => operation === 'BatchNormalization')
     const statistics = new Set(normalisations.flatMap(({ inputs }) => inputs.slice(3)))

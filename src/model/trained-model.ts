@@ -3,6 +3,7 @@
  * for PyTorch. Both files include the model's metadata, such as the format of its samples.
  */
 import { join } from 'node:path'
+import { withoutRandomMasks } from './graph/fixed-layers.ts'
 import type { Graph, Node } from './graph/graph.ts'
 import type { Loss } from './graph/losses.ts'
 import { graphParts } from './graph/write.ts'
@@ -45,9 +46,9 @@ export function notedLoss({ notes }: Graph): Loss | undefined {
   return { kind, classAxis: Number.isInteger(classAxis) ? classAxis : -1 }
 }
 
-/** Returns the model for inference: without Dropout, and with stored statistics in batch normalisation. */
+/** Returns the model for inference: without Dropout and stochastic depth, and with stored statistics in batch normalisation. */
 export function forInference(model: Graph): Graph {
-  const nodes = model.nodes.map((node): Node => {
+  const nodes = withoutRandomMasks(model).nodes.map((node): Node => {
     // The third input of Dropout switches it on, so remove this input.
     if (node.operation === 'Dropout') return { ...node, inputs: node.inputs.slice(0, 2) }
     if (node.operation !== 'BatchNormalization') return node
