@@ -1,6 +1,6 @@
 /**
- * Robust local steps under ten attacks, on uneven data, beside the plain average of all members without an attack.
- * docs/protocols/local-steps.md has the results.
+ * Robust local steps under ten attacks, on uneven data, with and without the clamp, beside the plain average of all
+ * members without an attack. docs/protocols/local-steps.md has the results.
  *
  *     npx medoid simulate examples/robust-local-steps.ts --out results
  */
@@ -33,7 +33,7 @@ export const scenario = defineScenario({
   evaluation: { everySteps: 14, members: 1 },
   backend: 'cpu',
   arms: swarms.flatMap((swarm) => [
-    { ...swarm, attack: attacks },
+    { ...swarm, attack: attacks, agreement: { rule: ['arc>caf>clamp', 'arc>caf'] } },
     { ...swarm, f: 0, attack: 'none', agreement: { rule: 'average', modelRule: 'average' } },
   ]),
 })

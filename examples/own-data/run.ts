@@ -24,7 +24,7 @@ export interface Example {
 }
 
 const honest = [0, 1, 2]
-const attack = ['--attack', 'sign-flip:scale=10']
+const exampleAttack = ['--attack', 'sign-flip:scale=10']
 const cli = fileURLToPath(new URL('../../src/cli.ts', import.meta.url))
 
 const children: ChildProcess[] = []
@@ -69,11 +69,16 @@ export const swarmOfFour = (swarm: SwarmInput): SwarmInput => ({
   synchrony: { late: 0, deadlineMs: 60_000 },
 })
 
-/** Trains a swarm of four members. The state directories are `together-0` to `together-3`. */
-async function trainTogether(
+/**
+ * Trains a swarm of four members. The state directories are `together-0` to `together-3`.
+ *
+ * @param attack further options of `medoid up` for the last member
+ */
+export async function trainTogether(
   swarm: SwarmInput,
   folder: string,
   source: Required<Example>['source'],
+  attack: readonly string[] = exampleAttack,
 ): Promise<void> {
   const file = join(folder, 'swarm.yaml')
   await writeFile(file, JSON.stringify(swarmOfFour(swarm)))
@@ -93,7 +98,7 @@ async function trainTogether(
 export const makeFolder = (): Promise<string> => mkdtemp(join(tmpdir(), 'medoid-example-'))
 
 /** Returns the figure of the model in a state directory: on the common test data, and on the member's own. */
-async function readFigures(state: string, figure: Example['figure']) {
+export async function readFigures(state: string, figure: Example['figure']) {
   const { evaluation }: DaemonReport = JSON.parse(await readFile(join(state, 'report.json'), 'utf8'))
   const [own, common] = [evaluation, evaluation?.common].map((result) => {
     const value = figure === 'accuracy' ? result?.accuracy : result?.metrics?.[figure]

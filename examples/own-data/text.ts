@@ -49,7 +49,7 @@ export const exampleOn = (text: string): Example => ({
 })
 
 /** Returns the verses without their numbers, one on each line. */
-function readBible(): string {
+export function readBible(): string {
   const { status, stdout } = spawnSync('bible', ['-f', 'gen1:1-rev22:21'], {
     encoding: 'utf8',
     maxBuffer: 2 ** 24,
