@@ -56,6 +56,36 @@ test('three members learn from tables of their own, although a fourth one attack
   }
 })
 
+test('members agree across spellings, and the founder learns of the class that it lacks', async () => {
+  const directory = await temporaryDirectory()
+  const files = [
+    patients(0),
+    `${patients(1).toUpperCase()}\n70,NORTH,DEAD`,
+    `Ward list\n${patients(2)}\n71,attic,dead`.replaceAll(',', ';').replaceAll('.', ','),
+    patients(3).replace(/\b(?:north|south|west)\b/g, (ward) => `${ward[0]?.toUpperCase()}${ward.slice(1)}`),
+  ]
+  const paths = files.map((_, member) => join(directory, `patients-${member}.csv`))
+  for (const [member, path] of paths.entries()) await writeFile(path, files[member] ?? '')
+  const settings = [
+    ...own,
+    'model=table:hidden=4',
+    'data.kind=table',
+    'data.target=outcome',
+    'training.steps=1',
+  ]
+  const { peers } = await startSwarm(
+    4,
+    settings,
+    paths.map((path) => ['--dataset', path]),
+  )
+  for (const peer of peers) await peer.succeeds()
+  assert.match(`${peers[0]?.errors}`, /members have the classes "DEAD".*data\.classes/)
+  assert.deepEqual(
+    peers.map(({ errors }) => /does not know the categories (.*?) of/.exec(errors)?.[1]),
+    [undefined, undefined, '"attic"', undefined],
+  )
+})
+
 /** A file in NumPy's format, with `shape` and little-endian numbers of the type `descr`. */
 function npy(descr: string, shape: readonly number[], numbers: Float32Array | Int32Array): Uint8Array {
   const header = `{'descr': '${descr}', 'fortran_order': False, 'shape': (${shape.join(', ')},), }`
