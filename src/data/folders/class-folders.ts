@@ -39,23 +39,16 @@ export function placePictures(
 ): PlacedPicture[] {
   const paths = namesBelow(root, files).map((names) => names.slice(0, -1))
   const findClass = classMatcher(settings)
-  const inner = paths.map((folders) => folders.findIndex((name) => partNamed(name) === 'train'))
-  const depth = Math.max(0, inner.find((at) => at !== -1) ?? 0)
-  const partOf = (name = '') => {
-    if (findClass(name) !== undefined) return undefined
-    return depth === 0 ? partInName(name) : partNamed(name)
-  }
-  const parts = paths.map((folders) => partOf(folders[depth]))
-  // Without test data, a folder such as `train` that holds pictures itself is a class.
-  const hasTest = parts.includes('test')
+  const unlisted = (name = '') => (findClass(name) === undefined ? name : '')
+  const outer = paths.map((folders) => partInName(unlisted(folders[0])))
+  const trainAt = paths.map((folders) => folders.findIndex((name) => partNamed(unlisted(name)) === 'train'))
+  const hasTest = outer.includes('test')
+  const depth = hasTest ? 0 : Math.max(0, trainAt.find((at) => at !== -1) ?? 0)
   return paths.map((folders, i) => {
-    const part = hasTest || folders.length > 1 ? parts[i] : undefined
-    const outer = depth > 0 && part === undefined && partInName(folders[0] ?? '') === 'test'
-    return {
-      file: files[i] ?? '',
-      part: outer ? 'test' : part,
-      folders: outer ? folders.slice(1) : part === undefined ? folders : folders.toSpliced(depth, 1),
-    }
+    const named = hasTest ? outer[i] : partNamed(unlisted(folders[depth]))
+    // A folder `train` that holds pictures itself, and lies in no class, is a class.
+    const part = named === 'train' && folders.length === 1 ? undefined : named
+    return { file: files[i] ?? '', part, folders: part === undefined ? folders : folders.toSpliced(depth, 1) }
   })
 }
 

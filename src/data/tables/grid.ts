@@ -24,10 +24,9 @@ const headRows = 200
 
 /** Whether the row is empty, or only a rule such as `---,---`. */
 function isBlank({ cells }: GridRow): boolean {
-  const isRule = cells.every((cell) => cell === undefined || /^[-=_:+*─ ]+$/.test(`${cell}`))
-  return (
-    isRule && (cells.every((cell) => cell === undefined) || cells.some((cell) => `${cell ?? ''}`.length > 2))
-  )
+  if (!cells.every((cell) => cell === undefined || /^(?:[-=_─]|[:+][-=])[-=_─:+ ]*$/.test(`${cell}`)))
+    return false
+  return cells.every((cell) => cell === undefined) || cells.some((cell) => `${cell ?? ''}`.length > 2)
 }
 
 /**

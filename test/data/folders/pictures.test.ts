@@ -28,6 +28,9 @@ test('folders of training and test data are no classes, at any depth', async () 
     ['protest/1:protest valve/1:valve', 'val/valve/2:valve'],
     ['all/a/1:a all/b/1:b', undefined],
     ['bus/1:bus train/1:train', undefined],
+    ['bus/1:bus train/1:train', 'test/train/2:train'],
+    ['train/bus/1:bus train/train/1:train', 'test/train/2:train'],
+    ['bus/x/1:bus train_station/y/1:train_station', undefined],
     ['train/a/1:a', undefined],
     ['mask/1:mask no_mask/1:no_mask', undefined],
   ]) {

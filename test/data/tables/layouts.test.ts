@@ -104,6 +104,10 @@ for (const [name, [files, expected = /^$/]] of Object.entries(forms))
     assert.match(said, expected)
   })
 
+test('a row of plus and minus signs is a sample, and no rule', async () => {
+  assert.deepEqual((await readSaved(csv('protein,outcome\n+++,+\n-,-\n'))).classes, { '+': 1, '-': 1 })
+})
+
 test('a header may have numbers in it', async () => {
   const { facts, train } = await readSaved(csv(lines('age,2023,ward,outcome', rows)))
   assert.deepEqual([[...facts.numbers.keys()], train.length], [['2023', 'age'], 4])
