@@ -3,7 +3,7 @@ import { access } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { daemonError } from '../daemon/errors.ts'
 import { ownRuleSetting } from '../daemon/own-rule-setting.ts'
-import { checkFounder, resolveUncheckedSwarm } from '../daemon/resolve-swarm.ts'
+import { checkFounder, type ResolvedSwarm, resolveUncheckedSwarm } from '../daemon/resolve-swarm.ts'
 import { keyPath, makeStateDirectory } from '../daemon/state-directory.ts'
 import { formatSwarmDescription, formatSwarmFile } from '../daemon/swarm-file.ts'
 import { isModelFile } from '../model/open-model.ts'
@@ -41,14 +41,10 @@ const curvePoints = 20
  */
 export async function init({ file, set, ...flags }: InitFlags, print: (line: string) => void): Promise<void> {
   const ownRule = flags.rule === undefined ? undefined : await readOwnRule(flags.rule)
-  // The default swarm has 4 members and 1 attacker. It is the smallest swarm that withstands an attack, and does so
-  // only with `late` = 0.
-  const assignments = ['synchrony.late=0', ...defaultsFor(set), ...set]
-  if (ownRule !== undefined) assignments.push(`agreement.rule=${ownRuleSetting(ownRule)}`)
-  const { steps } = resolveUncheckedSwarm(nested(assignments)).settings.training
-  const swarm = resolveUncheckedSwarm(
-    nested([`evaluation.everySteps=${Math.ceil(steps / curvePoints)}`, ...assignments]),
-  )
+  const swarm = newSwarm([
+    ...set,
+    ...(ownRule === undefined ? [] : [`agreement.rule=${ownRuleSetting(ownRule)}`]),
+  ])
   const { settings, modelKind, protocol, plan } = swarm
   if (await exists(file)) throw daemonError({ code: 'SWARM_FILE_EXISTS', path: file })
   const { model } = settings
@@ -79,6 +75,17 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   print(`next         ${medoidCommand(...next)}`)
 }
 
+/** Returns the swarm that `medoid init` writes for the `name=value` assignments in `set`. @throws SWARM_* */
+export function newSwarm(set: readonly string[]): ResolvedSwarm {
+  // The default swarm has 4 members and 1 attacker. It is the smallest swarm that withstands an attack, and does so
+  // only with `late` = 0.
+  const assignments = ['synchrony.late=0', ...defaultsFor(set), ...set]
+  const { steps } = resolveUncheckedSwarm(nested(assignments)).settings.training
+  return resolveUncheckedSwarm(
+    nested([`evaluation.everySteps=${Math.ceil(steps / curvePoints)}`, ...assignments]),
+  )
+}
+
 /** Returns the `name=value` assignments that a new swarm gets, unless the user's `set` overrides them. */
 function defaultsFor(set: readonly string[]): string[] {
   const given = (name: string) => set.findLast((text) => text.startsWith(`${name}=`))?.slice(name.length + 1)
@@ -107,7 +114,22 @@ function localStepsDefaults(given: (name: string) => string | undefined): string
     `training.steps=${steps}`,
     // After a power cut of all members, the run continues from the saved models. A round is long, so few may be lost.
     'saveEverySteps=2',
+    ...(isMnist ? [] : ownDataDefaults(given, isSgd)),
     ...Object.entries(learningRate).map(([name, value]) => `training.learningRate.${name}=${value}`),
+  ]
+}
+
+/** Returns the assignments that were chosen on real tables and pictures. docs/RESULTS.md has the measurements. */
+function ownDataDefaults(given: (name: string) => string | undefined, isSgd: boolean): string[] {
+  const kind = given('data.kind') ?? 'images'
+  // A user's own model or weights expect the pixels that they were made for.
+  const isNewModel = /^[a-z]+(?::|$)/.test(given('model') ?? 'mlp') && (given('weights') ?? 'none') === 'none'
+  return [
+    // `fill` is for sites that teach nothing, such as one whose patients are all ill.
+    'agreement.rule=arc>fill>caf>clamp',
+    // A fixed weight decay that helps a table of 700 rows harms one of 5,000.
+    ...(kind === 'table' && isSgd && given('data.predict') !== 'number' ? ['training.weightPrior=3'] : []),
+    ...(kind === 'images' && isNewModel ? ['data.normalise=all'] : []),
   ]
 }
 

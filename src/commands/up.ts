@@ -153,7 +153,8 @@ export async function up(typed: UpFlags, { stdout, stderr, signal }: UpContext):
       },
       signal,
     })
-    const warnings = trainer?.warnings.all.map(({ code, message }) => ({ code, message })) ?? []
+    const ofScript = trainer?.warnings.all.map(({ code, message }) => ({ code, message })) ?? []
+    const warnings = [...(outcome.warnings ?? []), ...ofScript]
     const report = { ...outcome, ...(warnings.length > 0 && { warnings }) }
     if (flags.json) screen.print(JSON.stringify(report))
     else for (const line of conclusion(report)) screen.print(line)

@@ -57,7 +57,9 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
   rosters = await openRosters(peer, swarm, gathered)
   tracker.setRosterSource(() => rosters.status())
   const outcome = await trainAcrossRosters({ ...gathered, peer, swarm, tracker, rosters })
-  return { ...tracker.status(), ...outcome, seconds: (performance.now() - startedAt) / 1000 }
+  const warning = tracker.ignoredWarning
+  const warnings = warning && { warnings: [{ code: warning.code, message: warning.message }] }
+  return { ...tracker.status(), ...outcome, ...warnings, seconds: (performance.now() - startedAt) / 1000 }
 }
 
 /**

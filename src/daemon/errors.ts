@@ -71,6 +71,7 @@ export type DaemonProblem =
   | { readonly code: 'DAEMON_NO_ANSWER'; readonly data: string; readonly reason: string }
   | { readonly code: 'DAEMON_OTHER_FIRST_MODEL'; readonly found: string; readonly firstModel: string }
   | { readonly code: 'DAEMON_OTHER_FROZEN_WEIGHTS'; readonly found: string; readonly frozen: string }
+  | { readonly code: 'DAEMON_MOSTLY_IGNORED'; readonly ignored: number; readonly steps: number }
   | { readonly code: 'DAEMON_SCRIPT_MOMENTUM'; readonly momentum: number }
   | { readonly code: 'DAEMON_OVERTAKEN'; readonly step: number }
   | {
@@ -171,6 +172,8 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `This peer's trainer starts from another model (${found.slice(0, 16)}) than the founder's (${firstModel.slice(0, 16)}). Run the same script, and seed it before it creates the model, for example by torch.manual_seed(0).`,
   DAEMON_OTHER_FROZEN_WEIGHTS: ({ found, frozen }) =>
     `This peer's trainer has other frozen weights (${found.slice(0, 16)}) than the founder's (${frozen.slice(0, 16)}). They are not exchanged, so load the same checkpoint, in the same precision, at every member.`,
+  DAEMON_MOSTLY_IGNORED: ({ ignored, steps }) =>
+    `The rule gave this peer's vector little or no weight in ${ignored} of ${steps} steps, so its data hardly shape the model. Either they differ from the others' or they teach nothing. Compare labels and units with the other members, by medoid data.`,
   DAEMON_SCRIPT_MOMENTUM: ({ momentum }) =>
     `The swarm adds a momentum of ${momentum} to the optimiser of a training script, which can ruin the model. Set training.scriptMomentum to 0 in the swarm file and start a new run, or set it to ${momentum} if that is intended.`,
   DAEMON_OVERTAKEN: ({ step }) =>

@@ -3,6 +3,8 @@
  * member's vector, and how often the member lost its connection and reconnected.
  */
 import type { PeerId, Step } from '../mesh/mesh.ts'
+import type { CodedError } from '../util/coded-error.ts'
+import { daemonError } from './errors.ts'
 import type { Influence } from './influence.ts'
 import type { DaemonStatus } from './status.ts'
 
@@ -19,6 +21,10 @@ const farDistance = 3
 
 /** If the rule assigns weights, a vector counts as ignored if its weight is below this fraction of the mean weight. */
 const smallShare = 1 / 4
+
+/** A member is told that it is ignored after this many steps, if that happened in more than this share of them. */
+const minJudgedSteps = 10
+const mostSteps = 2 / 3
 
 export class MemberHistories {
   readonly #histories = new Map<PeerId, History>()
@@ -44,6 +50,14 @@ export class MemberHistories {
       }
       this.#isPresent.set(peer, present.has(peer))
     }
+  }
+
+  /** Returns a warning for `peer` if the rule has mostly ignored it. */
+  warningFor(peer: PeerId): CodedError | undefined {
+    const { counted = 0, ignored = 0 } = this.#histories.get(peer) ?? {}
+    const steps = counted + ignored
+    if (steps < minJudgedSteps || ignored <= mostSteps * steps) return undefined
+    return daemonError({ code: 'DAEMON_MOSTLY_IGNORED', ignored, steps })
   }
 
   /** Returns a copy of the member's history, to spread into its status. Returns `{}` if it has no history. */

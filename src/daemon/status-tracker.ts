@@ -3,6 +3,7 @@ import type { AgreementReport, Progress, StepReport } from '../agreement/step-re
 import type { Member, PeerId, Step } from '../mesh/mesh.ts'
 import type { Evaluation } from '../model/learner.ts'
 import type { MemberRoute } from '../peer/network/links.ts'
+import type { CodedError } from '../util/coded-error.ts'
 import type { Influence, InfluenceObserver } from './influence.ts'
 import { MemberHistories } from './member-history.ts'
 import type { QuorumMonitor } from './quorum.ts'
@@ -75,6 +76,11 @@ export class StatusTracker {
   /** This peer's role in the roster; empty until the roster is known. */
   get role(): string {
     return this.#members.get(this.#facts.peer)?.role ?? ''
+  }
+
+  /** A warning if this peer is honest, and the rule has mostly ignored it. */
+  get ignoredWarning(): CodedError | undefined {
+    return this.#facts.attack === undefined ? this.#histories.warningFor(this.#facts.peer) : undefined
   }
 
   enterPhase(phase: DaemonStatus['phase'], doing: string): void {

@@ -253,7 +253,7 @@ export interface DaemonReport extends DaemonStatus {
   readonly modelPath?: string
   /** The error that ended training before its last step: AGREEMENT_DIVERGED. */
   readonly failure?: { readonly code: string; readonly message: string }
-  /** What seemed wrong with the script of `medoid up --trainer`. Absent if nothing did. */
+  /** What seemed wrong with this peer's training, or with the script of `medoid up --trainer`. Absent if nothing did. */
   readonly warnings?: readonly { readonly code: string; readonly message: string }[]
   /** The duration of the whole run, in seconds, from the call of `runDaemon`. */
   readonly seconds: number

@@ -189,6 +189,7 @@ async function takeSteps(options: TrainOptions): Promise<undefined> {
   let startedAt = performance.now()
   let savedAt = mesh.clock.now()
   let transferredMs = transferMs()
+  let isWarned = false
   const wait = waitOptions(settings, canReturn(swarm))
   const adaptive = wait.policy === 'synchronous' ? wait.adaptive : undefined
   const run: RecoveryOptions['run'] = (mesh, { lastStep, onProgress, signal, ...start }) =>
@@ -228,6 +229,9 @@ async function takeSteps(options: TrainOptions): Promise<undefined> {
     tracker.recordStep(report, transferMs() - transferredMs)
     onStep(performance.now() - startedAt)
     logStep(log, report, unprovenRounds)
+    const warning: CodedError | undefined = isWarned ? undefined : tracker.ignoredWarning
+    if (warning !== undefined) log.warn(...logLineOf(warning))
+    isWarned ||= warning !== undefined
     if (holdsResult && isDue(evaluation.everySteps, step)) await measure(step)
     const isOverdue = saveEverySteps > 0 && mesh.clock.now() - savedAt >= maxUnsavedMs
     if (holdsResult && isDue(isOverdue ? 1 : saveEverySteps, step)) {

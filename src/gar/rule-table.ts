@@ -12,7 +12,7 @@ import { krum, krumBound, multikrum, multikrumBound } from './rules/krum.ts'
 import { checkMva, checkSmea, mva, smea, smeaPower1 } from './rules/least-variance.ts'
 import { mda } from './rules/mda.ts'
 import { aksel, cge, monnaRule } from './rules/nearest-mean.ts'
-import { arc, bucketing, clipping, nnm } from './rules/pre-aggregators.ts'
+import { arc, bucketing, clipping, fillIdle, nnm } from './rules/pre-aggregators.ts'
 
 const even = oneOf('mean-of-middles', 'lower', 'upper')
 const krumParameters = { neighbors: neighbors(), distance: oneOf('squared', 'euclidean') }
@@ -150,6 +150,7 @@ const rows = {
     run: clipping(values.c),
   })),
   arc: preAggregator({}, () => ({ bound: honestMajority, sameForAll: 'always', run: arc })),
+  fill: preAggregator({}, () => ({ bound: honestMajority, sameForAll: 'always', run: fillIdle })),
 }
 
 export type RuleTable = typeof rows

@@ -19,7 +19,7 @@ export type Sweepable<T> = [T] extends [Leaf]
   ? T | readonly T[]
   : T extends readonly unknown[]
     ? T
-    : { readonly [K in keyof T]?: Sweepable<Exclude<T[K], undefined>> }
+    : { readonly [K in keyof T]?: Sweepable<Exclude<T[K], undefined>> | undefined }
 
 /** The argument of `defineScenario`, and the content of a YAML file. */
 export interface ScenarioInput extends Sweepable<ArmInput> {

@@ -85,6 +85,10 @@ const patterns = describeAllowed(
 /** The section `training` of swarm files and scenarios. */
 export const trainingSettings = stepSettings
   .extend({
+    weightPrior: setting(
+      'For sgd: more L2 regularisation for members with few samples. A member with N training samples adds this, divided by N, to weightDecay.',
+      numberSetting(0, 1000).optional(),
+    ),
     optimiser: setting('How the aggregated gradient updates the model.', optimiser),
     train: setting(
       "The parameters to train, by their names in the model. The others stay as they are, and are not sent. 'medoid model' lists the names.",
@@ -125,7 +129,7 @@ export function learningRateSchedule({
 export function learnerSettings(
   training: z.infer<typeof trainingSettings>,
 ): Omit<LearnerOptions, 'model' | 'data' | 'seed'> {
-  const { batch, batches, weightDecay, optimiser, train, freeze, loss } = training
+  const { batch, batches, weightDecay, weightPrior, optimiser, train, freeze, loss } = training
   const { kind, momentum, beta1, beta2, epsilon } = optimiser
   return {
     batch,
@@ -133,7 +137,9 @@ export function learnerSettings(
     selection: { train, freeze },
     ...(loss !== 'auto' && { loss: { kind: loss } }),
     optimiser:
-      kind === 'sgd' ? { kind, momentum, weightDecay } : { kind, beta1, beta2, epsilon, weightDecay },
+      kind === 'sgd'
+        ? { kind, momentum, weightDecay, ...(weightPrior && { weightPrior }) }
+        : { kind, beta1, beta2, epsilon, weightDecay },
     schedule: learningRateSchedule(training),
   }
 }

@@ -3,7 +3,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { init } from '../../src/commands/init.ts'
+import { init, newSwarm } from '../../src/commands/init.ts'
 import { readSwarmFile } from '../../src/daemon/swarm-file.ts'
 
 let directory: string
@@ -117,4 +117,17 @@ test('it writes the clamp and no momentum for scripts, unless the user chooses a
   assert.deepEqual(await read('clamped.yaml', []), ['arc>caf>clamp', 0.9, 0])
   const chosen = ['agreement.rule=arc>caf', 'training.momentum=0.5']
   assert.deepEqual(await read('chosen.yaml', chosen), ['arc>caf', 0.5, undefined])
+})
+
+test('own data get fill, classes of tables a weight prior, and new models of pictures standardised pixels', () => {
+  const defaultsOf = (...set: string[]) => {
+    const { agreement, training, data } = newSwarm(['task.data=own', ...set]).settings
+    return [agreement.rule, training.weightPrior, data.normalise]
+  }
+  const table = ['model=table', 'data.kind=table']
+  assert.deepEqual(defaultsOf(...table), ['arc>fill>caf>clamp', 3, 'numbers'])
+  assert.equal(defaultsOf(...table, 'data.predict=number')[1], undefined)
+  assert.deepEqual(defaultsOf('model=resnet').slice(1), [undefined, 'all'])
+  for (const own of ['model=scans.onnx', 'weights=first.safetensors'])
+    assert.equal(defaultsOf(own)[2], 'numbers')
 })

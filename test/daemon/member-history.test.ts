@@ -25,3 +25,14 @@ test('a member is back only if it was connected before', () => {
   assert.partialDeepStrictEqual(histories.of('b').history, { returns: 1, returnStep: 3 })
   assert.deepEqual([histories.of('a'), histories.of('c')], [{}, {}])
 })
+
+test('a member is warned if it was ignored in more than two thirds of at least ten steps', () => {
+  const warningAfter = (weights: readonly number[]) => {
+    const histories = new MemberHistories()
+    for (const weight of weights) histories.addStep(new Map([['a', { distance: 1, weight }]]), [])
+    return histories.warningFor('a')?.message
+  }
+  const steps = (ignored: number, counted: number) => [...Array(ignored).fill(0), ...Array(counted).fill(1)]
+  assert.match(warningAfter(steps(7, 3)) ?? '', /^DAEMON_MOSTLY_IGNORED.* 7 of 10 steps/)
+  assert.deepEqual([warningAfter(steps(9, 0)), warningAfter(steps(8, 4))], [undefined, undefined])
+})

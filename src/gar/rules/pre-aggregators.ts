@@ -76,3 +76,24 @@ export const arc: PreAggregator = function* ({ n, f }) {
   const longest = norms.toSorted()[n - k - 1] as number
   return { kind: 'scales', by: norms.map((norm) => (norm > longest ? longest / norm : 1)) }
 }
+
+/** An input is idle if it is shorter than this share of the median. The rounding of a 4-bit update is about a tenth. */
+const idleShare = 1 / 5
+
+/**
+ * Fills in for members that teach nothing, such as a site with one class. Different honest updates are nearly
+ * orthogonal, so a vector of zeros is closer to each than they are to each other, and would be a rule's favourite.
+ *
+ * - Formula: each input that is shorter than a fifth of the median length becomes the mean of the other inputs. Of two
+ *   middle lengths, the larger counts.
+ * - Cost: O(n d).
+ * - Bound: n >= 2f+1. The mean contains the attackers' vectors. So shorten those first, and clamp the result:
+ *   `arc>fill>caf>clamp`.
+ */
+export const fillIdle: PreAggregator = function* ({ n }) {
+  const norms = (yield { kind: 'squared-distances-to', point: { kind: 'zero' } }).map(Math.sqrt)
+  const shortest = idleShare * (norms.toSorted()[Math.floor(n / 2)] as number)
+  const isIdle = (i: number) => (norms[i] as number) < shortest
+  const others = allIndices(n).filter((i) => !isIdle(i))
+  return { kind: 'means', of: allIndices(n).map((i) => (isIdle(i) ? others : [i])) }
+}

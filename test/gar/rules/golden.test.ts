@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import { explain } from '../../../src/gar/explain.ts'
 import { parsePreAggregator, parseRule } from '../../../src/gar/pipeline.ts'
 import { krumScores } from '../../../src/gar/rules/krum.ts'
 import { mostCompactSubset } from '../../../src/gar/rules/mda.ts'
@@ -112,3 +113,18 @@ function assertNear(ours: Float32Array | Float64Array, theirs: readonly number[]
     assert.ok(Math.abs(a - b) <= tolerance * (1 + Math.abs(b)), `coordinate ${k}: ours ${a}, expected ${b}`)
   }
 }
+
+it('fill replaces only a vector that is nearly zero, which caf would otherwise count', () => {
+  const rows = [
+    [3, 0, 0],
+    [0, 3, 0],
+    [0, 0, 3],
+    [0, 0, 0.1],
+  ].map((row) => Float32Array.from(row))
+  const fill = parsePreAggregator('fill')
+  assert.deepEqual(fill(rows, 1), [...rows.slice(0, 3), Float32Array.of(1, 1, 1)])
+  assert.deepEqual(fill(rows.slice(0, 3), 1), rows.slice(0, 3))
+  const idleWeight = (rule: 'arc>caf' | 'arc>fill>caf') => explain(rows, { rule, f: 1 }).weights?.[3]
+  assert.ok(Number(idleWeight('arc>caf')) >= 1 / 4)
+  assert.equal(idleWeight('arc>fill>caf'), 0)
+})

@@ -254,6 +254,7 @@ describe('a pipeline', () => {
     'clipping:c=1',
     'arc',
     'arc>nnm',
+    'arc>fill',
     'nnm>arc>nnm',
   ]
   for (const before of [...mixers, 'bucketing>nnm', 'clipping>bucketing'])

@@ -1,0 +1,63 @@
+/** Simulates a swarm on real data, with the settings that `medoid init` writes. */
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { newSwarm } from '../../src/commands/init.ts'
+import { defineScenario, runArm, type ScenarioInput } from '../../src/lab.ts'
+import type { Evaluation } from '../../src/model/learner.ts'
+
+export interface RealRun {
+  /** The data, as in a scenario. The attackers are the last members. */
+  readonly task: ScenarioInput['task']
+  /** The `--set` options of `medoid init`. */
+  readonly set: readonly string[]
+  readonly seed: number
+  readonly attack: string
+  /** How many honest members to measure. @default all */
+  readonly measured?: number
+}
+
+/** Returns each honest member's result on its own test samples. */
+export async function simulateSites({
+  task,
+  set,
+  seed,
+  attack,
+  measured = Infinity,
+}: RealRun): Promise<Evaluation[]> {
+  const { n, f, model, data, training, agreement } = newSwarm(['task.data=own', ...set]).settings
+  const { scriptMomentum: _, ...ownTraining } = training
+  const { arms } = defineScenario({
+    ...{ name: 'real data', n, f, attack, data, agreement, model: `${model}`, training: ownTraining },
+    ...{ task, evaluation: { everySteps: 0 }, backend: 'cpu' },
+  })
+  const results: Evaluation[] = []
+  for (const { settings } of arms) {
+    const { outcome, sentence } = await runArm(
+      { ...settings, seed },
+      {
+        onTrained: async (position, learner) => {
+          if (position < measured) results.push(await learner.evaluate())
+        },
+      },
+    )
+    if (outcome !== 'done') throw new Error(`${outcome}: ${sentence}`)
+  }
+  return results
+}
+
+export async function inTemporaryFolder<T>(work: (folder: string) => Promise<T>): Promise<T> {
+  const folder = await mkdtemp(join(tmpdir(), 'medoid-real-data-'))
+  try {
+    return await work(folder)
+  } finally {
+    await rm(folder, { recursive: true })
+  }
+}
+
+/** Returns the mean of a figure over all test samples, leaving out the members that lack it. */
+export function overSamples(results: readonly Evaluation[], figure: (result: Evaluation) => unknown): number {
+  const known = results.filter((result) => Number.isFinite(figure(result)))
+  const total = known.reduce((sum, result) => sum + Number(figure(result)) * result.samples, 0)
+  return total / known.reduce((sum, { samples }) => sum + samples, 0)
+}

@@ -1,0 +1,111 @@
+/**
+ * Trains on real tables by the README's recipe. docs/RESULTS.md has the figures, and says where the tables come from.
+ *
+ *     npx node bench/real-data/tables.ts PATH... [--seeds 11,12,13] [--set SETTING=VALUE]... [--attack ATTACK]
+ *
+ * A PATH is the folder of Fed-Heart-Disease, or a CSV file without a header whose last column is the target. With
+ * `--attack`, each site of a swarm of four attacks in turn. Figures are over the honest sites' own test rows.
+ */
+import { mkdir, readFile, stat, writeFile } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+import { parseArgs } from 'node:util'
+import type { Evaluation } from '../../src/model/learner.ts'
+import { seededRandom } from '../../src/util/prng.ts'
+import { inTemporaryFolder, overSamples, simulateSites } from './run.ts'
+
+interface Row {
+  readonly site: string
+  readonly isTest: boolean
+  readonly cells: readonly string[]
+}
+
+const { values, positionals } = parseArgs({
+  options: {
+    seeds: { type: 'string', default: '11,12,13' },
+    set: { type: 'string', multiple: true, default: [] },
+    attack: { type: 'string', default: 'none' },
+  },
+  allowPositionals: true,
+})
+
+async function readCells(path: string): Promise<string[][]> {
+  const lines = (await readFile(path, 'utf8')).trim().split(/\r?\n/)
+  return lines.map((line) => line.split(',').map((cell) => cell.trim()))
+}
+
+/** FLamby's rows, columns and split: the first ten columns, complete rows only, and a binary target. */
+async function heartRows(folder: string): Promise<Row[]> {
+  const rows: Row[] = []
+  for (const [site = '', ...testLines] of await readCells(join(folder, 'test-rows.txt')))
+    for (const [i, all] of (await readCells(join(folder, `processed.${site}.data`))).entries()) {
+      const cells = [...all.slice(0, 10), Number(all[13]) > 0 ? 'ill' : 'healthy']
+      if (!cells.includes('?')) rows.push({ site, isTest: testLines.includes(`${i + 1}`), cells })
+    }
+  return rows
+}
+
+/** Deals rows to four sites at random, or Adult's to the seven large kinds of employer. 30 % are for testing. */
+async function dealtRows(file: string, seed: number): Promise<Row[]> {
+  const random = seededRandom(seed, 'rows')
+  const rows = (await readCells(file)).map((cells) => ({
+    site: (basename(file).startsWith('adult') ? cells[1] : undefined) ?? `${random.below(4)}`,
+    isTest: random.below(10) < 3,
+    cells,
+  }))
+  return [...Map.groupBy(rows, ({ site }) => site).values()].filter(({ length }) => length > 100).flat()
+}
+
+async function writeSite(folder: string, rows: readonly Row[]): Promise<string> {
+  const header = [...(rows[0]?.cells.slice(1) ?? []).map((_, i) => `x${i + 1}`), 'outcome']
+  await mkdir(folder)
+  for (const isTest of [false, true]) {
+    const lines = [header, ...rows.filter((row) => row.isTest === isTest).map(({ cells }) => cells)]
+    await writeFile(join(folder, isTest ? 'test.csv' : 'train.csv'), lines.join('\n'))
+  }
+  return folder
+}
+
+async function train(path: string, seed: number, attacker: number | undefined): Promise<Evaluation[]> {
+  const rows = (await stat(path)).isDirectory() ? await heartRows(path) : await dealtRows(path, seed)
+  const sites = [...Map.groupBy(rows, ({ site }) => site).values()]
+  if (attacker !== undefined) sites.push(...sites.splice(attacker, 1))
+  const isNumber = new Set(rows.map(({ cells }) => cells.at(-1))).size > 20
+  const recipe = [
+    'model=table',
+    `n=${sites.length}`,
+    'data.kind=table',
+    'data.target=outcome',
+    `f=${Math.floor((sites.length - 1) / 3)}`,
+  ]
+  const set = [...recipe, ...(isNumber ? ['data.predict=number'] : []), ...values.set]
+  return inTemporaryFolder(async (folder) => {
+    const datasets = await Promise.all(sites.map((own, i) => writeSite(join(folder, `${i}`), own)))
+    return simulateSites({ task: { datasets }, set, seed, attack: values.attack })
+  })
+}
+
+for (const path of positionals)
+  for (const attacker of values.attack === 'none' ? [undefined] : [0, 1, 2, 3]) {
+    const runs: Evaluation[][] = []
+    for (const seed of values.seeds.split(',')) runs.push(await train(path, Number(seed), attacker))
+    const figures = Object.entries<(result: Evaluation) => unknown>({
+      accuracy: ({ accuracy }) => accuracy,
+      AUC: ({ figures }) => figures?.auc,
+      loss: ({ loss }) => loss,
+      'mean absolute error': ({ figures }) => figures?.meanAbsoluteError,
+    }).map(([name, figure]) => [name, overSamples(runs.flat(), figure)] as const)
+    const texts = figures.flatMap(([name, value]) =>
+      Number.isNaN(value) ? [] : `${name} ${value.toFixed(3)}`,
+    )
+    const bySite = (runs[0] ?? []).map((_, site) =>
+      overSamples(
+        runs.flatMap((run) => run[site] ?? []),
+        ({ accuracy }) => accuracy,
+      ),
+    )
+    const bySeed = runs.map((run) => overSamples(run, ({ accuracy }) => accuracy))
+    const list = (numbers: readonly number[]) => numbers.map((value) => value.toFixed(3)).join(' ')
+    const name = `${basename(path)}${attacker === undefined ? '' : `, site ${attacker + 1} attacks`}`
+    const details = bySeed.some(Number.isNaN) ? '' : `; by site ${list(bySite)}; by seed ${list(bySeed)}`
+    console.log(`${name}: ${texts.join(', ')}${details}`)
+  }
