@@ -257,6 +257,11 @@ program
     '--no-calibration',
     "do not add this member's log class frequencies to the outputs on its test data",
   )
+  .option(
+    '--baseline',
+    'afterwards train alone, to show whether the swarm helped (default: with --dataset, if it takes under a minute)',
+  )
+  .option('--no-baseline', 'do not train alone afterwards')
   .addOption(trainingOptions.trainer)
   .addOption(trainingOptions.trainerTimeout)
   .addOption(trainingOptions.rule)

@@ -25,6 +25,8 @@ import { evaluationText, progressLine, swarmLine } from './progress-line.ts'
 import { recallFlags, rememberFlags } from './remembered-flags.ts'
 import { LossyOutput, type LossyStream, Screen } from './terminal.ts'
 import { prepareScript } from './up-trainer.ts'
+import { findOwnVerdict } from './verdict/own-verdict.ts'
+import { showVerdict, verdictLines } from './verdict/verdict.ts'
 
 /** The options of the command line, unparsed. */
 export interface UpFlags extends OriginFlags, NetworkFlags {
@@ -33,6 +35,8 @@ export interface UpFlags extends OriginFlags, NetworkFlags {
   readonly dataset?: string
   readonly commonTest?: string
   readonly calibration?: boolean
+  /** Whether to train alone after the run, for comparison. @default if that takes under a minute */
+  readonly baseline?: boolean
   readonly backend: BackendChoice
   /** The command that starts the user's own training script. */
   readonly trainer?: string
@@ -83,6 +87,8 @@ export async function up(typed: UpFlags, { stdout, stderr, signal }: UpContext):
   const log = openLog(flags, screen, stderr)
   if (flags.trainer !== undefined && flags.commonTest !== undefined)
     throw commandError({ code: 'COMMAND_CONFLICT', options: '--trainer and --common-test' })
+  if (flags.trainer !== undefined && flags.baseline)
+    throw commandError({ code: 'COMMAND_CONFLICT', options: '--trainer and --baseline' })
   if (flags.trainer !== undefined && flags.backend !== 'auto')
     throw commandError({ code: 'COMMAND_CONFLICT', options: '--trainer and --backend' })
   if (flags.data !== undefined && flags.dataset === undefined && flags.trainer === undefined)
@@ -156,9 +162,26 @@ export async function up(typed: UpFlags, { stdout, stderr, signal }: UpContext):
     const ofScript = trainer?.warnings.all.map(({ code, message }) => ({ code, message })) ?? []
     const warnings = [...(outcome.warnings ?? []), ...ofScript]
     const report = { ...outcome, ...(warnings.length > 0 && { warnings }) }
-    if (flags.json) screen.print(JSON.stringify(report))
-    else for (const line of conclusion(report)) screen.print(line)
-    if (flags.report !== undefined) await writeOutputFile(flags.report, JSON.stringify(report, undefined, 2))
+    clearInterval(timer)
+    screen.settle()
+    if (!flags.json) for (const line of conclusion(report)) screen.print(line)
+    const { dataset, backend, calibration } = flags
+    const baseline = command === undefined ? flags.baseline : false
+    const verdict = await findOwnVerdict(report, {
+      data,
+      dataset,
+      backend,
+      calibration,
+      baseline,
+      log,
+      signal,
+    })
+    if (verdict !== undefined) source?.setVerdict(ownName, showVerdict(ownName, verdict))
+    if (flags.json) screen.print(JSON.stringify({ ...report, verdict }))
+    else if (verdict !== undefined)
+      for (const line of verdictLines(new Map([[ownName, verdict]]))) screen.print(line)
+    if (flags.report !== undefined)
+      await writeOutputFile(flags.report, JSON.stringify({ ...report, verdict }, undefined, 2))
     if (report.failure !== undefined) throw new Error(report.failure.message)
     return report
   } catch (error) {

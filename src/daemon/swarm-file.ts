@@ -42,7 +42,8 @@ export function parseSwarmFile(text: string): ResolvedSwarm {
   let value: unknown
   try {
     // Aliases are forbidden, because a short file with aliases could describe a huge value.
-    value = parse(text, { schema: 'core', uniqueKeys: true, maxAliasCount: 0 })
+    // The parser takes a lone carriage return for a part of the line, so a comment would swallow the whole file.
+    value = parse(text.replaceAll(/\r\n?/g, '\n'), { schema: 'core', uniqueKeys: true, maxAliasCount: 0 })
   } catch (cause) {
     const [reason = ''] = String(cause instanceof Error ? cause.message : cause).split(':\n')
     throw daemonError({ code: 'SWARM_NOT_YAML', reason }, { cause })

@@ -9,6 +9,14 @@ export interface WatchedPeer {
   readonly status?: DaemonStatus | undefined
   /** Whether the peer's process ended before the run did, so that `status` is out of date. */
   readonly isStopped?: boolean
+  readonly verdict?: ShownVerdict | undefined
+}
+
+/** Whether the swarm has helped a peer, as text. */
+export interface ShownVerdict {
+  /** The row of the verdict's table, by the titles of its columns. */
+  readonly cells: Readonly<Record<string, string>>
+  readonly sentence: string
 }
 
 /** Measured values by name, such as `loss`, `accuracy` and `spread`. All are finite. */

@@ -2,7 +2,7 @@
 import type { DaemonStatus } from '../daemon/status.ts'
 import { figuresOf, finiteFigures, type StepEvaluation } from './figures.ts'
 import { shortPeer } from './member-view.ts'
-import type { FiguresByName, PlottedPoint, WatchedPeer } from './page-state.ts'
+import type { FiguresByName, PlottedPoint, ShownVerdict, WatchedPeer } from './page-state.ts'
 import type { RunSample, RunSource } from './run-watcher.ts'
 
 export class SwarmSource implements RunSource {
@@ -11,6 +11,7 @@ export class SwarmSource implements RunSource {
   /** The step of each curve's latest point, so that no point is added twice. The key is "<kind> <curve>". */
   readonly #lastSteps = new Map<string, number>()
   readonly #points: PlottedPoint[] = []
+  readonly #verdicts = new Map<string, ShownVerdict>()
 
   /**
    * @param read returns the status of the peers
@@ -29,8 +30,15 @@ export class SwarmSource implements RunSource {
     this.#add('measured', curve, measurement.step, figuresOf(measurement))
   }
 
+  setVerdict(name: string, verdict: ShownVerdict): void {
+    this.#verdicts.set(name, verdict)
+  }
+
   sample(): RunSample | undefined {
-    const peers = this.#read()
+    const peers = this.#read().map((peer) => {
+      const verdict = this.#verdicts.get(peer.name)
+      return verdict === undefined ? peer : { ...peer, verdict }
+    })
     const swarm = peers.find(({ status }) => status !== undefined)?.status?.swarm
     if (swarm === undefined) return undefined
     const watched = new Set(peers.map(({ status }) => status?.peer))

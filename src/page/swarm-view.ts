@@ -9,7 +9,7 @@ import {
   viewFormerMembers,
   viewMember,
 } from './member-view.ts'
-import type { FiguresByName, WatchedPeer } from './page-state.ts'
+import type { FiguresByName, ShownVerdict, WatchedPeer } from './page-state.ts'
 
 export interface SwarmView {
   /** What the swarm is doing, in a few sentences. */
@@ -25,6 +25,7 @@ export interface SwarmView {
    */
   readonly figures: FiguresByName
   readonly members: readonly MemberView[]
+  readonly verdicts: readonly ShownVerdict[]
   readonly nameOf: (peer: string) => string
 }
 
@@ -49,6 +50,7 @@ export function viewSwarm(peers: readonly WatchedPeer[]): SwarmView | undefined 
     status: observer,
     figures: meanFigures(honest.flatMap(({ evaluation }) => (evaluation ? [figuresOf(evaluation)] : []))),
     members,
+    verdicts: peers.flatMap(({ verdict }) => verdict ?? []),
     nameOf,
   }
 }

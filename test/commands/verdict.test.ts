@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { isBaselineCheap } from '../../src/commands/verdict/own-verdict.ts'
 import { compareWithBaseline, verdictLines, wilsonInterval } from '../../src/commands/verdict/verdict.ts'
+import { statusOf } from '../page/sample-swarm.ts'
 
 /** The verdict for numbers of correct answers among `samples`. */
 function judge(samples: number, together: number, alone: number | null, guessed: number, loss = 1) {
@@ -68,4 +70,13 @@ test('without one class for each sample the loss decides, and no interval is cla
   )
   assert.deepEqual([of(1).together.interval, of(1).isSignificant], [null, null])
   assert.match(sentence(of(3)) ?? '', /^The swarm did not help A: its loss is no lower than alone\./)
+})
+
+test('training alone is cheap if all steps together take under a minute to compute', () => {
+  const { swarm, times } = statusOf(0, 1)
+  const isCheap = (n: number, compute: number, stepMs: number[]) =>
+    isBaselineCheap({ swarm: { ...swarm, n, steps: 40 }, times: { ...times, compute }, stepMs })
+  // A restarted member has measured only some steps.
+  assert.deepEqual([isCheap(4, 2900, [1, 1]), isCheap(4, 3100, [1, 1])], [true, false])
+  assert.deepEqual([isCheap(1, 1, [1]), isCheap(4, 0, [])], [false, false])
 })

@@ -37,6 +37,11 @@ test('the file that init writes explains every setting and its allowed values', 
   }
 })
 
+test('a comment ends at any kind of line end', () => {
+  for (const end of ['\n', '\r\n', '\r'])
+    assert.equal(parseSwarmFile(`# a swarm${end}n: 7${end}`).settings.n, 7)
+})
+
 test('an empty file is a swarm with all defaults', () => {
   assert.deepEqual(parseSwarmFile('').settings, resolveSwarm({}).settings)
 })

@@ -130,3 +130,29 @@ test('a page outlasts its run, and medoid open compares and exports runs, on a p
   const { isOpaque, entropy } = await sharp(await save(tab, 'Save as PNG')).stats()
   assert.ok(isOpaque && entropy > 0)
 })
+
+test('after its run, a member with cheap data of its own gets a verdict in its output, its report and its page', async (t) => {
+  const table = join(await temporaryDirectory(), 'patients.csv')
+  const rows = Array.from({ length: 200 }, (_, i) => `${i},${i < 60 ? 'ill' : 'well'}`)
+  await writeFile(table, ['x,y', ...rows].join('\n'))
+  const settings = ['agreement.protocol=local-steps', 'f=0', 'training.steps=6', 'model=table:hidden=8']
+  const { peers, data, directory } = await startSwarm(
+    2,
+    [...settings, 'task.data=own', 'data.kind=table', 'data.target=y'],
+    [[], ['--no-baseline']].map((flags) => ['--dataset', table, '--backend', 'cpu', ...flags]),
+  )
+  for (const peer of peers) await peer.succeeds()
+  const [sentence = ''] =
+    /^The swarm .* this peer.*$/m.exec(peers[0]?.output ?? '') ?? assert.fail(peers[0]?.output)
+  const reports = await Promise.all(
+    data.map(async (one) => JSON.parse(await readFile(join(one, 'report.json'), 'utf8'))),
+  )
+  assert.equal(reports[0].verdict.together.accuracy, reports[0].evaluation.accuracy)
+  assert.equal(reports[1].verdict, undefined)
+
+  const tab = await openTab(t)
+  await tab.goto(
+    await new MedoidProcess(directory, 'open', '--no-browser', '--data', data[0] ?? '').says(address),
+  )
+  await tab.getByRole('region', { name: 'Has the swarm helped?' }).getByText(sentence).waitFor()
+})

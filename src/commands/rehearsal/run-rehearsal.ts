@@ -14,7 +14,7 @@ import { commandError } from '../errors.ts'
 import { checkOutputFile, writeOutputFile } from '../output-file.ts'
 import { watchRun } from '../page.ts'
 import type { Screen } from '../terminal.ts'
-import type { MemberVerdict } from '../verdict/verdict.ts'
+import { type MemberVerdict, showVerdict } from '../verdict/verdict.ts'
 import { LocalSwarm } from './local-swarm.ts'
 import { createMembers, type MemberChoices, type RehearsalMember, withMembers } from './members.ts'
 import { introduction, resultLines } from './output.ts'
@@ -67,7 +67,7 @@ export async function runRehearsal(
   rehearsal: Rehearsal,
   context: RehearsalContext,
 ): Promise<RehearsalReport> {
-  const { kind, swarm, attacks, trainer, out, backend } = rehearsal
+  const { kind, swarm, attacks, trainer, out } = rehearsal
   const { screen, signal } = context
   requireGuarantee(swarm, rehearsal.outsideProof ?? false)
   const hasBackdoor = (await poisonsOf(rehearsal)).includes('backdoor')
@@ -83,20 +83,17 @@ export async function runRehearsal(
     )
     const swarmFile = join(root, 'swarm.yaml')
     await writeFile(swarmFile, formatSwarmFile(withMembers(swarm, members)))
-    const startedAt = performance.now()
     const kept: (string | null)[] = []
-    const endings = await runMembers(rehearsal, { ...context, members, swarmFile }).finally(async () => {
+    const { endings, seconds, verdicts } = await runMembers(rehearsal, {
+      ...context,
+      members,
+      swarmFile,
+    }).finally(async () => {
       // Members also save their models when they are stopped.
       if (out !== undefined) for (const member of members) kept.push(await keepModel(member, out))
       const first = kept.find((path) => path !== null)
       if (first !== undefined) screen.print(`models: ${out}, such as ${first}`)
     })
-    const seconds = (performance.now() - startedAt) / 1000
-    const print = (line: string) => screen.print(line)
-    const verdicts =
-      rehearsal.baseline && trainer === undefined
-        ? await findVerdicts(members, endings, { trainer: swarm.protocol.trainer, backend, print, signal })
-        : undefined
     const report = await reportOf(rehearsal, { members, endings, seconds, kept, hasBackdoor, verdicts })
     const samples = kind === 'demo' ? 'the test images' : undefined
     for (const line of resultLines(report, samples)) screen.print(line)
@@ -141,20 +138,29 @@ interface Members extends RehearsalContext {
 async function runMembers(
   rehearsal: Rehearsal,
   { members, swarmFile, screen, signal }: Members,
-): Promise<FinalStatus[]> {
+): Promise<Pick<EndedRun, 'endings' | 'seconds' | 'verdicts'>> {
+  const startedAt = performance.now()
   const { threads = Math.max(1, Math.floor(availableParallelism() / members.length)) } = rehearsal
   await using swarm = new LocalSwarm({ members, options: upOptions(rehearsal), threads, screen })
   const directory = join(stateRoot, rehearsal.kind)
   const warn = (message: string) => screen.print(message)
   await using page = await watchRun(swarm.source, { directory, page: rehearsal.page, warn })
   if (page.url !== undefined) screen.print(`page: ${page.url} (after the run: ${medoidCommand('open')})`)
-  return await swarm.run(swarmFile, signal)
+  const endings = await swarm.run(swarmFile, signal)
+  const seconds = (performance.now() - startedAt) / 1000
+  const { baseline, trainer, backend } = rehearsal
+  if (!baseline || trainer !== undefined) return { endings, seconds, verdicts: undefined }
+  const options = { trainer: rehearsal.swarm.protocol.trainer, backend, print: warn, signal }
+  const verdicts = await findVerdicts(members, endings, options)
+  for (const [{ name }, verdict] of verdicts) swarm.source.setVerdict(name, showVerdict(name, verdict))
+  return { endings, seconds, verdicts }
 }
 
 /** Returns the options of `medoid up` that all members get. */
 function upOptions({ backend, trainer, trainerTimeout, ruleFile, outsideProof }: Rehearsal): string[] {
   return [
-    ...['--backend', backend],
+    // The rehearsal finds the verdicts itself, so that they do not count as the swarm's time.
+    ...['--backend', backend, '--no-baseline'],
     // A daemon logs each answer of its script at the level `debug`. `MemberLogs` needs these lines.
     ...(trainer === undefined ? [] : ['--trainer', trainer, '--log-level', 'debug']),
     ...(trainerTimeout === undefined ? [] : ['--trainer-timeout', `${trainerTimeout}`]),

@@ -13,6 +13,8 @@ import type { Baseline } from './verdict.ts'
 
 export interface BaselineOptions {
   readonly backend: BackendChoice
+  /** Whether the member calibrates its outputs, as in `DaemonOptions`. @default true */
+  readonly calibration?: boolean | undefined
   readonly signal: AbortSignal
 }
 
@@ -24,10 +26,10 @@ export interface BaselineOptions {
  */
 export async function measureBaseline(
   member: TrainedMember,
-  { backend, signal }: BaselineOptions,
+  { backend, calibration, signal }: BaselineOptions,
 ): Promise<Baseline> {
   const { swarm, options } = await readStoredLearner(member, backend)
-  const learner = await startLearner(options, { signal })
+  const learner = await startLearner({ ...options, calibration }, { signal })
   try {
     const isTrained = await abortable(trainAlone(learner, swarm), signal)
     const { accuracy, loss, figures } = await abortable(learner.evaluate(), signal)

@@ -35,6 +35,10 @@ export async function readStoredLearner(
     swarm.modelKind === 'file'
       ? { path: firstModelPath(data), ...completeDataSource(swarm, dataset), facts: format.facts }
       : undefined
-  const { members } = membership.signed.roster
+  const first = membership.signed.roster.members
+  // A member that was added later is not in the founder's roster.
+  const members = first.some((one) => one.peer === peer)
+    ? first
+    : [...first, { peer, role: swarm.protocol.trainer }]
   return { swarm, options: learnerOptions({ swarm, members, self: peer, backend, dataset, file }) }
 }

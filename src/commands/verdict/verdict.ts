@@ -1,4 +1,5 @@
 /** The verdict: whether the swarm's model serves a member better than what it could have had alone. */
+import type { ShownVerdict } from '../../page/page-state.ts'
 import { printable } from '../../util/coded-error.ts'
 import { alignColumns } from '../terminal.ts'
 
@@ -82,26 +83,38 @@ export function compareWithBaseline(
   }
 }
 
-/** Returns a table with a row for each member, followed by a sentence for each. The keys are the members' names. */
-export function verdictLines(verdicts: ReadonlyMap<string, MemberVerdict>): string[] {
+/** Returns the verdict of the member `name` as text, for the terminal and the page. */
+export function showVerdict(name: string, verdict: MemberVerdict): ShownVerdict {
+  const { samples, together, alone, mostFrequent } = verdict
   const accuracy = (score: VerdictScore | null) =>
     score?.interval
       ? `${score.accuracy?.toFixed(3)} (${score.interval.map((x) => x.toFixed(2)).join(' to ')})`
       : ''
+  const cells = {
+    peer: name,
+    'test samples': `${samples}`,
+    together: accuracy(together),
+    alone: accuracy(alone),
+    'most frequent class': accuracy(mostFrequent),
+    'loss together': together.loss?.toPrecision(4) ?? 'not finite',
+    'loss alone': alone?.loss?.toPrecision(4) ?? 'diverged',
+  }
+  return { cells, sentence: verdictSentence(name, verdict) }
+}
+
+/** Returns a table with a row for each member, followed by a sentence for each. The keys are the members' names. */
+export function verdictLines(verdicts: ReadonlyMap<string, MemberVerdict>): string[] {
+  const shown = Array.from(verdicts, ([name, verdict]) => showVerdict(name, verdict))
   const table = alignColumns([
-    ['peer', 'test samples', 'together', 'alone', 'most frequent class', 'loss together', 'loss alone'],
-    ...Array.from(verdicts, ([name, { samples, together, alone, mostFrequent }]) => [
-      ...[name, `${samples}`, accuracy(together), accuracy(alone), accuracy(mostFrequent)],
-      together.loss?.toPrecision(4) ?? 'not finite',
-      alone?.loss?.toPrecision(4) ?? 'diverged',
-    ]),
+    Object.keys(shown[0]?.cells ?? {}),
+    ...shown.map(({ cells }) => Object.values(cells)),
   ])
   const hasIntervals = [...verdicts.values()].some(({ together }) => together.interval !== null)
   return [
     ...(hasIntervals ? ["Accuracy on each peer's own test samples, with its 95 % confidence interval:"] : []),
     ...table,
     '',
-    ...Array.from(verdicts, ([name, verdict]) => verdictSentence(name, verdict)),
+    ...shown.map(({ sentence }) => sentence),
   ]
 }
 

@@ -2,12 +2,12 @@
 import type { ComponentChildren } from 'preact'
 import { formatBytes } from '../../util/format-bytes.ts'
 import { countTimes } from '../member-view.ts'
-import type { PlottedPoint } from '../page-state.ts'
+import type { PlottedPoint, ShownVerdict } from '../page-state.ts'
 import type { SwarmView } from '../swarm-view.ts'
 import { Curves, type CurvesProps } from './curves.tsx'
 import { formatDuration, formatFigure, labelOf, metricsOf, percent } from './format.ts'
 import { Faults, Members } from './members.tsx'
-import { Card, Header, KeyFigure } from './parts.tsx'
+import { Card, Header, KeyFigure, Table } from './parts.tsx'
 import { Target } from './target.tsx'
 
 interface SwarmProps {
@@ -41,6 +41,7 @@ export function Swarm({ swarm, curves, badge, isRunning }: SwarmProps) {
         )}
         <KeyFigure label="Members present" value={present || '–'} of={n + servers.length} />
       </section>
+      <Verdicts swarm={swarm} />
       <Curves {...curves} steps={steps} width="wide" />
       <Target members={members} />
       {members.length > 0 && <Members swarm={swarm} />}
@@ -48,6 +49,26 @@ export function Swarm({ swarm, curves, badge, isRunning }: SwarmProps) {
       <Resources swarm={swarm} />
       <Proof swarm={swarm} />
     </>
+  )
+}
+
+function Verdicts({ swarm: { verdicts } }: Pick<SwarmProps, 'swarm'>) {
+  const titles = Object.keys(verdicts[0]?.cells ?? {})
+  if (titles.length === 0) return null
+  return (
+    <Card title="Has the swarm helped?">
+      <Table<ShownVerdict>
+        rows={verdicts}
+        keyOf={({ sentence }) => sentence}
+        columns={titles.map((title) => ({ title, cell: ({ cells }) => cells[title] || undefined }))}
+      />
+      {verdicts.map(({ sentence }) => (
+        <p key={sentence}>{sentence}</p>
+      ))}
+      <p class="note">
+        On each peer's own test samples. Brackets hold the 95 % confidence interval of an accuracy.
+      </p>
+    </Card>
   )
 }
 
