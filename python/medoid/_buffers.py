@@ -6,9 +6,6 @@ the prediction, `Exchange` warns. A constant that is exchanged by mistake costs 
 
 from __future__ import annotations
 
-import contextlib
-import functools
-import inspect
 import re
 
 import torch
@@ -21,8 +18,6 @@ from ._torch import TorchTensor
 _STATISTIC = re.compile(r"(^|_)(running|moving|ema|avg|queue)(_|$)|_[uv]$")
 #: Names of tables that a formula gives.
 _COMPUTED = re.compile(r"(^|[._])(pe|pos|positions?|positional|sin|cos|sincos|sinusoid\w*|freqs?|rope|rotary)([._]|$)")
-#: Names of the methods that set up a module.
-_SETUP = re.compile(r"_*(init|reset|load|register|build)")
 
 
 def is_named_as_computed(name: str) -> bool:
@@ -41,8 +36,7 @@ def use_of_buffer(owner: nn.Module, key: str, value: torch.Tensor, root: nn.Modu
     # Sums and averages start at 0 or 1.
     if _STATISTIC.search(key) or tensor.is_filled_with(0) or tensor.is_filled_with(1):
         return Use.EXCHANGED
-    kind: type = type(owner)
-    return Use.EXCHANGED if not is_named_as_computed(key) and _writes_to(kind, key) else Use.CONSTANT
+    return Use.CONSTANT if is_named_as_computed(key) or _is_mask(value) else Use.EXCHANGED
 
 
 def _is_frozen_norm(norm: nn.Module, root: nn.Module) -> bool:
@@ -52,16 +46,9 @@ def _is_frozen_norm(norm: nn.Module, root: nn.Module) -> bool:
     return root.training and not norm.training and not any(value.requires_grad for value in norm.parameters())
 
 
-@functools.lru_cache(maxsize=None)
-def _writes_to(kind: type, key: str) -> bool:
-    """Whether a method of the class assigns to the buffer, or changes it in place."""
-    buffer = rf"self\.{re.escape(key)}\b"
-    assignment = rf"\s*[-+*/]?=(?!=)(?!\s*{buffer}\.(to|type|type_as|cuda)\()"
-    write = re.compile(rf"{buffer}(\.data|\.detach\(\)|\[.*\])*({assignment}|\.[a-z]\w*_\()")
-    for base in kind.__mro__[: kind.__mro__.index(nn.Module)]:
-        for name, method in vars(base).items():
-            if inspect.isfunction(method) and not _SETUP.match(name):
-                with contextlib.suppress(OSError, TypeError):
-                    if write.search(inspect.getsource(method)):
-                        return True
-    return False
+def _is_mask(value: torch.Tensor) -> bool:
+    """Whether the tensor is a matrix, or a stack of them, with two distinct values, such as a triangle of ones."""
+    if value.dim() < 2 or value.is_complex() or value.is_meta or value.numel() == 0:
+        return False
+    low, high = value.min(), value.max()
+    return bool(low < high) and bool(((value == low) | (value == high)).all())

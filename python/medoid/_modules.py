@@ -83,7 +83,15 @@ class Module(Model):
         return {name: TorchTensor(entry.value) for name, entry in entries_of(self._module)}
 
     def roles(self) -> dict[str, Role]:
-        return {name: entry.role(name, self._module) for name, entry in entries_of(self._module)}
+        # A module can keep layers private by leaving them out of its `state_dict`.
+        state = unwrapped(self._module).state_dict()
+        listed = {TorchTensor(value).identity() for value in state.values() if isinstance(value, torch.Tensor)}
+        roles = {}
+        for name, entry in entries_of(self._module):
+            role = entry.role(name, self._module)
+            is_private = name not in state and TorchTensor(entry.value).identity() not in listed
+            roles[name] = role._replace(use=Use.LOCAL) if is_private and role.use is Use.EXCHANGED else role
+        return roles
 
     def begin(self) -> None:
         self._watch.start()

@@ -42,7 +42,8 @@ def rank_and_count() -> tuple[int, int]:
     distributed = sys.modules.get("torch.distributed")
     if distributed is not None and distributed.is_available() and distributed.is_initialized():
         return distributed.get_rank(), distributed.get_world_size()
-    ranks = int(os.environ.get("WORLD_SIZE") or 1)
+    # Launchers set LOCAL_RANK. A site may use RANK and WORLD_SIZE alone to choose its share of the data.
+    ranks = int(os.environ.get("WORLD_SIZE") or 1) if "LOCAL_RANK" in os.environ else 1
     return (int(os.environ.get("RANK") or os.environ.get("LOCAL_RANK") or 0), ranks) if ranks > 1 else (0, 1)
 
 

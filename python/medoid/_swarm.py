@@ -104,7 +104,7 @@ class Swarm:
                 self._connection.loaded()
             self._model.begin()
             if request["kind"] == "train":
-                self.round = request["step"]
+                self.round = request.get("round", request["step"])
                 self.rounds = request.get("steps", self.rounds)
                 self.member = request.get("member", self.member)
                 self.name = request.get("name", self.name)

@@ -32,12 +32,23 @@ export async function chooseStateDirectory(
 ): Promise<string> {
   if (origin.kind === 'resume') return founderDirectory
   for (let k = 1; ; k++) {
-    const data =
-      origin.kind === 'join' ? `${joinerDirectory}-${k}` : `${founderDirectory}${k === 1 ? '' : `-${k}`}`
+    const data = origin.kind === 'join' ? `${joinerDirectory}-${k}` : founderDirectoryAt(k)
     const membership = await readMembership(data)
     const fits = membership === undefined || (belongs?.(membership) ?? isOfSwarm(membership, origin))
     if (fits && (await reserveDirectory(data))) return data
   }
+}
+
+const founderDirectoryAt = (k: number) => `${founderDirectory}${k === 1 ? '' : `-${k}`}`
+
+/** Returns the runs in the directories among which a founder chooses. */
+export async function readFoundedRuns(): Promise<StoredMembership[]> {
+  const runs: StoredMembership[] = []
+  for (let k = 1; existsSync(founderDirectoryAt(k)); k++) {
+    const membership = await readMembership(founderDirectoryAt(k))
+    if (membership !== undefined) runs.push(membership)
+  }
+  return runs
 }
 
 function isOfSwarm(

@@ -1,5 +1,7 @@
 /** Starts the training script of `medoid up --trainer`, and completes a founder's settings with the script's model. */
-import { resolve } from 'node:path'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
 import type { SwarmOrigin } from '../daemon/find-swarm.ts'
 import { memberNumber } from '../daemon/member-number.ts'
 import type { DaemonOptions } from '../daemon/options.ts'
@@ -8,7 +10,6 @@ import {
   keyPath,
   makeStateDirectory,
   readMembership,
-  releaseDirectory,
   type StoredMembership,
 } from '../daemon/state-directory.ts'
 import { formatSwarmDescription, parseSwarmDescription } from '../daemon/swarm-file.ts'
@@ -17,7 +18,7 @@ import type { ExternalLearner } from '../model/learner.ts'
 import { startTrainer, type Trainer, type TrainerOptions } from '../model/trainer/trainer.ts'
 import { readOrCreateIdentity } from '../peer/identity.ts'
 import { withTrainerDefaults } from '../protocols/protocol-table.ts'
-import { chooseStateDirectory } from './choose-state-directory.ts'
+import { chooseStateDirectory, readFoundedRuns } from './choose-state-directory.ts'
 
 export interface TrainerFlags extends Pick<TrainerOptions, 'command' | 'timeoutMs' | 'log' | 'signal'> {
   /** The state directory. @default a free directory under `.medoid` */
@@ -47,31 +48,52 @@ export async function prepareScript(origin: SwarmOrigin, options: TrainerFlags):
 }
 
 async function found(given: ResolvedSwarm, options: TrainerFlags): Promise<ScriptRun> {
-  const startIn = async (data: string) => {
-    const membership = await readMembership(data)
-    const stored = membership && storedSettings(membership)
-    const { firstModel, scriptModel } = stored ?? given.settings
-    const isPlain = firstModel !== 'any' && scriptModel === undefined
-    const learner = await start({ ...options, data }, { settings: given.settings, isPlain, member: 1 })
-    const origin = { kind: 'found', swarm: withModelOf(learner, given) } as const
-    return { data, origin, learner, isAnotherRun: stored !== undefined && !isRunOf(origin.swarm, stored) }
+  const data = options.data ?? (await chooseDirectory(given, options))
+  const { settings } = given
+  const membership = await readMembership(data)
+  const stored = membership && storedSettings(membership)
+  const startAs = (isPlain: boolean) => start({ ...options, data }, { settings, isPlain, member: 1 })
+  let learner = await startAs(isPlainSwarm(stored ?? settings))
+  // A swarm file without `scriptModel` may count tied weights and constant buffers.
+  const hasOtherSize = typeof settings.model === 'number' && settings.model !== learner.dimension
+  if (hasOtherSize && learner.script !== undefined && settings.scriptModel === undefined) {
+    await learner.abort()
+    learner = await startAs(true)
   }
-  if (options.data !== undefined) return startIn(options.data)
+  return { data, origin: { kind: 'found', swarm: withModelOf(learner, given) }, learner }
+}
 
-  // The script must know its directory, but the choice depends on the script's model. So the first choice is a guess.
-  const mayFit = (membership: StoredMembership) => {
+/**
+ * Returns the directory of the run that has this swarm file and this script's model, or else a free one. Only the
+ * script knows its model. So if a stored run may fit, the script first starts in a temporary directory, where it cannot
+ * touch the files of another run.
+ */
+async function chooseDirectory(given: ResolvedSwarm, options: TrainerFlags): Promise<string> {
+  const runs = (await readFoundedRuns()).flatMap((membership) => {
     const stored = storedSettings(membership)
-    if (typeof stored?.model !== 'number') return false
+    if (typeof stored?.model !== 'number') return []
     const model = { dimension: stored.model, firstModel: stored.firstModel, script: stored.scriptModel }
-    return isRunOf(withModelOf(model, given), stored)
+    return isRunOf(withModelOf(model, given), stored) ? [stored] : []
+  })
+  for (const isPlain of new Set(runs.map(isPlainSwarm))) {
+    const data = await mkdtemp(join(tmpdir(), 'medoid-probe-'))
+    try {
+      options.log.info('the trainer starts once to show its model, and which stored run it belongs to')
+      const probe = await start({ ...options, data }, { settings: given.settings, isPlain, member: 1 })
+      await probe.abort()
+      const swarm = withModelOf(probe, given)
+      if (runs.some((stored) => isRunOf(swarm, stored)))
+        return await chooseStateDirectory({ kind: 'found', swarm })
+    } finally {
+      await rm(data, { recursive: true, force: true })
+    }
   }
-  const guess = await startIn(await chooseStateDirectory({ kind: 'found', swarm: given }, mayFit))
-  if (!guess.isAnotherRun) return guess
-  await guess.learner.abort(
-    'The state directory belongs to another model. The script starts again with its own.',
-  )
-  releaseDirectory(guess.data)
-  return startIn(await chooseStateDirectory(guess.origin))
+  return chooseStateDirectory({ kind: 'found', swarm: given }, () => false)
+}
+
+/** Whether the settings name a first model whose buffers count as parameters. */
+function isPlainSwarm({ firstModel, scriptModel }: SwarmSettings): boolean {
+  return firstModel !== 'any' && scriptModel === undefined
 }
 
 /** Returns undefined if the settings are damaged. The daemon reports that. */

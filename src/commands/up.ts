@@ -159,6 +159,8 @@ export async function up(typed: UpFlags, { stdout, stderr, signal }: UpContext):
       },
       signal,
     })
+    // The script saves its own files now, and can still fail at that.
+    if (outcome.failure === undefined) await trainer?.close()
     const ofScript = trainer?.warnings.all.map(({ code, message }) => ({ code, message })) ?? []
     const warnings = [...(outcome.warnings ?? []), ...ofScript]
     const report = { ...outcome, ...(warnings.length > 0 && { warnings }) }

@@ -98,12 +98,6 @@ export async function reserveDirectory(data: string): Promise<boolean> {
   return lock !== undefined
 }
 
-/** Gives up the lock that `reserveDirectory` took. */
-export function releaseDirectory(data: string): void {
-  reserved.get(resolve(data))?.release()
-  reserved.delete(resolve(data))
-}
-
 /**
  * Locks the directory for this process, and chooses the path of the control socket. The socket normally goes into the
  * locked directory. A temporary directory is used if the socket's path would be too long, or if the disk does not

@@ -228,7 +228,7 @@ async function loadLearner(run: Run, term: Term): Promise<OpenedLearner> {
   tracker.enterPhase('loading', 'loading data and model')
   const { members } = mesh
   const own = options.learner
-  if (own && isExternal(own)) own.setMember?.(memberNumber(run.membership, identity.peer))
+  if (own && isExternal(own)) await own.setMember?.(memberNumber(run.membership, identity.peer))
   const maxAttackers = swarm.settings.f + swarm.protocol.serverF
   // With this few members, attackers can make the facts about the data differ between members (docs/DATA.md).
   if (own === undefined && swarm.modelKind === 'file' && members.length <= 4 * maxAttackers)

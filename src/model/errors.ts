@@ -17,6 +17,13 @@ export type ModelProblem =
   | { readonly code: 'MODEL_TRAINER_NOT_FINITE'; readonly tensor: string }
   | { readonly code: 'MODEL_TRAINER_OTHER_MODEL' }
   | { readonly code: 'MODEL_TRAINER_UNCHANGED'; readonly unchanged: number; readonly rounds: number }
+  | { readonly code: 'MODEL_TRAINER_WARNING'; readonly text: string }
+  | {
+      readonly code: 'MODEL_TRAINER_BAD_END'
+      readonly how: string
+      readonly lastLine: string
+      readonly seconds: number
+    }
   | { readonly code: 'MODEL_TRAINER_NAN_OUTPUT'; readonly step: number }
   | { readonly code: 'MODEL_TRAINER_NAN_METRIC'; readonly missing: readonly string[]; readonly step: number }
   | { readonly code: 'MODEL_TRAINER_NO_MEMORY'; readonly bytes: number; readonly reason: string }
@@ -77,6 +84,9 @@ export const modelSentences: Sentences<ModelProblem> = {
     'The restarted trainer has different tensors or frozen weights than before. The script must build the same model at every start.',
   MODEL_TRAINER_UNCHANGED: (p) =>
     `The trainer returned the parameters unchanged in ${p.unchanged} of ${p.rounds} rounds. Check that it trains the object that it passed to medoid.join, in every round. A Lightning Trainer, for example, fits only once.`,
+  MODEL_TRAINER_WARNING: (p) => `The trainer warns: ${printable(p.text, 1024)}`,
+  MODEL_TRAINER_BAD_END: (p) =>
+    `The trainer failed after it received the final model (${p.how}), or took over ${p.seconds} s. Its last line: ${printable(p.lastLine)}. Its own files may be missing, so use model.safetensors in the state directory.`,
   MODEL_TRAINER_NAN_OUTPUT: (p) =>
     `The model's output contained NaN at round ${p.step}, so the model may be useless. Check the script's data for NaN, and lower its learning rate.`,
   MODEL_TRAINER_NAN_METRIC: (p) =>

@@ -71,8 +71,8 @@ export interface ExternalLearner extends Learner {
   readonly firstModel: string
   /** More that must be the same for all members. Absent in a swarm whose settings have no `scriptModel`. */
   readonly script?: ScriptModel | undefined
-  /** Tells the process its member's number, once the roster is known. */
-  setMember?(member: number): void
+  /** Tells the process its member's number, once the roster is known. Resolves when it can train. */
+  setMember?(member: number): Promise<void>
 }
 
 /** The parts of a training script's model that are not parameters. */

@@ -1,10 +1,12 @@
 /** What real daemons do with the buffers, frozen weights and metrics of a training script. */
 import assert from 'node:assert/strict'
+import { rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { readTensorFile } from '../../src/model/model-file.ts'
 import { normalisedTrainer } from '../model/trainer/line-trainer.ts'
 import type { Behaviour } from '../model/trainer/normalised.ts'
+import { restoreDirectory } from '../releases/f7370257/stored.ts'
 import { assertNoFaults, MedoidProcess, readReport, startSwarm, temporaryDirectory } from './daemons.ts'
 
 const localSteps = ['agreement.protocol=local-steps', 'synchrony.deadlineMs=60000']
@@ -76,10 +78,20 @@ test("a swarm of one takes exactly its script's steps, reports its metrics, and 
 
   const second = await run({ first: 7, change: 0 })
   assert.match(second.output, /^model .*founder-2.*\nwarning MODEL_TRAINER_UNCHANGED.* 3 of 3 rounds/m)
-  assert.match(
-    second.errors.slice(second.errors.lastIndexOf('MEDOID_STATE')),
-    /^MEDOID_STATE":"[^"]*founder-2"/,
-  )
+  assert.doesNotMatch(second.errors, /MEDOID_STATE":"[^"]*founder"/)
+  // Beside a run of f7370257 and the first one, the second is found again.
+  await rename(join(directory, '.medoid/founder-2'), join(directory, '.medoid/founder-3'))
+  await restoreDirectory('stopped/1', join(directory, '.medoid/founder-2'))
+  assert.match((await run({ first: 7, change: 0 })).output, /^model .*founder-3/m)
+})
+
+test('a swarm file that counts the tensors of the whole state_dict gets them', async () => {
+  const directory = await temporaryDirectory()
+  await writeFile(join(directory, 's.yaml'), '{n: 1, f: 0, model: 3, training: {steps: 1}}')
+  const tied = normalisedTrainer({ hello: { tensors: [{ name: 'a', shape: [2] }] } })
+  const command = `if [ -n "$MEDOID_TENSORS" ]; then ${normalisedTrainer()}; else ${tied}; fi`
+  const local = ['--listen', '/ip4/127.0.0.1/tcp/0', '--no-page']
+  await new MedoidProcess(directory, 'up', '--swarm', 's.yaml', ...local, '--trainer', command).succeeds()
 })
 
 test('a member with other frozen weights is refused before training, and its script is told why', async () => {

@@ -126,7 +126,7 @@ class Buffers(nn.Module):
         self.linear = nn.utils.parametrizations.spectral_norm(nn.Linear(4, 4, bias=False))
         self.register_buffer("causal", nn.Transformer.generate_square_subsequent_mask(4))
         self.register_buffer("triangle", torch.ones(4, 4).tril())
-        self.register_buffer("table", (torch.arange(512.0)[:, None] * 0.9 ** torch.arange(16.0)).sin())
+        self.register_buffer("pe", (torch.arange(512.0)[:, None] * 0.9 ** torch.arange(16.0)).sin())
         self.register_buffer("inv_freq", 1 / 10000 ** (torch.arange(0, 8, 2) / 8))
         self.register_buffer("projection", torch.randn(4, 4))
         self.register_buffer("cache", torch.randn(4), persistent=False)
@@ -141,14 +141,15 @@ class Buffers(nn.Module):
         return self.linear(x @ self.projection)
 
 
-def test_only_buffers_that_change_travel(play, capsys):
+def test_only_buffers_that_may_change_travel(play, capsys):
     model = Buffers()
     daemon = play(model, train=lambda: model(torch.randn(3, 4)))
-    assert daemon.buffers == ["centre", "codebook", *(f"linear.parametrizations.weight.0._{x}" for x in "uv")]
+    spectral = [f"linear.parametrizations.weight.0._{x}" for x in "uv"]
+    assert daemon.buffers == ["projection", "centre", "codebook", *spectral]
     assert capsys.readouterr().err == ""
 
 
-@pytest.mark.parametrize("name", ["projection", "base.weight"])
+@pytest.mark.parametrize("name", ["triangle", "base.weight"])
 def test_a_change_of_a_constant_is_reported_once_with_a_remedy_that_works(play, capsys, name):
     model = Buffers()
     model.base = nn.Linear(2, 2).requires_grad_(False)
@@ -187,10 +188,10 @@ def test_the_frozen_digest_sees_other_weights_and_not_the_last_bits_of_computed_
         return torch.nextafter(tensor, torch.randn_like(tensor) * 1e9)
 
     same = digest(None)
-    assert all(digest(last_bits, "table", "inv_freq", "pos_embed") == same for _ in range(20))
+    assert all(digest(last_bits, "pe", "inv_freq", "pos_embed") == same for _ in range(20))
     assert digest(torch.rand_like, "loss.weight") == same
     assert digest(last_bits, "base.bias") != same
-    assert digest(torch.randn_like, "projection") != same
+    assert digest(torch.randn_like, "pe") != same
     assert digest(torch.t_copy, "triangle") != same
 
 
@@ -257,3 +258,19 @@ def test_a_swarm_of_the_release_gets_the_tensors_of_the_release(play, monkeypatc
         return tensors, daemon.hello.get("frozen"), daemon.first.tolist(), daemon.returned[0].tolist(), state
 
     assert run(medoid) == run(release)
+
+
+def test_layers_that_the_state_dict_leaves_out_stay_private(play):
+    class Personal(nn.ModuleDict):
+        def state_dict(self):
+            return {name: value for name, value in super().state_dict().items() if name.startswith("body")}
+
+    assert play(Personal({"body": nn.Linear(2, 2), "head": nn.Linear(2, 2)})).names == ["body.weight", "body.bias"]
+
+
+def test_a_buffer_that_only_the_training_loop_writes_travels(play):
+    model = nn.Linear(2, 2)
+    model.register_buffer("centers", torch.tensor([[1.0, 2.0], [3.0, 4.0]]))
+    started = play(model, train=lambda: model.centers.mul_(2))
+    assert started.buffers == ["centers"]
+    assert list(started.returned[0][-4:]) == [2, 4, 6, 8]

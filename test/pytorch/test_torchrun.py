@@ -79,7 +79,9 @@ time.sleep(400)
 
 def ranks(script, count=2):
     """Starts ranks without PyTorch, and returns their exit codes and outputs."""
-    environments = [{**os.environ, "RANK": str(rank), "WORLD_SIZE": "2"} for rank in range(count)]
+    environments = [
+        {**os.environ, "RANK": str(rank), "LOCAL_RANK": str(rank), "WORLD_SIZE": "2"} for rank in range(count)
+    ]
     options = dict(stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     started = [subprocess.Popen([sys.executable, "-c", script], env=one, **options) for one in environments]
     return [(one.communicate(timeout=120)[0], one.returncode) for one in started]
@@ -104,3 +106,9 @@ def test_a_script_may_join_on_rank_0_only(daemon):
     mock = daemon()
     ((output, code),) = ranks("import medoid._ranks; medoid._ranks._GATHER_SECONDS = 0" + LOOP, count=1)
     assert code == 0 and "Not all ranks" in output and len(mock.reports) == 1
+
+
+def test_rank_and_world_size_without_a_launcher_are_one_process(play, monkeypatch):
+    monkeypatch.setenv("RANK", "1")
+    monkeypatch.setenv("WORLD_SIZE", "4")
+    assert len(play({"w": [0.0]}).reports) == 1

@@ -79,7 +79,7 @@ export type TrainerRequest =
   /** Map the file `memory` into your memory, write the first model to it, and answer `ready`. */
   | { readonly kind: 'welcome'; readonly version: number; readonly memory: string; readonly bytes: number }
   /** Train the model in the shared memory, and write the result back there. */
-  | ({ readonly kind: 'train'; readonly step: number } & Partial<
+  | ({ readonly kind: 'train'; readonly step: number; readonly round: number } & Partial<
       Pick<ScriptRunFacts, 'steps' | 'member' | 'name'>
     >)
   /** Evaluate the model in the shared memory. */

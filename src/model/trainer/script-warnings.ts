@@ -23,18 +23,30 @@ export class ScriptWarnings {
     this.#rounds += 1
     if (!hasChanged) this.#unchangedRounds += 1
     const [unchanged, rounds] = [this.#unchangedRounds, this.#rounds]
-    if (unchanged > 0) this.#warn(modelError({ code: 'MODEL_TRAINER_UNCHANGED', unchanged, rounds }))
+    if (unchanged > 0) this.add(modelError({ code: 'MODEL_TRAINER_UNCHANGED', unchanged, rounds }))
   }
 
   /** @param step the round that the script has trained last; 0 before the first */
   addReport({ metrics, nanOutput }: TrainerReport, step: number): void {
-    if (nanOutput) this.#warn(modelError({ code: 'MODEL_TRAINER_NAN_OUTPUT', step }))
+    if (nanOutput) this.add(modelError({ code: 'MODEL_TRAINER_NAN_OUTPUT', step }))
     const missing = Object.keys(metrics).filter((name) => metrics[name] === null)
-    if (missing.length > 0) this.#warn(modelError({ code: 'MODEL_TRAINER_NAN_METRIC', missing, step }))
+    if (missing.length > 0) this.add(modelError({ code: 'MODEL_TRAINER_NAN_METRIC', missing, step }))
+  }
+
+  /** Takes a line of the script's output, and returns whether it is a warning of the Python package. */
+  addOutput(line: string): boolean {
+    // A progress bar may precede the warning on its line.
+    const [, text] = line.split('medoid: warning: ', 2)
+    if (text === undefined) return false
+    const warning = modelError({ code: 'MODEL_TRAINER_WARNING', text })
+    // These differ in kind, so each is logged.
+    this.#latest.delete(warning.code)
+    this.add(warning)
+    return true
   }
 
   /** Logs only the first warning of each kind. */
-  #warn(warning: CodedError): void {
+  add(warning: CodedError): void {
     if (!this.#latest.has(warning.code)) this.#log.warn(...logLineOf(warning))
     this.#latest.set(warning.code, warning)
   }

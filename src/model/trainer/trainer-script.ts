@@ -138,11 +138,15 @@ export class TrainerScript {
    *
    * @throws MODEL_TRAINER_*
    */
-  train(model: Float32Array, step: number): Promise<{ model: Float32Array; report: TrainerReport }> {
+  train(
+    model: Float32Array,
+    step: number,
+    round: number,
+  ): Promise<{ model: Float32Array; report: TrainerReport }> {
     return this.#inTurn(async () => {
       const { run } = this.#options
       const facts = run && { steps: run.steps, member: run.member, name: run.name }
-      const report = await this.#ask(model, { kind: 'train', step, ...facts }, 'trained')
+      const report = await this.#ask(model, { kind: 'train', step, round, ...facts }, 'trained')
       return { model: await this.#readModel(), report }
     })
   }
@@ -156,15 +160,25 @@ export class TrainerScript {
     return this.#inTurn(() => this.#ask(model, { kind: 'evaluate' }, 'evaluated'))
   }
 
-  /** Ends the script. An idle script first receives the final model, and has some time to save its own files. */
-  async end(model: Float32Array): Promise<void> {
+  /**
+   * Ends the script. An idle script first receives the final model, and has some time to save its own files. Returns a
+   * warning if it then fails.
+   */
+  async end(model: Float32Array): Promise<CodedError | undefined> {
     this.#isEnding = true
+    let warning: CodedError | undefined
     if (this.#isIdle) {
       await this.#memory?.write(model, this.tensors.stretches)
       this.#send({ kind: 'end' })
       await this.#waitForExit(endMs)
+      const { exitCode, signalCode } = this.#child
+      const how = signalCode ?? `exit code ${exitCode}`
+      const lastLine = this.#output.cause
+      if (exitCode !== 0)
+        warning = modelError({ code: 'MODEL_TRAINER_BAD_END', how, lastLine, seconds: endMs / 1000 })
     }
     await this.stop()
+    return warning
   }
 
   /** Ends the script without a final model. An idle script that understands it first receives the reason. */

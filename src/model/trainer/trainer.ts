@@ -51,17 +51,19 @@ const maxPauseMs = 60_000
 export async function startTrainer(options: TrainerOptions): Promise<Trainer> {
   const { command, timeoutMs = 3_600_000, pauseMs = 1000, log, signal, run, isPlain } = options
   const closed = new AbortController()
+  const warnings = new ScriptWarnings(log)
   const scriptOptions: TrainerScriptOptions = {
     command,
     timeoutMs,
     run: run && { ...run, ...chosenIdentity() },
     isPlain,
-    // The Python package marks its own findings like this. A progress bar may precede them on their line.
-    onOutput: (line) => log[line.includes('medoid: warning: ') ? 'warn' : 'info'](`trainer: ${line}`),
+    onOutput(line) {
+      if (!warnings.addOutput(line)) log.info(`trainer: ${line}`)
+    },
     signal: signal === undefined ? closed.signal : AbortSignal.any([signal, closed.signal]),
   }
   const { script, model } = await TrainerScript.start(scriptOptions)
-  return new Trainer(script, model, { scriptOptions, closed, pauseMs, log })
+  return new Trainer(script, model, { scriptOptions, closed, pauseMs, log, warnings })
 }
 
 interface TrainerContext {
@@ -69,6 +71,7 @@ interface TrainerContext {
   readonly closed: AbortController
   readonly pauseMs: number
   readonly log: Log
+  readonly warnings: ScriptWarnings
 }
 
 export class Trainer implements ExternalLearner {
@@ -96,7 +99,7 @@ export class Trainer implements ExternalLearner {
     this.dimension = script.tensors.dimension
     this.script = script.tensors.script
     this.firstModel = digestOf(script.tensors, model)
-    this.warnings = new ScriptWarnings(context.log)
+    this.warnings = context.warnings
     this.#context = context
     this.#model = model
     this.#pauseMs = context.pauseMs
@@ -104,20 +107,26 @@ export class Trainer implements ExternalLearner {
     this.#adopt(script)
   }
 
-  /** Starts the script again if it was started with another number, by which it may have chosen its data. */
-  setMember(member: number): void {
+  /**
+   * Starts the script again if it was started with another number, by which it may have chosen its data.
+   *
+   * @throws MODEL_TRAINER_* if the script fails before it can train, or has another model under this number
+   */
+  async setMember(member: number): Promise<void> {
     const { scriptOptions, log } = this.#context
     const { run } = scriptOptions
     if (run === undefined || run.member === (chosenIdentity().member ?? member)) return
     this.#context.scriptOptions = { ...scriptOptions, run: { ...run, member } }
     log.info('the trainer starts again, with its number in the roster', { member })
     this.#idle = undefined
-    this.#script = this.#script.then((script) => this.#restart(script))
-    this.#script.catch(() => {})
+    this.#script = this.#script.then(async (script) => {
+      await script.stop()
+      return this.#startAgain()
+    })
+    await this.#script
   }
 
-  async gradient(options: GradientOptions): Promise<Float32Array> {
-    const step = options.round ?? options.step
+  async gradient({ step, round = step }: GradientOptions): Promise<Float32Array> {
     const { signal } = this.#context.scriptOptions
     for (;;) {
       signal.throwIfAborted()
@@ -126,7 +135,7 @@ export class Trainer implements ExternalLearner {
       this.#idle = undefined
       const before = this.#model
       try {
-        const { model: after, report } = await script.train(before, step)
+        const { model: after, report } = await script.train(before, step, round)
         this.#idle = script
         this.#pauseMs = this.#context.pauseMs
         this.#lastReport = report
@@ -135,11 +144,11 @@ export class Trainer implements ExternalLearner {
         const gradient = new Float32Array(after.length)
         for (let i = 0; i < after.length; i++) gradient[i] = (before[i] as number) - (after[i] as number)
         this.#trained = { before, after }
-        this.#lastStep = step
+        this.#lastStep = round
         // Running statistics also change if the optimiser never takes a step.
         const parameters = gradient.subarray(0, this.dimension - (this.script?.buffers ?? 0) || undefined)
         this.warnings.addRound(parameters.some((change) => change !== 0))
-        this.warnings.addReport(report, step)
+        this.warnings.addReport(report, round)
         return gradient
       } catch (error) {
         // If the script has failed, `#restart` starts a new one, so try again. Pass all other errors on.
@@ -193,12 +202,15 @@ export class Trainer implements ExternalLearner {
 
   /** Ends the script. An idle script first receives the final model, and has some time to save its own files. */
   close(): Promise<void> {
-    return this.#end((script) => script.end(this.#model))
+    return this.#end(async (script) => {
+      const warning = await script.end(this.#model)
+      if (warning !== undefined) this.warnings.add(warning)
+    })
   }
 
   /** Ends the script without telling it that training is over, so that it saves no final model. */
-  abort(reason: string): Promise<void> {
-    return this.#end((script) => script.abort(reason))
+  abort(reason?: string): Promise<void> {
+    return this.#end((script) => (reason === undefined ? script.stop() : script.abort(reason)))
   }
 
   async #end(tell: (script: TrainerScript) => Promise<void>): Promise<void> {
@@ -224,34 +236,34 @@ export class Trainer implements ExternalLearner {
   /**
    * Starts the script repeatedly until a start succeeds, and returns the running script. Rejects only if the
    * signal is aborted, with the reason of the signal.
-   *
-   * @param reason the error of the old script; undefined if it has not failed
    */
-  async #restart(old: TrainerScript, reason?: CodedError): Promise<TrainerScript> {
-    const { log } = this.#context
+  async #restart(failed: TrainerScript, reason: CodedError): Promise<TrainerScript> {
     const { signal } = this.#context.scriptOptions
     let error = reason
-    await old.stop()
+    await failed.stop()
     for (;;) {
       signal.throwIfAborted()
-      if (error !== undefined) await this.#pauseAfter(error)
+      await this.#pauseAfter(error)
       try {
-        const { script } = await TrainerScript.start(this.#context.scriptOptions)
-        if (
-          describe(script.tensors) === describe(this) &&
-          script.tensors.script?.frozen === this.script?.frozen
-        ) {
-          log.info('the trainer runs again')
-          this.#adopt(script)
-          return script
-        }
-        await script.stop()
-        error = modelError({ code: 'MODEL_TRAINER_OTHER_MODEL' })
+        return await this.#startAgain()
       } catch (cause) {
         if (signal.aborted || !isCodedError(cause)) throw cause
         error = cause
       }
     }
+  }
+
+  /** @throws MODEL_TRAINER_* */
+  async #startAgain(): Promise<TrainerScript> {
+    const { script } = await TrainerScript.start(this.#context.scriptOptions)
+    const { tensors } = script
+    if (describe(tensors) !== describe(this) || tensors.script?.frozen !== this.script?.frozen) {
+      await script.stop()
+      throw modelError({ code: 'MODEL_TRAINER_OTHER_MODEL' })
+    }
+    this.#context.log.info('the trainer runs again')
+    this.#adopt(script)
+    return script
   }
 
   async #pauseAfter(error: CodedError): Promise<void> {

@@ -183,8 +183,8 @@ test('an aborted script gets the reason if it understands that, and never the en
 test('a script learns its run and round, and starts again only if its number changes', async () => {
   const run = { member: 2, name: 'north', steps: 9, state: '/state', dataset: '/scans' }
   const { trainer, log, codes } = await open(normalisedTrainer(), { run })
-  trainer.setMember(2)
-  trainer.setMember(3)
+  await trainer.setMember(2)
+  await trainer.setMember(3)
   await trainer.gradient({ step: 40, round: 4 })
   await trainer.close()
   const lines = log().replaceAll('\\"', '')
@@ -192,11 +192,26 @@ test('a script learns its run and round, and starts again only if its number cha
     /MEDOID_MEMBER:(\d),MEDOID_NAME:north,MEDOID_STATE:\/state,MEDOID_DATASET:\/scans/g,
   )
   assert.deepEqual([Array.from(starts, ([, member]) => member), codes()], [['2', '3'], []])
-  assert.match(lines, /kind:train,step:4,steps:9,member:3,name:north} as 3/)
+  assert.match(lines, /kind:train,step:40,round:4,steps:9,member:3,name:north} as 3/)
 })
 
 test("the error of a crash names the script's exception, not the summary of torchrun", async () => {
   const lines = ['[rank1]: ValueError: no such file', 'torch.errors.ChildFailedError:', '=====']
   const command = `printf '%s\\n' '${lines.join("' '")}'; exit 1`
   await assert.rejects(startTrainer({ command, log: silentLog }), { message: /ValueError: no such file/ })
+})
+
+test('a script that fails under its real number is an error at once', async () => {
+  const run = { member: 2, name: 'north', steps: 9, state: '/state' }
+  const { trainer } = await open(`[ $MEDOID_MEMBER = 2 ] && ${normalisedTrainer()}`, { run })
+  await assert.rejects(trainer.setMember(3), { code: 'MODEL_TRAINER_EXITED' })
+  await trainer.close()
+})
+
+test("the package's warnings, and a failure after the end, are kept for the report", async () => {
+  const { trainer } = await open(`echo '3% medoid: warning: Look.'; ${normalisedTrainer()}; exit 4`)
+  await trainer.close()
+  const [ofPackage, ofEnd] = trainer.warnings.all.map(({ message }) => message)
+  assert.equal(ofPackage, 'MODEL_TRAINER_WARNING: The trainer warns: Look.')
+  assert.match(ofEnd ?? '', /^MODEL_TRAINER_BAD_END.*exit code 4/)
 })
