@@ -115,6 +115,7 @@ const promises: Readonly<Record<string, Promised>> = {
     far: { from: 'zero', reach: ({ vectors }) => 2 * Math.sqrt(lengthOf(vectors)) },
   },
   // At least f vectors are clipped to the length of an honest one.
+  'arc>fill>trmean>clamp': { order: 'general', moves: false, far: 'box' },
   'arc>trmean': {
     order: 'general',
     moves: false,
