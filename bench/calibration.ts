@@ -83,6 +83,7 @@ function measure(seed: number, directory: string): void {
     '--swarm',
     'swarm.yaml',
     '--no-page',
+    '--no-baseline',
     '--out',
     'models',
     ...members.flatMap((member) => ['--dataset', member]),
