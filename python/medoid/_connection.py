@@ -31,6 +31,7 @@ class Request(TypedDict, total=False):
     kind: str
     memory: str
     step: int
+    round: int
     steps: int
     member: int
     name: str
