@@ -72,6 +72,7 @@ export function namesBelow(root: string, files: readonly string[]): string[][] {
 
 /** A partition such as `result=valid` is named after a value, which marks no part. */
 function partOfFolderOrFile(name: string): DataPart | undefined {
+  if (/^dev\./i.test(name)) return 'test'
   const [, column] = /^([^=]+)=/.exec(name) ?? []
   return column === undefined || isSplitName(column) ? partInName(name) : undefined
 }

@@ -2,6 +2,7 @@
 import { dirname, extname, posix, relative, sep } from 'node:path'
 import type { DataSettings } from '../data-settings.ts'
 import { dataError } from '../errors.ts'
+import { picturePattern } from '../find-files.ts'
 import { inQuotes, warningFinding } from '../findings.ts'
 import type { PartSurvey } from '../local-data.ts'
 import { isFirstReading, type Reading } from '../reading.ts'
@@ -66,7 +67,9 @@ export async function columnOfNames(
     const most = Math.max(...hits)
     const best = columns.filter((_, i) => hits[i] === most && most > 0)
     // The row numbers 0, 1, 2 also look like the names of 0.png, 1.png and 2.png.
-    return best.find((column) => !table.indexColumns?.includes(column)) ?? best[0]
+    const hasExtension = (column: string) =>
+      block.some((row) => picturePattern.test(textOf(row[columns.indexOf(column)])))
+    return best.find(hasExtension) ?? best.find((column) => !table.indexColumns?.includes(column)) ?? best[0]
   }
   return undefined
 }

@@ -1,50 +1,77 @@
 /** Divides the rows of a table by a column that says which of them are for testing. */
 import { type Cell, expectedColumns, type TableOptions, type TableReader } from '../table-reader.ts'
-import { type DataPart, isSplitName, partNamed } from '../values/part-names.ts'
+import { type DataPart, isSplitName, partInName, partNamed } from '../values/part-names.ts'
 import { spellingKey } from '../values/spelling.ts'
 
 export interface SplitColumn {
   readonly column: string
   isTest(cell: Cell): boolean
+  /** The values that name no part. Their rows are trained on. */
+  readonly others: readonly string[]
 }
 
+/** A column with more different values than this does not divide the rows. */
+const maxValues = 100
+
+const [yes, no] = [new Set(['1', 'yes', 'y', 't']), new Set(['0', 'no', 'n', 'f'])]
+
 /**
- * Finds a column whose values are names such as train and test, or a column of truth values such as `is_test`. The
- * first rows decide. A column that the settings mention is never taken.
+ * Finds a column whose values are names such as train and test, or a column of truth values such as `is_test`. A column
+ * that the settings mention is never taken.
  */
 export async function findSplitColumn(
   table: TableReader,
   options: TableOptions,
 ): Promise<SplitColumn | undefined> {
   const expected = new Set(expectedColumns(options))
-  const columns = table.columns.filter((column) => !expected.has(column))
-  for await (const block of table.blocks(columns, columns))
-    return columns
-      .map((column, place) =>
-        splitBy(
-          column,
-          block.flatMap((row) => (row[place] === undefined ? [] : [`${row[place]}`])),
-        ),
-      )
-      .find((split) => split !== undefined)
+  for (const column of await candidates(
+    table,
+    table.columns.filter((name) => !expected.has(name)),
+  )) {
+    // Files are often sorted by this column, so its first rows say little.
+    const values = new Set<string>()
+    for await (const block of table.blocks([column], [column])) {
+      for (const [cell] of block) if (cell !== undefined) values.add(`${cell}`)
+      if (values.size > maxValues) break
+    }
+    const split = values.size > maxValues ? undefined : splitBy(column, [...values])
+    if (split !== undefined) return split
+  }
   return undefined
 }
 
-function splitBy(column: string, values: readonly string[]): SplitColumn | undefined {
+/** Returns the columns whose name, or one of whose first values, speaks of training or testing. */
+async function candidates(table: TableReader, columns: readonly string[]): Promise<string[]> {
+  for await (const block of table.blocks(columns, columns))
+    return columns.filter(
+      (column, place) =>
+        isSplitName(column) ||
+        flagOf(column) !== undefined ||
+        block.some((row) => partNamed(`${row[place]}`)),
+    )
+  return []
+}
+
+/** Returns the part for which a column such as `is_test` is true. */
+function flagOf(column: string): DataPart | undefined {
   const flagged = /^is[-_ ]?(.+)/i.exec(column)?.[1] ?? ''
   // A column is_valid may as well say whether a measurement is valid.
-  const flag = /^valid$/i.test(flagged) ? undefined : partNamed(flagged)
+  return /^valid$/i.test(flagged) ? undefined : partNamed(flagged)
+}
+
+function splitBy(column: string, values: readonly string[]): SplitColumn | undefined {
+  const flag = flagOf(column)
   if (flag !== undefined) {
-    const isSet = (cell: Cell) => ['1', 'yes', 'y'].includes(spellingKey(`${cell}`))
-    return { column, isTest: (cell) => isSet(cell) === (flag === 'test') }
+    const others = values.filter((value) => !yes.has(spellingKey(value)) && !no.has(spellingKey(value)))
+    return { column, others, isTest: (cell) => yes.has(spellingKey(`${cell}`)) === (flag === 'test') }
   }
-  const partOf = (cell: Cell): DataPart | undefined =>
-    /^dev$/i.test(`${cell}`) ? 'test' : partNamed(`${cell}`)
-  const parts = new Set([...new Set(values)].map(partOf))
-  const isSplit = isSplitName(column)
-    ? parts.has('train') || parts.has('test')
-    : parts.has('train') && !parts.has(undefined)
-  return isSplit ? { column, isTest: (cell) => partOf(cell) === 'test' } : undefined
+  // Only a column with a telling name may have values such as PublicTest.
+  const named = isSplitName(column) ? partInName : partNamed
+  const partOf = (value: string): DataPart | undefined => (/^dev$/i.test(value) ? 'test' : named(value))
+  const { train = [], test = [], others = [] } = Object.groupBy(values, (value) => partOf(value) ?? 'others')
+  const isSplit =
+    test.length > 0 ? train.length > 0 || isSplitName(column) : train.length > 0 && others.length === 0
+  return isSplit ? { column, others, isTest: (cell) => test.includes(`${cell}`) } : undefined
 }
 
 /** Returns the rows of `table` that belong to `part`, without the column that says so. */

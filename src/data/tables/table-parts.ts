@@ -114,15 +114,20 @@ function chooseFiles(files: readonly TableReader[], found: FoundFiles, settings:
 
 async function divideRows(files: ChosenFiles, settings: DataSettings): Promise<ChosenFiles> {
   const [train, test]: [TableReader[], TableReader[]] = [[], [...files.test]]
-  const [used, unused] = [new Set<string>(), new Set<string>()]
+  const [used, unused, unnamed] = [new Set<string>(), new Set<string>(), new Set<string>()]
   for (const file of files.train) {
     const split = isFirstReading(settings) ? undefined : await findSplitColumn(file, settings)
     if (split === undefined) {
       train.push(file)
-      for (const column of file.columns) if (isSplitName(column)) unused.add(column)
+      for (const column of file.columns)
+        if (isSplitName(column) || /^(?:is[-_ ]?valid|test)$/i.test(column)) unused.add(column)
       continue
     }
     if (!isSplitName(split.column)) used.add(split.column)
+    if (split.others.length > 0)
+      unnamed.add(
+        `In ${inQuotes(split.column)}, ${listSome(split.others.map(inQuotes))} names neither training nor test data, so these rows are trained on. Rename the value to test, or remove the rows, if they must not be.`,
+      )
     for (const [part, tables] of [
       ['train', train],
       ['test', test],
@@ -133,6 +138,7 @@ async function divideRows(files: ChosenFiles, settings: DataSettings): Promise<C
   }
   const isInput = (column: string) => settings.inputs.length === 0 && column !== settings.target
   const findings = [
+    ...unnamed,
     ...[...used].map(
       (column) =>
         `${inQuotes(column)} says which rows are for testing, and is no input. List it under data.inputs to learn from it.`,

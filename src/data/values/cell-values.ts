@@ -18,9 +18,17 @@ interface Evidence {
   integers: number
   numbers: number
   texts: number
+  /** Whether a number has a decimal mark. 1.234.567 has none, and may as well be an id or an address. */
+  hasFraction: boolean
 }
 
-const noEvidence = (): Evidence => ({ marks: new Set(), integers: 0, numbers: 0, texts: 0 })
+const noEvidence = (): Evidence => ({
+  marks: new Set(),
+  integers: 0,
+  numbers: 0,
+  texts: 0,
+  hasFraction: false,
+})
 
 function addEvidence(evidence: Evidence, cell: Cell): void {
   if (typeof cell !== 'string' || missingTexts.has(cell) || isPlaceholder(cell)) return
@@ -28,7 +36,10 @@ function addEvidence(evidence: Evidence, cell: Cell): void {
   evidence[number === undefined ? 'texts' : 'numbers'] += 1
   if (number === undefined || number.mark === 'either') return
   if (number.mark === undefined) evidence.integers += 1
-  else evidence.marks.add(number.mark)
+  else {
+    evidence.marks.add(number.mark)
+    evidence.hasFraction ||= cell.includes(number.mark === 'comma' ? ',' : '.')
+  }
 }
 
 /** Reads the file until a block proves a mark. Columns that are mostly text prove nothing. */
@@ -59,13 +70,22 @@ function markDecider(table: TableFile, { decimal }: TableOptions) {
     const columns = await scan
     const own = columns.get(column) ?? near
     if (own.numbers < own.texts) return 'point'
-    const all = new Set([...columns.values()].flatMap(({ marks }) => [...marks]))
-    const proven = onlyMark(own.marks) ?? onlyMark(all)
-    if (proven !== undefined) return proven
+    const ownMark = onlyMark(own.marks)
+    if (ownMark !== undefined) return ownMark
     const { file, separator } = table
     const hasPoint = value.includes('.')
+    const isOrdinary = separator === ',' && hasPoint
+    const others = [...columns.values()].filter(({ hasFraction }) => hasFraction || !isOrdinary)
+    const all = new Set(others.flatMap(({ marks }) => [...marks]))
+    const proven = onlyMark(all)
+    // In an ordinary CSV file, "1,2" in another column can be a list. That is too little to multiply 1.025 by 1,000.
+    if (proven === 'comma' && isOrdinary && own.integers === 0) {
+      if (decimal !== undefined) return decimal
+      throw dataError({ code: 'DATA_AMBIGUOUS_NUMBER', file, column, value })
+    }
+    if (proven !== undefined) return proven
     // A swarm's setting must not change the ordinary CSV files of its other members.
-    if (separator === ',' && hasPoint) return 'point'
+    if (isOrdinary) return 'point'
     if (decimal !== undefined) return decimal
     const hasFixedDecimals = hasPoint && own.integers === 0 && separator !== ';'
     if (all.size === 0 && (separator === ',' || hasFixedDecimals)) return 'point'

@@ -4,7 +4,7 @@ import { type Finding, inQuotes, listSome, warningFinding } from '../findings.ts
 import { isFirstReading, type Reading } from '../reading.ts'
 import { numberOf } from '../table-reader.ts'
 import { isDash, isPlaceholder } from './missing.ts'
-import { commonSpellings, nameMatcher, usualSpelling } from './spelling.ts'
+import { cleanText, commonSpellings, nameMatcher, usualSpelling } from './spelling.ts'
 
 /** The settings that decide which text is which term. For a column of categories, only `reading` is set. */
 export type TermSettings = Reading & Partial<Pick<DataSettings, 'classes' | 'merge'>>
@@ -83,8 +83,11 @@ function findingsOfSpellings(
   spellings: ReadonlyMap<string, string>,
 ): Finding[] {
   const groups = Map.groupBy(termOf.keys(), (text) => JSON.stringify([termOf.get(text), spellings.get(text)]))
+  // 1 and 1.0 are plainly one value, but 2.1 and 2.10 can be two codes.
+  const visible = (text: string) =>
+    /^-?\d+\.\d+$/.test(usualSpelling(text)) ? cleanText(text) : usualSpelling(text)
   const joined = [...groups.values()]
-    .map((texts) => [...new Set(texts.map(usualSpelling))])
+    .map((texts) => [...new Set(texts.map(visible))])
     .filter((texts) => texts.length > 1)
     .map((texts) => texts.map(inQuotes).join(' = '))
   if (joined.length === 0) return []

@@ -129,3 +129,26 @@ test('added pictures move none, and data.group keeps the pictures of a patient t
   const counts = [...Map.groupBy(grouped, String).values()].map(({ length }) => length)
   assert.deepEqual(counts, new Array(3).fill(grouped.length / 3))
 })
+
+test('a column of row numbers is not taken for the names of 0.png and 1.png', async () => {
+  const { parts } = await found({ ...pictures('0 1'), 'a.csv': 'index,file,label\n0,1.png,b\n1,0.png,a' })
+  assert.deepEqual(parts[0]?.split(' ').sort(), ['0:a', '1:b'])
+})
+
+test('a table of pictures is read in the forms in which people save it', async () => {
+  const clean = 'file,age,label\n1.png,61,Grün\n2.png,47,normal_test\n'
+  const forms = {
+    'Windows-1252': Buffer.from(clean, 'latin1'),
+    'UTF-16': Buffer.from(`\ufeff${clean.replaceAll(',', '\t')}`, 'utf16le'),
+    'sep=': `sep=;\n${clean.replaceAll(',', ';')}`,
+    'mixed line ends': clean.replace('\n', '\r\n').replace('n\n', 'n\r'),
+    'a title and blank lines': `Study 7\n\n${clean}\n,,\n`,
+    'a row of units': clean.replace('\n', '\n,years,\n'),
+  }
+  for (const [name, table] of Object.entries(forms))
+    assert.deepEqual(
+      (await found({ ...pictures('1 2'), 'a.csv': table })).parts,
+      ['1:Grün 2:normal_test', undefined],
+      name,
+    )
+})

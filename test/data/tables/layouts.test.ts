@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
 import { guessKind } from '../../../src/data/open-data.ts'
-import { type Files, readSaved, save } from '../saved-files.ts'
+import { openNewData } from '../../../src/data/unlabelled-data.ts'
+import { type Files, readSaved, rowsIn, save, tableSettings } from '../saved-files.ts'
 
 const header = 'age,crp,ward,outcome'
 const rows = ['61,3.5,east,Grün', '47,12,west,Grän', '55,0.25,east,Grün', '70,8,west,Grän']
@@ -102,6 +103,24 @@ for (const [name, [files, expected = /^$/]] of Object.entries(forms))
     const { train, said } = await readSaved(files)
     assert.deepEqual(train, right)
     assert.match(said, expected)
+  })
+
+for (const [name, [files]] of Object.entries(forms))
+  test(`predict reads the same inputs from a table with ${name}`, async () => {
+    const { facts } = await readSaved(csv(clean))
+    const inputs = []
+    // For `predict`, a code book is a table that lacks the inputs.
+    const { 'codes.csv': _, ...tables } = files
+    for await (const { samples } of openNewData(
+      { settings: tableSettings(), facts },
+      await save(tables),
+      assert.fail,
+    ))
+      inputs.push(...(await rowsIn(samples)))
+    assert.deepEqual(
+      inputs,
+      right.map((row) => row.slice(0, -1)),
+    )
   })
 
 test('a row of plus and minus signs is a sample, and no rule', async () => {

@@ -141,3 +141,42 @@ test('a folder that is a symbolic link is read, and a loop is not followed', asy
   await symlink('..', join(folder, 'up'))
   assert.deepEqual(xOf((await readSaved(folder)).train), [0, 1, 2, 3])
 })
+
+/** Reads 1,500 rows whose column has `first` in the first 1,100, and then the other values in turn. */
+const readMarked = (column: string, first: string, ...others: string[]) =>
+  readSaved({
+    'a.csv': table(0, 1500, (row) => `,${row < 1100 ? first : others[row % others.length]}`, `,${column}`),
+  })
+
+test('a split column is judged by all its rows, and a value that names no part is reported', async () => {
+  for (const [marks, tested, warning] of [
+    [['Usage', 'Training', 'PublicTest', 'PrivateTest'], 400, /^/],
+    [['split', 'train', 'test_external', 'internal test'], 400, /^/],
+    [['phase', 'test', 'train'], 1100, /"phase" says which rows/],
+    [['is_test', 'f', 't'], 400, /"is_test" says which rows/],
+    [['cohort', 'train', 'test', 'excluded'], 200, /"excluded" names neither/],
+  ] as const) {
+    const [column, first, ...others] = marks
+    const { train, test, said } = await readMarked(column, first, ...others)
+    assert.deepEqual([test.length, train[0]?.length], [tested, 2], column)
+    assert.match(said, warning)
+  }
+})
+
+test('a column that marks no test rows stays an input, also with the value train', async () => {
+  for (const [column, first, other] of [
+    ['usage', 'training', 'leisure'],
+    ['mode', 'train', 'bus'],
+    ['is_valid', 'False', 'True'],
+  ] as const) {
+    const { train, said } = await readMarked(column, first, other)
+    assert.deepEqual([train.length, train[0]?.length], [1500, 3], column)
+    assert.equal(said.includes('is an input'), column !== 'mode')
+  }
+})
+
+test("dev.csv is test data, extensions have any case, and macOS's own files are skipped", async () => {
+  const extra = { '__MACOSX/train.csv': table(8, 9), '._train.csv': '\0\u0005' }
+  const { train, test } = await readSaved({ 'TRAIN.CSV': table(0, 2), 'dev.csv': table(2, 3), ...extra })
+  assert.deepEqual([xOf(train), xOf(test)], [[0, 1], [2]])
+})

@@ -193,3 +193,16 @@ test('members agree across spellings, and each learns where its data differ', as
   assert.match(`${third}`, /"crp" has the mean 200 here, and 2 in the swarm/)
   assert.doesNotMatch(`${third}`, /categories/)
 })
+
+test('another column does not make 1.025 a thousand times as large in a comma-separated file', async () => {
+  const beside = (other: string) => withCells(['1.005', '1.025'], ',', other)
+  for (const other of ['192.168.100.101', '12.345.100'])
+    assert.deepEqual(await valuesOf(beside(other)), [1.005, 1.025])
+  await assert.rejects(valuesOf(beside('"1,2"')), { code: 'DATA_AMBIGUOUS_NUMBER' })
+  assert.deepEqual(await valuesOf(beside('"1,2"'), { decimal: 'point' }), [1.005, 1.025])
+  assert.deepEqual(await valuesOf(withCells(['950', '1.005'], ',', '"1,2"')), [950, 1005])
+})
+
+test('classes such as 2.1 and 2.10 are not joined in silence', async () => {
+  assert.match((await readSaved(withClasses(['2.1', '2.10', '3']))).said, /"2\.1" = "2\.10"/)
+})
