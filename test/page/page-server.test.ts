@@ -36,6 +36,12 @@ test('only requests with the token and to this machine by its own name are answe
   for (const path of ['runs/x', 'runs/9', 'constructor']) assert.equal(await statusOf(page.url + path), 404)
 })
 
+test('a browser may not take an answer for another type, such as HTML', async (t) => {
+  await using page = await serveSample(t)
+  const { headers } = await fetch(`${page.url}metrics`)
+  assert.equal(headers.get('x-content-type-options'), 'nosniff')
+})
+
 test('metrics have the names and the format of Prometheus', async (t) => {
   await using page = await serveSample(t)
   const response = await fetch(`${page.url}metrics`)

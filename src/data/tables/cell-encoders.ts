@@ -15,15 +15,21 @@ export interface CellEncoder {
 
 const countOf = (count: number) => (count === 1 ? '1 row' : `${count} rows`)
 
+/** A number this many standard deviations from the mean probably has another unit, or another decimal mark. */
+const farDeviations = 100
+
 /** A missing or invalid number becomes the mean. */
 export function numberEncoder(column: string, { mean, deviation }: Moments, reading: Reading): CellEncoder {
   const numberIn = numberReader(reading)
-  const [odd, decorated] = [new Examples(), new Examples()]
+  const [odd, decorated, far] = [new Examples(), new Examples(), new Examples()]
+  // These moments stand for numbers that are not scaled.
+  const limit = mean === 0 && deviation === 1 ? Number.POSITIVE_INFINITY : farDeviations * deviation
   let missing = 0
   return {
     encode(cell) {
       const number = numberIn(cell)
       if (number !== undefined && isDecorated(cell)) decorated.add(cell)
+      if (number !== undefined && Math.abs(number - mean) > limit) far.add(textOf(cell))
       if (number !== undefined) return (number - mean) / deviation
       if (cell === undefined || isPlaceholder(textOf(cell))) missing += 1
       else odd.add(textOf(cell))
@@ -36,6 +42,8 @@ export function numberEncoder(column: string, { mean, deviation }: Moments, read
           `is not a number in ${countOf(odd.count)} of ${file} (${odd.text}), and replaced by the mean.`,
         decorated.count > 0 &&
           `has a bound or a unit in ${countOf(decorated.count)} of ${file} (${decorated.text}), and counts as the bare number.`,
+        far.count > 0 &&
+          `is far from its mean of ${Number(mean.toPrecision(4))} in ${countOf(far.count)} of ${file} (read as ${far.text}). Check its unit, and set data.decimal if a comma is its decimal mark.`,
       ].flatMap((text) => (text ? [`${inQuotes(column)} ${text}`] : [])),
   }
 }

@@ -13,6 +13,7 @@ test('files and folders with the name of test data are never trained on', async 
   for (const [trained, tested] of [
     ['training.csv', 'testing.csv'],
     ['trainset.csv', 'testset.csv'],
+    ['visits_2023.csv', 'blood_tests_2023.csv'],
     ['heartTrain.csv', 'heartTest.csv'],
     ['data/train.csv', 'data/test.csv'],
     ['a/rows.csv', 'b/Validation Set/rows.csv'],

@@ -206,3 +206,18 @@ test('another column does not make 1.025 a thousand times as large in a comma-se
 test('classes such as 2.1 and 2.10 are not joined in silence', async () => {
   assert.match((await readSaved(withClasses(['2.1', '2.10', '3']))).said, /"2\.1" = "2\.10"/)
 })
+
+test('predict warns if a short file makes 2,125 a thousand times as large as in training', async () => {
+  const { facts } = await readSaved({ 'a.csv': 'x,outcome\n"2,5",a\n"1,75",b\n' })
+  const path = await save({ 'new.csv': 'x,note\n"2,125",\n"2,375",\n' })
+  const said = []
+  for await (const { samples, warnings } of openNewData(
+    { settings: tableSettings({ normalise: 'numbers' }), facts },
+    path,
+    assert.fail,
+  )) {
+    await rowsIn(samples)
+    said.push(...(warnings ?? []))
+  }
+  assert.match(said.join(), /"x" is far from its mean of 2\.125 in 2 rows.*2125.*data\.decimal/)
+})
