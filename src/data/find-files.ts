@@ -3,10 +3,11 @@ import { readdir, realpath, stat } from 'node:fs/promises'
 import { basename, join, relative, sep } from 'node:path'
 import type { DataSettings } from './data-settings.ts'
 import { dataError, printableReason } from './errors.ts'
+import { type Finding, listSome, warningFinding } from './findings.ts'
 import { medicalRemedy } from './medical-formats.ts'
 import { isFirstReading, type Reading } from './reading.ts'
 import { missingTableRemedy, plainTablePattern, tablePatternOf } from './table-formats.ts'
-import { type DataPart, isSplitName, isTestName, partInName } from './values/part-names.ts'
+import { type DataPart, hasTestWord, isSplitName, isTestName, partInName } from './values/part-names.ts'
 
 export interface FoundFiles {
   readonly train: readonly string[]
@@ -85,6 +86,20 @@ function divideFiles(root: string, files: readonly string[], reading: Reading): 
   // If all files look like test data, they are the training data.
   if (!areTest.includes(false)) return { train: files, test: [] }
   return { train: files.filter((_, i) => !areTest[i]), test: files.filter((_, i) => areTest[i]) }
+}
+
+/** Warns of training files whose path also speaks of testing, such as `training_data/test.csv` or `cat/test_1.png`. */
+export function findingsOfTestWords(root: string, train: readonly string[], reading: Reading): Finding[] {
+  if (isFirstReading(reading)) return []
+  const paths = namesBelow(root, train).map((names) => names.join('/'))
+  // A partition such as `result=valid` is named after a value.
+  const doubtful = paths.filter((path) => hasTestWord(path.replaceAll(/=[^/]*/g, '')))
+  if (doubtful.length === 0 || doubtful.length === paths.length) return []
+  return [
+    warningFinding(
+      `These files are trained on, although their paths speak of testing: ${listSome(doubtful)}. If they are test data, move them into a folder test at the top of the data set.`,
+    ),
+  ]
 }
 
 /**

@@ -2,7 +2,14 @@
 import { dirname } from 'node:path'
 import type { StoreOptions } from './byte-source.ts'
 import type { DataSettings } from './data-settings.ts'
-import { type FoundFiles, findFiles, listFiles, missingData, picturePattern } from './find-files.ts'
+import {
+  type FoundFiles,
+  findFiles,
+  findingsOfTestWords,
+  listFiles,
+  missingData,
+  picturePattern,
+} from './find-files.ts'
 import { type Finding, inQuotes, listSome, warningFinding } from './findings.ts'
 import {
   type LabelledPicture,
@@ -83,6 +90,13 @@ export async function findPictures(
   const ignored = `These tables are left out, because they have neither file names of pictures nor a column ${inQuotes(settings.target)}: ${listSome(unrelated)}.`
   const findings = [...labelled.findings, ...(unrelated.length > 0 ? [warningFinding(ignored)] : [])]
   const [train, test] = [pictures.filter(({ isTest }) => !isTest), pictures.filter(({ isTest }) => isTest)]
+  findings.push(
+    ...findingsOfTestWords(
+      root,
+      train.map(({ file }) => file),
+      settings,
+    ),
+  )
   const absent = [...(unreadable?.train ?? []), ...(unreadable?.test ?? [])]
   // If all pictures look like test data, they are the training data.
   if (tables.test.length === 0 ? train.length === 0 || test.length === 0 : pictures.length === 0)

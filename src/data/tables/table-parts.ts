@@ -3,7 +3,7 @@ import { relative } from 'node:path'
 import type { StoreOptions } from '../byte-source.ts'
 import type { DataSettings } from '../data-settings.ts'
 import { dataError } from '../errors.ts'
-import type { FoundFiles } from '../find-files.ts'
+import { type FoundFiles, findingsOfTestWords } from '../find-files.ts'
 import { type Finding, inQuotes, listSome, warningFinding } from '../findings.ts'
 import { chooseTestRows, isTestKey } from '../held-out.ts'
 import { joinTables, openEachTable } from '../open-table.ts'
@@ -58,7 +58,16 @@ export async function openTableParts(
     return {
       train: table,
       test: tested,
-      findings: [...chosen.findings, ...findings, ...shared],
+      findings: [
+        ...chosen.findings,
+        ...findingsOfTestWords(
+          root,
+          chosen.train.map(({ file }) => file),
+          settings,
+        ),
+        ...findings,
+        ...shared,
+      ],
       heldOutRows,
       close,
     }

@@ -12,10 +12,13 @@ const within = (words: string) => new RegExp(`(?:^|\\P{L})${words}(?:\\P{L}|$)`,
 const [testWord, trainWord] = [within(testWords), within(trainWords)]
 const [onlyTest, onlyTrain] = [new RegExp(`^${testWords}\\d*$`, 'i'), new RegExp(`^${trainWords}\\d*$`, 'i')]
 
+const wordsOf = (name: string) => name.replaceAll(/(?<=\p{Ll})(?=\p{Lu})/gu, ' ')
+
+export const hasTestWord = (name: string): boolean => testWord.test(wordsOf(name))
+
 /** Returns the part that a word of `name` marks, as in `heartTest.csv`. A name with words of both parts marks none. */
 export function partInName(name: string): DataPart | undefined {
-  const words = name.replaceAll(/(?<=\p{Ll})(?=\p{Lu})/gu, ' ')
-  const [isTest, isTrain] = [testWord.test(words), trainWord.test(words)]
+  const [isTest, isTrain] = [hasTestWord(name), trainWord.test(wordsOf(name))]
   return isTest === isTrain ? undefined : isTest ? 'test' : 'train'
 }
 

@@ -152,3 +152,7 @@ test('a table of pictures is read in the forms in which people save it', async (
       name,
     )
 })
+
+test('a training picture whose name speaks of testing is named', async () => {
+  assert.match((await found(pictures('a/1 a/test_1 b/1'))).said, /speak of testing: a\/test_1\.png\./)
+})

@@ -181,3 +181,16 @@ test("dev.csv is test data, extensions have any case, and macOS's own files are 
   const { train, test } = await readSaved({ 'TRAIN.CSV': table(0, 2), 'dev.csv': table(2, 3), ...extra })
   assert.deepEqual([xOf(train), xOf(test)], [[0, 1], [2]])
 })
+
+test('a training file whose path speaks of testing is named', async () => {
+  for (const [one, other] of [
+    ['training_data/train.csv', 'training_data/test.csv'],
+    ['train_test_split_train_1.csv', 'rows.csv'],
+  ] as const) {
+    const { said } = await readSaved({ [one]: table(0, 2), [other]: table(2, 4), 'codes.csv': 'a,b\nc,d\n' })
+    assert.match(
+      said,
+      /trained on, although their paths speak of testing: (?:test|train_test_split_train_1)\.csv\./,
+    )
+  }
+})
