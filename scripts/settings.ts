@@ -5,7 +5,7 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
 import { attackTable } from '../src/attack/attack-table.ts'
-import { settingRows } from '../src/daemon/swarm-schema.ts'
+import { settingRows } from '../src/daemon/swarm/swarm-schema.ts'
 import { scenarioRows } from '../src/lab/scenario-schema.ts'
 import { protocolTable } from '../src/protocols/protocol-table.ts'
 import type { ParameterSet } from '../src/util/parameter.ts'

@@ -60,7 +60,7 @@ const sharedTypes: Readonly<Record<string, readonly string[]>> = {
   agreement: ['src/model/learner.ts'],
   attack: ['src/model/learner.ts', 'src/data/poison.ts'],
   protocols: ['src/model/learner.ts'],
-  page: ['src/daemon/status.ts'],
+  page: ['src/daemon/status/status.ts'],
 }
 
 /** Packages and built-in modules that only some places may know. */

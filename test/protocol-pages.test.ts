@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { check } from '../src/commands/check.ts'
 import { init } from '../src/commands/init.ts'
-import { readSwarmFile } from '../src/daemon/swarm-file.ts'
+import { readSwarmFile } from '../src/daemon/swarm/swarm-file.ts'
 import { protocolTable } from '../src/protocols/protocol-table.ts'
 import { pageOf, root, section, shellCommands } from './markdown.ts'
 

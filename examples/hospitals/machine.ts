@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { closeSync, openSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { setTimeout } from 'node:timers/promises'
-import { askStatus } from '../../src/daemon/control-socket.ts'
+import { askStatus } from '../../src/daemon/status/control-socket.ts'
 import type { DaemonReport, DaemonStatus } from '../../src/index.ts'
 
 const pollMs = 1000

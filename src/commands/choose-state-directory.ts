@@ -1,17 +1,17 @@
 /** Chooses the state directory of a peer that is started without `--data`. */
 import { existsSync } from 'node:fs'
 import { basename } from 'node:path'
-import type { SwarmOrigin } from '../daemon/find-swarm.ts'
-import type { ResolvedSwarm } from '../daemon/resolve-swarm.ts'
-import { withReadingOf } from '../daemon/signed-reading.ts'
+import type { SwarmOrigin } from '../daemon/membership/find-swarm.ts'
 import {
   keyPath,
   readMembership,
   reserveDirectory,
   type StoredMembership,
-} from '../daemon/state-directory.ts'
-import { decodeSwarmDescription, formatSwarmDescription } from '../daemon/swarm-file.ts'
-import type { SwarmSettings } from '../daemon/swarm-schema.ts'
+} from '../daemon/state/state-directory.ts'
+import type { ResolvedSwarm } from '../daemon/swarm/resolve-swarm.ts'
+import { withReadingOf } from '../daemon/swarm/signed-reading.ts'
+import { decodeSwarmDescription, formatSwarmDescription } from '../daemon/swarm/swarm-file.ts'
+import type { SwarmSettings } from '../daemon/swarm/swarm-schema.ts'
 import { arrayPattern, findFiles, picturePattern } from '../data/find-files.ts'
 import { tablePattern } from '../data/table-formats.ts'
 import { swarmIdOf } from '../peer/swarm-document.ts'

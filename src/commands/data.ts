@@ -1,7 +1,7 @@
 /** `medoid data`: checks a member's own data before it joins a swarm. */
 import { daemonError } from '../daemon/errors.ts'
-import type { ResolvedSwarm } from '../daemon/resolve-swarm.ts'
-import { readSwarmFile } from '../daemon/swarm-file.ts'
+import type { ResolvedSwarm } from '../daemon/swarm/resolve-swarm.ts'
+import { readSwarmFile } from '../daemon/swarm/swarm-file.ts'
 import { checkData, renderDataReport } from '../data/check-data.ts'
 import { type DataSettings, dataSettings, mnistSettings } from '../data/data-settings.ts'
 import { guessKind } from '../data/open-data.ts'

@@ -1,7 +1,7 @@
 /** `medoid demo`: a rehearsal of a built-in swarm, which learns MNIST while some of its peers attack. */
 import { parseAgreementRule } from '../agreement/rule.ts'
-import { type OwnRuleCopy, ownRuleSetting } from '../daemon/own-rule-setting.ts'
-import { type ResolvedSwarm, resolveSwarm, withOwnRule } from '../daemon/resolve-swarm.ts'
+import { type OwnRuleCopy, ownRuleSetting } from '../daemon/swarm/own-rule-setting.ts'
+import { type ResolvedSwarm, resolveSwarm, withOwnRule } from '../daemon/swarm/resolve-swarm.ts'
 import { isScriptPath } from '../lab/script-file.ts'
 import type { ModelName } from '../settings/training.ts'
 import { localStepsTraining } from './local-steps-training.ts'

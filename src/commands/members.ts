@@ -1,7 +1,8 @@
 /** `medoid members`: lists the members of a running swarm, or casts a vote for a change of its roster. */
-import { askChange, askStatus, askWithdrawal, type ChangeAnswer } from '../daemon/control-socket.ts'
+
 import { daemonError } from '../daemon/errors.ts'
-import type { DaemonStatus } from '../daemon/status.ts'
+import { askChange, askStatus, askWithdrawal, type ChangeAnswer } from '../daemon/status/control-socket.ts'
+import type { DaemonStatus } from '../daemon/status/status.ts'
 import { isPeerId } from '../peer/identity.ts'
 import type { Proposal } from '../peer/roster-change.ts'
 import { medoidCommand } from '../util/shell-command.ts'

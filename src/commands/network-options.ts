@@ -1,6 +1,6 @@
 /** The options that say how a peer can be reached. `medoid up` and `medoid doctor` share them. */
 import { readFile } from 'node:fs/promises'
-import { defaultListen } from '../daemon/options.ts'
+import { defaultListen } from '../daemon/start/options.ts'
 import type { Certificate } from '../peer/network/certificate.ts'
 import { commandError } from './errors.ts'
 

@@ -1,7 +1,7 @@
 /** Options that several commands share: how a peer finds its swarm, and `--set`. */
 import { parse } from 'yaml'
-import type { SwarmOrigin } from '../daemon/find-swarm.ts'
-import { readSwarmFile } from '../daemon/swarm-file.ts'
+import type { SwarmOrigin } from '../daemon/membership/find-swarm.ts'
+import { readSwarmFile } from '../daemon/swarm/swarm-file.ts'
 import { parseInvitation } from '../peer/network/invitation.ts'
 import { commandError } from './errors.ts'
 

@@ -1,5 +1,5 @@
 /** The option `--rule FILE` of `init`, `up` and `demo`. */
-import type { OwnRuleCopy } from '../daemon/own-rule-setting.ts'
+import type { OwnRuleCopy } from '../daemon/swarm/own-rule-setting.ts'
 import { isScriptPath, readRuleFile } from '../lab/script-file.ts'
 import { sha256, toHex } from '../util/digest.ts'
 import { commandError } from './errors.ts'

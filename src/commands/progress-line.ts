@@ -1,5 +1,5 @@
 /** Short texts about a peer and its swarm, which `up`, `status` and the demo share. */
-import type { DaemonStatus, TestResult } from '../daemon/status.ts'
+import type { DaemonStatus, TestResult } from '../daemon/status/status.ts'
 import { shortPeer } from '../page/member-view.ts'
 import { printable } from '../util/coded-error.ts'
 

@@ -1,9 +1,9 @@
 /** `medoid status`: shows the status of the peers that run on this machine. */
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { askStatus } from '../daemon/control-socket.ts'
 import { daemonError } from '../daemon/errors.ts'
-import type { DaemonStatus } from '../daemon/status.ts'
+import { askStatus } from '../daemon/status/control-socket.ts'
+import type { DaemonStatus } from '../daemon/status/status.ts'
 import { countTimes, type MemberView, viewFormerMembers, viewMember } from '../page/member-view.ts'
 import { formatInvitation } from '../peer/network/invitation.ts'
 import { isCodedError } from '../util/coded-error.ts'

@@ -2,18 +2,18 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
-import type { SwarmOrigin } from '../daemon/find-swarm.ts'
-import { memberNumber } from '../daemon/member-number.ts'
-import type { DaemonOptions } from '../daemon/options.ts'
-import { type ResolvedSwarm, resolveSwarm } from '../daemon/resolve-swarm.ts'
+import type { SwarmOrigin } from '../daemon/membership/find-swarm.ts'
+import { memberNumber } from '../daemon/membership/member-number.ts'
+import type { DaemonOptions } from '../daemon/start/options.ts'
 import {
   keyPath,
   makeStateDirectory,
   readMembership,
   type StoredMembership,
-} from '../daemon/state-directory.ts'
-import { formatSwarmDescription, parseSwarmDescription } from '../daemon/swarm-file.ts'
-import type { SwarmSettings } from '../daemon/swarm-schema.ts'
+} from '../daemon/state/state-directory.ts'
+import { type ResolvedSwarm, resolveSwarm } from '../daemon/swarm/resolve-swarm.ts'
+import { formatSwarmDescription, parseSwarmDescription } from '../daemon/swarm/swarm-file.ts'
+import type { SwarmSettings } from '../daemon/swarm/swarm-schema.ts'
 import type { ExternalLearner } from '../model/learner.ts'
 import { startTrainer, type Trainer, type TrainerOptions } from '../model/trainer/trainer.ts'
 import { readOrCreateIdentity } from '../peer/identity.ts'

@@ -1,10 +1,10 @@
 /** `medoid up`: runs one peer until its model is trained, and shows its progress. */
 import { spawn } from 'node:child_process'
 import { parseAttack } from '../attack/parse-attack.ts'
-import type { AttackChoice } from '../daemon/attacker.ts'
 import { runDaemon } from '../daemon/daemon.ts'
-import { makeStateDirectory } from '../daemon/state-directory.ts'
-import type { DaemonReport, DaemonStatus } from '../daemon/status.ts'
+import type { AttackChoice } from '../daemon/learner/attacker.ts'
+import { makeStateDirectory } from '../daemon/state/state-directory.ts'
+import type { DaemonReport, DaemonStatus } from '../daemon/status/status.ts'
 import type { Kernels } from '../gar/kernels/kernels.ts'
 import { isScriptPath, readScriptFile } from '../lab/script-file.ts'
 import type { BackendChoice } from '../model/learner-options.ts'

@@ -1,5 +1,5 @@
 /** Merges, averages and formats measurements such as loss and accuracy, for the page and its server. */
-import type { TestResult } from '../daemon/status.ts'
+import type { TestResult } from '../daemon/status/status.ts'
 import type { FiguresByName, PlottedPoint } from './page-state.ts'
 
 export type StepEvaluation = TestResult & { readonly step: number; readonly common?: TestResult | undefined }

@@ -1,5 +1,5 @@
 /** One member, as the page and `medoid status` describe it. */
-import type { DaemonStatus } from '../daemon/status.ts'
+import type { DaemonStatus } from '../daemon/status/status.ts'
 import { figuresOf } from './figures.ts'
 import type { FiguresByName } from './page-state.ts'
 

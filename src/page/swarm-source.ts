@@ -1,5 +1,5 @@
 /** Collects the data that the page shows: the peers' current status, and new points for the charts. */
-import type { DaemonStatus } from '../daemon/status.ts'
+import type { DaemonStatus } from '../daemon/status/status.ts'
 import { figuresOf, finiteFigures, type StepEvaluation } from './figures.ts'
 import { shortPeer } from './member-view.ts'
 import type { FiguresByName, PlottedPoint, ShownVerdict, WatchedPeer } from './page-state.ts'

@@ -1,5 +1,5 @@
 /** The content of the page: a view of the swarm, computed from the status of the peers that the page can see. */
-import type { DaemonStatus } from '../daemon/status.ts'
+import type { DaemonStatus } from '../daemon/status/status.ts'
 import { figuresOf, meanFigures } from './figures.ts'
 import {
   hasLeft,

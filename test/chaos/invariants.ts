@@ -1,5 +1,5 @@
 /** What must hold in a run, whatever its faults are. Nothing here depends on time. */
-import type { DaemonStatus } from '../../src/daemon/status.ts'
+import type { DaemonStatus } from '../../src/daemon/status/status.ts'
 
 /** How much accuracy a model may lack, compared with a run without faults. */
 export const accuracyTolerance = 0.03

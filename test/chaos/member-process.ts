@@ -4,10 +4,10 @@
  */
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
-import { askChange } from '../../src/daemon/control-socket.ts'
 import { runDaemon } from '../../src/daemon/daemon.ts'
-import type { SwarmOrigin } from '../../src/daemon/find-swarm.ts'
-import type { DaemonStatus } from '../../src/daemon/status.ts'
+import type { SwarmOrigin } from '../../src/daemon/membership/find-swarm.ts'
+import { askChange } from '../../src/daemon/status/control-socket.ts'
+import type { DaemonStatus } from '../../src/daemon/status/status.ts'
 import { formatTag } from '../../src/mesh/tag.ts'
 import { wrapLearner } from '../../src/model/learner.ts'
 import { Publisher } from '../../src/peer/publications.ts'

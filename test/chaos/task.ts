@@ -1,6 +1,6 @@
 /** What the swarm learns under chaos: a linear classifier of noisy points, so small that it costs almost no CPU. */
 import { parseAttack } from '../../src/attack/parse-attack.ts'
-import { resolveSwarm } from '../../src/daemon/resolve-swarm.ts'
+import { resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
 import type { Learner } from '../../src/model/learner.ts'
 import { type Random, seededRandom } from '../../src/util/prng.ts'
 

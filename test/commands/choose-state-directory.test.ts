@@ -7,9 +7,9 @@ import {
   chooseStateDirectory,
   rejectDatasetAsStateDirectory,
 } from '../../src/commands/choose-state-directory.ts'
-import { type ResolvedSwarm, resolveSwarm } from '../../src/daemon/resolve-swarm.ts'
-import { makeStateDirectory, takeLock, writeMembership } from '../../src/daemon/state-directory.ts'
-import { formatSwarmDescription } from '../../src/daemon/swarm-file.ts'
+import { makeStateDirectory, takeLock, writeMembership } from '../../src/daemon/state/state-directory.ts'
+import { type ResolvedSwarm, resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
+import { formatSwarmDescription } from '../../src/daemon/swarm/swarm-file.ts'
 import { newIdentity } from '../../src/peer/identity.ts'
 import { rosterOf, signRoster } from '../../src/peer/roster.ts'
 import { signDocument, swarmIdOf } from '../../src/peer/swarm-document.ts'

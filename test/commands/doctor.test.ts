@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { type CheckResult, doctor } from '../../src/commands/doctor.ts'
 import { describeEngines, describeReach, type ReportFinding } from '../../src/commands/doctor-checks.ts'
 import { exitCodes } from '../../src/commands/exit-codes.ts'
-import { requireDisk, requireMemory } from '../../src/daemon/machine.ts'
+import { requireDisk, requireMemory } from '../../src/daemon/start/machine.ts'
 import { reachOf } from '../../src/peer/address-scope.ts'
 
 /** Returns what a check says, as `verdict: text`. */

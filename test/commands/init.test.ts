@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { init, newSwarm } from '../../src/commands/init.ts'
-import { readSwarmFile } from '../../src/daemon/swarm-file.ts'
+import { readSwarmFile } from '../../src/daemon/swarm/swarm-file.ts'
 
 let directory: string
 before(async () => {

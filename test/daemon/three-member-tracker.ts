@@ -1,4 +1,4 @@
-import { StatusTracker } from '../../src/daemon/status-tracker.ts'
+import { StatusTracker } from '../../src/daemon/status/status-tracker.ts'
 
 /** Of one of three members that are to learn. */
 export function threeMemberTracker(): StatusTracker {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { askStatus } from '../../src/daemon/control-socket.ts'
+import { askStatus } from '../../src/daemon/status/control-socket.ts'
 import { readReport, startSwarm, waitForStatus } from './daemons.ts'
 
 /** Halts a process until `others` is true of the others, as a laptop does whose lid is closed. */

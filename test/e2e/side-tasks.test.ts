@@ -6,7 +6,7 @@ import { open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
-import { askStatus } from '../../src/daemon/control-socket.ts'
+import { askStatus } from '../../src/daemon/status/control-socket.ts'
 import { MedoidProcess, startSwarm, temporaryDirectory } from './daemons.ts'
 
 const cli = join(import.meta.dirname, '../../src/cli.ts')

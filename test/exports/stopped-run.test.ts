@@ -4,8 +4,8 @@ import { cp, mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { makeFirstModel } from '../../src/daemon/first-model.ts'
-import { formatSwarmDescription, readSwarmFile } from '../../src/daemon/swarm-file.ts'
+import { makeFirstModel } from '../../src/daemon/learner/first-model.ts'
+import { formatSwarmDescription, readSwarmFile } from '../../src/daemon/swarm/swarm-file.ts'
 
 async function copyOfRun(t: TestContext): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'medoid-exports-'))

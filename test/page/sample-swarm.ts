@@ -1,5 +1,5 @@
 /** A made-up swarm for tests of the page: seven peers, of which the last two attack. */
-import type { DaemonStatus } from '../../src/daemon/status.ts'
+import type { DaemonStatus } from '../../src/daemon/status/status.ts'
 import type { WatchedPeer } from '../../src/page/page-state.ts'
 
 const ids = Array.from({ length: 7 }, (_, i) => `12D3KooWSample${i + 1}`)

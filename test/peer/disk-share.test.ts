@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
-import { resolveSwarm } from '../../src/daemon/resolve-swarm.ts'
+import { resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
 import type { Mesh, TagPattern } from '../../src/mesh/mesh.ts'
 import { PublicationStore } from '../../src/peer/publications.ts'
 import { positionTags } from '../../src/protocols/local-steps/positions.ts'

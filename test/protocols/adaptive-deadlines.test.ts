@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parseAttack } from '../../src/attack/parse-attack.ts'
-import { resolveSwarm } from '../../src/daemon/resolve-swarm.ts'
+import { resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
 import { runSimulatedSwarm } from '../../src/lab/simulated-swarm.ts'
 import type { Clock, Mesh } from '../../src/mesh/mesh.ts'
 import { wrapMesh } from '../../src/mesh/wrap-mesh.ts'

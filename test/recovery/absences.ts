@@ -3,12 +3,12 @@
  * daemons. Hellos arrive at once, and a member that is away loses everything but its floor.
  */
 import { parseAttack } from '../../src/attack/parse-attack.ts'
-import { wrapForAttack } from '../../src/daemon/attacker.ts'
-import { ExchangedModels } from '../../src/daemon/exchanged-models.ts'
-import { publishReserved } from '../../src/daemon/publish-reserved.ts'
-import { learnWithRecovery } from '../../src/daemon/recover.ts'
-import { RecoveryRules } from '../../src/daemon/recovery-rules.ts'
-import { resolveSwarm } from '../../src/daemon/resolve-swarm.ts'
+import { wrapForAttack } from '../../src/daemon/learner/attacker.ts'
+import { ExchangedModels } from '../../src/daemon/recovery/exchanged-models.ts'
+import { publishReserved } from '../../src/daemon/recovery/publish-reserved.ts'
+import { learnWithRecovery } from '../../src/daemon/recovery/recover.ts'
+import { RecoveryRules } from '../../src/daemon/recovery/recovery-rules.ts'
+import { resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
 import { synchronousWait } from '../../src/mesh/exchange.ts'
 import type { Mesh } from '../../src/mesh/mesh.ts'
 import { withMomentum } from '../../src/model/momentum.ts'

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
-import { readMembership } from '../../src/daemon/state-directory.ts'
+import { readMembership } from '../../src/daemon/state/state-directory.ts'
 import { founding, simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 import { finishIfFull } from './length.ts'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
-import { resolveSwarm } from '../../src/daemon/resolve-swarm.ts'
+import { resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
 import { canReturn } from '../../src/protocols/protocol.ts'
 import { protocolTable } from '../../src/protocols/protocol-table.ts'
 import { playSchedule, returningSwarms, swarmNames } from '../virtual/schedule.ts'

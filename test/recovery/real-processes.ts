@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { suite, type TestContext, test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
-import type { DaemonStatus } from '../../src/daemon/status.ts'
+import type { DaemonStatus } from '../../src/daemon/status/status.ts'
 import { dimension } from './classifier.ts'
 import type { PacedOptions } from './paced-daemon.ts'
 

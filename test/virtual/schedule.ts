@@ -1,7 +1,7 @@
 /** A random schedule of failures for whole daemons. Afterwards all honest members must train together. */
 import assert from 'node:assert/strict'
 import { setTimeout } from 'node:timers/promises'
-import type { SwarmInput } from '../../src/daemon/swarm-schema.ts'
+import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
 import { playEnding } from './ending.ts'
 import type { Machine } from './machine.ts'
 import { deadlineMs, simulateDaemons, type VirtualSwarm } from './swarm.ts'

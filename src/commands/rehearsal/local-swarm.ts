@@ -1,6 +1,6 @@
 /** The processes of a rehearsal: starts them, shows their status and their warnings, and waits for their end. */
 import { setTimeout } from 'node:timers/promises'
-import type { DaemonReport, DaemonStatus } from '../../daemon/status.ts'
+import type { DaemonReport, DaemonStatus } from '../../daemon/status/status.ts'
 import { SwarmSource } from '../../page/swarm-source.ts'
 import { abortable } from '../../util/signal.ts'
 import { commandError } from '../errors.ts'

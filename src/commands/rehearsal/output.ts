@@ -1,5 +1,5 @@
 /** The output of a rehearsal: its first line, a live table of the members, and the result. */
-import type { DaemonStatus } from '../../daemon/status.ts'
+import type { DaemonStatus } from '../../daemon/status/status.ts'
 import { printable } from '../../util/coded-error.ts'
 import { describeActivity } from '../progress-line.ts'
 import { alignColumns } from '../terminal.ts'

@@ -1,5 +1,5 @@
 /** The result of a rehearsal, which `--report` writes to a file. */
-import type { DaemonReport, DaemonStatus, TestResult } from '../../daemon/status.ts'
+import type { DaemonReport, DaemonStatus, TestResult } from '../../daemon/status/status.ts'
 import type { MemberVerdict } from '../verdict/verdict.ts'
 import type { RehearsalMember } from './members.ts'
 

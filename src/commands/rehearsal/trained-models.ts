@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { cp } from 'node:fs/promises'
 import { basename, join, relative } from 'node:path'
-import { modelPath } from '../../daemon/state-directory.ts'
+import { modelPath } from '../../daemon/state/state-directory.ts'
 import { measureBackdoor } from '../../model/backdoor-success.ts'
 import { readTensorFile } from '../../model/model-file.ts'
 import type { TensorFile } from '../../model/safetensors.ts'

@@ -1,6 +1,6 @@
 /** Finds out what a member would have achieved without the swarm. */
 import { parseAgreementRule } from '../../agreement/rule.ts'
-import type { ResolvedSwarm } from '../../daemon/resolve-swarm.ts'
+import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import { runSimulatedSwarm } from '../../lab/simulated-swarm.ts'
 import type { Learner } from '../../model/learner.ts'
 import type { BackendChoice } from '../../model/learner-options.ts'

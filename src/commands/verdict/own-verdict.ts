@@ -1,5 +1,5 @@
 /** The verdict of the one member that `medoid up` runs. */
-import type { DaemonReport } from '../../daemon/status.ts'
+import type { DaemonReport } from '../../daemon/status/status.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import type { Log } from '../../util/log.ts'
 import { type BaselineOptions, measureBaseline } from './baseline.ts'

@@ -1,8 +1,8 @@
 /** Finds out from a member's state directory how it has trained, so that its learner can be opened again. */
-import { completeDataSource, learnerOptions } from '../../daemon/open-learner.ts'
-import type { ResolvedSwarm } from '../../daemon/resolve-swarm.ts'
-import { firstModelPath, modelPath, readMembership } from '../../daemon/state-directory.ts'
-import { parseSwarmDescription } from '../../daemon/swarm-file.ts'
+import { completeDataSource, learnerOptions } from '../../daemon/learner/open-learner.ts'
+import { firstModelPath, modelPath, readMembership } from '../../daemon/state/state-directory.ts'
+import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
+import { parseSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
 import { decodeSampleFormat } from '../../data/decode-facts.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
 import type { BackendChoice, LearnerOptions } from '../../model/learner-options.ts'

@@ -1,7 +1,7 @@
 /** The binary frames of members and strangers. An accepted frame must have only one encoding. */
 import assert from 'node:assert/strict'
 import { createSecretKey } from 'node:crypto'
-import { decodeModel } from '../../../src/daemon/handover.ts'
+import { decodeModel } from '../../../src/daemon/recovery/handover.ts'
 import {
   decodeAnnouncement,
   encodeAnnouncement,

@@ -1,6 +1,6 @@
 /** The settings that a founder sends, swarm files, and the format of samples in a trained model. */
-import type { ResolvedSwarm } from '../../../src/daemon/resolve-swarm.ts'
-import { parseSwarmDescription, parseSwarmFile } from '../../../src/daemon/swarm-file.ts'
+import type { ResolvedSwarm } from '../../../src/daemon/swarm/resolve-swarm.ts'
+import { parseSwarmDescription, parseSwarmFile } from '../../../src/daemon/swarm/swarm-file.ts'
 import { decodeSampleFormat } from '../../../src/data/decode-facts.ts'
 import { oneOf, refusing } from '../target.ts'
 

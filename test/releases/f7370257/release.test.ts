@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { formatSwarmDescription, readSwarmFile } from '../../../src/daemon/swarm-file.ts'
+import { formatSwarmDescription, readSwarmFile } from '../../../src/daemon/swarm/swarm-file.ts'
 import { storedPath } from './stored.ts'
 
 test('every exported value is still exported', async () => {

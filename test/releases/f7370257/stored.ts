@@ -1,6 +1,6 @@
 import { chmod, cp } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
-import { keyPath } from '../../../src/daemon/state-directory.ts'
+import { keyPath } from '../../../src/daemon/state/state-directory.ts'
 
 export const storedPath = (name: string) => fileURLToPath(new URL(`stored/${name}`, import.meta.url))
 

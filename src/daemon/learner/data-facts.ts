@@ -1,0 +1,204 @@
+/**
+ * Gives all members the same facts about the data, so that they encode their samples alike.
+ *
+ * - The founder fixes the facts that shape the model: columns, classes, and how many categories and tokens there are.
+ * - The members agree on the rest before training: means, deviations, and which categories and tokens are used.
+ */
+
+import { readFile, rm } from 'node:fs/promises'
+import { type DataSettings, predictsClass } from '../../data/data-settings.ts'
+import { decodeSampleFormat } from '../../data/decode-facts.ts'
+import { isFirstReading } from '../../data/reading.ts'
+import {
+  combineSummaries,
+  type DataSummary,
+  emptySummary,
+  encodeSampleFormat,
+  maxSummaryBytes,
+  sortTerms,
+} from '../../data/shared-facts.ts'
+import { fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
+import type { Mesh, PeerId } from '../../mesh/mesh.ts'
+import type { FetchFile } from '../../peer/member-files.ts'
+import { peersWithRole } from '../../protocols/roles.ts'
+import { sha256, toHex } from '../../util/digest.ts'
+import { withChildSignal } from '../../util/signal.ts'
+import { writeFileAtomic } from '../../util/write-file.ts'
+import { daemonError } from '../errors.ts'
+import { fetchConfirmed, startTimeoutMs } from '../recovery/handover.ts'
+import { repeatPublished } from '../recovery/repeat-published.ts'
+import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
+import { agreeOnData, waitUntilDataAreRead } from './agree-on-data.ts'
+
+/**
+ * Fills in the data settings that depend on the founder's data:
+ * - the classes, unless the settings already list them;
+ * - for a table, the input columns, and which of them hold categories;
+ * - for text with one token per character, the size of the vocabulary.
+ */
+export function completeDataSettings(
+  settings: DataSettings,
+  { numbers, terms, words }: DataSummary,
+): DataSettings {
+  const { kind, target, predict, inputs, vocabulary } = settings
+  const classes =
+    settings.classes.length === 0 && predict === 'class'
+      ? sortTerms(terms.get(target) ?? [])
+      : settings.classes
+  if (kind === 'table') {
+    const isInput = (column: string) => column !== target && (inputs.length === 0 || inputs.includes(column))
+    const categories = [...terms.keys()].filter(isInput).sort()
+    return {
+      ...settings,
+      classes,
+      categories,
+      inputs: [...numbers.keys()].filter(isInput).concat(categories).sort(),
+    }
+  }
+  if (kind === 'text' && settings.tokens === 'characters')
+    return { ...settings, vocabulary: Math.min(vocabulary, withRoom(words.size) + 1) }
+  return { ...settings, classes }
+}
+
+/** Returns the number of known categories, plus room for categories that only other members have. */
+const withRoom = (known: number) => known + Math.ceil(known / 4) + 8
+
+/**
+ * Returns how many categories the model distinguishes in each column of `settings.categories`.
+ *
+ * @param hasRoom whether to add spare places for categories that only other members have. For example, 20 known
+ *   categories then get 33 places in total
+ */
+export function categoryCounts(settings: DataSettings, { terms }: DataSummary, hasRoom: boolean): number[] {
+  if (settings.kind !== 'table') return []
+  return settings.categories.map((column) => {
+    const known = terms.get(column)?.length ?? 0
+    return hasRoom ? withRoom(known) : known
+  })
+}
+
+/**
+ * Cuts or pads each column's list of categories to the length that the model expects: `counts[i]` for column i. A
+ * category that is cut counts as unknown. The padding consists of placeholders that do not occur in the data.
+ */
+export function fitCategoryLists(
+  facts: DataSummary,
+  { categories }: DataSettings,
+  counts: readonly number[],
+): DataSummary {
+  const terms = new Map(facts.terms)
+  for (const [i, column] of categories.entries()) {
+    const known = terms.get(column) ?? []
+    const places = counts[i] ?? known.length
+    terms.set(
+      column,
+      Array.from({ length: places }, (_, place) => known[place] ?? `\0${place}`),
+    )
+  }
+  return { ...facts, terms }
+}
+
+export interface StatisticsOptions {
+  readonly swarm: ResolvedSwarm
+  readonly samples: DataSettings
+  /** The path of this member's data, for error messages. */
+  readonly source: string
+  /** Returns statistics of this member's data, such as means. Called only if the members must agree on them. */
+  readonly summarise: () => Promise<DataSummary>
+  /** The file that stores the agreed facts about the data, such as means and categories. */
+  readonly path: string
+  readonly fetchFile: FetchFile
+  readonly onWaiting: (missing: readonly PeerId[]) => void
+  readonly signal: AbortSignal
+}
+
+/**
+ * Whether members must agree on facts about their data, such as means or a vocabulary, before they can encode their
+ * samples. They also compare their classes, so that the founder learns of those that it lacks.
+ */
+function needsFacts(settings: DataSettings): boolean {
+  const { kind, normalise, tokens } = settings
+  if (kind === 'table' || (predictsClass(settings) && !isFirstReading(settings))) return true
+  return kind === 'text' ? tokens !== 'bytes' : kind === 'images' && normalise === 'all'
+}
+
+/**
+ * The size limit for the statistics of the whole swarm's data. It is larger than the limit for one member's statistics.
+ */
+const maxFactsBytes = 16 * maxSummaryBytes
+
+/**
+ * Agrees with the other members on the facts about the data, such as means and categories. The others may have agreed
+ * already, so this member asks them for their result at the same time. Returns whichever result comes first.
+ */
+function agreeOrFetch(mesh: Mesh, options: StatisticsOptions): Promise<DataSummary> {
+  const { swarm, fetchFile } = options
+  const f = swarm.settings.f + swarm.protocol.serverF
+  return withChildSignal(options.signal, (signal) => {
+    const agreed = agree(mesh, { ...options, signal })
+    const file = fetchConfirmed(
+      { name: 'data-facts', maxBytes: maxFactsBytes },
+      { mesh, fetchFile, f, signal },
+    )
+    const fetched = file.then((bytes) => decodeSampleFormat(new TextDecoder().decode(bytes))?.facts ?? agreed)
+    return Promise.race([agreed, fetched])
+  })
+}
+
+/**
+ * Returns the statistics with which all members encode their data: means, deviations, categories and vocabulary. Reads
+ * them from disk if they are stored. Otherwise agrees on them with the other members, and stores them.
+ *
+ * @throws DAEMON_UNFIT_DATA if, in most members' data, one of the founder's input columns is absent or of another type
+ */
+export async function agreeOnStatistics(mesh: Mesh, options: StatisticsOptions): Promise<DataSummary> {
+  const { swarm, samples, source, path, signal } = options
+  if (!needsFacts(samples)) return emptySummary
+  const { settings } = swarm
+  const known = decodeSampleFormat(await readFile(path, 'utf8').catch(() => ''))?.facts
+  const facts = known ?? (await agreeOrFetch(mesh, options))
+  const isMissing = (column: string) =>
+    !(samples.categories.includes(column) ? facts.terms : facts.numbers).has(column)
+  const missing = samples.kind === 'table' ? samples.inputs.find(isMissing) : undefined
+  if (missing !== undefined) {
+    const what = samples.categories.includes(missing) ? 'categories' : 'numbers'
+    const reason = `Most members have no ${what} in the column "${missing}", unlike the founder. Found the swarm again without it, by data.inputs.`
+    throw daemonError({ code: 'DAEMON_UNFIT_DATA', path: source, reason })
+  }
+  signal.throwIfAborted()
+  if (known === undefined)
+    await writeFileAtomic(path, encodeSampleFormat({ settings: samples, facts }), { mode: 0o600 })
+  await rm(sentPath(path, mesh), { force: true })
+  return fitCategoryLists(facts, samples, settings.modelFile.categories)
+}
+
+/**
+ * Returns the path where this member saves its messages about data statistics, so that it can repeat them after a
+ * restart. Each roster has its own file.
+ */
+function sentPath(factsPath: string, { members }: Mesh): string {
+  const roster = toHex(sha256(...members.map(({ peer }) => peer)))
+  return `${factsPath}.${roster.slice(0, 16)}.sent`
+}
+
+async function agree(
+  mesh: Mesh,
+  { swarm, samples, summarise, path, onWaiting, signal }: StatisticsOptions,
+): Promise<DataSummary> {
+  const { protocol, settings } = swarm
+  const own = await summarise()
+  if (mesh.members.length === 1) return combineSummaries([own], 0)
+  const trainers = peersWithRole(mesh.members, protocol.trainer)
+  const f = settings.f + protocol.serverF
+  await waitUntilDataAreRead(mesh, {
+    f,
+    timeoutMs: startTimeoutMs(settings, mesh.members.length),
+    onWaiting,
+    signal,
+  })
+  const repeating = await repeatPublished(mesh, sentPath(path, mesh))
+  return agreeOnData(repeating, trainers.includes(mesh.self) ? own : undefined, {
+    ...{ trainers, f, onWaiting, signal, reading: samples.reading },
+    deadlineMs: fixedDeadlineMs(settings.synchrony.deadlineMs),
+  })
+}

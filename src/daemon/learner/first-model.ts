@@ -1,0 +1,279 @@
+/**
+ * The first model of a swarm, as an ONNX file.
+ *
+ * The founder creates the file before it signs the settings, which contain the file's digest. So all members train the
+ * same graph from the same weights. Joiners receive the file from other members, and never open a local path chosen by
+ * the founder.
+ */
+import { readFile } from 'node:fs/promises'
+import { basename } from 'node:path'
+import { differencesFromFacts } from '../../data/compare-facts.ts'
+import type { DataSettings } from '../../data/data-settings.ts'
+import type { LocalData } from '../../data/local-data.ts'
+import { openLocalData } from '../../data/open-data.ts'
+import type { Dataset } from '../../data/samples.ts'
+import { combineSummaries } from '../../data/shared-facts.ts'
+import type { Mesh, PeerId } from '../../mesh/mesh.ts'
+import type { ModelTask } from '../../model/built-in/define-model.ts'
+import { outputsFor } from '../../model/choose-loss.ts'
+import { pictureSizeOf, warningsOfFile } from '../../model/export-warnings.ts'
+import { firstGraphParts } from '../../model/first-graph.ts'
+import { graphError } from '../../model/graph/errors.ts'
+import type { Graph } from '../../model/graph/graph.ts'
+import { restoreModule } from '../../model/graph/restore-module.ts'
+import type { BackendChoice } from '../../model/learner-options.ts'
+import { isModelFile, openModel } from '../../model/open-model.ts'
+import { startLearner } from '../../model/worker-learner.ts'
+import type { FetchFile } from '../../peer/member-files.ts'
+import { sha256, toHex } from '../../util/digest.ts'
+import { valueAt } from '../../util/settings-table.ts'
+import { abortable, withChildSignal } from '../../util/signal.ts'
+import { writeFileAtomic } from '../../util/write-file.ts'
+import { daemonError } from '../errors.ts'
+import { fileTimeoutMs, startTimeoutMs } from '../recovery/handover.ts'
+import { dataFactsPath, firstModelPath, readMembership } from '../state/state-directory.ts'
+import { type ResolvedSwarm, resolveSwarm } from '../swarm/resolve-swarm.ts'
+import { withReadingOf } from '../swarm/signed-reading.ts'
+import { decodeSwarmDescription } from '../swarm/swarm-file.ts'
+import { maxModelBytes, type SwarmSettings } from '../swarm/swarm-schema.ts'
+import { agreeOnStatistics, categoryCounts, completeDataSettings, fitCategoryLists } from './data-facts.ts'
+import { completeDataSource, type FileModel, requiredBackend, trainingOptions } from './open-learner.ts'
+
+export interface FirstModelOptions {
+  /** The state directory. */
+  readonly data: string
+  /** The path of this member's own data. */
+  readonly dataset: string | undefined
+  readonly signal: AbortSignal
+}
+
+export interface MakeFirstModelOptions extends FirstModelOptions {
+  /** @default auto */
+  readonly backend?: BackendChoice
+  /** Called with each likely mistake in the export of the model, such as a lost batch normalisation. */
+  readonly onWarning?: (sentence: string) => void
+}
+
+/**
+ * Creates the founder's initial model as an ONNX file in the state directory, and tests it by computing one gradient.
+ * Returns the swarm with further settings filled in, such as the file's digest and the classes of the data. Creates no file
+ * unless `modelKind` is `file`. A swarm that has begun in this state directory keeps its `data.reading`.
+ *
+ * @throws MODEL_* if the model cannot be trained on the founder's data
+ * @throws DATA_*, DAEMON_NO_DATASET
+ */
+export async function makeFirstModel(
+  founded: ResolvedSwarm,
+  { data: directory, dataset, backend = 'auto', onWarning, signal }: MakeFirstModelOptions,
+): Promise<ResolvedSwarm> {
+  const stored = (await readMembership(directory))?.document.description
+  const swarm = stored === undefined ? founded : withReadingOf(decodeSwarmDescription(stored), founded)
+  const { settings, modelKind } = swarm
+  if (modelKind !== 'file') return swarm
+  const given = completeDataSource(swarm, dataset)
+  const own = await openLocalData(given.samples, given.source)
+  try {
+    const { summary } = own
+    const samples = completeDataSettings(given.samples, summary)
+    const model = `${settings.model}`
+    const categories = categoryCounts(samples, summary, !isModelFile(model))
+    const facts = fitCategoryLists(combineSummaries([summary], 0), samples, categories)
+    const task = isModelFile(model) ? undefined : taskOf(samples, (await own.open(facts)).train)
+    const path = firstModelPath(directory)
+    const signed = stored && valueAt(decodeSwarmDescription(stored), ['modelFile', 'sha256'])
+    const file = await writeFirstModel(path, { ...settings, data: samples }, task, signed, onWarning)
+    const learner = await startLearner(
+      {
+        ...trainingOptions(swarm),
+        model: path,
+        backend: requiredBackend(swarm, backend),
+        data: { source: given.source, samples, facts },
+      },
+      { signal },
+    )
+    try {
+      await learner.gradient({ step: 1 })
+    } finally {
+      await learner.close()
+    }
+    return resolveSwarm({
+      ...settings,
+      model: basename(model),
+      weights: basename(settings.weights),
+      ...(settings.task.data === 'own' && { data: samples }),
+      modelFile: { ...file, parameters: learner.dimension, categories },
+    })
+  } finally {
+    await own.close()
+  }
+}
+
+/**
+ * Writes the model with its initial weights to `path`. Keeping this in a separate function lets the weights be
+ * garbage-collected before the founder computes the first gradient.
+ */
+async function writeFirstModel(
+  path: string,
+  { model, weights, seed, data, training }: SwarmSettings,
+  task: ModelTask | undefined,
+  signed: unknown,
+  onWarning: MakeFirstModelOptions['onWarning'],
+): Promise<Pick<SwarmSettings['modelFile'], 'sha256' | 'bytes'>> {
+  const graph = await openModel(`${model}`, { seed, asExported: true, ...(task && { task }) })
+  if (data.kind === 'images') requirePictureSize(graph, data)
+  const parts = await firstGraphParts(graph, weights, signed)
+  if (graph.record) for (const warning of warningsOfFile(restoreModule(graph), training)) onWarning?.(warning)
+  const bytes = parts.reduce((sum, { length }) => sum + length, 0)
+  if (bytes > maxModelBytes)
+    throw graphError({
+      code: 'MODEL_ONNX_TOO_LARGE',
+      what: 'a size in bytes',
+      value: bytes,
+      limit: maxModelBytes,
+    })
+  await writeFileAtomic(path, parts)
+  return { sha256: toHex(sha256(...parts)), bytes }
+}
+
+/**
+ * Throws if the configured picture size differs from the model's declared input size. Some models would train anyway,
+ * but ONNX Runtime would then refuse to run the trained model.
+ */
+function requirePictureSize(graph: Graph, data: DataSettings): void {
+  const size = pictureSizeOf(graph)
+  for (const name of ['channels', 'height', 'width'] as const)
+    if (size !== undefined && size[name] !== data[name])
+      throw daemonError({
+        code: 'SWARM_BAD_VALUE',
+        field: `data.${name}`,
+        value: `${data[name]}`,
+        allowed: `${size[name]}, as in the model's input`,
+      })
+}
+
+/** Returns the inputs and outputs that a built-in model needs for samples with these settings. */
+function taskOf({ kind, tokens, vocabulary }: DataSettings, { inputs, target }: Dataset): ModelTask {
+  if (kind !== 'text') return { inputs, outputs: outputsFor(target) }
+  const outputs = tokens === 'bytes' ? 256 : vocabulary
+  return { inputs: inputs.map((input) => ({ ...input, cardinalities: [outputs] })), outputs }
+}
+
+export interface ReceiveFirstModelOptions extends FirstModelOptions {
+  readonly fetchFile: FetchFile
+  readonly founder: PeerId
+  /** Called with a text that describes the current activity. */
+  readonly onDoing: (doing: string) => void
+  /** Called with the members that this member waits for. */
+  readonly onWaiting: (missing: readonly PeerId[]) => void
+  /** Called with each difference between this member's data and the agreed facts, such as an unknown category. */
+  readonly onDifference?: (sentence: string) => void
+}
+
+/**
+ * Receives the initial model from other members, unless this member already has it. Then agrees with them on how to
+ * encode the data, for example on the categories of a table's columns.
+ *
+ * @throws DAEMON_MODEL_WITHHELD, DAEMON_NO_DATASET, DAEMON_UNFIT_DATA, DATA_*
+ */
+export async function receiveFirstModel(
+  mesh: Mesh,
+  swarm: ResolvedSwarm,
+  { data, dataset, fetchFile, founder, onDoing, onWaiting, onDifference, signal }: ReceiveFirstModelOptions,
+): Promise<FileModel> {
+  const { source, samples } = completeDataSource(swarm, dataset)
+  onDoing('receiving the model')
+  const path = firstModelPath(data)
+  if (!(await isOnDisk(path, swarm.settings.modelFile)))
+    await writeFileAtomic(
+      path,
+      await fetchFirstModel(mesh, swarm.settings, { fetchFile, founder, onWaiting, signal }),
+    )
+  onDoing('agreeing on the data')
+  let opened: Promise<LocalData> | undefined
+  const summarise = async () => {
+    opened = openLocalData(samples, source)
+    const own = await opened
+    await own.close()
+    return own.summary
+  }
+  const facts = await agreeOnStatistics(mesh, {
+    ...{ swarm, samples, source, summarise, fetchFile, onWaiting, signal },
+    path: dataFactsPath(data),
+  })
+  for (const sentence of opened ? differencesFromFacts(await opened, facts, samples) : [])
+    onDifference?.(sentence)
+  return { path, source, samples, facts }
+}
+
+function isOnDisk(path: string, modelFile: SwarmSettings['modelFile']): Promise<boolean> {
+  return readFile(path).then(
+    (file) => isRight(file, modelFile),
+    () => false,
+  )
+}
+
+function isRight(file: Uint8Array, { bytes, sha256: digest }: SwarmSettings['modelFile']): boolean {
+  return file.length === bytes && toHex(sha256(file)) === digest
+}
+
+export interface FetchFirstModelOptions {
+  readonly fetchFile: FetchFile
+  readonly founder: PeerId
+  /** Called with the members that were asked and have not answered, whenever this list changes. */
+  readonly onWaiting?: (missing: readonly PeerId[]) => void
+  readonly signal: AbortSignal
+}
+
+/**
+ * Downloads the initial model, and returns the first file that matches the signed digest. Asks the members one by one,
+ * starting with the founder. A slow request keeps running while the next member is asked. Members that send a wrong
+ * file are blamed.
+ *
+ * @throws DAEMON_MODEL_WITHHELD on timeout. The timeout is `startTimeoutMs` plus one download time per member
+ */
+export async function fetchFirstModel(
+  mesh: Mesh,
+  { modelFile, limits }: Pick<SwarmSettings, 'modelFile' | 'limits'>,
+  { fetchFile, founder, onWaiting = () => {}, signal: parent }: FetchFirstModelOptions,
+): Promise<Uint8Array> {
+  const others = mesh.members.map(({ peer }) => peer).filter((peer) => peer !== mesh.self)
+  others.sort((a, b) => Number(b === founder) - Number(a === founder))
+  const memberMs = fileTimeoutMs(modelFile.bytes)
+  const timeoutMs =
+    startTimeoutMs({ limits, modelFile }, mesh.members.length) + mesh.members.length * memberMs
+  return withChildSignal(parent, async (signal) => {
+    const { promise, resolve } = Promise.withResolvers<Uint8Array>()
+    const missing = new Set<PeerId>()
+    let fromFounder = 0
+    const ask = async (peer: PeerId) => {
+      onWaiting([...missing.add(peer)])
+      const onBytes = (bytes: number) => {
+        if (peer === founder) fromFounder += bytes
+      }
+      const file = await fetchFile(peer, { name: 'first-model', maxBytes: modelFile.bytes, onBytes, signal })
+      missing.delete(peer)
+      onWaiting([...missing])
+      if (isRight(file, modelFile)) resolve(file)
+      else mesh.blame({ peer, kind: 'AGREEMENT_WRONG_PAYLOAD' })
+    }
+    // All joiners share the founder's line. While this one gets its share, further copies would only fill its own line.
+    const waitWhileInTime = async (peer: PeerId) => {
+      for (let periods = 1; !signal.aborted; periods++) {
+        await mesh.clock.sleep(memberMs, { signal })
+        if (peer !== founder || fromFounder <= (periods * modelFile.bytes) / others.length) return
+      }
+    }
+    const askAll = async () => {
+      for (const peer of others) {
+        const asked = ask(peer).catch(() => {})
+        const file = await Promise.race([promise, asked, waitWhileInTime(peer)])
+        if (file !== undefined) return
+      }
+    }
+    askAll().catch(() => {})
+    const isLate = mesh.clock.sleep(timeoutMs, { signal }).then(() => undefined)
+    const file = await Promise.race([abortable(promise, signal), isLate])
+    if (file !== undefined) return file
+    throw daemonError({ code: 'DAEMON_MODEL_WITHHELD', founder, seconds: Math.round(timeoutMs / 1000) })
+  })
+}

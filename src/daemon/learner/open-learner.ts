@@ -1,0 +1,252 @@
+/**
+ * Sets up a member's learner, the object that holds the model and computes gradients. The caller may supply its own.
+ * Otherwise medoid starts a learner that trains the swarm's model on this member's data.
+ */
+import type { Attack } from '../../attack/parse-attack.ts'
+import { type DataSettings, mnistSettings } from '../../data/data-settings.ts'
+import type { DataSummary } from '../../data/shared-facts.ts'
+import type { Member, PeerId } from '../../mesh/mesh.ts'
+import { isExternal, type Learner } from '../../model/learner.ts'
+import type {
+  BackendChoice,
+  DataShare,
+  LearnerData,
+  LearnerOptions,
+  LocalLearner,
+} from '../../model/learner-options.ts'
+import { type ModelShape, modelShape, writeModel } from '../../model/model-file.ts'
+import { withMomentumAt } from '../../model/momentum.ts'
+import { startLearner } from '../../model/worker-learner.ts'
+import { peersWithRole } from '../../protocols/roles.ts'
+import { learnerSettings } from '../../settings/training.ts'
+import type { Cleanup } from '../../util/cleanup.ts'
+import { daemonError } from '../errors.ts'
+import { modelPath } from '../state/state-directory.ts'
+import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
+
+export interface OpenLearnerOptions {
+  readonly swarm: ResolvedSwarm
+  readonly members: readonly Member[]
+  readonly self: PeerId
+  /**
+   * This member's share of the data. For example, `{ members: 4, index: 0 }` is the first of four shares. Pass it after
+   * a roster change, so that the data are not divided anew.
+   * @default the share at this member's index among the members that train
+   */
+  readonly share?: { readonly members: number; readonly index: number } | undefined
+  readonly learner?: Learner | undefined
+  readonly backend: BackendChoice
+  /** The file or directory with this peer's own data. It replaces the data that the swarm names. */
+  readonly dataset?: string | undefined
+  /** The file or directory with test samples that all members have. */
+  readonly commonTest?: string | undefined
+  readonly calibration?: boolean | undefined
+  /** The model file; absent if members do not receive the model as a file. */
+  readonly file?: FileModel | undefined
+  /** The attack that this peer runs. Some attacks change the attacker's training data. */
+  readonly attack?: { readonly kind: Pick<Attack, 'poison'> } | undefined
+}
+
+/** A model that members received as an ONNX file, and the data for training it. */
+export interface FileModel {
+  /** The path of the ONNX file, which is in this member's state directory. */
+  readonly path: string
+  /** The path of this member's own data. */
+  readonly source: string
+  readonly samples: DataSettings
+  /** The statistics that all members use to encode their data, such as the means and categories of columns. */
+  readonly facts: DataSummary
+}
+
+export interface OpenedLearner {
+  readonly learner: Learner
+  /** Writes the model to the state directory. The second argument is stored in the file's metadata. */
+  readonly save: LocalLearner['save']
+  /**
+   * The engine on which the learner runs, for the log and the status. Absent if the caller provides the
+   * learner.
+   */
+  readonly summary?: {
+    readonly engine: string
+    /** The graphics card on which the engine computes. */
+    readonly gpu: string | undefined
+    readonly samples: number
+    /** The engines that were not chosen, each with the reason. */
+    readonly skipped: readonly { readonly engine: string; readonly reason: string }[]
+  }
+}
+
+/**
+ * Sets up the learner, which holds this member's model and computes gradients. Uses `options.learner` if given, and
+ * otherwise starts a new learner.
+ *
+ * @throws DAEMON_WRONG_DIMENSION, DAEMON_NO_LEARNER, DAEMON_OTHER_FIRST_MODEL, DAEMON_NO_DATASET, DAEMON_WRONG_BACKEND
+ * @throws MODEL_*, DATA_*
+ */
+export async function openLearner(
+  options: OpenLearnerOptions,
+  { cleanup, signal }: { readonly cleanup: Cleanup; readonly signal: AbortSignal },
+): Promise<OpenedLearner> {
+  const { swarm, members, self } = options
+  const { settings, protocol, plan } = swarm
+  checkLearner(swarm, options.learner)
+  if (options.learner !== undefined) {
+    const { learner } = options
+    const isServer = !peersWithRole(members, protocol.trainer).includes(self)
+    const shape = modelShape(plan.dimension)
+    const { momentum, scriptMomentum } = settings.training
+    return {
+      learner: withMomentumAt(protocol.momentum ?? 'worker', learner, {
+        momentum: (isExternal(learner) ? scriptMomentum : undefined) ?? momentum,
+        isServer,
+        buffers: plan.buffers,
+      }),
+      save: saveParameters(learner, isExternal(learner) ? { ...shape, layout: learner.layout } : shape),
+    }
+  }
+  const learner = await startLearner(learnerOptions(options), { signal })
+  cleanup.add(() => learner.close())
+  const { dimension, backend, engines, samples } = learner.summary
+  if (dimension !== plan.dimension)
+    throw daemonError({ code: 'DAEMON_WRONG_DIMENSION', found: dimension, dimension: plan.dimension })
+  return {
+    learner,
+    save: (directory, notes) => learner.save(directory, notes),
+    summary: {
+      engine: backend,
+      gpu: engines.find(({ reason }) => reason === undefined)?.card,
+      samples,
+      skipped: engines.flatMap(({ engine, reason }) => (reason === undefined ? [] : [{ engine, reason }])),
+    },
+  }
+}
+
+/**
+ * Returns a function that saves the learner's model as a safetensors file. `shape` says how to split the flat parameter
+ * vector into tensors.
+ */
+function saveParameters(learner: Learner, shape: ModelShape): OpenedLearner['save'] {
+  return async (directory, notes) =>
+    writeModel(modelPath(directory), shape, await learner.parameters(), notes)
+}
+
+/**
+ * Checks that a learner supplied by the caller fits the swarm.
+ *
+ * @throws DAEMON_NO_LEARNER if `learner` is missing, and the swarm specifies only a parameter count instead of a model
+ * @throws DAEMON_WRONG_DIMENSION if the learner has the wrong number of parameters
+ * @throws DAEMON_OTHER_FIRST_MODEL if a training script's initial model differs from the swarm's
+ * @throws DAEMON_OTHER_FROZEN_WEIGHTS if the weights that it does not exchange differ
+ */
+export function checkLearner({ settings, plan }: ResolvedSwarm, learner: Learner | undefined): void {
+  const { dimension } = plan
+  if (learner === undefined && typeof settings.model === 'number')
+    throw daemonError({ code: 'DAEMON_NO_LEARNER', dimension })
+  if (learner !== undefined && learner.dimension !== dimension)
+    throw daemonError({ code: 'DAEMON_WRONG_DIMENSION', found: learner.dimension, dimension })
+  if (learner === undefined || !isExternal(learner)) return
+  const { firstModel, scriptModel } = settings
+  if (firstModel !== 'any' && firstModel !== learner.firstModel)
+    throw daemonError({ code: 'DAEMON_OTHER_FIRST_MODEL', found: learner.firstModel, firstModel })
+  const found = learner.script?.frozen ?? 'none'
+  if (scriptModel !== undefined && scriptModel.frozen !== found)
+    throw daemonError({ code: 'DAEMON_OTHER_FROZEN_WEIGHTS', found, frozen: scriptModel.frozen })
+}
+
+/**
+ * Returns the options of the learner that trains the swarm's model.
+ *
+ * @throws DAEMON_NO_LEARNER, DAEMON_NO_DATASET, DAEMON_WRONG_BACKEND
+ */
+export function learnerOptions(options: OpenLearnerOptions): LearnerOptions {
+  const { swarm, backend, file } = options
+  const { model, training } = swarm.settings
+  if (file === undefined && swarm.modelKind !== 'reference')
+    throw daemonError({ code: 'DAEMON_NO_LEARNER', dimension: swarm.plan.dimension })
+  return {
+    ...trainingOptions(swarm),
+    model: file?.path ?? `${model}`,
+    backend: requiredBackend(swarm, backend),
+    data: localData(options),
+    calibration: options.calibration,
+    momentum: training.momentum,
+    momentumAt: swarm.protocol.momentum,
+  }
+}
+
+/** Converts the swarm's seed and `training` settings, except `training.momentum`, to options for a learner. */
+export function trainingOptions({ settings }: ResolvedSwarm): Omit<LearnerOptions, 'model' | 'data'> {
+  return { seed: settings.seed, ...learnerSettings(settings.training) }
+}
+
+/**
+ * Returns the backend to use, normally `choice`. In some protocols, several members compute the same gradient and the
+ * results must match exactly. These protocols get `wasm`, which computes the same bits on every machine.
+ *
+ * @throws DAEMON_WRONG_BACKEND if `wasm` is needed, but the caller chose another backend
+ */
+export function requiredBackend({ protocol }: ResolvedSwarm, choice: BackendChoice): BackendChoice {
+  if (protocol.data === 'own') return choice
+  if (choice === 'auto' || choice === 'wasm') return 'wasm'
+  throw daemonError({ code: 'DAEMON_WRONG_BACKEND', protocol: protocol.text, backend: choice })
+}
+
+export interface DataSource {
+  readonly source: string
+  /** How to read the data, such as the picture size or the target column. Absent for the built-in MNIST data. */
+  readonly samples?: DataSettings
+}
+
+/**
+ * Returns where this member's data are, and the settings for reading them. A path comes only from this member's own
+ * command line, never from the swarm.
+ *
+ * @throws DAEMON_NO_DATASET
+ */
+export function dataSource({ settings }: ResolvedSwarm, dataset: string | undefined): DataSource {
+  const isMnist = settings.task.data === 'mnist'
+  if (dataset !== undefined) return { source: dataset, samples: isMnist ? mnistSettings : settings.data }
+  if (isMnist) return { source: 'mnist' }
+  throw daemonError({ code: 'DAEMON_NO_DATASET' })
+}
+
+/**
+ * Returns where this member's data are, and the settings for reading them. Unlike `dataSource`, this function also
+ * returns settings for the built-in MNIST data.
+ *
+ * @throws DAEMON_NO_DATASET
+ */
+export function completeDataSource(swarm: ResolvedSwarm, dataset: string | undefined): Required<DataSource> {
+  return { samples: mnistSettings, ...dataSource(swarm, dataset) }
+}
+
+function localData(options: OpenLearnerOptions): LearnerData {
+  const { swarm, dataset, commonTest, file, attack } = options
+  const { source, samples, facts } = file ?? { ...dataSource(swarm, dataset), facts: undefined }
+  return { source, commonTest, samples, facts, ...shareOf(options), poison: attack?.kind.poison }
+}
+
+/** Returns this member's share of the training samples. */
+function shareOf({ swarm, members, self, share: given }: OpenLearnerOptions): DataShare {
+  const { protocol, settings } = swarm
+  const { data, split, alpha } = settings.task
+  const trainers = peersWithRole(members, protocol.trainer)
+  const index = trainers.indexOf(self)
+  const isShared = protocol.data === 'shared'
+  // A server has no share of the data.
+  if (index < 0) return { split: { kind: isShared ? 'whole' : 'iid' }, members: 1, index: undefined }
+  const share = given ?? { members: trainers.length, index }
+  if (isShared) return { ...share, split: { kind: 'whole' } }
+  const chosen = split === 'auto' ? (data === 'own' ? 'own' : 'iid') : split
+  switch (chosen) {
+    case 'own':
+      // No other member has this member's data, so its share contains all samples.
+      return { split: { kind: 'iid' }, members: 1, index: 0 }
+    case 'iid':
+      return { ...share, split: { kind: 'iid' } }
+    case 'dirichlet':
+      return { ...share, split: { kind: 'dirichlet', alpha } }
+    default:
+      return chosen satisfies never
+  }
+}

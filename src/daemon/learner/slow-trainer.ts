@@ -1,0 +1,73 @@
+/** Keeps a peer in step with its swarm while its trainer fails, restarts or is slow. */
+import type { Mesh, PeerId, Step } from '../../mesh/mesh.ts'
+import type { ExternalLearner } from '../../model/learner.ts'
+import { wrapLearner } from '../../model/learner.ts'
+import { type Log, logLineOf } from '../../util/log.ts'
+import { withChildSignal } from '../../util/signal.ts'
+import { daemonError } from '../errors.ts'
+
+export interface SlowTrainerOptions {
+  readonly mesh: Pick<Mesh, 'self' | 'listen'>
+  /** The largest number of attackers among all members, including servers. */
+  readonly maxAttackers: number
+  readonly log: Log
+  readonly signal: AbortSignal
+}
+
+/**
+ * Wraps `learner` so that a slow training script cannot leave this peer behind the swarm for good.
+ *
+ * When at least `maxAttackers` + 1 other members have finished the step, `gradient` stops waiting for the script and
+ * returns zeros. The script's late gradient is used in a later step.
+ */
+export function tolerateSlowTrainer(
+  learner: ExternalLearner,
+  { mesh, maxAttackers, log, signal: parent }: SlowTrainerOptions,
+): ExternalLearner {
+  let pending: Promise<Float32Array> | undefined
+  let missedSteps = 0
+  const kept = wrapLearner(learner, {
+    async gradient(options) {
+      const step = options.round ?? options.step
+      pending ??= learner.gradient(options)
+      const gradient = await withChildSignal(parent, (signal) =>
+        Promise.race([pending, waitUntilOvertaken(mesh, step, maxAttackers, signal)]),
+      )
+      if (gradient !== undefined) {
+        pending = undefined
+        if (missedSteps > 0) {
+          log.info('the trainer has answered', { step, missedSteps })
+          // The buffers have moved meanwhile. Their old change could now make a variance negative.
+          gradient.fill(0, gradient.length - (learner.script?.buffers ?? 0))
+        }
+        missedSteps = 0
+        return gradient
+      }
+      parent.throwIfAborted()
+      // `pending` may reject before the next call of `gradient` awaits it. That call then receives the error.
+      pending.catch(() => {})
+      if (missedSteps === 0) log.warn(...logLineOf(daemonError({ code: 'DAEMON_OVERTAKEN', step })))
+      missedSteps += 1
+      return new Float32Array(learner.dimension)
+    },
+  })
+  return { ...kept, firstModel: learner.firstModel, layout: learner.layout, script: learner.script }
+}
+
+/** Resolves when at least one honest member has finished `step`, or when `signal` aborts. */
+async function waitUntilOvertaken(
+  mesh: SlowTrainerOptions['mesh'],
+  step: Step,
+  maxAttackers: number,
+  signal: AbortSignal,
+): Promise<undefined> {
+  const ahead = new Set<PeerId>()
+  const watch = async (pattern: { readonly step: Step } | { readonly phase: string }) => {
+    for await (const { from } of mesh.listen(pattern, { signal })) {
+      if (from !== mesh.self) ahead.add(from)
+      if (ahead.size > maxAttackers) return
+    }
+  }
+  // After the last step, members publish `done` instead of a message of the next step.
+  await Promise.race([watch({ step: step + 1 }), watch({ phase: 'done' })])
+}

@@ -1,0 +1,58 @@
+/** Tests whether this machine can train a swarm's model on its own data, without joining the swarm. */
+import { openLocalData } from '../../data/open-data.ts'
+import { combineSummaries } from '../../data/shared-facts.ts'
+import type { BackendChoice, LearnerData, LearnerSummary } from '../../model/learner-options.ts'
+import { startLearner } from '../../model/worker-learner.ts'
+import { firstModelPath } from '../state/state-directory.ts'
+import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
+import { fitCategoryLists } from './data-facts.ts'
+import { makeFirstModel } from './first-model.ts'
+import { completeDataSource, dataSource, requiredBackend, trainingOptions } from './open-learner.ts'
+
+export interface TryModelOptions {
+  /** A directory for temporary files. */
+  readonly directory: string
+  readonly dataset: string | undefined
+  readonly backend: BackendChoice
+  readonly signal: AbortSignal
+}
+
+/**
+ * Prepares the model as a founder does, and computes one gradient.
+ *
+ * @throws MODEL_*, DATA_*, DAEMON_NO_DATASET, DAEMON_WRONG_BACKEND
+ */
+export async function tryModel(
+  swarm: ResolvedSwarm,
+  { directory, dataset, backend, signal }: TryModelOptions,
+): Promise<LearnerSummary> {
+  const settled = await makeFirstModel(swarm, { data: directory, dataset, signal })
+  const isFile = swarm.modelKind === 'file'
+  const learner = await startLearner(
+    {
+      ...trainingOptions(settled),
+      model: isFile ? firstModelPath(directory) : `${settled.settings.model}`,
+      backend: requiredBackend(settled, backend),
+      data: isFile ? await dataWithFacts(settled, dataset) : dataSource(settled, dataset),
+    },
+    { signal },
+  )
+  try {
+    await learner.gradient({ step: 1 })
+    return learner.summary
+  } finally {
+    await learner.close()
+  }
+}
+
+async function dataWithFacts(swarm: ResolvedSwarm, dataset: string | undefined): Promise<LearnerData> {
+  const { source, samples } = completeDataSource(swarm, dataset)
+  const data = await openLocalData(samples, source)
+  await data.close()
+  const { categories } = swarm.settings.modelFile
+  return {
+    source,
+    samples,
+    facts: fitCategoryLists(combineSummaries([data.summary], 0), samples, categories),
+  }
+}

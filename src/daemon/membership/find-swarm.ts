@@ -1,0 +1,167 @@
+/**
+ * Finds the settings of a peer's swarm. A founder takes them from its swarm file, a joining peer requests them from a
+ * member, and a restarted peer reads them from its state directory.
+ */
+
+import { join } from 'node:path'
+import { fetchDocument } from '../../peer/admission-client.ts'
+import type { Host } from '../../peer/host.ts'
+import type { Identity } from '../../peer/identity.ts'
+import { maxDescriptionLength } from '../../peer/limits.ts'
+import { verifyRoster } from '../../peer/roster.ts'
+import { type SwarmDocument, signDocument, swarmIdOf, verifyDocument } from '../../peer/swarm-document.ts'
+import { canReturn } from '../../protocols/protocol.ts'
+import { type Log, logLineOf } from '../../util/log.ts'
+import { daemonError } from '../errors.ts'
+import { readMembership, type StoredMembership } from '../state/state-directory.ts'
+import { requireAdmitted } from '../swarm/resize-swarm.ts'
+import { checkFounder, type ResolvedSwarm } from '../swarm/resolve-swarm.ts'
+import { formatSwarmDescription, parseSwarmDescription } from '../swarm/swarm-file.ts'
+
+/** How a peer finds its swarm. */
+export type SwarmOrigin =
+  /**
+   * This peer is the founder. It starts `swarm`, or continues it after a restart. Get `swarm` from `readSwarmFile` or
+   * `resolveSwarm`.
+   */
+  | { readonly kind: 'found'; readonly swarm: ResolvedSwarm }
+  /**
+   * This peer joins a swarm. `address` lists multiaddrs of its members, separated by commas. If `swarmId` is set, the
+   * swarm must have this id. With `swarmId` and the option `mdns`, `address` may be empty.
+   */
+  | { readonly kind: 'join'; readonly address: string; readonly swarmId?: string }
+  /** Continues the swarm whose settings are saved in the state directory. */
+  | { readonly kind: 'resume' }
+
+export interface KnownSwarm extends ResolvedSwarm {
+  readonly id: string
+  readonly document: SwarmDocument
+  /** The roster and the members' addresses, as saved in the state directory. Absent before this peer's admission. */
+  readonly membership?: StoredMembership
+}
+
+export interface FindSwarmOptions {
+  readonly origin: SwarmOrigin
+  readonly data: string
+  readonly identity: Identity
+  /** Starts this peer's libp2p node. Called only when joining, to request the description of the swarm. */
+  readonly openHost: () => Promise<Host>
+  readonly log: Log
+  readonly signal: AbortSignal
+}
+
+/**
+ * Returns the swarm of this peer.
+ *
+ * @throws DAEMON_ALREADY_BEGAN if this peer was restarted, but its protocol does not let members return. This is
+ *   checked before any connection is opened
+ * @throws DAEMON_NOTHING_TO_RUN, DAEMON_ANOTHER_SWARM, DAEMON_BAD_STATE
+ * @throws SWARM_* if a received description is invalid, and the errors of `fetchDocument`
+ */
+export async function findSwarm(options: FindSwarmOptions): Promise<KnownSwarm> {
+  const { origin, data, identity } = options
+  const membership = await readMembership(data)
+  const damaged = (cause: Error) => {
+    const path = join(data, 'swarm.json')
+    throw daemonError({ code: 'DAEMON_BAD_STATE', path, reason: cause.message }, { cause })
+  }
+  if (membership !== undefined) await verifyDocument(membership.document).catch(damaged)
+  let resolved = origin.kind === 'found' ? origin.swarm : undefined
+  if (membership?.hasBegun) {
+    resolved = resolveDocument(membership.document, resolved)
+    checkReturn(data, membership, resolved)
+  }
+  const { document, swarm } = await openOrigin(options, membership, resolved)
+  const id = swarmIdOf(document)
+  if (membership === undefined) return { ...swarm, id, document }
+
+  const stored = swarmIdOf(membership.document)
+  if (stored !== id) throw daemonError({ code: 'DAEMON_ANOTHER_SWARM', data, stored, given: id })
+  const check = { document, roles: swarm.roles, self: undefined }
+  await verifyRoster(membership.signed, check)
+    .then(() => requireAdmitted(swarm, membership, identity.peer))
+    .catch(damaged)
+  return { ...swarm, id, document, membership }
+}
+
+/** @throws DAEMON_ALREADY_BEGAN if this member was away, and the protocol does not let members return */
+function checkReturn(
+  data: string,
+  { document, signed }: StoredMembership,
+  { protocol, plan }: ResolvedSwarm,
+): void {
+  if (canReturn({ protocol, plan })) return
+  const { run } = signed.roster
+  throw daemonError({
+    ...{ code: 'DAEMON_ALREADY_BEGAN', data, swarm: swarmIdOf(document), run },
+    protocol: protocol.text,
+  })
+}
+
+interface SignedSwarm {
+  readonly document: SwarmDocument
+  readonly swarm: ResolvedSwarm
+}
+
+async function openOrigin(
+  { origin, data, identity, openHost, log, signal }: FindSwarmOptions,
+  membership: StoredMembership | undefined,
+  resolved: ResolvedSwarm | undefined,
+): Promise<SignedSwarm> {
+  switch (origin.kind) {
+    case 'found': {
+      const { swarm } = origin
+      checkFounder(swarm, identity.peer)
+      const description = formatSwarmDescription(swarm.settings)
+      if (description.length > maxDescriptionLength) {
+        const value = `${description.length} characters long, with the columns and classes of the founder's data,`
+        const allowed = `at most ${maxDescriptionLength}. Name fewer columns under data.inputs, or shorter classes`
+        throw daemonError({ code: 'SWARM_BAD_VALUE', field: 'the swarm file', value, allowed })
+      }
+      return { document: await signDocument(identity, description), swarm }
+    }
+    case 'join':
+      // A returning member already has the description on disk, so it needs no other member here. If the origin
+      // has no swarm id, the address shows whether it is the same swarm.
+      if (membership !== undefined && isSameSwarm(origin, membership))
+        return parseDocument(membership.document, resolved)
+      return parseDocument(
+        await fetchDocument((await openHost()).node, {
+          ...origin,
+          onRetry: (problem) => log.warn(...logLineOf(problem)),
+          signal,
+        }),
+        resolved,
+      )
+    case 'resume':
+      if (membership === undefined) throw daemonError({ code: 'DAEMON_NOTHING_TO_RUN', data })
+      return parseDocument(membership.document, resolved)
+    default:
+      return origin satisfies never
+  }
+}
+
+function isSameSwarm(
+  { address, swarmId }: Extract<SwarmOrigin, { readonly kind: 'join' }>,
+  { document, addresses, signed }: StoredMembership,
+): boolean {
+  if (swarmId !== undefined) return swarmId === swarmIdOf(document)
+  const peers = [...signed.roster.members.map(({ peer }) => peer), ...Object.keys(addresses)]
+  return peers.some((peer) => address.endsWith(`/p2p/${peer}`))
+}
+
+/** Returns the swarm that a document describes. Reuses `resolved` if it has the same settings. */
+function resolveDocument({ description }: SwarmDocument, resolved: ResolvedSwarm | undefined): ResolvedSwarm {
+  const isSame = resolved !== undefined && formatSwarmDescription(resolved.settings) === description
+  return isSame ? resolved : parseSwarmDescription(description)
+}
+
+function parseDocument(document: SwarmDocument, resolved: ResolvedSwarm | undefined): SignedSwarm {
+  const swarm = resolveDocument(document, resolved)
+  const { sha256 } = swarm.settings.modelFile
+  if (swarm.modelKind === 'file' && sha256 === 'none') {
+    const allowed = 'the digest of the model, which the founder sets'
+    throw daemonError({ code: 'SWARM_BAD_VALUE', field: 'modelFile.sha256', value: sha256, allowed })
+  }
+  return { document, swarm }
+}

@@ -1,0 +1,144 @@
+/**
+ * Gathers the members of a swarm. The founder admits members until the swarm is complete, and a joiner requests
+ * admission.
+ */
+
+import type { PeerId } from '../../mesh/mesh.ts'
+import { join } from '../../peer/admission-client.ts'
+import type { AddressBook, CompleteSwarm } from '../../peer/admission-frames.ts'
+import { AdmissionServer } from '../../peer/admission-server.ts'
+import type { Host } from '../../peer/host.ts'
+import type { Identity } from '../../peer/identity.ts'
+import { maxAddresses } from '../../peer/limits.ts'
+import { findLostRoster } from '../../peer/lost-roster.ts'
+import type { RosterHistory } from '../../peer/roster-history.ts'
+import type { CodedError } from '../../util/coded-error.ts'
+import { type Log, logLineOf } from '../../util/log.ts'
+import { abortable, withChildSignal } from '../../util/signal.ts'
+import {
+  type ChangeRequest,
+  readChanges,
+  type StoredMembership,
+  writeMembership,
+} from '../state/state-directory.ts'
+import { canChangeRoster, historyOf, requireAdmitted } from '../swarm/resize-swarm.ts'
+import type { KnownSwarm } from './find-swarm.ts'
+
+export interface GatherMembersOptions {
+  readonly swarm: KnownSwarm
+  readonly data: string
+  readonly identity: Identity
+  readonly host: Host
+  /** The address of the member from which a joiner requests admission, as a multiaddr. */
+  readonly address?: string
+  /** Called with the number of members that have joined so far. */
+  readonly onPresent: (present: number) => void
+  /** Called when a peer that is not a member violates the admission protocol. */
+  readonly onProblem: (problem: CodedError) => void
+  readonly log: Log
+  readonly signal: AbortSignal
+}
+
+export interface GatheredSwarm {
+  readonly membership: StoredMembership
+  /** The roster with all changes that this peer knows. */
+  readonly history: RosterHistory
+  /** Roster changes that the operator requested before this peer restarted, and that are still undecided. */
+  readonly requests: readonly ChangeRequest[]
+  /** Returns the addresses of the current members. */
+  readonly addresses: () => AddressBook
+  /** The admission server. It keeps answering late joiners and returning members. */
+  readonly server: AdmissionServer
+}
+
+/** Resolves when all members are known and the membership has been written to disk. */
+export async function gatherMembers(options: GatherMembersOptions): Promise<GatheredSwarm> {
+  const { swarm, identity, host, address, onPresent, onProblem } = options
+  if (identity.peer === swarm.document.founder) onPresent(1)
+  const { policy, peers } = swarm.settings.membership
+  const server = new AdmissionServer({
+    host: host.node,
+    identity,
+    document: swarm.document,
+    roles: swarm.roles,
+    ...(policy === 'listed' ? { listed: new Set<PeerId>(peers) } : {}),
+    founderAddresses: (address?.split(',') ?? [])
+      .filter((text) => text.endsWith(`/p2p/${swarm.document.founder}`))
+      .slice(0, maxAddresses),
+    onPresent,
+    onProblem,
+  })
+  host.gater.setExpected((peer) => server.isExpected(peer))
+  if (swarm.membership === undefined) await server.open()
+  const membership = swarm.membership ?? (await completeMembership(server, options))
+  const { roster } = membership.signed
+  const { changes, requests } = await readChanges(options.data, roster.run)
+  const history = historyOf(swarm, roster, [...(membership.changes ?? []), ...changes])
+  // The stored addresses lack the members that were added after this peer.
+  const addressesOf = (peer: PeerId) =>
+    [...new Set([...(membership.addresses[peer] ?? []), ...host.links.addressesOf(peer)])].slice(
+      0,
+      maxAddresses,
+    )
+  const addresses = () =>
+    Object.fromEntries(history.current.members.map(({ peer }) => [peer, addressesOf(peer)]))
+  if (canChangeRoster(swarm)) server.follow({ history, addresses })
+  server.settle(membership)
+  await (swarm.membership === undefined ? server.announce() : server.open())
+  return { membership, server, history, requests, addresses }
+}
+
+/**
+ * Runs at the founder. Waits for the members, and returns the newly signed roster. If this founder has lost its state
+ * directory, a member sends the earlier roster back, and the function returns that one.
+ */
+function foundOrRecover(
+  server: AdmissionServer,
+  { swarm, host, signal }: GatherMembersOptions,
+): Promise<CompleteSwarm> {
+  const { document, roles } = swarm
+  return withChildSignal(signal, (signal) => {
+    if (canChangeRoster(swarm))
+      findLostRoster(host.node, {
+        document,
+        roles,
+        f: swarm.settings.f + swarm.protocol.serverF,
+        isWaiting: (peer) => server.isWaiting(peer),
+        signal,
+      }).then(
+        (found) => !signal.aborted && server.settle(found),
+        // The search ends when the swarm is complete.
+        () => {},
+      )
+    return abortable(server.complete(), signal)
+  })
+}
+
+async function completeMembership(
+  server: AdmissionServer,
+  options: GatherMembersOptions,
+): Promise<StoredMembership> {
+  const { swarm, data, host, address, onPresent, log, signal } = options
+  const onRetry = (problem: CodedError) => log.warn(...logLineOf(problem))
+  const { document, roles } = swarm
+  const verify = (answer: CompleteSwarm) => requireAdmitted(swarm, answer, host.self)
+  const complete =
+    address === undefined
+      ? await foundOrRecover(server, options)
+      : await join(host.node, { address, document, roles, verify, onPresent, onRetry, signal })
+  const { signature, roster } = complete.signed
+  // A member that was added keeps its port after a restart too.
+  const own: AddressBook =
+    complete.changes === undefined ? {} : { [host.self]: host.addresses().slice(0, maxAddresses) }
+  const membership: StoredMembership = {
+    document,
+    signed: { signature, roster: { ...roster, members: [...roster.members] } },
+    addresses: Object.fromEntries(
+      Object.entries({ ...complete.addresses, ...own }).map(([peer, addresses]) => [peer, [...addresses]]),
+    ),
+    ...(complete.changes && { changes: [...complete.changes] }),
+    hasBegun: false,
+  }
+  await writeMembership(data, membership)
+  return membership
+}

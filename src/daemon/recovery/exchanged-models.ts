@@ -1,0 +1,105 @@
+/** Lets a member that was away recover the current model from the models that the other members broadcast. */
+import { combineGathered } from '../../agreement/combine-gathered.ts'
+import type { AgreementRule, Combine } from '../../agreement/rule.ts'
+import { type Decoder, decodeDelivery, streamedF32 } from '../../mesh/codec.ts'
+import { collect } from '../../mesh/exchange.ts'
+import type { Mesh, PeerId, Step, Tag } from '../../mesh/mesh.ts'
+import type { CatchUp } from '../../protocols/protocol.ts'
+import type { ModelSource, StepModel } from './model-source.ts'
+
+export interface ExchangedModelsOptions {
+  readonly mesh: Mesh
+  /** Returns the tag under which members exchange the models of `step`. */
+  readonly models: (step: Step) => Tag
+  /**
+   * The protocol's own way to bring a returning member up to date, as in the local-steps protocol. Undefined for
+   * protocols whose members exchange models in every step.
+   */
+  readonly catchUp: CatchUp | undefined
+  /** The number of the last step, as the settings say. */
+  readonly steps: Step
+  readonly dimension: number
+  readonly rule: AgreementRule
+  readonly f: number
+  /** The number of models that this peer needs before it adopts their aggregate: n - f. */
+  readonly quorum: number
+  readonly combine: Combine | undefined
+}
+
+/** For each step, the members whose message has arrived. */
+type Arrivals = Map<Step, Set<PeerId>>
+
+/**
+ * Gives a current model to a member that was away. The class collects the models that n - f other members broadcast,
+ * and aggregates them.
+ *
+ * Some protocols update a returning member themselves (`Protocol.catchUp`). Under those, this class is needed only by a
+ * member that returns after the run has ended.
+ */
+export class ExchangedModels implements ModelSource {
+  readonly #options: ExchangedModelsOptions
+  readonly #models: Arrivals = new Map()
+  readonly #updates: Arrivals = new Map()
+
+  constructor(options: ExchangedModelsOptions) {
+    this.#options = { ...options, mesh: options.catchUp?.decodeModels(options.mesh) ?? options.mesh }
+  }
+
+  async watch(onNews: () => void, signal: AbortSignal): Promise<void> {
+    const { mesh, models, catchUp, dimension } = this.#options
+    const record = async (tagOf: (step: Step) => Tag, arrivals: Arrivals, codec?: Decoder<unknown>) => {
+      const { step: first, phase, kind, round } = tagOf(1)
+      for await (const message of mesh.listen({ phase, kind, round }, { signal })) {
+        const { from, tag } = message
+        if (codec !== undefined && !('value' in decodeDelivery(codec, message))) continue
+        const step = tag.step - first + 1
+        const peers = arrivals.get(step) ?? new Set<PeerId>()
+        arrivals.set(step, peers.add(from))
+        if (peers.size >= this.#quorumOf(arrivals)) onNews()
+      }
+    }
+    await Promise.all([
+      record(models, this.#models, streamedF32(dimension)),
+      catchUp && record(catchUp.update, this.#updates),
+    ])
+  }
+
+  latest(oldest: Step): Step {
+    for (const arrivals of [this.#models, this.#updates])
+      for (const step of arrivals.keys()) if (step < oldest) arrivals.delete(step)
+    // The run ends with a model, so updates of the last step are not enough to complete this step.
+    const followed = Math.min(this.#complete(this.#updates), this.#options.steps - 1)
+    return Math.max(this.#complete(this.#models), followed)
+  }
+
+  async adopt(step: Step, own: StepModel, signal: AbortSignal): Promise<StepModel> {
+    const { mesh, models, quorum, dimension, rule, f, combine } = this.#options
+    if (this.#complete(this.#models) < step) return own
+    const from = mesh.members.map(({ peer }) => peer)
+    const gathered = await collect(mesh, models(step), {
+      ...{ from, codec: streamedF32(dimension), quorum, signal },
+      wait: { policy: 'quorum' },
+    })
+    const { vector } = await combineGathered(mesh, gathered, { rule, f, own: own.parameters, combine })
+    return { step, parameters: vector }
+  }
+
+  /**
+   * Returns how many members must have sent their message so that a step counts as complete.
+   *
+   * - For models, the number is `quorum`.
+   * - For the updates of robust local steps, the number is 2f + 1, but at most `quorum`.
+   */
+  #quorumOf(arrivals: Arrivals): number {
+    const { f, quorum } = this.#options
+    return arrivals === this.#updates ? Math.min(quorum, 2 * f + 1) : quorum
+  }
+
+  /** Returns the latest step for which messages from a quorum of members have arrived; 0 if there is none. */
+  #complete(arrivals: Arrivals): Step {
+    let latest = 0
+    for (const [step, peers] of arrivals)
+      if (peers.size >= this.#quorumOf(arrivals)) latest = Math.max(latest, step)
+    return latest
+  }
+}

@@ -1,0 +1,139 @@
+/**
+ * Gives a member that joins a run in progress what it needs: the initial model file, the agreed description of the
+ * data, and the latest weights. The new member never relies on the word of a single member.
+ */
+
+import { createReadStream } from 'node:fs'
+import { fallbackRule } from '../../agreement/guard.ts'
+import { f32 } from '../../mesh/codec.ts'
+import type { Mesh, Milliseconds } from '../../mesh/mesh.ts'
+import type { FetchFile, FileRequest, ReadFile } from '../../peer/member-files.ts'
+import { sha256, toHex } from '../../util/digest.ts'
+import { abortable, withChildSignal } from '../../util/signal.ts'
+import { dataFactsPath, firstModelPath } from '../state/state-directory.ts'
+import type { SwarmSettings } from '../swarm/swarm-schema.ts'
+import type { StepModel } from './model-source.ts'
+
+/** The size of the step number (a little-endian u32) that is sent before a model. */
+const stepBytes = 4
+
+/** The number of bytes needed to send a model: its step number, and `dimension` float32 parameters. */
+export const modelBytes = (dimension: number): number =>
+  stepBytes + dimension * Float32Array.BYTES_PER_ELEMENT
+
+/** Decodes a model from another member: its step number, then its parameters. Undefined if `bytes` are invalid. */
+export function decodeModel(bytes: Uint8Array, dimension: number): StepModel | undefined {
+  const decoded = f32(dimension).decode(bytes.subarray(stepBytes))
+  if ('fault' in decoded) return undefined
+  return { step: Buffer.from(bytes.subarray(0, stepBytes)).readUInt32LE(), parameters: decoded.value }
+}
+
+/** Combines 2f + 1 models into one, with their median step and the coordinate-wise median of their parameters. */
+export function medianModel(models: readonly StepModel[], f: number): StepModel {
+  const steps = models.map(({ step }) => step).sort((a, b) => a - b)
+  const vectors = models.map(({ parameters }) => parameters)
+  return { step: steps[f] ?? 0, parameters: fallbackRule.aggregate(vectors, f) }
+}
+
+/** How long a member may take to send a file: 5 s, and 1 s for each MB. */
+export const fileTimeoutMs = (bytes: number): Milliseconds => 5_000 + bytes / 1_000
+
+/**
+ * How long members wait for each other before step 1: `limits.readyTimeoutMs`, plus the time that the founder needs to
+ * upload the model file to all other members at 1 MB/s.
+ */
+export function startTimeoutMs(
+  { limits, modelFile }: Pick<SwarmSettings, 'limits' | 'modelFile'>,
+  members: number,
+): Milliseconds {
+  return limits.readyTimeoutMs + Math.round(((members - 1) * modelFile.bytes) / 1_000)
+}
+
+/**
+ * Returns a reader for the files that other members can request: the initial model, the agreed facts about the data,
+ * and the latest model. `data` is this member's state directory.
+ */
+export function handoverFiles(data: string, latest: () => StepModel | undefined): ReadFile {
+  return (name, start) => {
+    if (name === 'first-model') return createReadStream(firstModelPath(data), { start })
+    if (name === 'data-facts') return createReadStream(dataFactsPath(data), { start })
+    const model = latest()
+    if (model === undefined) throw new Error('this peer has no model yet')
+    const step = Buffer.alloc(stepBytes)
+    step.writeUInt32LE(model.step)
+    const { buffer, byteOffset, byteLength } = model.parameters
+    return [step, new Uint8Array(buffer, byteOffset, byteLength)]
+  }
+}
+
+export interface HandoverOptions {
+  readonly mesh: Pick<Mesh, 'self' | 'members' | 'clock'>
+  readonly fetchFile: FetchFile
+  /** The maximum number of attackers among all members. */
+  readonly f: number
+  readonly signal: AbortSignal
+}
+
+/**
+ * Fetches a file, and returns it once f + 1 members have sent identical copies. At least one of these members is
+ * honest.
+ */
+export function fetchConfirmed(
+  file: Omit<FileRequest, 'signal'>,
+  options: HandoverOptions,
+): Promise<Uint8Array> {
+  const copies: string[] = []
+  return fetchFromAll(file, options, (bytes) => {
+    const digest = toHex(sha256(bytes))
+    copies.push(digest)
+    return copies.filter((copy) => copy === digest).length > options.f ? bytes : undefined
+  })
+}
+
+/**
+ * Fetches the latest models of 2f + 1 members, and returns their median. Each model comes with a step number, and the
+ * result has the median of these numbers too. So f attackers cannot push any value outside the honest range.
+ *
+ * Returns undefined if too few models arrive in time.
+ */
+export async function fetchLatestModel(
+  dimension: number,
+  options: HandoverOptions,
+): Promise<StepModel | undefined> {
+  const { mesh, f } = options
+  const maxBytes = modelBytes(dimension)
+  const models: StepModel[] = []
+  const take = (bytes: Uint8Array): StepModel | undefined => {
+    const model = decodeModel(bytes, dimension)
+    return model !== undefined && models.push(model) === 2 * f + 1 ? medianModel(models, f) : undefined
+  }
+  return withChildSignal(options.signal, (signal) =>
+    Promise.race([
+      fetchFromAll({ name: 'latest-model', maxBytes }, { ...options, signal }, take),
+      mesh.clock.sleep(mesh.members.length * fileTimeoutMs(maxBytes), { signal }).then(() => {
+        options.signal.throwIfAborted()
+        return undefined
+      }),
+    ]),
+  )
+}
+
+/**
+ * Fetches a file from all other members in parallel, and calls `take` with each copy as it arrives. `take` returns
+ * undefined to wait for more copies, or a value to resolve the promise with.
+ */
+function fetchFromAll<T>(
+  file: Omit<FileRequest, 'signal'>,
+  { mesh, fetchFile, signal: parent }: HandoverOptions,
+  take: (bytes: Uint8Array) => T | undefined,
+): Promise<T> {
+  return withChildSignal(parent, (signal) => {
+    const { promise, resolve, reject } = Promise.withResolvers<T>()
+    for (const { peer } of mesh.members)
+      if (peer !== mesh.self)
+        fetchFile(peer, { ...file, signal })
+          .then(take)
+          .then((result) => result !== undefined && resolve(result), reject)
+    return abortable(promise, signal)
+  })
+}

@@ -1,0 +1,33 @@
+/**
+ * The interface through which a member gets the current model after an absence. `exchanged-models.ts` and
+ * `requested-models.ts` implement it.
+ */
+import type { Step } from '../../mesh/mesh.ts'
+
+/** The model after a complete step. */
+export interface StepModel {
+  readonly step: Step
+  readonly parameters: Float32Array
+}
+
+export interface ModelSource {
+  /** Calls `onNews` when a newer model may be available; check with `latest`. Stops when `signal` aborts. */
+  watch?(onNews: () => void, signal: AbortSignal): Promise<void>
+  /**
+   * Returns the latest step whose model this member can adopt from the others, or 0 if there is none.
+   *
+   * @param oldest the first step whose messages the mesh still has
+   */
+  latest(oldest: Step): Step
+  /**
+   * Returns the model that the other members had after `step`. If that model is not available yet, returns an older
+   * one, such as `own`.
+   *
+   * An implementation may postpone the download until `refresh` is called.
+   *
+   * @param own this member's current model
+   */
+  adopt(step: Step, own: StepModel, signal: AbortSignal): Promise<StepModel>
+  /** Called just before this member resumes training. Returns a newer model from the other members, or else `own`. */
+  refresh?(own: StepModel, signal: AbortSignal): Promise<StepModel>
+}

@@ -1,0 +1,373 @@
+/**
+ * Runs a protocol in such a way that it survives restarts, sleep, partitions and power cuts of its members.
+ *
+ * `recovery-rules.ts` makes the decisions. This file carries them out: it stops and starts the protocol, sends hellos,
+ * and loads the other members' model after an absence.
+ */
+
+import type { Progress, StepReport } from '../../agreement/step-report.ts'
+import type { Mesh, Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
+import { wrapMesh } from '../../mesh/wrap-mesh.ts'
+import type { Learner } from '../../model/learner.ts'
+import type { Greeter } from '../../peer/greeter.ts'
+import { withChildSignal } from '../../util/signal.ts'
+import { AwaitedMembers } from './awaited-members.ts'
+import type { ModelSource, StepModel } from './model-source.ts'
+import { blockSteps, type RecoveryAction, type RecoveryRules, type WaitReason } from './recovery-rules.ts'
+
+export interface RecoveryOptions {
+  /** The mesh and the learner that the protocol uses. */
+  readonly mesh: Mesh
+  readonly learner: Learner
+  readonly greeter: Pick<Greeter, 'states' | 'onChange' | 'greetAll' | 'completed'>
+  readonly rules: RecoveryRules
+  readonly source: ModelSource
+  /** Whether a member that returns after an absence requests the current model from others (`Protocol.handsOver`). */
+  readonly handsOver: boolean
+  readonly role: 'peer' | 'server' | 'worker'
+  /** The step at which the checkpoint was saved. `learner` must already hold the checkpoint's model. */
+  readonly savedStep: Step
+  /** The total number of steps in the run, from the settings. */
+  readonly steps: Step
+  /** The mesh keeps the messages of the current step and of this many steps before it. */
+  readonly window: number
+  /** Starts the protocol. */
+  readonly run: (mesh: Mesh, options: RunFrom) => AsyncIterable<StepReport>
+  /** Called when another member takes part again. */
+  readonly onReturn: (peer: PeerId) => void
+  /** Called when this peer has loaded the model that the other members had after `step`. */
+  readonly onAdopt: (step: Step) => void
+  /** Called with the model after each complete step. */
+  readonly onModel: (model: StepModel) => void
+  readonly onWait: (from: Step, why: WaitReason) => void
+  /**
+   * Called when this peer starts or resumes training at `step`.
+   *
+   * @param catchUps the number of times that this peer had to catch up with the others while it waited. 0 means that
+   *   the peer continues with its own model
+   */
+  readonly onLearn: (step: Step, catchUps: number) => void
+  /**
+   * Called while this peer waits to train. `members` are the absent members. `isStalled` is true if too few members are
+   * present to continue.
+   */
+  readonly onMissing: (members: readonly PeerId[], isStalled: boolean) => void
+  readonly signal: AbortSignal
+}
+
+export interface RunFrom {
+  readonly firstStep: Step
+  readonly lastStep: Step
+  /** True if this member missed the step before `firstStep`, and so needs the other members' model. */
+  readonly isBehind: boolean
+  readonly onProgress: (progress: Progress) => void
+  readonly signal: AbortSignal
+}
+
+/** The reason with which the protocol is aborted when this peer must wait and rejoin at a later step. */
+const interrupted = new DOMException('this peer waits for a later step', 'AbortError')
+
+/** Runs the protocol and yields its reports. Ends when this peer has the model of the last step. */
+export async function* learnWithRecovery(
+  options: RecoveryOptions,
+): AsyncGenerator<StepReport, void, undefined> {
+  const ended = new AbortController()
+  const signal = AbortSignal.any([options.signal, ended.signal])
+  try {
+    yield* new Recovery(options, signal).run()
+  } finally {
+    ended.abort(interrupted)
+    options.greeter.onChange = () => {}
+  }
+}
+
+class Recovery {
+  readonly #options: RecoveryOptions
+  readonly #signal: AbortSignal
+  readonly #awaited: AwaitedMembers
+  #connected: ReadonlySet<PeerId> = new Set()
+  #wake: () => void = () => {}
+  #hasNews = false
+  /** The model after the last complete step. */
+  #model: StepModel = { step: 0, parameters: new Float32Array() }
+  #catchUps = 0
+  /** The latest step that the other members completed without this peer. */
+  #lastMissedStep: Step | undefined
+  /** The mesh's current step, which is the middle of its window. It never decreases. */
+  #meshStep: Step = 0
+  #waitsSince: Milliseconds = 0
+
+  constructor(options: RecoveryOptions, signal: AbortSignal) {
+    this.#options = options
+    this.#signal = signal
+    this.#awaited = new AwaitedMembers(options.mesh.self, options.onReturn)
+  }
+
+  async *run(): AsyncGenerator<StepReport, void, undefined> {
+    const { learner, rules, mesh, greeter, onLearn, source, savedStep } = this.#options
+    this.#setModel({ step: savedStep, parameters: await learner.parameters() })
+    greeter.onChange = () => this.#notify()
+    if (rules.isDone) return
+    this.#watchPresence().catch(() => {})
+    source.watch?.(() => rules.mode === 'WAIT' && this.#notify(), this.#signal).catch(() => {})
+    let decision = rules.start()
+    while (!this.#signal.aborted) {
+      if (decision.is === 'wait') this.#wait(decision.from, decision.why)
+      else if (decision.is === 'adopt') {
+        await this.#adopt(decision.step)
+        if (rules.isDone) {
+          await learner.load(this.#model.parameters)
+          return
+        }
+      } else if (decision.is === 'learn') {
+        this.#setModel((await source.refresh?.(this.#model, this.#signal)) ?? this.#model)
+        await learner.load(this.#model.parameters)
+        onLearn(decision.step, this.#catchUps)
+        this.#catchUps = 0
+        const interruption = yield* this.#learnFrom(decision.step)
+        if (interruption === undefined) return
+        decision = interruption
+        continue
+      } else {
+        const now = mesh.clock.now()
+        await this.#pause(Math.min(decision.until ?? Number.POSITIVE_INFINITY, this.#reportMissing(now)))
+      }
+      this.#followOthers()
+      decision = this.#decide()
+    }
+    throw this.#signal.reason
+  }
+
+  /**
+   * Runs the protocol from `firstStep` on. Returns undefined after the last step. Returns a `wait` decision instead if
+   * this peer must stop early and rejoin later.
+   */
+  async *#learnFrom(firstStep: Step): AsyncGenerator<StepReport, RecoveryAction | undefined, undefined> {
+    const { learner, rules, run, role, steps, handsOver } = this.#options
+    const interruption = new AbortController()
+    // After its last step, the protocol may continue to help slower members. So only an interruption ends it early.
+    const signal = AbortSignal.any([this.#options.signal, interruption.signal])
+    const finished = new AbortController()
+    let decision: RecoveryAction | undefined
+    let isAwaitingVectors = false
+    this.#moveWindow(firstStep)
+    this.#updateAwaited()
+    const watch = async () => {
+      while (!finished.signal.aborted && !this.#signal.aborted) {
+        const next = this.#decide()
+        if (next.is === 'wait') {
+          decision = next
+          interruption.abort(interrupted)
+          return
+        }
+        await this.#pause(next.is === 'pause' ? next.until : undefined)
+      }
+    }
+    const watching = watch()
+    try {
+      const reports = run(this.#protocolMesh(), {
+        firstStep,
+        lastStep: rules.lastStep,
+        isBehind: this.#lastMissedStep === firstStep - 1,
+        onProgress: ({ doing }) => {
+          const isAwaiting = doing === 'exchange'
+          if (isAwaiting === isAwaitingVectors) return
+          isAwaitingVectors = isAwaiting
+          rules.setAwaitingVectors(isAwaiting)
+          this.#notify()
+        },
+        signal,
+      })
+      for await (const report of reports) {
+        // A worker has the model from before its step. Servers hand out the trained model after their last step.
+        const step =
+          role === 'peer' ? report.step : Math.min(report.step - Number(role === 'worker'), steps - 1)
+        const parameters = report.model?.after ?? (await learner.parameters())
+        this.#complete({ step, parameters })
+        yield report
+        if (handsOver && role !== 'worker' && report.step < steps) await this.#waitForMajority(signal)
+      }
+      if (role !== 'peer' && decision === undefined)
+        this.#complete({ step: rules.lastStep, parameters: await learner.parameters() })
+    } catch (error) {
+      // The protocol may have failed with the reason of an earlier interruption.
+      this.#signal.throwIfAborted()
+      if (decision === undefined) throw error
+    } finally {
+      finished.abort()
+      this.#notify()
+      await watching
+    }
+    return rules.isDone ? undefined : decision
+  }
+
+  #protocolMesh(): Mesh {
+    const { mesh, rules, handsOver } = this.#options
+    return wrapMesh(mesh, {
+      presence: ({ signal }) => this.#awaited.watch(signal),
+      advance: (step) => {
+        mesh.advance(step)
+        if (!handsOver) return
+        // A slow worker skips steps by itself, and does not count as behind.
+        rules.skipTo(step)
+        this.#updateAwaited()
+      },
+    })
+  }
+
+  #complete(model: StepModel): void {
+    this.#setModel(model)
+    this.#options.rules.completed(model.step)
+    this.#meshStep = Math.max(this.#meshStep, model.step + 1)
+    this.#updateAwaited()
+  }
+
+  /**
+   * Records the model of a completed step.
+   *
+   * Under some protocols, a returning member must download a model (`Protocol.handsOver`). So this method also
+   * announces that the new model is available:
+   * - every `blockSteps` steps, and after the last step;
+   * - when another member waits to rejoin at the next step.
+   *
+   * Workers announce nothing, because only the servers' models are downloaded.
+   */
+  #setModel(model: StepModel): void {
+    const { greeter, rules, onModel, handsOver, role, steps } = this.#options
+    const blockOf = ({ step }: StepModel) => (step >= steps ? -1 : Math.floor(step / blockSteps))
+    const isNews = blockOf(model) !== blockOf(this.#model)
+    this.#model = model
+    onModel(model)
+    if (!handsOver || role === 'worker') return
+    greeter.completed = model.step
+    const isAwaited = [...greeter.states.values()].some(({ from }) => from === model.step + 1)
+    if ((isNews || isAwaited) && rules.from > 0) greeter.greetAll(rules.from)
+  }
+
+  /**
+   * Waits until a majority of the members is connected.
+   *
+   * Under some protocols, an isolated member could otherwise train to the last step alone. When it reconnects, the
+   * others would believe that they are behind, and skip the rest of their training.
+   */
+  async #waitForMajority(signal: AbortSignal): Promise<void> {
+    const { mesh, rules, onMissing, steps } = this.#options
+    const isMajority = ({ size }: ReadonlySet<PeerId>) => 2 * size > mesh.members.length
+    // Members that have finished leave.
+    if (isMajority(this.#connected) || rules.reached >= steps) return
+    for await (const connected of mesh.presence({ signal })) {
+      const missing = mesh.members.map(({ peer }) => peer).filter((peer) => !connected.has(peer))
+      onMissing(missing, !isMajority(connected))
+      if (isMajority(connected)) return
+    }
+    signal.throwIfAborted()
+  }
+
+  #wait(from: Step, why: WaitReason): void {
+    const { greeter, mesh, onWait } = this.#options
+    this.#waitsSince = mesh.clock.now()
+    greeter.greetAll(from)
+    onWait(from, why)
+  }
+
+  async #adopt(step: Step): Promise<void> {
+    const { rules, source, steps, onAdopt } = this.#options
+    this.#setModel(await source.adopt(step, this.#model, this.#signal))
+    if (step >= steps && this.#model.step < steps) return
+    this.#lastMissedStep = step
+    this.#catchUps += 1
+    rules.completed(step)
+    onAdopt(step)
+  }
+
+  /** Moves the mesh's window to the step of the other members, so that the mesh accepts their models. */
+  #followOthers(): void {
+    const { mode, reached } = this.#options.rules
+    if (mode === 'WAIT') this.#moveWindow(reached)
+  }
+
+  /**
+   * Moves the mesh's window forward to `step`. After a jump of more than one step, asks the other members to resend
+   * their messages, because the mesh may have dropped some that lay beyond the old window.
+   */
+  #moveWindow(step: Step): void {
+    const { rules, mesh, greeter } = this.#options
+    if (step <= this.#meshStep) return
+    const isJump = step > this.#meshStep + 1
+    this.#meshStep = step
+    mesh.advance(step)
+    if (isJump) greeter.greetAll(rules.from, { again: true })
+  }
+
+  #decide(): RecoveryAction {
+    const { greeter, rules, mesh, source, window } = this.#options
+    this.#hasNews = false
+    // In a graph, each edge between two members lets one of them be a step ahead.
+    const lead = rules.mode === 'LEARN' ? mesh.members.length : 0
+    const present = new Set<PeerId>()
+    for (const [peer, { from, shown, reached, completed, isGreeted }] of greeter.states) {
+      if (from > 0 && rules.heardHello(peer, from, shown)) this.#awaited.expectReturn(peer)
+      rules.heardStep(peer, Math.max(reached, completed - lead))
+      if (isGreeted && this.#connected.has(peer)) present.add(peer)
+    }
+    rules.setPresent(present)
+    this.#updateAwaited()
+    return rules.decide(mesh.clock.now(), source.latest(this.#meshStep - window))
+  }
+
+  /**
+   * Tells `onMissing` which members have sent no hello, and whether the swarm is stalled. It is stalled if this peer
+   * has waited for `stallMs` and still lacks a quorum.
+   *
+   * Returns the time at which `stallMs` runs out, so that the caller can check again. Returns Infinity once that time
+   * has passed.
+   */
+  #reportMissing(now: Milliseconds): Milliseconds {
+    const { greeter, onMissing, rules } = this.#options
+    const missing = [...greeter.states].filter(([, { isGreeted }]) => !isGreeted).map(([peer]) => peer)
+    const stalledAt = this.#waitsSince + rules.stallMs
+    const isTooFew = !rules.isQuorum((peer) => !missing.includes(peer))
+    onMissing(missing, isTooFew && now >= stalledAt)
+    return now < stalledAt ? stalledAt : Number.POSITIVE_INFINITY
+  }
+
+  // Tells `#pause` that something has changed, so that the rules must decide again.
+  #notify(): void {
+    this.#hasNews = true
+    this.#wake()
+  }
+
+  /** Waits until something changes, the clock reaches `until`, or the run ends. */
+  async #pause(until: Milliseconds | undefined): Promise<void> {
+    if (this.#hasNews) return
+    const { clock } = this.#options.mesh
+    await withChildSignal(this.#signal, async (signal) => {
+      const news = new Promise<void>((resolve) => {
+        this.#wake = resolve
+      })
+      const ms = until === undefined || until === Number.POSITIVE_INFINITY ? undefined : until - clock.now()
+      // Add a millisecond, because timers of Node.js can end early by up to one.
+      const waits = [news, clock.sleep(ms === undefined ? longestPauseMs : Math.max(1, ms + 1), { signal })]
+      await Promise.race(waits)
+    }).catch(() => {})
+  }
+
+  async #watchPresence(): Promise<void> {
+    for await (const connected of this.#options.mesh.presence({ signal: this.#signal })) {
+      this.#connected = connected
+      this.#updateAwaited()
+      this.#notify()
+    }
+  }
+
+  #updateAwaited(): void {
+    const { greeter, rules, mesh } = this.#options
+    const awaited = [...this.#connected].filter(
+      (peer) => peer === mesh.self || (greeter.states.get(peer)?.isGreeted && rules.isAwaited(peer)),
+    )
+    this.#awaited.set(awaited)
+  }
+}
+
+/** During a wait without a deadline, this peer wakes up at least this often to decide what to do next. */
+const longestPauseMs: Milliseconds = 60_000

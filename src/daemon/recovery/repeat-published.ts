@@ -1,0 +1,46 @@
+/**
+ * Keeps a restarted peer from contradicting its earlier messages.
+ *
+ * Before training, members agree on how to encode their data. A peer's messages in that phase depend on which messages
+ * reached it in time. So after a restart it could sign a different message under the same tag, which the others would
+ * treat as an attack.
+ */
+import { readFile } from 'node:fs/promises'
+import { dirname } from 'node:path'
+import { z } from 'zod'
+import type { Mesh } from '../../mesh/mesh.ts'
+import { formatTag } from '../../mesh/tag.ts'
+import { wrapMesh } from '../../mesh/wrap-mesh.ts'
+import { writeFileAtomic } from '../../util/write-file.ts'
+import { daemonError } from '../errors.ts'
+
+/** The file of sent messages. It maps each tag to its payload in base64. */
+const sentSchema = z.record(z.string(), z.string())
+
+/**
+ * Wraps `mesh` so that a restarted peer repeats its earlier messages instead of contradicting them. The first payload
+ * for each tag is saved in the file `path` before it is sent. Publishing that tag again sends the saved payload.
+ * `publish` can reject with DAEMON_CANNOT_RECORD.
+ */
+export async function repeatPublished(mesh: Mesh, path: string): Promise<Mesh> {
+  const sent: z.infer<typeof sentSchema> = await readFile(path, 'utf8')
+    .then((text) => sentSchema.parse(JSON.parse(text)))
+    .catch(() => ({}))
+  const write = () =>
+    writeFileAtomic(path, JSON.stringify(sent), { mode: 0o600 }).catch((cause: Error) => {
+      throw daemonError(
+        { code: 'DAEMON_CANNOT_RECORD', data: dirname(path), reason: cause.message },
+        { cause },
+      )
+    })
+  let written = Promise.resolve()
+  return wrapMesh(mesh, {
+    async publish(tag, payload, options) {
+      const first = sent[formatTag(tag)] ?? Buffer.from(payload).toString('base64')
+      sent[formatTag(tag)] = first
+      written = written.then(write)
+      await written
+      await mesh.publish(tag, new Uint8Array(Buffer.from(first, 'base64')), options)
+    },
+  })
+}

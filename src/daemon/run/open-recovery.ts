@@ -1,0 +1,213 @@
+/** Reads the state that an earlier process of this peer saved, and prepares the peer to return to its run. */
+
+import { fallbackRule, minVectors } from '../../agreement/guard.ts'
+import type { Combine } from '../../agreement/rule.ts'
+import { fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
+import type { Mesh, Step } from '../../mesh/mesh.ts'
+import type { Learner } from '../../model/learner.ts'
+import { modelShape, readModel, writeModel } from '../../model/model-file.ts'
+import type { Greeter } from '../../peer/greeter.ts'
+import type { FetchFile } from '../../peer/member-files.ts'
+import { canReturn } from '../../protocols/protocol.ts'
+import { maxAttackersByRole, peersWithRole } from '../../protocols/roles.ts'
+import { type Log, logLineOf } from '../../util/log.ts'
+import { daemonError } from '../errors.ts'
+import type { KnownSwarm } from '../membership/find-swarm.ts'
+import { ExchangedModels } from '../recovery/exchanged-models.ts'
+import { fetchLatestModel, startTimeoutMs } from '../recovery/handover.ts'
+import type { ModelSource, StepModel } from '../recovery/model-source.ts'
+import { publishReserved } from '../recovery/publish-reserved.ts'
+import { blockSteps, RecoveryRules, type SavedState } from '../recovery/recovery-rules.ts'
+import { RequestedModels } from '../recovery/requested-models.ts'
+import type { PeerContext } from '../start/open-peer.ts'
+import { mergeReservations, stepToResumeAfter } from '../state/reservation.ts'
+import {
+  checkpointPath,
+  readReservation,
+  type StoredMembership,
+  writeMembership,
+  writeReservation,
+} from '../state/state-directory.ts'
+import type { StatusTracker } from '../status/status-tracker.ts'
+
+/** Lets a peer save its progress while it trains, and rejoin the run after an interruption. */
+export interface Recovery {
+  /**
+   * The mesh that the protocol must use. It saves the step number to disk before it publishes a message. After a
+   * restart the peer continues with a later step, and so cannot equivocate by repeating a step.
+   */
+  readonly mesh: Mesh
+  readonly greeter: Greeter
+  readonly rules: RecoveryRules
+  readonly source: ModelSource
+  /**
+   * The final model, if this peer had already finished training before the roster changed. The peer then repeats the
+   * last step, to help slower members reach their quorum.
+   */
+  readonly result: StepModel | undefined
+  /**
+   * The model with which all members started the run. The protocol `local-steps` sends changes of this model, so a
+   * returning member needs it to decode them. Undefined for protocols without `Protocol.catchUp`.
+   */
+  readonly firstModel: Float32Array | undefined
+  /** The step after which the loaded model was saved; 0 for the initial model. */
+  readonly savedStep: Step
+  /** Call this after each complete step. Keeps the model in memory, so that `save` can write it to disk. */
+  readonly onModel: (model: StepModel) => void
+  /** Saves the model of the last complete step, from which this peer continues after a restart. */
+  readonly save: () => Promise<void>
+}
+
+/** The state that a running peer carries over from one roster to the next. */
+export interface KeptState {
+  /** The model with which all members started the run (see `Recovery.firstModel`). */
+  firstModel?: Float32Array
+  /** The model after the last complete step. */
+  latest?: StepModel
+}
+
+export interface OpenRecoveryOptions {
+  readonly swarm: KnownSwarm
+  readonly membership: StoredMembership
+  readonly mesh: Mesh
+  readonly greeter: Greeter
+  readonly learner: Learner
+  readonly tracker: StatusTracker
+  readonly kept: KeptState
+  readonly fetchFile: FetchFile
+  readonly combine: Combine
+  /** The number of membership changes since the founder's roster. */
+  readonly changes: number
+}
+
+/**
+ * Prepares this peer to rejoin the run after an interruption, and loads the latest model. The model comes from memory,
+ * from the checkpoint or, for a new member, from other members. Returns undefined if the protocol does not let members
+ * return.
+ */
+export async function openRecovery(
+  { data, log, fail, cleanup, signal }: PeerContext,
+  options: OpenRecoveryOptions,
+): Promise<Recovery | undefined> {
+  const { swarm, membership, mesh, greeter, learner, tracker, kept, fetchFile, changes } = options
+  if (!canReturn(swarm)) return undefined
+  const { settings } = swarm
+  const { run } = membership.signed.roster
+  const shape = modelShape(swarm.plan.dimension)
+  const { catchUp, handsOver } = swarm.protocol
+  if (catchUp) kept.firstModel ??= await learner.parameters()
+  const { firstModel } = kept
+  const checkpoint = kept.latest === undefined ? await readCheckpoint(data, shape, run) : undefined
+  let saved = kept.latest ?? checkpoint
+  const isNew = saved === undefined && membership.changes !== undefined && !handsOver
+  // The swarm may need a new member at once, and the first model would set the others back.
+  if (isNew) {
+    tracker.enterPhase('loading', 'receiving the latest model')
+    saved = await fetchLatestModel(swarm.plan.dimension, { mesh, fetchFile, f: settings.f, signal })
+  }
+  if (saved !== undefined) {
+    await learner.load(saved.parameters)
+    tracker.setStep(saved.step)
+  }
+  let latest = saved ?? { step: 0, parameters: firstModel ?? (await learner.parameters()) }
+  kept.latest = latest
+  const { steps } = settings.training
+  const result = latest.step >= steps && checkpoint === undefined ? latest : undefined
+  const modelStep = result === undefined ? latest.step : steps - 1
+  let reserved =
+    (await readReservation(data, run)) ?? (membership.hasBegun ? undefined : { floor: 0, changes: 0 })
+  if (reserved === undefined) log.warn(...logLineOf(daemonError({ code: 'DAEMON_LOST_FLOOR', data })))
+  // A new member only listens in its first block, to take over a current model. With `catchUp`, the protocol gets it.
+  const listensUntil =
+    isNew && !catchUp && result === undefined ? blockSteps * Math.ceil((modelStep + 1) / blockSteps) : 0
+  const rules = createRules(options, {
+    floor: reserved && Math.max(stepToResumeAfter(reserved, changes, modelStep), listensUntil),
+    modelStep,
+  })
+  let { hasBegun } = membership
+  const record = async (floor: Step) => {
+    try {
+      reserved = mergeReservations(reserved ?? { floor, changes }, { floor, changes })
+      await writeReservation(data, { run, ...reserved })
+      if (!hasBegun) await writeMembership(data, { ...membership, hasBegun: true })
+      hasBegun = true
+    } catch (cause) {
+      const reason = cause instanceof Error ? cause.message : String(cause)
+      const error = daemonError({ code: 'DAEMON_CANNOT_RECORD', data, reason }, { cause })
+      fail(error)
+      throw error
+    }
+  }
+  // Under the next roster, the floor is read again.
+  let recording = Promise.resolve()
+  cleanup.add(() => recording.catch(() => {}))
+  return {
+    mesh: publishReserved(mesh, rules, (floor) => (recording = record(floor))),
+    ...{ greeter, rules, source: createSource(options, log), result, firstModel, savedStep: latest.step },
+    onModel(model) {
+      latest = model
+      kept.latest = model
+    },
+    save: () => writeModel(checkpointPath(data), shape, latest.parameters, { run, step: `${latest.step}` }),
+  }
+}
+
+function createRules({ swarm, mesh }: OpenRecoveryOptions, saved: SavedState): RecoveryRules {
+  const { settings, window, protocol } = swarm
+  const { f, training, saveEverySteps, synchrony } = settings
+  const servers = { members: peersWithRole(mesh.members, 'server'), f: protocol.serverF }
+  const deadlineMs = fixedDeadlineMs(synchrony.deadlineMs)
+  // DRACO takes steps with n - f workers even if these are fewer than 2f + 1.
+  const quorum = servers.members.length > 0 ? settings.n - f : minVectors(settings)
+  return new RecoveryRules(
+    {
+      ...{ self: mesh.self, members: mesh.members.map(({ peer }) => peer), servers, f, window, deadlineMs },
+      ...{ quorum, steps: training.steps },
+      hasClosingStep: protocol.catchUp !== undefined || servers.members.length > 0,
+      readyTimeoutMs: startTimeoutMs(settings, mesh.members.length),
+      // With `handsOver`, a member gets the newest model before it takes part, and never needs to sit out.
+      saveEverySteps: protocol.handsOver ? Number.POSITIVE_INFINITY : saveEverySteps,
+      ...(protocol.catchUp && { blockSteps: protocol.catchUp.blockSteps }),
+    },
+    saved,
+  )
+}
+
+function createSource(
+  { swarm, mesh, greeter, fetchFile, combine }: OpenRecoveryOptions,
+  log: Log,
+): ModelSource {
+  const { protocol, plan, settings } = swarm
+  const { resultRole, catchUp } = protocol
+  const common = { mesh, steps: settings.training.steps, f: maxAttackersByRole(protocol, plan.f)(resultRole) }
+  const models = protocol.models?.(plan)
+  if (models === undefined)
+    return new RequestedModels({
+      ...{ ...common, greeter, fetchFile, holders: peersWithRole(mesh.members, resultRole) },
+      deadlineMs: fixedDeadlineMs(settings.synchrony.deadlineMs),
+      onFewFinalModels: (received) =>
+        log.warn(...logLineOf(daemonError({ code: 'DAEMON_FEW_FINAL_MODELS', received }))),
+    })
+  return new ExchangedModels({
+    ...{ ...common, models, catchUp, combine, dimension: plan.dimension, quorum: minVectors(settings) },
+    // The guard has checked the setting only if the protocol uses it.
+    rule: protocol.rules.includes('modelRule') ? plan.modelRule : fallbackRule,
+  })
+}
+
+/**
+ * Returns the model that this peer saved during this run, with its step. Returns undefined if there is no
+ * readable model.
+ */
+async function readCheckpoint(
+  data: string,
+  shape: ReturnType<typeof modelShape>,
+  run: string,
+): Promise<StepModel | undefined> {
+  // A missing or damaged model does no harm, because the peer can take over the other members' model.
+  const saved = await readModel(checkpointPath(data), shape).catch(() => undefined)
+  const step = Number(saved?.metadata.step)
+  return saved?.metadata.run === run && Number.isInteger(step)
+    ? { parameters: saved.parameters, step }
+    : undefined
+}

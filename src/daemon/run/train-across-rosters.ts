@@ -1,0 +1,319 @@
+/**
+ * A member's participation in a run. Each roster has its own mesh. When the roster changes, the member closes the old
+ * mesh and joins the new one as if returning from an absence. It keeps its connections, its learner and its model.
+ */
+
+import { combineBuffersApart } from '../../agreement/combine-buffers.ts'
+import type { Mesh, Step } from '../../mesh/mesh.ts'
+import { isExternal } from '../../model/learner.ts'
+import type { Libp2pMesh } from '../../peer/libp2p-mesh.ts'
+import { type FetchFile, fileFetcher, serveFiles } from '../../peer/member-files.ts'
+import type { ChangedRoster } from '../../peer/roster-history.ts'
+import { canReturn } from '../../protocols/protocol.ts'
+import { maxAttackersByRole } from '../../protocols/roles.ts'
+import { Cleanup } from '../../util/cleanup.ts'
+import { silentLog } from '../../util/log.ts'
+import type { ScratchSpace } from '../../util/stored-data.ts'
+import { daemonError } from '../errors.ts'
+import { wrapForAttack } from '../learner/attacker.ts'
+import { receiveFirstModel } from '../learner/first-model.ts'
+import { type OpenedAggregator, openAggregator } from '../learner/open-aggregator.ts'
+import { type OpenedLearner, openLearner } from '../learner/open-learner.ts'
+import { tolerateSlowTrainer } from '../learner/slow-trainer.ts'
+import type { KnownSwarm } from '../membership/find-swarm.ts'
+import type { GatheredSwarm } from '../membership/gather-members.ts'
+import { memberNumber } from '../membership/member-number.ts'
+import { type RosterService, rosterChanged } from '../membership/roster-service.ts'
+import { handoverFiles } from '../recovery/handover.ts'
+import { recordStartBeforePublishing } from '../recovery/start-record.ts'
+import { openMesh } from '../start/open-mesh.ts'
+import type { PeerContext } from '../start/open-peer.ts'
+import { checkBeforeStart, modelMetadata } from '../start/preflight.ts'
+import { logFailedSave, tolerateFullDisk } from '../state/save-model.ts'
+import { ScratchFiles } from '../state/scratch-files.ts'
+import { modelPath, type StoredMembership, writeMembership } from '../state/state-directory.ts'
+import { QuorumMonitor } from '../status/quorum.ts'
+import { type DaemonReport, StepDurations } from '../status/status.ts'
+import type { StatusTracker } from '../status/status-tracker.ts'
+import { resizeSwarm } from '../swarm/resize-swarm.ts'
+import { isStreaming } from '../swarm/streaming.ts'
+import { type KeptState, openRecovery } from './open-recovery.ts'
+import { train } from './train.ts'
+
+/** A peer that has become a member. */
+export interface AdmittedPeer extends GatheredSwarm {
+  readonly peer: PeerContext
+  /** The swarm as its founder described it. */
+  readonly swarm: KnownSwarm
+  readonly tracker: StatusTracker
+  readonly rosters: RosterService
+}
+
+/** A member's state that survives roster changes, such as the model that it trains. */
+interface Run extends AdmittedPeer, OpenedAggregator {
+  readonly kept: KeptState
+  readonly durations: StepDurations
+  readonly fetchFile: FetchFile
+  readonly scratch: ScratchSpace | undefined
+  opened?: OpenedLearner
+  term?: Term
+}
+
+/** The resources that a run uses while one version of the roster is in effect. */
+interface Term {
+  readonly roster: ChangedRoster
+  /** The swarm's settings, with n and f adjusted to the number of members in `roster`. */
+  readonly swarm: KnownSwarm
+  readonly mesh: Libp2pMesh
+  readonly cleanup: Cleanup
+  /** Aborts when the roster changes or the run ends. */
+  readonly signal: AbortSignal
+}
+
+type Outcome = Pick<DaemonReport, 'stepMs' | 'modelPath' | 'failure'>
+
+/**
+ * Trains until the run ends. If the roster changes, training continues with the new members.
+ *
+ * @throws DAEMON_REMOVED
+ */
+export async function trainAcrossRosters(admitted: AdmittedPeer): Promise<Outcome> {
+  const { peer, tracker } = admitted
+  const host = await peer.openHost()
+  const aggregator = openAggregator(peer.options.rules, peer.cleanup)
+  tracker.setInfluenceSource((aggregate) => aggregator.influences.of(aggregate))
+  const run: Run = {
+    ...admitted,
+    ...aggregator,
+    combine: combineBuffersApart(aggregator.combine, {
+      ...admitted.swarm.plan,
+      onResult: aggregator.influences.extend,
+    }),
+    scratch: openScratch(admitted),
+    kept: {},
+    durations: new StepDurations(),
+    fetchFile: fileFetcher(host),
+  }
+  await serveFiles(
+    host,
+    handoverFiles(peer.data, () => run.kept.latest),
+  )
+  const cleanup = new Cleanup()
+  peer.cleanup.add(() => cleanup.run())
+  for (;;) {
+    peer.signal.throwIfAborted()
+    try {
+      run.term = await openTerm(run, cleanup)
+      run.opened ??= await loadLearner(run, run.term)
+      return await trainAndSave(run, run.term, run.opened)
+    } catch (error) {
+      if (error !== rosterChanged) throw error
+    }
+    await cleanup.run()
+  }
+}
+
+function openScratch({ peer, swarm }: AdmittedPeer): ScratchSpace | undefined {
+  if (!isStreaming(swarm, peer.options)) return undefined
+  peer.log.info('the vectors of members are kept on disk', { directory: peer.data })
+  const scratch = new ScratchFiles(peer.data, peer.fail)
+  peer.cleanup.add(() => scratch.close())
+  return scratch
+}
+
+async function openTerm(run: Run, cleanup: Cleanup): Promise<Term> {
+  const { peer, tracker, rosters, memory, scratch } = run
+  const { current: roster, outdated } = rosters
+  const swarm = resizeSwarm(run.swarm, roster.members.length - run.swarm.roles.servers.length)
+  tracker.setMembers(roster.members)
+  // The majority has decided on this roster, so this peer's own `outsideProof` does not count.
+  if (swarm.settings.n !== tracker.status().swarm.n)
+    tracker.setFacts(checkBeforeStart(swarm, peer.identity.peer, { ...peer.options, outsideProof: true }))
+  const mesh = await openMesh({
+    ...peer,
+    host: await peer.openHost(),
+    ...{ roster, swarm, memory, scratch, cleanup },
+    addresses: run.addresses(),
+    ...(peer.options.attack !== undefined && { attacker: peer.identity.peer }),
+    onTooFarBehind(theirStep) {
+      // If the protocol lets members return, `learnWithRecovery` brings this peer back. Otherwise the run
+      // fails.
+      if (canReturn(swarm)) return
+      const { window } = swarm
+      peer.fail(daemonError({ code: 'DAEMON_TOO_FAR_BEHIND', step: tracker.step + 1, window, theirStep }))
+    },
+  })
+  tracker.setDatagramSource(() => mesh.datagrams())
+  rosters.setEvidenceSource(roster, () => mesh.evidence())
+  watchPresence({ ...peer, cleanup }, swarm, tracker, mesh)
+  return { roster, swarm, mesh, cleanup, signal: AbortSignal.any([peer.signal, outdated]) }
+}
+
+/**
+ * Wraps `mesh` so that this peer notes on disk that training has begun, before it publishes its first training message.
+ * The note keeps a restarted peer from beginning again at step 1.
+ */
+function recordStart({ data, fail }: PeerContext, membership: StoredMembership, mesh: Mesh): Mesh {
+  return recordStartBeforePublishing(mesh, async () => {
+    try {
+      await writeMembership(data, { ...membership, hasBegun: true })
+    } catch (error) {
+      fail(error as Error)
+      throw error
+    }
+  })
+}
+
+/** Tells the status tracker which members are connected, until the roster changes or the run ends. */
+function watchPresence(
+  { log, cleanup }: PeerContext,
+  { protocol, settings }: KnownSwarm,
+  tracker: StatusTracker,
+  mesh: Mesh,
+): void {
+  const { standing, outsideProof, quorum } = tracker.status()
+  tracker.setQuorumMonitor(
+    new QuorumMonitor({
+      members: mesh.members,
+      maxAbsent: maxAttackersByRole(protocol, settings.f),
+      standing,
+      lapses: quorum?.lapses,
+      // Outside the proof there is no guarantee to lose, so do not log a lost quorum.
+      log: outsideProof ? silentLog : log,
+    }),
+  )
+  const stop = new AbortController()
+  const watch = async () => {
+    for await (const peers of mesh.presence({ signal: stop.signal })) tracker.setPresent(peers)
+  }
+  const watching = watch()
+  cleanup.add(async () => {
+    stop.abort()
+    await watching
+  })
+}
+
+/**
+ * Returns a proxy for the current mesh, which is replaced at each roster change. A change makes a running `listen`
+ * throw. Call `listen` again to continue on the new mesh.
+ */
+function currentMesh(run: Run, first: Term): Pick<Mesh, 'self' | 'listen'> {
+  return {
+    self: first.mesh.self,
+    async *listen(pattern, options) {
+      const { mesh, signal } = run.term ?? first
+      yield* mesh.listen(pattern, { signal: AbortSignal.any([options.signal, signal]) })
+      signal.throwIfAborted()
+    },
+  }
+}
+
+/**
+ * Returns which share of the data set this member trains on after a roster change.
+ * For example, `{ members: 4, index: 0 }` is the first of four shares. The number of shares stays the swarm's original
+ * n.
+ *
+ * Returns undefined if the roster never changed, or if this member has no share.
+ */
+function shareIn({ members, latest }: ChangedRoster, { peer, swarm }: Run) {
+  const own = members.find((member) => member.peer === peer.identity.peer)
+  const { n } = swarm.settings
+  return own?.share === undefined || latest.length === 0 ? undefined : { members: n, index: own.share % n }
+}
+
+async function loadLearner(run: Run, term: Term): Promise<OpenedLearner> {
+  const { options, data, identity, log, cleanup, signal } = run.peer
+  const { tracker, fetchFile } = run
+  const { swarm, mesh } = term
+  tracker.enterPhase('loading', 'loading data and model')
+  const { members } = mesh
+  const own = options.learner
+  if (own && isExternal(own)) await own.setMember?.(memberNumber(run.membership, identity.peer))
+  const maxAttackers = swarm.settings.f + swarm.protocol.serverF
+  // With this few members, attackers can make the facts about the data differ between members (docs/DATA.md).
+  if (own === undefined && swarm.modelKind === 'file' && members.length <= 4 * maxAttackers)
+    log.info('fewer than 4f+1 members: it is not proven that all agree on the same facts about the data')
+  const file =
+    own !== undefined || swarm.modelKind !== 'file'
+      ? undefined
+      : await receiveFirstModel(mesh, swarm, {
+          data,
+          dataset: options.dataset,
+          founder: swarm.document.founder,
+          onDoing: (doing) => tracker.enterPhase('loading', doing),
+          onWaiting: (missing) => tracker.setWaitingFor(missing),
+          onDifference: (sentence) => log.warn(sentence),
+          fetchFile,
+          signal: term.signal,
+        })
+  tracker.enterPhase('loading', 'loading data and model')
+  const opened = await openLearner(
+    {
+      ...options,
+      learner:
+        own && isExternal(own)
+          ? tolerateSlowTrainer(own, { mesh: currentMesh(run, term), maxAttackers, log, signal })
+          : own,
+      ...{ swarm, members, self: identity.peer, file, share: shareIn(term.roster, run) },
+    },
+    { cleanup, signal },
+  )
+  const { learner, summary } = opened
+  if (summary === undefined) {
+    log.info('ready to train with its own learner', { parameters: learner.dimension })
+    return opened
+  }
+  const { engine, samples, skipped } = summary
+  tracker.setBackend(engine, skipped, summary.gpu)
+  const model = `${swarm.settings.model}`
+  log.info('ready to train', { model, parameters: learner.dimension, backend: engine, samples })
+  for (const { engine, reason } of skipped) log.info('backend not used', { backend: engine, reason })
+  return opened
+}
+
+async function trainAndSave(
+  { peer, tracker, combine, membership, kept, durations, fetchFile }: Run,
+  { swarm, mesh, cleanup, roster: { changes }, signal: outdated }: Term,
+  { learner, save }: OpenedLearner,
+): Promise<Outcome> {
+  const { options, data, log, fail, signal } = peer
+  const { attack } = options
+  const recovery = await openRecovery(
+    { ...peer, cleanup, signal: outdated },
+    { swarm, membership, mesh, greeter: mesh.greeter, learner, tracker, kept, fetchFile, combine, changes },
+  )
+  const honest = { mesh: recovery?.mesh ?? recordStart(peer, membership, mesh), learner }
+  const path = modelPath(data)
+  let isSaved = false
+  const write = async (step: Step) => {
+    await save(data, modelMetadata(swarm, step, tracker.status()))
+    await recovery?.save()
+    isSaved = true
+    log.info('model written', { step, path })
+  }
+  const failure = await train({
+    ...(attack === undefined ? honest : wrapForAttack(attack, honest, { swarm, cleanup, fail })),
+    recovery,
+    data,
+    swarm,
+    tracker,
+    log,
+    transferMs: () => mesh.traffic().transferMs,
+    outdated,
+    combine,
+    role: tracker.role,
+    isHonest: attack === undefined,
+    save: tolerateFullDisk(write, log),
+    saveInterrupted: logFailedSave(async (step) => {
+      // Within a step, the learner may hold this member's private model.
+      const { latest } = kept
+      if (latest !== undefined) await learner.load(latest.parameters)
+      await write(Math.min(step, latest?.step ?? step))
+    }, log),
+    onStep: durations.add,
+    signal,
+  })
+  const stepMs = durations.values()
+  if (failure !== undefined) return { stepMs, failure: { code: failure.code, message: failure.message } }
+  return isSaved ? { stepMs, modelPath: path } : { stepMs }
+}

@@ -1,0 +1,64 @@
+/** Checks whether this machine has enough memory and disk space for the model of a swarm. */
+import { statfs } from 'node:fs/promises'
+import { totalmem } from 'node:os'
+import { formatBytes } from '../../util/format-bytes.ts'
+import { daemonError } from '../errors.ts'
+
+/** The resources of this machine, in bytes. */
+export interface Machine {
+  /** The maximum amount of memory that this process may use. */
+  readonly memory: number
+  readonly freeMemory: number
+  /** The free space on the disk of the state directory. */
+  readonly freeDisk: number
+}
+
+export async function readMachine(stateDirectory: string): Promise<Machine> {
+  const { bavail, bsize } = await statfs(stateDirectory)
+  return {
+    // Without a limit, `constrainedMemory` returns 0 or more than the machine has.
+    memory: Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY),
+    freeMemory: process.availableMemory(),
+    freeDisk: bavail * bsize,
+  }
+}
+
+const bytesPerParameter = Float32Array.BYTES_PER_ELEMENT
+
+/** The minimum memory for training: room for the model, its gradient, the momentum and the aggregate. */
+const leastMemory = (dimension: number) => 4 * bytesPerParameter * dimension
+
+/**
+ * The minimum disk space for a run: room for the first model, the checkpoint, the trained model and a temporary copy.
+ */
+const leastDisk = (dimension: number) => 4 * bytesPerParameter * dimension
+
+/** The memory in bytes that a peer uses even if its model is tiny. */
+const baseMemory = 300e6
+
+/** Estimates a peer's memory use in bytes, including one vector from each member. */
+export const usualMemory = (dimension: number, members: number): number =>
+  baseMemory + leastMemory(dimension) + members * bytesPerParameter * dimension
+
+/** @throws DAEMON_TOO_LITTLE_MEMORY if the model does not fit into the memory, even if nothing else runs */
+export function requireMemory({ memory }: Machine, dimension: number): void {
+  const needed = leastMemory(dimension)
+  if (memory >= needed) return
+  throw daemonError({
+    code: 'DAEMON_TOO_LITTLE_MEMORY',
+    needed: formatBytes(needed),
+    found: formatBytes(memory),
+  })
+}
+
+/** @throws DAEMON_TOO_LITTLE_DISK if there is no room for the files of a run */
+export function requireDisk({ freeDisk }: Machine, dimension: number, data: string): void {
+  const needed = leastDisk(dimension)
+  if (freeDisk >= needed) return
+  throw daemonError({
+    code: 'DAEMON_TOO_LITTLE_DISK',
+    data,
+    needed: formatBytes(needed),
+    found: formatBytes(freeDisk),
+  })
+}

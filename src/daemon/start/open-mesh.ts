@@ -1,0 +1,106 @@
+/** Opens the mesh once all members have joined. Connects to them, and limits how much each may send. */
+
+import { faultKinds } from '../../mesh/fault.ts'
+import type { InboxLimits } from '../../mesh/inbox.ts'
+import type { DescribeTag, Fault, Member, PeerId, Step } from '../../mesh/mesh.ts'
+import { formatTag } from '../../mesh/tag.ts'
+import type { AddressBook } from '../../peer/admission-frames.ts'
+import { keepConnected } from '../../peer/connections.ts'
+import type { Host } from '../../peer/host.ts'
+import { createLibp2pMesh, type Libp2pMesh } from '../../peer/libp2p-mesh.ts'
+import type { PayloadMemory } from '../../peer/payload.ts'
+import { memberCount } from '../../peer/roster.ts'
+import type { ChangedRoster } from '../../peer/roster-history.ts'
+import { maxRendezvousBytes } from '../../protocols/rendezvous.ts'
+import { maxAttackersByRole } from '../../protocols/roles.ts'
+import type { Cleanup } from '../../util/cleanup.ts'
+import type { ScratchSpace } from '../../util/stored-data.ts'
+import { dataAgreementTraffic, describeDataAgreement } from '../learner/agree-on-data.ts'
+import type { FaultCounter, PeerFault } from '../status/throttled-warnings.ts'
+import { canChangeRoster } from '../swarm/resize-swarm.ts'
+import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
+
+export interface MeshOptions {
+  readonly host: Host
+  readonly roster: ChangedRoster
+  readonly addresses: AddressBook
+  readonly swarm: ResolvedSwarm
+  /**
+   * Set only at an attacker, to its own id. It keeps the attacker from blaming itself when other members forward its
+   * forged messages back to it.
+   */
+  readonly attacker?: PeerId
+  /** The memory for received payloads. */
+  readonly memory: PayloadMemory
+  /** Temporary files for large payloads. Undefined if this peer keeps payloads in memory. */
+  readonly scratch: ScratchSpace | undefined
+  readonly faults: FaultCounter
+  readonly drops: FaultCounter
+  /** Called with the step of the other members when this peer is too far behind to catch up. */
+  readonly onTooFarBehind: (step: Step) => void
+  readonly cleanup: Cleanup
+}
+
+export async function openMesh(options: MeshOptions): Promise<Libp2pMesh> {
+  const { host, roster, swarm, memory, faults, drops, onTooFarBehind, cleanup, attacker } = options
+  const { settings, protocol } = swarm
+  const { members } = roster
+  const mesh = await createLibp2pMesh({
+    host,
+    roster,
+    describe: describeTags(swarm, members),
+    limits: inboxLimits(swarm),
+    wire: { inlineLimit: settings.limits.inlineBytes },
+    f: maxAttackersByRole(protocol, settings.f),
+    memory,
+    scratch: options.scratch,
+    datagrams: protocol.isLossy ?? false,
+    onFault: (fault) => {
+      // Members learn of a change of the roster at different times.
+      if (fault.kind === 'GOSSIP_WRONG_ROSTER' && canChangeRoster(swarm)) drops.add(memberFault(fault))
+      else if (fault.peer !== attacker) faults.add(memberFault(fault))
+    },
+    onDropped: (fault) => drops.add(memberFault(fault)),
+    onTooFarBehind,
+  })
+  cleanup.add(() => mesh.close())
+  const connections = keepConnected(host, options.addresses)
+  cleanup.add(() => connections.close())
+  return mesh
+}
+
+function memberFault({ peer, kind, tag }: Fault): PeerFault {
+  const evidence = tag && `first in step ${tag.step}, in its message ${formatTag(tag)}`
+  return { peer, code: kind, message: faultKinds[kind][1], evidence, isMember: true }
+}
+
+/** Describes all messages that the mesh accepts: the protocol's messages, and the messages before the first step. */
+function describeTags(
+  { settings, modelKind, protocol, plan }: ResolvedSwarm,
+  members: readonly Member[],
+): DescribeTag {
+  const describe = protocol.describe(plan, members)
+  if (modelKind !== 'file') return describe
+  const peers = members.map(({ peer }) => peer)
+  const describeData = describeDataAgreement(peers, settings.f + protocol.serverF)
+  return (tag) => (tag.step === 0 && describeData(tag)) || describe(tag)
+}
+
+/** Besides the protocol's messages, each member publishes two: `ready` before training, and `done` after it. */
+const rendezvousMessages = 2
+
+/**
+ * Returns the limits for the messages that the mesh holds from one member. Honest members never exceed these
+ * limits.
+ */
+function inboxLimits({ settings, modelKind, protocol, plan, roles, window }: ResolvedSwarm): InboxLimits {
+  const { messages, bytes } = protocol.maxTraffic(plan, settings.training.steps)
+  const steps = 2 * window + 1
+  const f = settings.f + protocol.serverF
+  const first = modelKind === 'file' ? dataAgreementTraffic(memberCount(roles), f) : { messages: 0, bytes: 0 }
+  return {
+    window,
+    maxPendingPerPeer: steps * messages + rendezvousMessages + first.messages,
+    maxPendingBytesPerPeer: steps * bytes + rendezvousMessages * maxRendezvousBytes + first.bytes,
+  }
+}

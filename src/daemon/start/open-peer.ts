@@ -1,0 +1,146 @@
+/** Opens the parts of a peer that do not depend on its swarm: state directory, key and libp2p host. */
+import { resolve } from 'node:path'
+import type { PeerId } from '../../mesh/mesh.ts'
+import { type ConnectionRefusal, peerError, refusalSentences, refusalVerdicts } from '../../peer/errors.ts'
+import { createHost, type Host } from '../../peer/host.ts'
+import { createIdentity, type Identity, readIdentity } from '../../peer/identity.ts'
+import type { Cleanup } from '../../util/cleanup.ts'
+import { type CodedError, isCodedError } from '../../util/coded-error.ts'
+import { type Log, logLineOf } from '../../util/log.ts'
+import { keepMemberIps } from '../state/member-ips.ts'
+import { keyPath, makeStateDirectory, readMembership, takeLock } from '../state/state-directory.ts'
+import { FaultCounter, type PeerFault } from '../status/throttled-warnings.ts'
+import type { CompleteOptions } from './options.ts'
+
+/** The resources that a peer uses from start to shutdown, such as its state directory, key, log and libp2p host. */
+export interface PeerContext {
+  readonly options: CompleteOptions
+  /** The absolute path of the state directory. */
+  readonly data: string
+  readonly identity: Identity
+  /** The path of the local socket through which commands such as `medoid status` reach this peer. */
+  readonly socket: string
+  readonly log: Log
+  /** What other peers did wrong. */
+  readonly faults: FaultCounter
+  /**
+   * Counts harmless rejections of connections and messages. Nobody is blamed for them, and they appear only in the log.
+   */
+  readonly drops: FaultCounter
+  /**
+   * Returns the libp2p host. It starts only on the first call, so that a founder can check its swarm before any socket
+   * is opened.
+   */
+  readonly openHost: () => Promise<Host>
+  /**
+   * After this call, strangers are no longer blamed for trying a members-only protocol. Call it if the roster can
+   * change: an honest member that was just added or removed can look like a stranger.
+   */
+  readonly expectRosterChanges: () => void
+  readonly cleanup: Cleanup
+  /** Aborts when the caller's signal aborts, or when `fail` is called. */
+  readonly signal: AbortSignal
+  /** Ends the run with the given error. Background tasks use it, because nobody awaits them. */
+  readonly fail: (error: Error) => void
+}
+
+/** @throws DAEMON_DATA_IN_USE, PEER_KEY_EXPOSED, PEER_KEY_UNREADABLE */
+export async function openPeer(options: CompleteOptions, cleanup: Cleanup): Promise<PeerContext> {
+  const { log } = options
+  const data = resolve(options.data)
+  await makeStateDirectory(data)
+  const lock = await takeLock(data)
+  cleanup.add(() => lock.release())
+  const identity = await openIdentity(data)
+  const faults = new FaultCounter(log.warn)
+  // In a healthy swarm, many messages arrive on two paths.
+  const drops = new FaultCounter((message, fields) =>
+    log[fields?.code === 'MESH_REPLAY' ? 'debug' : 'info'](message, fields),
+  )
+  const failure = new AbortController()
+  let host: Promise<Host> | undefined
+  const excused = new Set<ConnectionRefusal['code']>()
+  return {
+    options,
+    data,
+    identity,
+    socket: lock.socket,
+    log,
+    faults,
+    drops,
+    openHost: () => (host ??= startHost({ ...options, data }, identity, { faults, drops, excused }, cleanup)),
+    expectRosterChanges: () => excused.add('PEER_MEMBERS_ONLY'),
+    cleanup,
+    signal: AbortSignal.any([options.signal, failure.signal]),
+    fail: (error) => failure.abort(error),
+  }
+}
+
+/**
+ * Reads this peer's key, or creates one if there is none. If the state directory already belongs to a member, a missing
+ * key is an error: a new key would silently give the peer another identity.
+ */
+async function openIdentity(data: string): Promise<Identity> {
+  const path = keyPath(data)
+  const identity = await readIdentity(path)
+  if (identity !== undefined) return identity
+  if ((await readMembership(data)) !== undefined) throw peerError({ code: 'PEER_KEY_UNREADABLE', path })
+  return createIdentity(path)
+}
+
+async function startHost(
+  { data, listen, announce, certificate }: CompleteOptions,
+  { key, peer }: Identity,
+  {
+    faults,
+    drops,
+    excused,
+  }: Pick<PeerContext, 'faults' | 'drops'> & { readonly excused: ReadonlySet<string> },
+  cleanup: Cleanup,
+): Promise<Host> {
+  let opened: Host | undefined
+  const onRefused = (refusal: ConnectionRefusal) => {
+    // Some members receive the roster earlier than this peer, and use protocols for members at once.
+    const isToBlame = opened?.gater.knowsMembers === true && refusalVerdicts[refusal.code] === 'reject'
+    const counter = isToBlame && !excused.has(refusal.code) ? faults : drops
+    counter.add(refusalFault(refusal))
+  }
+  const start = (listen: readonly string[]) => createHost({ key, listen, announce, certificate, onRefused })
+  const port = await lastPort(data, peer)
+  const host =
+    port === undefined
+      ? await start(listen)
+      : await start(listen.map((address) => address.replace(/\/tcp\/0$/, port))).catch((error) => {
+          // If another program now uses the port, listen on another one. This peer then dials the other
+          // members.
+          if (isCodedError(error, 'PEER_CANNOT_LISTEN')) return start(listen)
+          throw error
+        })
+  opened = host
+  cleanup.add(() => host.close())
+  cleanup.add(await keepMemberIps(data, host.work))
+  return host
+}
+
+/**
+ * Returns the port at which the other members know this peer, for example `/tcp/4001`. A restarted peer reuses it: if
+ * all members chose new ports after a power cut, they could not find each other.
+ */
+async function lastPort(data: string, peer: PeerId): Promise<string | undefined> {
+  // Ignore a damaged file here. It is reported when the swarm is read.
+  const membership = await readMembership(data).catch(() => undefined)
+  return /\/tcp\/\d+(?=\/p2p\/)/.exec(membership?.addresses[peer]?.join() ?? '')?.[0]
+}
+
+function refusalFault<R extends ConnectionRefusal>(refusal: R): PeerFault {
+  const { code } = refusal
+  const sentence = refusalSentences[code] as (refusal: R) => string
+  return { peer: 'peer' in refusal ? refusal.peer : refusal.address, code, message: sentence(refusal) }
+}
+
+/** Returns the fault to record for a peer that violated the admission protocol. */
+export function admissionFault(error: CodedError): PeerFault {
+  const { problem, code } = error
+  const [message] = logLineOf(error)
+  return { peer: 'peer' in problem ? String(problem.peer) : 'unknown', code, message }
+}

@@ -1,0 +1,135 @@
+/** The options of `runDaemon`, with their defaults. */
+import type { AggregatorOptions } from '../../gar/threads/aggregator.ts'
+import type { Learner } from '../../model/learner.ts'
+import type { BackendChoice } from '../../model/learner-options.ts'
+import type { Certificate } from '../../peer/network/certificate.ts'
+import { type Log, silentLog } from '../../util/log.ts'
+import type { AttackChoice } from '../learner/attacker.ts'
+import type { KnownSwarm, SwarmOrigin } from '../membership/find-swarm.ts'
+import type { DaemonStatus } from '../status/status.ts'
+import type { OwnRuleCopy } from '../swarm/own-rule-setting.ts'
+
+export interface DaemonOptions {
+  /**
+   * The path of the state directory, which contains the key, the membership and the model. It is created if it
+   * does not exist.
+   */
+  readonly data: string
+  /** Where the peer gets the description of its swarm. */
+  readonly origin: SwarmOrigin
+  /**
+   * Your own learner, with your own model and data. In the swarm file, set `model` to the number of parameters
+   * (`learner.dimension`). The daemon applies `training.momentum` for you. It does not close the learner at the end of
+   * the run.
+   * @default a learner that trains the swarm's model on `dataset`, in a thread
+   */
+  readonly learner?: Learner | undefined
+  /**
+   * Creates `learner` once the swarm's settings are known, and before this peer asks to join.
+   * @default none
+   */
+  readonly learnerFor?: ((swarm: KnownSwarm) => Promise<Learner>) | undefined
+  /**
+   * Your own rule for gradients. In the swarm file, set `agreement.rule` to `own:ID`, where ID is `ownRule.id`. Every
+   * member must pass the same rule.
+   * @default the built-in rule that the swarm names
+   */
+  readonly ownRule?: OwnRuleCopy | undefined
+  /**
+   * Multiaddrs on which this peer listens. With an empty list, this peer only dials out, and members relay for it.
+   * @default a free TCP port on all interfaces
+   */
+  readonly listen?: readonly string[] | undefined
+  /**
+   * Multiaddrs at which other peers can dial this peer.
+   * @default the addresses on which this peer listens
+   */
+  readonly announce?: readonly string[] | undefined
+  /**
+   * The certificate for addresses that end in `/tls/ws`.
+   * @default a self-signed one
+   */
+  readonly certificate?: Certificate | undefined
+  /**
+   * Whether to ask the router to forward this peer's ports.
+   * @default false
+   */
+  readonly upnp?: boolean | undefined
+  /**
+   * Whether to find the swarm in the local network, and to let others find it.
+   * @default false
+   */
+  readonly mdns?: boolean | undefined
+  /**
+   * The backend that computes gradients. Not used with `learner`.
+   * @default auto: the fastest backend on this machine
+   */
+  readonly backend?: BackendChoice | undefined
+  /**
+   * The threads and kernels that compute the aggregation rules.
+   * @default a thread for each processor, and the fastest kernels on this machine
+   */
+  readonly rules?: AggregatorOptions | undefined
+  /**
+   * Whether to keep the vectors of members on disk, and to stream them into the rules (docs/LARGE-MODELS.md).
+   * @default true if the model is large and the protocol can stream
+   */
+  readonly stream?: boolean | undefined
+  /**
+   * The file or directory with this peer's own data.
+   * @default MNIST, if the swarm trains on it
+   */
+  readonly dataset?: string | undefined
+  /** The file or directory with test samples that all members have. Not used with `learner`. */
+  readonly commonTest?: string | undefined
+  /**
+   * Whether results on this peer's own test data are calibrated to its class frequencies. Not used with `learner`.
+   * @default true
+   */
+  readonly calibration?: boolean | undefined
+  /** The attack that this peer runs, to test a swarm's resilience. */
+  readonly attack?: AttackChoice | undefined
+  /**
+   * Whether to start a swarm that has no proven guarantee.
+   * @default false
+   */
+  readonly outsideProof?: boolean | undefined
+  /**
+   * Whether to tell the other members the loss and the metrics on this peer's test data.
+   * @default false
+   */
+  readonly publishMetrics?: boolean | undefined
+  /** Called after each measurement of the model. */
+  readonly onEvaluation?: ((evaluation: NonNullable<DaemonStatus['evaluation']>) => void) | undefined
+  /** @default no log */
+  readonly log?: Log | undefined
+  /** Called once, as soon as the swarm is known, with a function that returns the current status. */
+  readonly onRunning?: ((status: () => DaemonStatus) => void) | undefined
+  /**
+   * When this signal aborts, the peer leaves the swarm, and `runDaemon` rejects with the signal's reason.
+   * @default never aborts
+   */
+  readonly signal?: AbortSignal | undefined
+}
+
+export const defaultListen: readonly string[] = ['/ip4/0.0.0.0/tcp/0']
+
+type Defaults = 'listen' | 'announce' | 'backend' | 'rules' | 'outsideProof' | 'log' | 'signal'
+
+/** `DaemonOptions`, with defaults for all missing options. */
+export type CompleteOptions = Omit<DaemonOptions, Defaults> & {
+  readonly [K in Defaults]: NonNullable<DaemonOptions[K]>
+}
+
+export function completeOptions(options: DaemonOptions): CompleteOptions {
+  return {
+    ...options,
+    listen: options.listen ?? defaultListen,
+    announce: options.announce ?? [],
+    backend: options.backend ?? 'auto',
+    rules: options.rules ?? {},
+    outsideProof: options.outsideProof ?? false,
+    log: options.log ?? silentLog,
+    signal: options.signal ?? new AbortController().signal,
+  }
+}

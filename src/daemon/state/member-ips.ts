@@ -1,0 +1,42 @@
+/**
+ * Saves the IP address from which each member last connected, so that members can reconnect after this peer restarts.
+ *
+ * During a flood of connections, this peer may refuse unknown addresses (`peer/work-budget.ts`). Without the saved
+ * addresses, it would refuse its members too.
+ */
+import type { WorkBudget } from '../../peer/work-budget.ts'
+import { readMemberIps, writeMemberIps } from './state-directory.ts'
+
+/**
+ * The minimum time between two writes of the members' IP addresses. Without it, a member could force constant writes by
+ * changing its address.
+ */
+const saveIntervalMs = 5_000
+
+/**
+ * Restores the members' saved IP addresses, and from then on saves changes periodically. Returns a function that saves
+ * once more and stops.
+ *
+ * @param data the state directory
+ * @param work the rate limiter, which needs the addresses to tell members from strangers
+ */
+export async function keepMemberIps(data: string, work: WorkBudget): Promise<() => Promise<void>> {
+  const stored = await readMemberIps(data)
+  work.expectMembersAt(stored)
+  let saved = JSON.stringify(stored)
+  let saving = Promise.resolve()
+  const write = async () => {
+    const ips = work.memberAddresses()
+    // Before the roster is known, nobody is a member.
+    if (Object.keys(ips).length === 0 || JSON.stringify(ips) === saved) return
+    await writeMemberIps(data, ips)
+    saved = JSON.stringify(ips)
+  }
+  // A failed write must not end the peer. The next one tries again.
+  const save = () => (saving = saving.then(write).catch(() => {}))
+  const timer = setInterval(save, saveIntervalMs).unref()
+  return () => {
+    clearInterval(timer)
+    return save()
+  }
+}

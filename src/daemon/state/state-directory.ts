@@ -1,0 +1,256 @@
+/**
+ * The state directory of a peer:
+ *
+ *     identity.key        the private key, which is the peer's identity
+ *     floor.json          a step number: this peer has published nothing for later steps
+ *     swarm.json          the swarm document, the roster, the members' addresses, and whether training started
+ *     changes.json        the changes of the roster, and the changes that this peer votes for
+ *     member-ips.json     the IP address from which each member last connected
+ *     options.json        the options of the last `medoid up`
+ *     first-model.onnx    the first model of the run; absent for the models of the demo
+ *     data-facts.json     the facts about the data that all members share: means, categories, vocabulary
+ *     data-facts.json.<roster>.sent  what this peer has sent so far in the agreement on these facts
+ *     model.safetensors   the saved model
+ *     checkpoint.safetensors  the model as one vector, from which this peer continues after a restart
+ *     .in-use             locked while the peer runs; always empty
+ *     lock                exists while the peer runs: its process id, its host and the path of its control socket
+ *     control.sock        exists while the peer runs: the control socket
+ */
+
+import { once } from 'node:events'
+import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
+import { createServer } from 'node:net'
+import { hostname, tmpdir } from 'node:os'
+import { dirname, join, resolve } from 'node:path'
+import { z } from 'zod'
+import { maxOpenVotes } from '../../peer/limits.ts'
+import { rosterSchema } from '../../peer/roster.ts'
+import { proposalSchema, provenChangesSchema } from '../../peer/roster-change.ts'
+import { documentSchema, peerIdSchema } from '../../peer/swarm-document.ts'
+import { type FileLock, lockFile } from '../../util/file-lock.ts'
+import { makeDirectory, writeFileAtomic } from '../../util/write-file.ts'
+import { daemonError } from '../errors.ts'
+import type { Reservation } from './reservation.ts'
+
+/**
+ * The longest path for a socket, in bytes. The system's limit is 104 on macOS and 108 on Linux, including a
+ * final zero byte.
+ */
+const maxSocketPathBytes = 100
+
+const holderSchema = z.object({ pid: z.int().positive(), host: z.string(), socket: z.string() })
+export type LockHolder = z.infer<typeof holderSchema>
+
+export interface Lock {
+  /** The path of the control socket. */
+  readonly socket: string
+  release(): Promise<void>
+}
+
+const membershipSchema = z.strictObject({
+  document: documentSchema,
+  signed: rosterSchema,
+  addresses: z.record(peerIdSchema, z.array(z.string())),
+  /** The changes of the roster before this peer's admission. */
+  changes: provenChangesSchema.optional(),
+  /** Whether training has started. Saved before this peer publishes its first training message. */
+  hasBegun: z.boolean(),
+})
+/** The data that a member needs to return to its swarm. */
+export type StoredMembership = z.infer<typeof membershipSchema>
+
+export function keyPath(data: string): string {
+  return join(data, 'identity.key')
+}
+
+export function modelPath(data: string): string {
+  return join(data, 'model.safetensors')
+}
+
+export function firstModelPath(data: string): string {
+  return join(data, 'first-model.onnx')
+}
+
+export function dataFactsPath(data: string): string {
+  return join(data, 'data-facts.json')
+}
+
+export function checkpointPath(data: string): string {
+  return join(data, 'checkpoint.safetensors')
+}
+
+/** Creates the directory if it does not exist. Only its owner may read it. */
+export async function makeStateDirectory(data: string): Promise<void> {
+  await makeDirectory(data, { mode: 0o700 })
+}
+
+/** The locks that `reserveDirectory` took in advance, by path. A starting peer claims its lock with `takeLock`. */
+const reserved = new Map<string, FileLock>()
+
+/**
+ * Locks the directory in advance, for a peer that this process will start. Returns false if another peer uses
+ * the directory.
+ */
+export async function reserveDirectory(data: string): Promise<boolean> {
+  await makeStateDirectory(data)
+  const lock = lockFile(inUsePath(data))
+  if (lock !== undefined) reserved.set(resolve(data), lock)
+  return lock !== undefined
+}
+
+/**
+ * Locks the directory for this process, and chooses the path of the control socket. The socket normally goes into the
+ * locked directory. A temporary directory is used if the socket's path would be too long, or if the disk does not
+ * support sockets.
+ *
+ * @throws DAEMON_DATA_IN_USE
+ */
+export async function takeLock(data: string): Promise<Lock> {
+  const lock = reserved.get(resolve(data)) ?? lockFile(inUsePath(data))
+  if (lock === undefined)
+    throw daemonError({ code: 'DAEMON_DATA_IN_USE', data, ...(await readLockHolder(data)) })
+  reserved.delete(resolve(data))
+  await removeUnfinishedFiles(data)
+  const holder = { pid: process.pid, host: hostname(), socket: await chooseSocketPath(data) }
+  await writeFileAtomic(holderPath(data), JSON.stringify(holder), { mode: 0o600 })
+  return {
+    socket: holder.socket,
+    async release() {
+      await rm(holderPath(data), { force: true })
+      const directory = dirname(holder.socket)
+      await rm(directory === data ? holder.socket : directory, { recursive: true, force: true })
+      lock.release()
+    },
+  }
+}
+
+/** Removes the temporary files left by a process that was killed while writing. Each can be as large as the model. */
+async function removeUnfinishedFiles(data: string): Promise<void> {
+  const killed = await readLockHolder(data)
+  if (killed === undefined) return
+  for (const name of await readdir(data))
+    if (name.endsWith(`.${killed.pid}.tmp`)) await rm(join(data, name), { force: true })
+}
+
+/** Returns the process that holds the state directory, or that crashed while holding it; undefined if there is none. */
+export async function readLockHolder(data: string): Promise<LockHolder | undefined> {
+  const text = await readIfExists(holderPath(data))
+  if (text === undefined) return undefined
+  return holderSchema.safeParse(parseJson(text)).data
+}
+
+/**
+ * Reads `swarm.json` without checking its signatures. Returns undefined if the file does not exist.
+ *
+ * @throws DAEMON_BAD_STATE
+ */
+export async function readMembership(data: string): Promise<StoredMembership | undefined> {
+  const path = membershipPath(data)
+  const text = await readIfExists(path)
+  if (text === undefined) return undefined
+  const { data: membership } = membershipSchema.safeParse(parseJson(text))
+  if (membership === undefined)
+    throw daemonError({ code: 'DAEMON_BAD_STATE', path, reason: 'it is not a valid membership file' })
+  return membership
+}
+
+export async function writeMembership(data: string, membership: StoredMembership): Promise<void> {
+  await writeFileAtomic(membershipPath(data), JSON.stringify(membership, undefined, 2), { mode: 0o600 })
+}
+
+const floorSchema = z.strictObject({ run: z.string(), floor: z.int().min(0), changes: z.int().min(0) })
+
+/**
+ * Reads `floor.json`: the last step of `run` that this peer has reserved for publishing. Returns undefined if the
+ * file is missing, damaged or from another run.
+ */
+export async function readReservation(data: string, run: string): Promise<Reservation | undefined> {
+  const text = await readIfExists(floorPath(data))
+  const { data: stored } = floorSchema.safeParse(text === undefined ? undefined : parseJson(text))
+  return stored?.run === run ? stored : undefined
+}
+
+export async function writeReservation(data: string, floor: z.infer<typeof floorSchema>): Promise<void> {
+  await writeFileAtomic(floorPath(data), JSON.stringify(floor), { mode: 0o600 })
+}
+
+export const changeRequestSchema = z.strictObject({ proposal: proposalSchema, outsideProof: z.boolean() })
+/** The operator's instruction to vote for a roster change. */
+export type ChangeRequest = z.infer<typeof changeRequestSchema>
+
+const storedChangesSchema = z.strictObject({
+  run: z.string(),
+  changes: provenChangesSchema,
+  requests: z.array(changeRequestSchema).max(maxOpenVotes),
+})
+export type StoredChanges = z.infer<typeof storedChangesSchema>
+
+/**
+ * Reads the roster changes in `changes.json`, without checking their signatures. A file that is missing, damaged or
+ * from another run counts as empty, because the other members send the changes again.
+ */
+export async function readChanges(data: string, run: string): Promise<StoredChanges> {
+  const { data: stored } = storedChangesSchema.safeParse(
+    parseJson((await readIfExists(changesPath(data))) ?? ''),
+  )
+  return stored?.run === run ? stored : { run, changes: [], requests: [] }
+}
+
+export async function writeChanges(data: string, changes: StoredChanges): Promise<void> {
+  await writeFileAtomic(changesPath(data), JSON.stringify(changes, undefined, 2), { mode: 0o600 })
+}
+
+const memberIpsSchema = z.record(peerIdSchema, z.string())
+type MemberIps = z.infer<typeof memberIpsSchema>
+
+/** Reads the IP address from which each member last connected. A missing or damaged file counts as empty. */
+export async function readMemberIps(data: string): Promise<MemberIps> {
+  const text = await readFile(memberIpsPath(data), 'utf8').catch(() => '')
+  return memberIpsSchema.safeParse(parseJson(text)).data ?? {}
+}
+
+export async function writeMemberIps(data: string, ips: MemberIps): Promise<void> {
+  await writeFileAtomic(memberIpsPath(data), JSON.stringify(ips), { mode: 0o600 })
+}
+
+const memberIpsPath = (data: string) => join(data, 'member-ips.json')
+const changesPath = (data: string) => join(data, 'changes.json')
+const floorPath = (data: string) => join(data, 'floor.json')
+const inUsePath = (data: string) => join(data, '.in-use')
+const holderPath = (data: string) => join(data, 'lock')
+const membershipPath = (data: string) => join(data, 'swarm.json')
+
+async function chooseSocketPath(data: string): Promise<string> {
+  const inside = join(data, 'control.sock')
+  if (process.platform === 'win32') return `\\\\.\\pipe\\medoid-${process.pid}`
+  await rm(inside, { force: true })
+  if (Buffer.byteLength(inside) <= maxSocketPathBytes && (await canListen(inside))) return inside
+  return join(await mkdtemp(join(tmpdir(), 'medoid-')), 'control.sock')
+}
+
+/** Whether the file system at `path` supports Unix sockets. exFAT and some network file systems do not. */
+async function canListen(path: string): Promise<boolean> {
+  const server = createServer()
+  try {
+    await once(server.listen(path), 'listening')
+  } catch {
+    return false
+  }
+  await new Promise((resolve) => server.close(resolve))
+  return true
+}
+
+async function readIfExists(path: string): Promise<string | undefined> {
+  return readFile(path, 'utf8').catch((error) => {
+    if (error.code === 'ENOENT') return undefined
+    throw error
+  })
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,182 @@
+/**
+ * The control socket. The owner of a daemon uses it to request the daemon's status, and to vote for changes of the
+ * roster. It is a unix socket that only the owner can open. Request and answer are one line of JSON each:
+ *
+ * -> {"ask":"status"}
+ * <- {"pid":4711,"peer":"12D3KooW...",...}
+ */
+
+import { once } from 'node:events'
+import { connect, createServer, type Socket } from 'node:net'
+import { z } from 'zod'
+import type { Proposal } from '../../peer/roster-change.ts'
+import { CodedError, isCodedError } from '../../util/coded-error.ts'
+import { daemonError } from '../errors.ts'
+import { type ChangeRequest, changeRequestSchema, readLockHolder } from '../state/state-directory.ts'
+import { type DaemonStatus, statusSchema } from './status.ts'
+
+const requestSchema = z.discriminatedUnion('ask', [
+  z.strictObject({ ask: z.literal('status') }),
+  z.strictObject({ ask: z.literal('change'), change: changeRequestSchema }),
+  z.strictObject({ ask: z.literal('withdrawal'), id: z.string() }),
+])
+
+const changeAnswerSchema = z.object({
+  id: z.string(),
+  isDecided: z.boolean(),
+  /** How many members have voted for the change, while it is undecided. It passes with `needed` votes. */
+  signed: z.number(),
+  needed: z.number(),
+  /** A sentence that says what is proven for the swarm once the change is applied. */
+  standing: z.string(),
+})
+export type ChangeAnswer = z.infer<typeof changeAnswerSchema>
+
+const refusalSchema = z.object({ error: z.string(), code: z.string() })
+
+/** Handles the operator's requests to vote for a roster change, or to withdraw a vote. */
+export interface RosterControl {
+  request(request: ChangeRequest): Promise<ChangeAnswer>
+  withdraw(id: string): Promise<void>
+}
+
+const maxRequestLength = 1024
+const maxConnections = 16
+const timeoutMs = 5_000
+/** The time limit for a request to vote. It is long, because the daemon answers only after the vote is on disk. */
+const voteTimeoutMs = 120_000
+
+export interface ControlSocket {
+  close(): Promise<void>
+}
+
+/**
+ * Opens the control socket at `path`, which answers status requests and takes the operator's votes.
+ *
+ * @param roster returns the handler for votes, or undefined while the swarm has no roster yet
+ */
+export async function serveControl(
+  path: string,
+  status: () => DaemonStatus,
+  roster: () => RosterControl | undefined = () => undefined,
+): Promise<ControlSocket> {
+  const server = createServer((socket) => answerRequest(socket, (line) => reply(line, status, roster())))
+  server.maxConnections = maxConnections
+  // `listen` creates the socket. This mask prevents other users from opening it, even for a moment.
+  const mask = process.umask(0o177)
+  try {
+    server.listen(path)
+  } finally {
+    process.umask(mask)
+  }
+  await once(server, 'listening')
+  // Ignore connections that cannot be accepted, for example because too many files are open.
+  server.on('error', () => {})
+  return {
+    async close() {
+      server.close()
+      await once(server, 'close')
+    },
+  }
+}
+
+function answerRequest(socket: Socket, reply: (line: string) => Promise<unknown>): void {
+  socket.setTimeout(timeoutMs).on('timeout', () => socket.destroy())
+  // Without this handler, a client that disconnects would end the daemon.
+  socket.on('error', () => socket.destroy())
+  let request = ''
+  socket.setEncoding('utf8')
+  socket.on('data', (text: string) => {
+    if (request.includes('\n')) return
+    request += text
+    if (request.length > maxRequestLength) socket.destroy()
+    else if (request.includes('\n')) {
+      socket.setTimeout(0)
+      void reply(request).then((answer) => socket.setTimeout(timeoutMs).end(`${JSON.stringify(answer)}\n`))
+    }
+  })
+}
+
+async function reply(
+  line: string,
+  status: () => DaemonStatus,
+  roster: RosterControl | undefined,
+): Promise<unknown> {
+  try {
+    const request = requestSchema.parse(JSON.parse(line))
+    if (request.ask === 'status') return status()
+    if (roster === undefined)
+      throw daemonError({ code: 'DAEMON_BAD_CHANGE', reason: 'this peer has no roster yet' })
+    if (request.ask === 'change') return await roster.request(request.change)
+    await roster.withdraw(request.id)
+    return {}
+  } catch (error) {
+    if (isCodedError(error)) return { error: error.message.slice(`${error.code}: `.length), code: error.code }
+    return { error: 'the request is invalid; try {"ask":"status"}' }
+  }
+}
+
+/**
+ * Requests the status of the daemon that runs in the state directory `data`.
+ *
+ * @throws DAEMON_NOT_RUNNING, DAEMON_NO_ANSWER
+ */
+export async function askStatus(data: string): Promise<DaemonStatus> {
+  return ask(data, { ask: 'status' }, statusSchema)
+}
+
+/**
+ * Asks the daemon that uses the state directory `data` to vote for a change of the roster.
+ *
+ * @throws DAEMON_BAD_CHANGE, DAEMON_WEAKER_ROSTER, the guard's errors, and those of `askStatus`
+ */
+export async function askChange(
+  data: string,
+  proposal: Proposal,
+  { outsideProof = false } = {},
+): Promise<ChangeAnswer> {
+  return ask(data, { ask: 'change', change: { proposal, outsideProof } }, changeAnswerSchema)
+}
+
+/**
+ * Asks the daemon in the state directory `data` to withdraw a vote.
+ *
+ * @throws DAEMON_BAD_CHANGE, and the errors of `askStatus`
+ */
+export async function askWithdrawal(data: string, id: string): Promise<void> {
+  await ask(data, { ask: 'withdrawal', id }, z.strictObject({}))
+}
+
+async function ask<T>(
+  data: string,
+  request: z.infer<typeof requestSchema>,
+  schema: z.ZodType<T>,
+): Promise<T> {
+  const holder = await readLockHolder(data)
+  if (holder === undefined) throw daemonError({ code: 'DAEMON_NOT_RUNNING', data })
+  try {
+    const limitMs = request.ask === 'status' ? timeoutMs : voteTimeoutMs
+    const answer = JSON.parse(await sendRequest(holder.socket, JSON.stringify(request), limitMs))
+    const { data: refusal } = refusalSchema.safeParse(answer)
+    if (refusal !== undefined) throw new CodedError({ code: refusal.code }, refusal.error)
+    return schema.parse(answer)
+  } catch (cause) {
+    if (isCodedError(cause)) throw cause
+    if (cause instanceof Error && 'code' in cause && notListening.has(String(cause.code)))
+      throw daemonError({ code: 'DAEMON_NOT_RUNNING', data }, { cause })
+    const reason = cause instanceof Error ? cause.message : String(cause)
+    throw daemonError({ code: 'DAEMON_NO_ANSWER', data, reason }, { cause })
+  }
+}
+
+/** Error codes of connections to a socket whose process has ended. */
+const notListening = new Set(['ECONNREFUSED', 'ENOENT'])
+
+async function sendRequest(path: string, request: string, limitMs: number): Promise<string> {
+  const socket = connect(path).setEncoding('utf8')
+  socket.setTimeout(limitMs, () => socket.destroy(new Error(`no answer within ${limitMs} ms`)))
+  socket.write(`${request}\n`)
+  let answer = ''
+  for await (const part of socket) answer += part
+  return answer
+}

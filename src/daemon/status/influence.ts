@@ -1,0 +1,107 @@
+/**
+ * Records how much each member's vector influences the aggregate. The status uses this to show that an attacker
+ * is ignored.
+ */
+
+import { watchWeights } from '../../gar/explain.ts'
+import type { Pipeline } from '../../gar/pipeline.ts'
+import type { Plan } from '../../gar/plan.ts'
+import { blockReader, isInMemory, type Vector } from '../../util/stored-data.ts'
+
+type Prepare = Pipeline['prepare']
+
+/** The influence of one vector on one aggregate. */
+export interface Influence {
+  /**
+   * The Euclidean distance from the vector to the aggregate, divided by the median of all such distances. Most
+   * honest vectors are near 1, and forged vectors are often far above. Estimated from up to 1,024 coordinates.
+   */
+  readonly distance: number
+  /**
+   * The weight of the vector in the aggregate. Absent if the weight differs between coordinates, as for a
+   * median.
+   */
+  readonly weight?: number
+}
+
+const maxSampledCoordinates = 1024
+
+/** The largest relative distance that is reported. JSON cannot represent an infinite distance. */
+const maxDistance = 1000
+
+export class InfluenceObserver {
+  readonly #influences = new WeakMap<Float32Array, readonly Influence[]>()
+
+  /**
+   * Runs an aggregation, and records how much each vector influenced the result.
+   *
+   * @param prepare the rule's `prepare` method
+   * @param compute runs the rule. It receives a wrapper of `prepare` that records the vectors' weights, and must call
+   *   this wrapper instead of the original
+   */
+  async observe(
+    prepare: Prepare,
+    vectors: readonly Float32Array[],
+    compute: (prepare: Prepare) => Promise<Float32Array>,
+  ): Promise<Float32Array> {
+    return this.observePlan(vectors, (watch) =>
+      compute((...inputs) => {
+        const prepared = prepare(...inputs)
+        return { ...prepared, plan: watch(prepared.plan) }
+      }),
+    )
+  }
+
+  /**
+   * Runs an aggregation, and records how much each vector influenced the result. Unlike `observe`, this method is for
+   * callers that create the rule's `Plan` themselves.
+   *
+   * @param compute runs the rule. It receives a function `watch`, which wraps a plan so that the weight of each vector
+   *   is recorded. `compute` must execute the wrapped plan
+   */
+  async observePlan(
+    vectors: readonly Vector[],
+    compute: (watch: (plan: Plan) => Plan) => Promise<Float32Array>,
+  ): Promise<Float32Array> {
+    let weights: Float64Array | undefined
+    const aggregate = await compute((plan) =>
+      watchWeights(plan, vectors.length, (found) => (weights = found)),
+    )
+    const influences = relativeDistances(vectors, aggregate).map((distance, i) => {
+      const weight = weights?.[i]
+      return weight === undefined ? { distance } : { distance, weight }
+    })
+    this.#influences.set(aggregate, influences)
+    return aggregate
+  }
+
+  /** Makes `of(whole)` answer like `of(part)`, for an aggregate of which the rule computed only a part. */
+  readonly extend = (whole: Float32Array, part: Float32Array): void => {
+    const influences = this.of(part)
+    if (influences !== undefined) this.#influences.set(whole, influences)
+  }
+
+  /**
+   * Returns the influence of each vector on `aggregate`, in the order in which the rule received the vectors.
+   * Returns undefined if `aggregate` is not a result of `observe`.
+   */
+  of(aggregate: Float32Array): readonly Influence[] | undefined {
+    return this.#influences.get(aggregate)
+  }
+}
+
+function relativeDistances(vectors: readonly Vector[], aggregate: Float32Array): number[] {
+  const stride = Math.ceil(aggregate.length / maxSampledCoordinates)
+  const distances = vectors.map((vector) => {
+    const read = blockReader(vector, 1)
+    const at = (k: number) => (isInMemory(vector) ? vector[k] : read(k)[0])
+    let sum = 0
+    for (let k = 0; k < aggregate.length; k += stride) sum += ((at(k) ?? 0) - (aggregate[k] ?? 0)) ** 2
+    return Math.sqrt(sum)
+  })
+  const median = distances.toSorted((a, b) => a - b)[Math.floor(distances.length / 2)] ?? 0
+  // The median is 0 if most vectors are equal. Vectors with missing values have no distance.
+  return distances.map((distance) =>
+    distance === median || Number.isNaN(distance / median) ? 1 : Math.min(maxDistance, distance / median),
+  )
+}

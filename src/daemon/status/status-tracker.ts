@@ -1,0 +1,300 @@
+/** Collects the state of a daemon's run, for `medoid status`, the progress line and the final report. */
+import type { AgreementReport, Progress, StepReport } from '../../agreement/step-report.ts'
+import type { Member, PeerId, Step } from '../../mesh/mesh.ts'
+import type { Evaluation } from '../../model/learner.ts'
+import type { MemberRoute } from '../../peer/network/links.ts'
+import type { CodedError } from '../../util/coded-error.ts'
+import type { Influence, InfluenceObserver } from './influence.ts'
+import { MemberHistories } from './member-history.ts'
+import type { QuorumMonitor } from './quorum.ts'
+import { type DaemonStatus, maxListedClasses, type TestResult } from './status.ts'
+import type { FaultSummary } from './throttled-warnings.ts'
+
+/** The part of the status that stays the same until the roster changes. */
+export type RunFacts = Pick<DaemonStatus, 'peer' | 'swarm' | 'standing' | 'outsideProof' | 'attack'>
+
+/** Functions that return current values for the status. They are called for each status request. */
+export interface StatusSources {
+  readonly addresses: () => readonly string[]
+  readonly bytes: () => { readonly bytesIn: number; readonly bytesOut: number }
+  readonly link?: (peer: PeerId) => MemberRoute | undefined
+  readonly faults: () => readonly FaultSummary[]
+  readonly bytesByPeer?: () => ReadonlyMap<PeerId, ReturnType<StatusSources['bytes']>>
+  /** Each member's latest test result, if the member shares it with `--publish-metrics`. */
+  readonly published?: ReadonlyMap<PeerId, DaemonStatus['members'][number]['published']>
+}
+
+type UnusedEngine = Readonly<NonNullable<DaemonStatus['notUsed']>[number]>
+
+interface MemberRecord {
+  readonly role: string
+  readonly replaces?: PeerId
+  lastHeardStep: Step
+  missed: number
+}
+
+export class StatusTracker {
+  /** Called after each measurement of the model. */
+  onEvaluation: (evaluation: NonNullable<DaemonStatus['evaluation']>) => void = () => {}
+  #facts: RunFacts
+  readonly #sources: StatusSources
+  readonly #members = new Map<PeerId, MemberRecord>()
+  readonly #times = { compute: 0, network: 0, rule: 0, waiting: 0 }
+  readonly #histories = new MemberHistories()
+  #phase: DaemonStatus['phase'] = 'admission'
+  #doing = 'waiting for members'
+  #waitingFor: readonly PeerId[] = []
+  #stalled = false
+  #present: ReadonlySet<PeerId> = new Set()
+  #quorum: QuorumMonitor | undefined
+  #backend: string | undefined
+  #gpu: string | undefined
+  #notUsed: readonly UnusedEngine[] = []
+  #datagrams: () => DaemonStatus['datagrams'] = () => undefined
+  #influencesOf: InfluenceObserver['of'] = () => undefined
+  #roster: () => DaemonStatus['roster'] = () => undefined
+  #last: StepReport | undefined
+  /** The step of the last model that this peer loaded, from disk or from other members. */
+  #adoptedStep: Step = 0
+  #evaluation: DaemonStatus['evaluation']
+  #unprovenRounds = 0
+  #fallbackRounds = 0
+  #refusedSteps = 0
+  #measuredAgreements = 0
+  #unshrunkAgreements = 0
+
+  constructor(facts: RunFacts, sources: StatusSources) {
+    this.#facts = facts
+    this.#sources = sources
+  }
+
+  /** The last completed step; 0 before the first step is completed. */
+  get step(): Step {
+    return Math.max(this.#last?.step ?? 0, this.#adoptedStep)
+  }
+
+  /** This peer's role in the roster; empty until the roster is known. */
+  get role(): string {
+    return this.#members.get(this.#facts.peer)?.role ?? ''
+  }
+
+  /** A warning if this peer is honest, and the rule has mostly ignored it. */
+  get ignoredWarning(): CodedError | undefined {
+    return this.#facts.attack === undefined ? this.#histories.warningFor(this.#facts.peer) : undefined
+  }
+
+  enterPhase(phase: DaemonStatus['phase'], doing: string): void {
+    this.#phase = phase
+    this.#doing = doing
+    this.#waitingFor = []
+    this.#stalled = false
+    this.#updateQuorum()
+  }
+
+  /** @param present the number of members that have joined so far */
+  setGathered(present: number): void {
+    const { n, servers } = this.#facts.swarm
+    this.#doing = `waiting for members: ${present} of ${n + servers.length} are here`
+  }
+
+  /** Replaces the list of members. Members that were already in the list keep their statistics. */
+  setMembers(members: Iterable<Member & { readonly replaces?: PeerId }>): void {
+    const before = new Map(this.#members)
+    this.#members.clear()
+    for (const { peer, role, replaces } of members)
+      this.#members.set(
+        peer,
+        before.get(peer) ?? { role, lastHeardStep: 0, missed: 0, ...(replaces && { replaces }) },
+      )
+  }
+
+  setFacts(facts: RunFacts): void {
+    this.#facts = facts
+  }
+
+  setRosterSource(read: () => DaemonStatus['roster']): void {
+    this.#roster = read
+  }
+
+  /** Records that this peer has loaded the model that the other members had after `step`. */
+  setStep(step: Step): void {
+    this.#adoptedStep = step
+  }
+
+  /** @param notUsed the other engines of this machine, each with the reason why it is not used */
+  setBackend(backend: string, notUsed: readonly UnusedEngine[], gpu?: string): void {
+    this.#gpu = gpu
+    this.#backend = backend
+    this.#notUsed = notUsed
+  }
+
+  setDatagramSource(read: () => DaemonStatus['datagrams']): void {
+    this.#datagrams = read
+  }
+
+  /** @param influencesOf returns the influence of each vector on an aggregate */
+  setInfluenceSource(influencesOf: InfluenceObserver['of']): void {
+    this.#influencesOf = influencesOf
+  }
+
+  setQuorumMonitor(quorum: QuorumMonitor): void {
+    this.#quorum = quorum
+  }
+
+  /** @param peers the connected members, including this peer */
+  setPresent(peers: ReadonlySet<PeerId>): void {
+    this.#present = peers
+    this.#histories.setPresent(peers, this.step)
+    this.#updateQuorum()
+  }
+
+  setWaitingFor(peers: readonly PeerId[], isStalled = false): void {
+    this.#waitingFor = peers
+    this.#stalled = isStalled
+  }
+
+  updateProgress({ doing, phase, waitingFor, stalled }: Progress): void {
+    const vectors = phase.endsWith('s') ? phase : `${phase}s`
+    const texts = {
+      compute: 'computing',
+      exchange: `exchanging ${vectors}`,
+      rule: `combining ${vectors}`,
+    }
+    this.#doing = texts[doing]
+    this.#waitingFor = waitingFor
+    this.#stalled = stalled
+  }
+
+  /** @param transferMs the time spent transferring payloads during the step, in milliseconds */
+  recordStep(report: StepReport, transferMs: number): void {
+    this.#last = report
+    const { computeMs, exchangeMs, ruleMs } = report.times
+    const networkMs = Math.min(exchangeMs, transferMs)
+    this.#times.compute += computeMs
+    this.#times.network += networkMs
+    this.#times.rule += ruleMs
+    this.#times.waiting += exchangeMs - networkMs
+    if (report.refusal !== undefined) this.#refusedSteps += 1
+    for (const agreement of [report.gradient, report.model])
+      if (agreement !== undefined) this.#recordAgreement(report.step, agreement)
+    this.#recordAttendance(report.step, report)
+    this.#histories.addStep(this.#influencesByPeer(), (report.gradient ?? report.model)?.missing ?? [])
+  }
+
+  recordEvaluation(step: Step, { common, ...own }: Evaluation): void {
+    this.#evaluation = { step, ...testResultOf(own), ...(common && { common: testResultOf(common) }) }
+    this.onEvaluation(this.#evaluation)
+  }
+
+  status(): DaemonStatus {
+    const { gradient, model } = this.#last ?? {}
+    const datagrams = this.#datagrams()
+    const roster = this.#roster()
+    const influences = this.#influencesByPeer()
+    const bytes = this.#sources.bytesByPeer?.()
+    const { published } = this.#sources
+    return {
+      ...this.#facts,
+      ...(this.#members.size === 0 ? {} : { role: this.role }),
+      pid: process.pid,
+      addresses: [...this.#sources.addresses()],
+      phase: this.#phase,
+      ...(this.#backend === undefined ? {} : { backend: this.#backend, notUsed: [...this.#notUsed] }),
+      ...(this.#gpu !== undefined && { gpu: this.#gpu }),
+      step: this.step,
+      doing: this.#doing,
+      waitingFor: [...this.#waitingFor],
+      stalled: this.#stalled,
+      members: [...this.#members].map(([peer, record]) => ({
+        peer,
+        self: peer === this.#facts.peer,
+        connected: peer === this.#facts.peer || this.#present.has(peer),
+        ...this.#sources.link?.(peer),
+        ...record,
+        ...(influences.has(peer) ? { influence: influences.get(peer) } : {}),
+        ...this.#histories.of(peer),
+        ...bytes?.get(peer),
+        ...(published?.has(peer) && { published: published.get(peer) }),
+      })),
+      ...(gradient === undefined ? {} : { gradient: agreementStatus(gradient) }),
+      ...(model === undefined ? {} : { model: agreementStatus(model) }),
+      ...(roster === undefined ? {} : { roster }),
+      times: { ...this.#times },
+      ...(this.#quorum === undefined ? {} : { quorum: this.#quorum.status() }),
+      unprovenRounds: this.#unprovenRounds,
+      fallbackRounds: this.#fallbackRounds,
+      refusedSteps: this.#refusedSteps,
+      measuredAgreements: this.#measuredAgreements,
+      unshrunkAgreements: this.#unshrunkAgreements,
+      faults: [...this.#sources.faults()],
+      ...(this.#evaluation === undefined ? {} : { evaluation: this.#evaluation }),
+      ...(datagrams === undefined ? {} : { datagrams }),
+      ...this.#sources.bytes(),
+      rssBytes: process.memoryUsage.rss(),
+    }
+  }
+
+  /**
+   * Returns how much each member influenced the aggregate of the last step. The figures are for gradients, or for
+   * models if the step had no exchange of gradients.
+   */
+  #influencesByPeer(): ReadonlyMap<PeerId, Influence> {
+    const { received = [], after, aggregate = after } = this.#last?.gradient ?? this.#last?.model ?? {}
+    const influences = (aggregate && this.#influencesOf(aggregate)) ?? []
+    return new Map(received.flatMap((peer, i) => (influences[i] ? [[peer, influences[i]] as const] : [])))
+  }
+
+  /** Checks whether enough members are connected. Does nothing before and after training, when absences are normal. */
+  #updateQuorum(): void {
+    // The set always contains this peer. If it is empty, the connected members are not known yet.
+    if (this.#phase === 'learning' && this.#present.size > 0) this.#quorum?.update(this.#present)
+  }
+
+  #recordAgreement(step: Step, agreement: AgreementReport): void {
+    this.#unprovenRounds += agreement.unprovenRounds
+    this.#fallbackRounds += agreement.fallbackRounds
+    const { hasShrunk } = agreement
+    if (hasShrunk !== undefined) this.#measuredAgreements += 1
+    if (hasShrunk === false) this.#unshrunkAgreements += 1
+    this.#recordAttendance(step, agreement)
+  }
+
+  #recordAttendance(
+    step: Step,
+    { received = [], missing = [] }: Pick<StepReport, 'received' | 'missing'>,
+  ): void {
+    for (const peer of received) {
+      const record = this.#members.get(peer)
+      if (record !== undefined) record.lastHeardStep = step
+    }
+    for (const peer of missing) {
+      const record = this.#members.get(peer)
+      if (record !== undefined) record.missed++
+    }
+  }
+}
+
+function agreementStatus(report: AgreementReport) {
+  const { spreadBefore, spreadAfter, rounds, hasShrunk, exchanges, unprovenRounds } = report
+  return {
+    before: spreadBefore,
+    ...(spreadAfter === undefined ? {} : { after: spreadAfter }),
+    rounds,
+    ...(hasShrunk === undefined ? {} : { shrunk: hasShrunk }),
+    exchanges: [...exchanges],
+    unproven: unprovenRounds,
+  }
+}
+
+function testResultOf({ accuracy, loss, samples, figures, fromScript }: Evaluation): TestResult {
+  const finite = (value: number) => (Number.isFinite(value) ? value : null)
+  const all = figures ?? fromScript?.metrics
+  const metrics = Object.entries(all ?? {}).filter(([, value]) => Number.isFinite(value))
+  const byClass = figures?.byClass
+  return {
+    ...{ accuracy: finite(accuracy), loss: finite(loss), samples },
+    ...(all !== undefined && { metrics: Object.fromEntries(metrics) }),
+    ...(fromScript !== undefined && { fromScript: fromScript.source }),
+    ...(byClass !== undefined && byClass.length <= maxListedClasses && { byClass: [...byClass] }),
+  }
+}

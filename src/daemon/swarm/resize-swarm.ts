@@ -1,0 +1,76 @@
+/** After a roster change, recomputes n, f and the settings that depend on them. */
+import type { PeerId } from '../../mesh/mesh.ts'
+import type { CompleteSwarm } from '../../peer/admission-frames.ts'
+import { peerError } from '../../peer/errors.ts'
+import { createVerifier } from '../../peer/identity.ts'
+import type { Roster } from '../../peer/roster.ts'
+import type { ProvenChange } from '../../peer/roster-change.ts'
+import { hasMember, RosterHistory } from '../../peer/roster-history.ts'
+import { canReturn } from '../../protocols/protocol.ts'
+import { resolvePlan } from '../../settings/agreement.ts'
+import type { ResolvedSwarm } from './resolve-swarm.ts'
+
+/**
+ * Whether members can be added and removed. This requires that absent members can rejoin the run, because a new member
+ * joins in the same way.
+ */
+export function canChangeRoster(swarm: ResolvedSwarm): boolean {
+  return canReturn(swarm)
+}
+
+/**
+ * Returns `swarm` resized to n members. Fewer members may tolerate fewer attackers, so f is lowered until one of these
+ * holds:
+ * - the guard's verdict is `proven`;
+ * - the verdict is the same as before resizing;
+ * - f is 0.
+ */
+export function resizeSwarm<Swarm extends ResolvedSwarm>(swarm: Swarm, n: number): Swarm {
+  if (n === swarm.settings.n) return swarm
+  const { protocol, roles } = swarm
+  const accepted = ['proven', protocol.assess(swarm.plan).standing]
+  // The plan may hold a user's rule, which cannot be parsed from the settings.
+  const agreement = { ...swarm.settings.agreement, rule: swarm.plan.rule }
+  for (let { f } = swarm.settings; ; f--) {
+    const settings = { ...swarm.settings, n, f }
+    const plan = resolvePlan({ ...settings, agreement }, swarm.plan.dimension)
+    if (f === 0 || accepted.includes(protocol.assess(plan).standing))
+      return { ...swarm, settings, plan, roles: { ...roles, trainers: n } }
+  }
+}
+
+/** @throws PEER_BAD_ROSTER if `self` was never a member, either in the founder's roster or by a later change */
+export function requireAdmitted(
+  swarm: ResolvedSwarm,
+  { signed, changes }: CompleteSwarm,
+  self: PeerId,
+): void {
+  const { current } = historyOf(swarm, signed.roster, changes)
+  if (!hasMember(current, self) && !current.removed.has(self))
+    throw peerError({ code: 'PEER_BAD_ROSTER', reason: 'it does not contain this peer' })
+}
+
+/**
+ * Builds the roster history from the founder's roster `first` and `changes`. Changes that fail verification are
+ * skipped.
+ */
+export function historyOf(
+  swarm: ResolvedSwarm,
+  first: Roster,
+  changes: readonly ProvenChange[] = [],
+): RosterHistory {
+  const { protocol } = swarm
+  const role = protocol.trainer
+  const resized = (members: number) => resizeSwarm(swarm, members - protocol.servers.length)
+  const history = new RosterHistory({
+    first,
+    role,
+    maxAttackers: (members) => resized(members).settings.f + protocol.serverF,
+    isForAll: (tag, { members }) =>
+      protocol.describe(resized(members.length).plan, members)(tag)?.audience === 'all',
+    verify: (peer, message, signature) =>
+      createVerifier([{ peer, role }])(peer, message, signature) === 'valid',
+  })
+  if (canChangeRoster(swarm)) for (const proven of changes) history.add(proven)
+  return history
+}

@@ -1,0 +1,204 @@
+/** Checks a swarm's settings, and derives what a peer needs to run: the protocol, its parameters and the roles. */
+import { fitsBuiltInModels, predictsClass } from '../../data/data-settings.ts'
+import type { PeerId } from '../../mesh/mesh.ts'
+import { parseBuiltInModel } from '../../model/built-in/built-in-models.ts'
+import { modelShape } from '../../model/model-file.ts'
+import { isModelFile } from '../../model/open-model.ts'
+import { maxMembers } from '../../peer/limits.ts'
+import { listRosterRoles, memberCount, type SwarmRoles } from '../../peer/roster.ts'
+import type { Protocol, ProtocolPlan } from '../../protocols/protocol.ts'
+import { parseProtocol } from '../../protocols/protocol-table.ts'
+import { resolvePlan } from '../../settings/agreement.ts'
+import { type ModelName, modelNames } from '../../settings/training.ts'
+import { firstProblem } from '../../util/settings-table.ts'
+import { daemonError } from '../errors.ts'
+import { isOwnRuleSetting, matchOwnRule, type OwnRuleCopy, standInFor } from './own-rule-setting.ts'
+import { type SwarmInput, type SwarmSettings, swarmSchema } from './swarm-schema.ts'
+
+/**
+ * How the members of a swarm get the model.
+ *
+ * - `reference`: each member builds one of the demo's two models for small pictures. No file is sent.
+ * - `file`: the founder sends an ONNX file to the members. The founder's operator supplies the file, or medoid
+ *   generates it for a built-in model such as `resnet`.
+ * - `own`: each member supplies the model and the training code itself. The settings give only the number of
+ *   parameters.
+ */
+export type ModelKind = 'reference' | 'file' | 'own'
+
+export interface ResolvedSwarm {
+  /** The settings, with all defaults filled in. */
+  readonly settings: SwarmSettings
+  readonly modelKind: ModelKind
+  readonly protocol: Protocol
+  /** The settings that the guard and the protocol need. */
+  readonly plan: ProtocolPlan
+  /** All roles of the swarm, and the peers for which roles are reserved. */
+  readonly roles: SwarmRoles
+  /** A peer keeps messages of the current step, and of this many steps before and after it. */
+  readonly window: number
+}
+
+/**
+ * Returns the swarm with complete settings. Missing settings get their defaults. Checks each setting, and
+ * whether the settings are consistent.
+ *
+ * @throws SWARM_UNKNOWN_FIELD, SWARM_BAD_VALUE, SWARM_LIST_TOO_SHORT, SWARM_BAD_ROLES
+ * @throws GAR_* for an invalid rule
+ * @throws AGREEMENT_UNKNOWN_PROTOCOL, AGREEMENT_BAD_PARAMETER for an invalid protocol
+ */
+export function resolveSwarm(input: SwarmInput): ResolvedSwarm {
+  return resolveUncheckedSwarm(input)
+}
+
+/** Like `resolveSwarm`, but for an unchecked value from a file, a command line or another peer. */
+export function resolveUncheckedSwarm(value: unknown): ResolvedSwarm {
+  const settings = completeSettings(value)
+  const modelKind = modelKindOf(settings)
+  const { agreement } = settings
+  const rule = isOwnRuleSetting(agreement.rule) ? standInFor(agreement.rule) : agreement.rule
+  const plan = resolvePlan(
+    { ...settings, agreement: { ...agreement, rule } },
+    dimensionOf(settings, modelKind),
+  )
+  const protocol = parseProtocol(settings.agreement.protocol)
+  const roles: SwarmRoles = {
+    servers: protocol.servers,
+    trainer: protocol.trainer,
+    trainers: settings.n,
+    named: reservedRoles(settings),
+  }
+  checkBatches(settings)
+  checkBuffers(settings)
+  checkSize(settings, roles)
+  checkRoles(settings.membership.roles, roles)
+  const window = Math.max(settings.limits.window, protocol.window?.(plan) ?? 0)
+  return { settings, modelKind, protocol, plan, roles, window }
+}
+
+/**
+ * Returns a swarm that aggregates gradients with the user's own rule `copy`. A swarm with a built-in rule is returned
+ * unchanged.
+ *
+ * @throws DAEMON_WRONG_RULE if `copy` is missing, or is not the rule that the settings name
+ */
+export function withOwnRule<Swarm extends ResolvedSwarm>(swarm: Swarm, copy: OwnRuleCopy | undefined): Swarm {
+  const rule = matchOwnRule(swarm.settings.agreement.rule, copy)
+  return rule === undefined ? swarm : { ...swarm, plan: { ...swarm.plan, rule } }
+}
+
+/**
+ * Checks that the swarm can admit both the founder and all peers for which `membership.roles` reserves a role.
+ *
+ * @throws SWARM_BAD_ROLES if no role is left for the founder, or if a role is reserved for a peer that is not allowed
+ *   to join
+ */
+export function checkFounder({ settings, roles }: ResolvedSwarm, founder: PeerId): void {
+  const { policy, peers } = settings.membership
+  const others = [...roles.named.keys()].filter((peer) => peer !== founder)
+  if (others.length > memberCount(roles) - 1) throw badRoles(`no role is left for the founder ${founder}`)
+  const unlisted = others.find((peer) => policy === 'listed' && !peers.includes(peer))
+  if (unlisted !== undefined) throw badRoles(`${unlisted} is not in membership.peers`)
+}
+
+function completeSettings(value: unknown): SwarmSettings {
+  const { data, error } = swarmSchema.safeParse(value)
+  if (error === undefined) return data
+  const problem = firstProblem(error, value, swarmSchema)
+  const { field } = problem
+  if (problem.kind === 'unknown field')
+    throw daemonError({ code: 'SWARM_UNKNOWN_FIELD', field, known: problem.known })
+  const { value: given, allowed } = problem
+  throw daemonError({ code: 'SWARM_BAD_VALUE', field: field || 'the swarm file', value: given, allowed })
+}
+
+/**
+ * Decides from the settings how the swarm gets its model.
+ *
+ * @throws SWARM_BAD_VALUE, MODEL_UNKNOWN, MODEL_BAD_PARAMETER, MODEL_BAD_VALUE
+ */
+function modelKindOf({ task, model, weights, data, training }: SwarmSettings): ModelKind {
+  if (typeof model === 'number') {
+    if (weights === 'none') return 'own'
+    const allowed = 'none for members that bring their own learner'
+    throw daemonError({ code: 'SWARM_BAD_VALUE', field: 'weights', value: weights, allowed })
+  }
+  const { optimiser, train, freeze, loss } = training
+  const isPlain =
+    weights === 'none' && optimiser.kind === 'sgd' && optimiser.momentum === 0 && loss === 'auto'
+  const trainsAll = train.join() === '*' && freeze.length === 0
+  const isSmallPicture = task.data === 'mnist' || fitsBuiltInModels(data)
+  if (isReference(model) && isSmallPicture && isPlain && trainsAll) return 'reference'
+  if (!isModelFile(model)) parseBuiltInModel(model)
+  return 'file'
+}
+
+const isReference = (model: string): model is ModelName => modelNames.some((name) => name === model)
+
+/** Returns the number of trained parameters, or the placeholder 1 if the founder has yet to create the model file. */
+function dimensionOf({ task, data, model, modelFile }: SwarmSettings, kind: ModelKind): number {
+  if (typeof model === 'number') return model
+  const classes = task.data === 'own' ? data.classes.length : undefined
+  return kind === 'reference' && isReference(model)
+    ? modelShape(model, classes).dimension
+    : modelFile.parameters || 1
+}
+
+/** Refuses the setting `training.batches: balanced` if the data have no classes to balance. */
+function checkBatches({ task, data, training }: SwarmSettings): void {
+  if (training.batches !== 'balanced' || task.data === 'mnist' || predictsClass(data)) return
+  const what = data.kind === 'text' ? 'the next token' : 'a number'
+  const allowed = `auto or uniform: members predict ${what}, so there are no classes to balance`
+  throw daemonError({ code: 'SWARM_BAD_VALUE', field: 'training.batches', value: 'balanced', allowed })
+}
+
+function checkBuffers({ model, scriptModel }: SwarmSettings): void {
+  const most = typeof model === 'number' ? model : 0
+  if (scriptModel === undefined || scriptModel.buffers <= most) return
+  const allowed = `at most ${most}, the size of the script's model`
+  throw daemonError({
+    code: 'SWARM_BAD_VALUE',
+    field: 'scriptModel.buffers',
+    value: `${scriptModel.buffers}`,
+    allowed,
+  })
+}
+
+function reservedRoles({ membership }: SwarmSettings): ReadonlyMap<PeerId, string> {
+  const entries = Object.entries(membership.roles)
+  return new Map(entries.flatMap(([role, peers]) => peers.map((peer) => [peer, role] as const)))
+}
+
+function checkSize({ n, membership }: SwarmSettings, roles: SwarmRoles): void {
+  const servers = roles.servers.length
+  const maxN = maxMembers - servers
+  if (n > maxN) {
+    const allowed = `a whole number from 1 to ${maxN}, with ${servers} servers`
+    throw daemonError({ code: 'SWARM_BAD_VALUE', field: 'n', value: String(n), allowed })
+  }
+  // A list with one peer less is enough, because the founder need not be in the list.
+  const listed = new Set(membership.peers).size
+  const members = memberCount(roles)
+  if (membership.policy === 'listed' && listed < members - 1)
+    throw daemonError({ code: 'SWARM_LIST_TOO_SHORT', members, listed })
+}
+
+/**
+ * Checks the setting `membership.roles`, which reserves roles for named peers. It must not name a peer twice, or name
+ * more peers for a role than the swarm has members of that role.
+ */
+function checkRoles(reserved: SwarmSettings['membership']['roles'], roles: SwarmRoles): void {
+  const all = listRosterRoles(roles)
+  for (const [role, peers] of Object.entries(reserved)) {
+    const places = all.filter((one) => one === role).length
+    if (peers.length > places)
+      throw badRoles(`the role ${role} has ${places} places and is reserved for ${peers.length} peers`)
+  }
+  const named = Object.values(reserved).flat()
+  const twice = named.find((peer, i) => named.indexOf(peer) < i)
+  if (twice !== undefined) throw badRoles(`${twice} is named twice`)
+}
+
+function badRoles(reason: string): Error {
+  return daemonError({ code: 'SWARM_BAD_ROLES', reason })
+}

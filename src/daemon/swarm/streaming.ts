@@ -1,0 +1,70 @@
+/**
+ * Decides whether a peer keeps the members' vectors on disk. The choice does not affect the messages, so each peer
+ * makes it independently.
+ */
+import { modelTag } from '../../protocols/tags.ts'
+import { formatBytes } from '../../util/format-bytes.ts'
+import type { ResolvedSwarm } from './resolve-swarm.ts'
+
+/** The options of `runDaemon` that decide whether received vectors are kept on disk instead of in memory. */
+export interface StreamingChoice {
+  readonly stream?: boolean | undefined
+  readonly attack?: unknown
+}
+
+/**
+ * By default, a peer keeps received vectors on disk if n vectors together reach this size. The limit is low because a
+ * peer holds the vectors of several steps at once.
+ */
+const largeExchangeBytes = 128e6
+
+const exchangeBytes = ({ plan }: ResolvedSwarm) => plan.n * 4 * plan.dimension
+
+const isWanted = (swarm: ResolvedSwarm, { stream }: StreamingChoice) =>
+  stream ?? exchangeBytes(swarm) >= largeExchangeBytes
+
+/**
+ * Returns the reason why this peer cannot keep vectors on disk: the protocol, policy or attack that needs them in
+ * memory. Returns undefined if there is no such reason.
+ */
+function obstacle({ protocol, plan }: ResolvedSwarm, { attack }: StreamingChoice): string | undefined {
+  if (!protocol.canStream) return `the protocol ${protocol.text}`
+  if (plan.policy === 'reliable') return 'the policy reliable'
+  return attack === undefined ? undefined : 'an attack'
+}
+
+export function isStreaming(swarm: ResolvedSwarm, choice: StreamingChoice): boolean {
+  return isWanted(swarm, choice) && obstacle(swarm, choice) === undefined
+}
+
+/** Returns a warning if this peer should keep received vectors on disk but cannot, or if the disk may be too small. */
+export function streamingWarning(
+  swarm: ResolvedSwarm,
+  choice: StreamingChoice,
+  freeDisk: number,
+): string | undefined {
+  if (!isWanted(swarm, choice)) return undefined
+  const part = obstacle(swarm, choice)
+  if (part !== undefined) return `${part} cannot stream, so the vectors of members stay in memory`
+  const { protocol, plan, window, settings } = swarm
+  const { steps } = settings.training
+  const inWindow =
+    ((window + 2) * protocol.cost(plan, Math.max(1, steps - 1)).bytes) / Math.max(1, plan.n - 1)
+  // Beside the messages of ordinary steps: positions, the closing exchanges, and files that are not freed yet.
+  const needed = inWindow + 3 * exchangeBytes(swarm)
+  const underAttack = needed + plan.f * attackerBytes(swarm)
+  if (freeDisk >= underAttack) return undefined
+  return `the vectors of members need about ${formatBytes(needed)} of disk, or ${formatBytes(underAttack)} under attack, and ${formatBytes(freeDisk)} are free. Make room`
+}
+
+/** Estimates how many more bytes this peer may have to keep on disk if one member attacks. */
+function attackerBytes(swarm: ResolvedSwarm): number {
+  const { protocol, plan, window, settings } = swarm
+  const { steps } = settings.training
+  const { bytes } = protocol.maxTraffic(plan, steps)
+  const prefetched = protocol.describe(plan, [])(modelTag(steps))?.maxPrefetched
+  if (prefetched === undefined) return window * bytes
+  const earlyUpdates = (window * protocol.cost(plan, 1).bytes) / Math.max(1, plan.n * (plan.n - 1))
+  // Models that nobody needs, as many that the agreements use, and one old position of each member.
+  return earlyUpdates + 2 * prefetched * 4 * plan.dimension + exchangeBytes(swarm)
+}

@@ -1,0 +1,108 @@
+/**
+ * Reads and writes the two text formats of a swarm: the YAML file that people write, and the canonical JSON
+ * that the founder signs.
+ */
+import { readFile } from 'node:fs/promises'
+import { dirname, resolve } from 'node:path'
+import { parse, stringify } from 'yaml'
+import { isModelFile } from '../../model/open-model.ts'
+import { canonicalJson, type Json } from '../../util/digest.ts'
+import { valueAt } from '../../util/settings-table.ts'
+import { daemonError } from '../errors.ts'
+import { type ResolvedSwarm, resolveUncheckedSwarm } from './resolve-swarm.ts'
+import { withReadingOf, withSignedReading } from './signed-reading.ts'
+import { type SwarmSettings, settingRows } from './swarm-schema.ts'
+
+/** @throws SWARM_UNREADABLE, SWARM_NOT_YAML, and the errors of `resolveSwarm` */
+export async function readSwarmFile(path: string): Promise<ResolvedSwarm> {
+  const text = await readFile(path, 'utf8').catch((cause: Error) => {
+    throw daemonError({ code: 'SWARM_UNREADABLE', path, reason: cause.message }, { cause })
+  })
+  return withModelBeside(path, parseSwarmFile(text))
+}
+
+/**
+ * Returns the swarm with absolute paths to its ONNX file and initial weights. In the swarm file, these paths are
+ * relative to that file's directory.
+ */
+function withModelBeside(path: string, swarm: ResolvedSwarm): ResolvedSwarm {
+  const { model, weights } = swarm.settings
+  const pathOf = (file: string) => resolve(dirname(path), file)
+  const isFile = typeof model === 'string' && isModelFile(model)
+  const settings = {
+    ...swarm.settings,
+    model: isFile ? pathOf(model) : model,
+    weights: weights === 'none' ? weights : pathOf(weights),
+  }
+  return { ...swarm, settings }
+}
+
+/** @throws SWARM_NOT_YAML, and the errors of `resolveSwarm` */
+export function parseSwarmFile(text: string): ResolvedSwarm {
+  let value: unknown
+  try {
+    // Aliases are forbidden, because a short file with aliases could describe a huge value.
+    // The parser takes a lone carriage return for a part of the line, so a comment would swallow the whole file.
+    value = parse(text.replaceAll(/\r\n?/g, '\n'), { schema: 'core', uniqueKeys: true, maxAliasCount: 0 })
+  } catch (cause) {
+    const [reason = ''] = String(cause instanceof Error ? cause.message : cause).split(':\n')
+    throw daemonError({ code: 'SWARM_NOT_YAML', reason }, { cause })
+  }
+  return resolveUncheckedSwarm(value ?? {})
+}
+
+/** Returns the settings as the JSON text that the founder signs. Equal settings always give the same text. */
+export function formatSwarmDescription(settings: SwarmSettings): string {
+  return canonicalJson(withSignedReading(settings) as Json)
+}
+
+/**
+ * Parses a swarm's settings from the JSON text that the founder signs. The text may come from another machine.
+ *
+ * @throws SWARM_NOT_YAML, and the errors of `resolveSwarm`
+ */
+export function parseSwarmDescription(description: string): ResolvedSwarm {
+  const signed = decodeSwarmDescription(description)
+  return withReadingOf(signed, resolveUncheckedSwarm(signed))
+}
+
+/** Returns the settings in a swarm's signed description, without checking them. @throws SWARM_NOT_YAML */
+export function decodeSwarmDescription(description: string): unknown {
+  try {
+    return JSON.parse(description)
+  } catch (cause) {
+    throw daemonError({ code: 'SWARM_NOT_YAML', reason: 'the received description is not JSON' }, { cause })
+  }
+}
+
+const lineWidth = 100
+const inline = { collectionStyle: 'flow', lineWidth: 0 } as const
+
+/** Returns the YAML file for `settings`. Comments in the file explain each setting and list its allowed values. */
+export function formatSwarmFile(settings: SwarmSettings): string {
+  const lines = [
+    '# A swarm of medoid. Start the founder with: medoid up --swarm <this file>',
+    '# Another value of any setting makes another swarm, with another id.',
+  ]
+  for (const { path, about, allowed } of settingRows()) {
+    const names = path.split('.')
+    const indent = '  '.repeat(names.length - 1)
+    const given = valueAt(settings, names)
+    const value = allowed === undefined || given === undefined ? '' : ` ${stringify(given, inline).trimEnd()}`
+    const comment = allowed === undefined ? about : `${about} (${allowed})`
+    lines.push('', ...wrap(comment, lineWidth - indent.length).map((line) => `${indent}# ${line}`))
+    // An optional setting that is absent becomes a comment, because any value would give the swarm another id.
+    lines.push(`${indent}${given === undefined ? '# ' : ''}${names.at(-1)}:${value}`)
+  }
+  return `${lines.join('\n')}\n`
+}
+
+function wrap(text: string, width: number): string[] {
+  const lines = ['']
+  for (const word of text.split(' ')) {
+    const line = lines.at(-1) as string
+    if (line !== '' && line.length + 1 + word.length > width) lines.push(word)
+    else lines[lines.length - 1] = line === '' ? word : `${line} ${word}`
+  }
+  return lines
+}

@@ -1,0 +1,138 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import {
+  type RecoveryAction,
+  RecoveryRules,
+  type SavedState,
+} from '../../../src/daemon/recovery/recovery-rules.ts'
+
+const members = ['a', 'b', 'c', 'd']
+
+function rulesOf(saved: SavedState = { floor: 0, modelStep: 0 }): RecoveryRules {
+  return new RecoveryRules(
+    {
+      ...{ self: 'a', members, f: 1, quorum: 3, window: 4, steps: 100, saveEverySteps: 10 },
+      ...{ deadlineMs: 100, readyTimeoutMs: 1000 },
+    },
+    saved,
+  )
+}
+
+/** The decisions until the first pause. */
+function decisions(
+  rules: RecoveryRules,
+  now: number,
+  modelsOf = 0,
+): Exclude<RecoveryAction, { is: 'pause' }>[] {
+  const all = []
+  for (;;) {
+    const decision = rules.decide(now, modelsOf)
+    if (decision.is === 'pause') return all
+    all.push(decision)
+    if (decision.is === 'adopt') rules.completed(decision.step)
+  }
+}
+
+test('members begin when all are ready, or when enough are ready after the timeout', () => {
+  const rules = rulesOf()
+  assert.deepEqual(rules.start(), { is: 'wait', from: 1, why: 'start' })
+  for (const peer of ['b', 'c']) rules.heardHello(peer, 1, 0)
+  assert.deepEqual(decisions(rules, 0), [])
+  assert.deepEqual(rules.decide(0, 0), { is: 'pause', until: 1000 })
+  const late = rulesOf()
+  late.start()
+  for (const peer of ['b', 'c']) late.heardHello(peer, 1, 0)
+  assert.deepEqual(decisions(late, 0), [])
+  assert.deepEqual(decisions(late, 1000), [{ is: 'learn', step: 1 }])
+  rules.heardHello('d', 1, 0)
+  assert.deepEqual(decisions(rules, 1), [{ is: 'learn', step: 1 }])
+})
+
+test('a restarted member publishes nothing of a block that it had reserved, and returns with the model of the others', () => {
+  const rules = rulesOf({ floor: 16, modelStep: 10 })
+  assert.deepEqual(rules.start(), { is: 'wait', from: 17, why: 'start' })
+  for (const peer of ['b', 'c', 'd']) {
+    rules.heardHello(peer, 1, 12)
+    rules.heardStep(peer, 14)
+  }
+  assert.deepEqual(decisions(rules, 0, 14), [{ is: 'adopt', step: 14 }])
+  assert.ok(!rules.mayPublish(15))
+  assert.deepEqual(decisions(rules, 50, 16), [
+    { is: 'adopt', step: 16 },
+    { is: 'learn', step: 17 },
+  ])
+  assert.ok(rules.mayPublish(17) && !rules.mayPublish(16))
+  assert.equal(rules.reserve(17), 24)
+  assert.equal(rules.reserve(24), undefined)
+})
+
+test('f attackers can neither lure a member to a later step nor keep it from the current one', () => {
+  const rules = rulesOf()
+  rules.start()
+  for (const peer of ['b', 'c']) rules.heardHello(peer, 1, 0)
+  rules.heardHello('d', 1_000_001, 0)
+  rules.heardStep('d', 1_000_000)
+  assert.deepEqual(decisions(rules, 0), [{ is: 'learn', step: 1 }])
+})
+
+test('if more than f members publish only later, all go to that block', () => {
+  const rules = rulesOf()
+  rules.start()
+  for (const peer of ['b', 'c', 'd']) rules.heardHello(peer, 1, 0)
+  decisions(rules, 0)
+  rules.heardHello('b', 9, 0)
+  assert.deepEqual(decisions(rules, 1), [])
+  rules.heardHello('c', 9, 0)
+  assert.deepEqual(decisions(rules, 2), [
+    { is: 'wait', from: 9, why: 'joined' },
+    { is: 'learn', step: 9 },
+  ])
+})
+
+test('a member whose directory is older than its messages skips what it may have published', () => {
+  const rules = rulesOf({ floor: 16, modelStep: 10 })
+  rules.start()
+  rules.heardHello('b', 1, 40)
+  assert.deepEqual(decisions(rules, 0), [{ is: 'wait', from: 49, why: 'old-state' }])
+})
+
+test('if an attacker is silent and the floors of the others are in two blocks, all meet in the later block', () => {
+  const rules = rulesOf({ floor: 16, modelStep: 10 })
+  rules.start()
+  rules.heardHello('b', 17, 0)
+  rules.heardHello('c', 25, 0)
+  assert.deepEqual(rules.decide(0, 0), { is: 'pause', until: 200 })
+  assert.deepEqual(decisions(rules, 200), [{ is: 'wait', from: 25, why: 'stalled' }])
+  rules.heardHello('b', 25, 0)
+  assert.deepEqual(decisions(rules, 201), [{ is: 'learn', step: 25 }])
+})
+
+test('a member that has begun the step for which the others wait counts as ready', () => {
+  const rules = rulesOf({ floor: 16, modelStep: 15 })
+  rules.start()
+  rules.heardHello('b', 17, 0)
+  rules.heardHello('c', 1, 0)
+  rules.heardStep('c', 16)
+  assert.deepEqual(decisions(rules, 0), [])
+  rules.heardStep('c', 17)
+  assert.deepEqual([...decisions(rules, 0), ...decisions(rules, 100)], [{ is: 'learn', step: 17 }])
+})
+
+test('no step is skipped while fewer than n - f members are back', () => {
+  const rules = rulesOf({ floor: 16, modelStep: 10 })
+  rules.start()
+  rules.heardHello('b', 25, 0)
+  for (const now of [0, 300_000]) assert.deepEqual(decisions(rules, now), [])
+})
+
+test('in rounds of hours, a returning member does not make the others leave a step after two deadlines', () => {
+  const rules = rulesOf()
+  rules.start()
+  for (const peer of ['b', 'c', 'd']) rules.heardHello(peer, 1, 0)
+  decisions(rules, 0)
+  rules.heardHello('d', 9, 0)
+  rules.setAwaitingVectors(true)
+  assert.deepEqual(rules.decide(0, 0), { is: 'pause', until: 200 })
+  rules.setRoundMs(7_200_000)
+  assert.deepEqual(rules.decide(200, 0), { is: 'pause', until: 7_200_000 })
+})

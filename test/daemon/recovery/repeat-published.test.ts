@@ -1,0 +1,26 @@
+import assert from 'node:assert/strict'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { repeatPublished } from '../../../src/daemon/recovery/repeat-published.ts'
+import { wrapMesh } from '../../../src/mesh/wrap-mesh.ts'
+import { simulate } from '../../../src/sim/world.ts'
+
+test('a restarted peer repeats its earlier message, and publishes nothing that is not on disk', async (t) => {
+  const data = await mkdtemp(join(tmpdir(), 'medoid-sent-'))
+  t.after(() => rm(data, { recursive: true }))
+  const [inner] = simulate({ n: 1, seed: 1, describe: () => () => undefined }).meshes
+  assert.ok(inner)
+  const published: number[] = []
+  const mesh = wrapMesh(inner, { publish: async (_, payload) => void published.push(...payload) })
+  const startAndPublish = async (round: number, value: number, file = 'sent') => {
+    const repeating = await repeatPublished(mesh, join(data, file))
+    await repeating.publish({ step: 0, phase: 'data', kind: 'view', round }, Uint8Array.of(value))
+  }
+  await startAndPublish(0, 1)
+  await startAndPublish(1, 2)
+  await startAndPublish(0, 3)
+  await assert.rejects(startAndPublish(2, 4, 'missing/sent'), { code: 'DAEMON_CANNOT_RECORD' })
+  assert.deepEqual(published, [1, 2, 1])
+})

@@ -1,0 +1,38 @@
+import assert from 'node:assert/strict'
+import { mkdtemp } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { runDaemon } from '../../../src/daemon/daemon.ts'
+import { resolveSwarm } from '../../../src/daemon/swarm/resolve-swarm.ts'
+
+test('a peer whose data cannot be read ends before it can be admitted to a swarm', async () => {
+  let isRunning = false
+  const run = runDaemon({
+    data: await mkdtemp(join(tmpdir(), 'medoid-preflight-')),
+    origin: { kind: 'found', swarm: resolveSwarm({ task: { split: 'own' }, synchrony: { late: 0 } }) },
+    listen: ['/ip4/127.0.0.1/tcp/0'],
+    dataset: join(tmpdir(), 'no-such-directory'),
+    onRunning() {
+      isRunning = true
+    },
+  })
+  await assert.rejects(run, { code: 'DATA_UNREADABLE' })
+  assert.equal(isRunning, false)
+})
+
+test('a peer whose share of divided data is less than a batch is refused before it asks to join', async () => {
+  const swarm = resolveSwarm({
+    task: { data: 'own', split: 'iid' },
+    data: { classes: ['red', 'blue'] },
+    synchrony: { late: 0 },
+  })
+  const run = runDaemon({
+    data: await mkdtemp(join(tmpdir(), 'medoid-preflight-')),
+    origin: { kind: 'found', swarm },
+    listen: ['/ip4/127.0.0.1/tcp/0'],
+    dataset: join(import.meta.dirname, '../../data/files/pictures'),
+    onRunning: () => assert.fail('the peer runs'),
+  })
+  await assert.rejects(run, { code: 'DAEMON_UNFIT_DATA', message: /fewer than a batch of 64/ })
+})

@@ -1,0 +1,149 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { AgreementReport, StepReport } from '../../../src/agreement/step-report.ts'
+import { statusSchema } from '../../../src/daemon/status/status.ts'
+import { learnTogether } from '../../agreement/learn-swarm.ts'
+import { threeMemberTracker } from '../three-member-tracker.ts'
+
+const agreement = (
+  received: string[],
+  missing: string[],
+  more: Partial<AgreementReport> = {},
+): AgreementReport => ({
+  rounds: 1,
+  received,
+  missing,
+  before: new Float32Array(1),
+  after: new Float32Array(1),
+  spreadBefore: 2,
+  spreadAfter: undefined,
+  hasShrunk: undefined,
+  exchanges: [{ late: 0, factor: 0.5 }],
+  unprovenRounds: 0,
+  fallbackRounds: 0,
+  ...more,
+})
+
+const step = (number: number, gradient: AgreementReport, model: AgreementReport): StepReport => ({
+  step: number,
+  gradient,
+  model,
+  times: { computeMs: 10, exchangeMs: 30, ruleMs: 5 },
+})
+
+test('the status has the members, spreads and unproven rounds of a step', () => {
+  const made = threeMemberTracker()
+  const all = ['p1', 'p2', 'p3']
+  made.recordStep(step(1, agreement(all, []), agreement(all, [])), 0)
+  const doubtful = { unprovenRounds: 1, fallbackRounds: 1 }
+  made.recordStep(step(2, agreement(['p1', 'p2'], ['p3']), agreement(['p1', 'p2'], ['p3'], doubtful)), 0)
+  const status = made.status()
+  assert.deepEqual(statusSchema.parse(status), status)
+  assert.equal(status.step, 2)
+  assert.deepEqual(
+    status.members.map(({ peer, lastHeardStep, missed }) => [peer, lastHeardStep, missed]),
+    [
+      ['p1', 2, 0],
+      ['p2', 2, 0],
+      ['p3', 1, 2],
+    ],
+  )
+  assert.deepEqual(status.model, {
+    before: 2,
+    rounds: 1,
+    exchanges: [{ late: 0, factor: 0.5 }],
+    unproven: 1,
+  })
+  assert.equal(status.unprovenRounds, 1)
+  assert.equal(status.fallbackRounds, 1)
+  assert.deepEqual([status.measuredAgreements, status.unshrunkAgreements], [0, 0])
+  assert.deepEqual(
+    status.faults.map(({ peer, code, count }) => [peer, code, count]),
+    [['p3', 'CODEC_NOT_FINITE', 2]],
+  )
+})
+
+test('whether the spread shrank is reported for agreements of several rounds only', async () => {
+  for (const [profile, measured] of [
+    ['practical', 0],
+    // Models at every step; gradients from the second on, of which the first asks for no halving.
+    ['proven', 5 + 4],
+  ] as const) {
+    const made = threeMemberTracker()
+    const { reports } = await learnTogether({ n: 4, f: 1, seed: 7, steps: 5, profile })
+    for (const report of reports[0] ?? []) made.recordStep(report, 0)
+    const status = made.status()
+    assert.deepEqual(statusSchema.parse(status), status)
+    assert.deepEqual([status.measuredAgreements, status.unshrunkAgreements], [measured, 0], profile)
+    const { before = 0, after, shrunk, rounds = 0 } = status.gradient ?? {}
+    assert.equal(rounds > 1, measured > 0)
+    assert.equal(shrunk, measured === 0 ? undefined : true)
+    assert.ok(after === undefined ? measured === 0 : after < before, `${before} -> ${after}`)
+  }
+})
+
+test('an agreement of several rounds that did not shrink the spread is counted', async () => {
+  const made = threeMemberTracker()
+  const { reports } = await learnTogether({ n: 4, f: 1, seed: 7, steps: 1, profile: 'proven' })
+  const [report] = reports[0] ?? []
+  assert.ok(report?.model !== undefined && report.model.rounds > 1)
+  const { spreadBefore } = report.model
+  const stuck = { ...report.model, spreadAfter: spreadBefore, hasShrunk: false }
+  made.recordStep({ ...report, model: stuck }, 0)
+  const { measuredAgreements, unshrunkAgreements, model } = made.status()
+  assert.deepEqual([measuredAgreements, unshrunkAgreements, model?.shrunk], [1, 1, false])
+})
+
+test('the time of a round counts as network during transfers, and as waiting otherwise', () => {
+  const made = threeMemberTracker()
+  made.recordStep(step(1, agreement([], []), agreement([], [])), 12)
+  // A transfer can outlast the exchange that it was for.
+  made.recordStep(step(2, agreement([], []), agreement([], [])), 100)
+  assert.deepEqual(made.status().times, { compute: 20, network: 42, rule: 10, waiting: 18 })
+})
+
+test('members are connected as the mesh reports, and this peer always is', () => {
+  const made = threeMemberTracker()
+  made.setPresent(new Set(['p2']))
+  assert.deepEqual(
+    made.status().members.map(({ self, connected }) => [self, connected]),
+    [
+      [true, true],
+      [false, true],
+      [false, false],
+    ],
+  )
+})
+
+test('a stall is shown while it lasts', () => {
+  const made = threeMemberTracker()
+  const progress = { step: 1, doing: 'exchange', phase: 'model', waitingFor: ['p2'] } as const
+  made.updateProgress({ ...progress, stalled: true })
+  assert.equal(made.status().stalled, true)
+  assert.equal(made.status().doing, 'exchanging models')
+  // BTARD has a phase of several words already.
+  made.updateProgress({ ...progress, phase: 'scalars', stalled: true })
+  assert.equal(made.status().doing, 'exchanging scalars')
+  assert.deepEqual(made.status().waitingFor, ['p2'])
+  made.enterPhase('done', 'measuring')
+  assert.equal(made.status().stalled, false)
+  assert.deepEqual(made.status().waitingFor, [])
+})
+
+test('attendance and refused steps count under protocols that report no agreement', () => {
+  const made = threeMemberTracker()
+  const times = { computeMs: 0, exchangeMs: 0, ruleMs: 0 }
+  const nothing = { gradient: undefined, model: undefined, times }
+  made.recordStep({ ...nothing, step: 1, received: ['p2'], missing: ['p3'] }, 0)
+  made.recordStep({ ...nothing, step: 2, refusal: 'more than 1 lie' }, 0)
+  const { members, refusedSteps, role } = made.status()
+  assert.deepEqual(
+    members.map(({ lastHeardStep, missed }) => [lastHeardStep, missed]),
+    [
+      [0, 0],
+      [1, 0],
+      [0, 1],
+    ],
+  )
+  assert.deepEqual([refusedSteps, role], [1, 'peer'])
+})

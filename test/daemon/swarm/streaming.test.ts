@@ -1,0 +1,69 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { ScratchFiles } from '../../../src/daemon/state/scratch-files.ts'
+import { resolveSwarm } from '../../../src/daemon/swarm/resolve-swarm.ts'
+import { isStreaming, streamingWarning } from '../../../src/daemon/swarm/streaming.ts'
+import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
+import { assertNobodyBlamed, LocalSwarm } from '../local-swarm.ts'
+
+test('large models stream by default, and a peer warns if they cannot', () => {
+  const swarmOf = (model: number, protocol = 'local-steps') =>
+    resolveSwarm({ n: 8, model, agreement: { protocol } })
+  assert.equal(isStreaming(swarmOf(4e6), {}), true)
+  assert.equal(isStreaming(swarmOf(3e6), {}), false)
+  assert.equal(isStreaming(swarmOf(4e6), { stream: false }), false)
+  assert.equal(streamingWarning(swarmOf(1e8), {}, 3e10), undefined)
+  assert.match(`${streamingWarning(swarmOf(1e8), {}, 15e9)}`, /under attack.*Make room/)
+  assert.match(`${streamingWarning(swarmOf(1e8, 'monna'), {}, 1e11)}`, /monna.* cannot stream/)
+})
+
+for (const protocol of ['learn', 'local-steps:local=1,halvings=2'])
+  test(`${protocol}: daemons that stream read no whole vector, and end with the same bits as the others`, async (t) => {
+    const d = 300_001
+    const { create } = ScratchFiles.prototype
+    let largestRead = 0
+    t.mock.method(ScratchFiles.prototype, 'create', function (this: ScratchFiles) {
+      const file = create.call(this)
+      const { read } = file
+      file.read = (offset, into) => {
+        largestRead = Math.max(largestRead, into.length)
+        read(offset, into)
+      }
+      return file
+    })
+    const run = async (isStreaming: (member: number) => boolean) => {
+      const learners = [3, 5, 7, 11].map((period) =>
+        quadraticLearner({
+          center: new Float32Array(d).map((_, k) => 1 + (k % period)),
+          schedule: { kind: 'constant', rate: 0.5 },
+        }),
+      )
+      const swarm = await LocalSwarm.create(t)
+      const peers = await swarm.gather(
+        {
+          // The result of this rule does not depend on the order of the random peer ids.
+          ...{ n: 4, model: d, agreement: { protocol, rule: 'trmean' } },
+          ...{ training: { steps: 2, momentum: 0 }, synchrony: { late: 0, deadlineMs: 120_000 } },
+        },
+        (i) => ({ learner: learners[i], stream: isStreaming(i) }),
+      )
+      for (const peer of peers) assert.equal(await swarm.outcomeOf(peer), 'done', peer.log)
+      assertNobodyBlamed(peers)
+      return Promise.all(learners.map((learner) => learner.parameters()))
+    }
+    assert.deepEqual(await run((member) => member > 0), await run(() => false))
+    assert.ok(largestRead > 0 && largestRead < 4 * d, `${largestRead} bytes were read at once`)
+  })
+
+test('a streaming daemon that was away for longer than the window gets the positions from files', async (t) => {
+  const swarm = await LocalSwarm.create(t)
+  const settings = { n: 4, agreement: { protocol: 'local-steps:local=1' }, limits: { inlineBytes: 0 } }
+  const peers = await swarm.gather(settings, () => ({ stream: true }))
+  await swarm.learnTogether(peers)
+  const away = peers.pop() ?? assert.fail()
+  await away.stop()
+  await swarm.until(() => peers.every(({ status }) => status.step > away.status.step + 12))
+  peers.push(await swarm.start({ kind: 'resume' }, { data: away.data, stream: true }))
+  await swarm.learnTogether(peers)
+  assertNobodyBlamed(peers)
+})
