@@ -11,9 +11,9 @@ import { chunkAt, chunkCount, hashPayload, payloadDigest } from '../src/gossip/c
 import { decodeRequest, encodeAnswer, type PullRequest } from '../src/gossip/pull-frames.ts'
 import { type ProtocolName, protocolId, topicOf } from '../src/gossip/wire.ts'
 import type { PeerId, Tag } from '../src/mesh/mesh.ts'
-import { createHost, type Host } from '../src/peer/host.ts'
-import { writeAll } from '../src/peer/stream-io.ts'
-import { socketOf } from '../src/peer/traffic.ts'
+import { writeAll } from '../src/peer/base/stream-io.ts'
+import { socketOf } from '../src/peer/base/traffic.ts'
+import { createHost, type Host } from '../src/peer/host/host.ts'
 import { seededRandom } from '../src/util/prng.ts'
 import { copyBytes } from '../src/util/typed-array.ts'
 

@@ -14,7 +14,7 @@ import { decodeSwarmDescription, formatSwarmDescription } from '../daemon/swarm/
 import type { SwarmSettings } from '../daemon/swarm/swarm-schema.ts'
 import { arrayPattern, findFiles, picturePattern } from '../data/find-files.ts'
 import { tablePattern } from '../data/table-formats.ts'
-import { swarmIdOf } from '../peer/swarm-document.ts'
+import { swarmIdOf } from '../peer/membership/swarm-document.ts'
 import { valueAt } from '../util/settings-table.ts'
 import { founderDirectory, joinerDirectory } from './choices.ts'
 import { commandError } from './errors.ts'

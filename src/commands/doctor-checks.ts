@@ -15,10 +15,10 @@ import { dataSettings } from '../data/data-settings.ts'
 import { guessKind } from '../data/open-data.ts'
 import type { EngineResult } from '../model/engines/choose-engine.ts'
 import { findGraphicsCards } from '../model/engines/graphics-cards.ts'
-import { type ReachableAddress, reachOf } from '../peer/address-scope.ts'
-import { fetchDocument } from '../peer/admission-client.ts'
-import { createHost, type Host } from '../peer/host.ts'
+import { createHost, type Host } from '../peer/host/host.ts'
 import { newIdentity } from '../peer/identity.ts'
+import { fetchDocument } from '../peer/membership/admission-client.ts'
+import { type ReachableAddress, reachOf } from '../peer/network/address-scope.ts'
 import { requestDialBacks } from '../peer/network/dial-back.ts'
 import type { Cleanup } from '../util/cleanup.ts'
 import { isCodedError } from '../util/coded-error.ts'
@@ -45,7 +45,7 @@ export async function checkListening(
   else say('ok', `${addresses.join(', ')} is free`)
   if (network.upnp)
     try {
-      const { mapPorts } = await import('../peer/network/port-mapping.ts')
+      const { mapPorts } = await import('../peer/host/port-mapping.ts')
       cleanup.add(await mapPorts(host))
       say('ok', `the router forwards ${[...host.forwarded].join(', ')}`)
     } catch (error) {

@@ -8,7 +8,7 @@ import { checkFounder, type ResolvedSwarm, resolveUncheckedSwarm } from '../daem
 import { formatSwarmDescription, formatSwarmFile } from '../daemon/swarm/swarm-file.ts'
 import { isModelFile } from '../model/open-model.ts'
 import { readOrCreateIdentity } from '../peer/identity.ts'
-import { swarmIdOf } from '../peer/swarm-document.ts'
+import { swarmIdOf } from '../peer/membership/swarm-document.ts'
 import { modelNames } from '../settings/training.ts'
 import { splitName } from '../util/parameter.ts'
 import { medoidCommand } from '../util/shell-command.ts'

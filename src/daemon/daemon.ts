@@ -4,8 +4,8 @@
  */
 
 import { requireEngine } from '../model/engines/choose-engine.ts'
-import { watchDuplicateKeys } from '../peer/duplicate-key.ts'
-import { openPublishedMetrics } from '../peer/published-metrics.ts'
+import { watchDuplicateKeys } from '../peer/membership/duplicate-key.ts'
+import { openPublishedMetrics } from '../peer/services/published-metrics.ts'
 import { Cleanup } from '../util/cleanup.ts'
 import { daemonError } from './errors.ts'
 import { makeFirstModel } from './learner/first-model.ts'

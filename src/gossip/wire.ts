@@ -1,7 +1,7 @@
 /**
  * Constants that all peers of a swarm must share: the wire version, the protocol ids, the gossip topic, and the
  * prefixes of signed and hashed data. The frames are defined in announcement.ts, chunks.ts, pull-frames.ts, datagram.ts
- * and `peer/admission-frames.ts`.
+ * and `peer/membership/admission-frames.ts`.
  */
 import { toHex } from '../util/digest.ts'
 

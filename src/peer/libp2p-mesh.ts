@@ -33,11 +33,11 @@ import type {
 import type { Offer } from '../mesh/outbox.ts'
 import { formatTag } from '../mesh/tag.ts'
 import { type BytesOrFile, loadBytes, type ScratchSpace, storeBytes } from '../util/stored-data.ts'
-import type { DatagramStatus } from './datagrams.ts'
+import { systemClock, systemRandom } from './base/system.ts'
+import type { ByteCounts } from './base/traffic.ts'
+import type { DatagramStatus } from './datagrams/datagrams.ts'
 import { peerError } from './errors.ts'
-import { type FaultCount, FaultLog } from './fault-log.ts'
-import { GossipTopic } from './gossip-topic.ts'
-import type { Greeter } from './greeter.ts'
+import { directReceiver } from './host/member-streams.ts'
 import {
   checkLimits,
   defaultWireLimits,
@@ -46,14 +46,14 @@ import {
   maxPullStreams,
   type WireLimits,
 } from './limits.ts'
-import { directReceiver } from './member-streams.ts'
-import { createMeshParts, type Libp2pMeshOptions, type MeshParts } from './mesh-parts.ts'
-import type { Payload } from './payload.ts'
-import { allowReading, announcementOf, mayRead, type Publication } from './publications.ts'
-import { RequestLimiter } from './pull-client.ts'
-import { PullServer } from './pull-server.ts'
-import { systemClock, systemRandom } from './system.ts'
-import type { ByteCounts } from './traffic.ts'
+import { type FaultCount, FaultLog } from './messages/fault-log.ts'
+import { GossipTopic } from './messages/gossip-topic.ts'
+import type { Greeter } from './messages/greeter.ts'
+import { createMeshParts, type Libp2pMeshOptions, type MeshParts } from './messages/mesh-parts.ts'
+import { allowReading, announcementOf, mayRead, type Publication } from './messages/publications.ts'
+import type { Payload } from './pull/payload.ts'
+import { RequestLimiter } from './pull/pull-client.ts'
+import { PullServer } from './pull/pull-server.ts'
 
 export interface TrafficCounters extends ByteCounts {
   /** The total time during which at least one pull was running, in either direction. */

@@ -11,8 +11,8 @@ import { makeStateDirectory, takeLock, writeMembership } from '../../src/daemon/
 import { type ResolvedSwarm, resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
 import { formatSwarmDescription } from '../../src/daemon/swarm/swarm-file.ts'
 import { newIdentity } from '../../src/peer/identity.ts'
-import { rosterOf, signRoster } from '../../src/peer/roster.ts'
-import { signDocument, swarmIdOf } from '../../src/peer/swarm-document.ts'
+import { rosterOf, signRoster } from '../../src/peer/membership/roster.ts'
+import { signDocument, swarmIdOf } from '../../src/peer/membership/swarm-document.ts'
 
 const here = process.cwd()
 before(async () => process.chdir(await mkdtemp(join(tmpdir(), 'medoid-choose-'))))

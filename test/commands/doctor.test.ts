@@ -7,7 +7,7 @@ import { type CheckResult, doctor } from '../../src/commands/doctor.ts'
 import { describeEngines, describeReach, type ReportFinding } from '../../src/commands/doctor-checks.ts'
 import { exitCodes } from '../../src/commands/exit-codes.ts'
 import { requireDisk, requireMemory } from '../../src/daemon/start/machine.ts'
-import { reachOf } from '../../src/peer/address-scope.ts'
+import { reachOf } from '../../src/peer/network/address-scope.ts'
 
 /** Returns what a check says, as `verdict: text`. */
 function said(check: (say: ReportFinding) => void): string[] {

@@ -7,7 +7,7 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { hashLargePayload, payloadDigest } from '../../src/gossip/chunks.ts'
 import { bytes } from '../../src/mesh/codec.ts'
 import type { Mesh, Member as RosterEntry } from '../../src/mesh/mesh.ts'
-import { createHost, type Host } from '../../src/peer/host.ts'
+import { createHost, type Host } from '../../src/peer/host/host.ts'
 import { createLibp2pMesh } from '../../src/peer/libp2p-mesh.ts'
 
 export interface Start {

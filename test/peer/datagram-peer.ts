@@ -13,7 +13,7 @@ import {
   sealDatagram,
 } from '../../src/gossip/datagram.ts'
 import { protocolId } from '../../src/gossip/wire.ts'
-import { createHost, type Host } from '../../src/peer/host.ts'
+import { createHost, type Host } from '../../src/peer/host/host.ts'
 import type { Key } from './loopback.ts'
 
 export class DatagramPeer {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
 import { bytes, fixedBytes } from '../../src/mesh/codec.ts'
 import type { Delivery, DescribeTag, Tag } from '../../src/mesh/mesh.ts'
-import type { DropReason } from '../../src/peer/datagrams.ts'
+import type { DropReason } from '../../src/peer/datagrams/datagrams.ts'
 import type { Libp2pMesh } from '../../src/peer/libp2p-mesh.ts'
 import {
   connect,

@@ -8,7 +8,7 @@ import { type DatagramContent, decodeDatagramHeader } from '../../src/gossip/dat
 import type { FaultKind } from '../../src/mesh/fault.ts'
 import type { InboxLimits } from '../../src/mesh/inbox.ts'
 import type { Fault } from '../../src/mesh/mesh.ts'
-import type { DropReason } from '../../src/peer/datagrams.ts'
+import type { DropReason } from '../../src/peer/datagrams/datagrams.ts'
 import { maxDatagramFaults } from '../../src/peer/limits.ts'
 import { seededRandom } from '../../src/util/prng.ts'
 import { DatagramPeer, sendBytesTo } from './datagram-peer.ts'

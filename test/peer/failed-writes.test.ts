@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { generateKeyPair } from '@libp2p/crypto/keys'
-import { createHost } from '../../src/peer/host.ts'
+import { createHost } from '../../src/peer/host/host.ts'
 
 test('a stream that opens while its connection breaks fails, without an uncaught exception', async (t) => {
   const start = async () => {

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict'
 import type { Socket } from 'node:net'
 import { after, before, test } from 'node:test'
 import { bytes } from '../../src/mesh/codec.ts'
-import { FrameUsage } from '../../src/peer/connection-guard.ts'
+import { FrameCheck, GreetingCheck } from '../../src/peer/base/frame-check.ts'
 import type { ConnectionRefusal } from '../../src/peer/errors.ts'
-import { FrameCheck, GreetingCheck } from '../../src/peer/frame-check.ts'
+import { FrameUsage } from '../../src/peer/host/connection-guard.ts'
 import {
   allStrangersAllowance,
   maxConnectionsPerMember,

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { type TestContext, test } from 'node:test'
 import { generateKeyPair } from '@libp2p/crypto/keys'
-import { processProtocol, watchDuplicateKeys } from '../../src/peer/duplicate-key.ts'
-import { createHost, type Host } from '../../src/peer/host.ts'
-import { call } from '../../src/peer/json-call.ts'
-import { fileFetcher, serveFiles } from '../../src/peer/member-files.ts'
+import { createHost, type Host } from '../../src/peer/host/host.ts'
+import { processProtocol, watchDuplicateKeys } from '../../src/peer/membership/duplicate-key.ts'
+import { call } from '../../src/peer/membership/json-call.ts'
+import { fileFetcher, serveFiles } from '../../src/peer/services/member-files.ts'
 
 async function startHost(t: TestContext): Promise<Host> {
   const host = await createHost({ key: await generateKeyPair('Ed25519'), listen: ['/ip4/127.0.0.1/tcp/0'] })

@@ -3,7 +3,7 @@
  * signatures or reads the wire. All results have the real length, and a wrong key still fails.
  */
 import crypto, { hash, type JsonWebKeyInput } from 'node:crypto'
-import type { Bytes } from '../../src/peer/stream-io.ts'
+import type { Bytes } from '../../src/peer/base/stream-io.ts'
 import type { Replace } from './system.ts'
 
 // The package does not export the primitives that it uses by default.

@@ -8,7 +8,7 @@ import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
 import { isScriptPath } from '../../lab/script-file.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { createIdentity } from '../../peer/identity.ts'
-import { listRosterRoles } from '../../peer/roster.ts'
+import { listRosterRoles } from '../../peer/membership/roster.ts'
 import { peersWithRole } from '../../protocols/roles.ts'
 import { commandError } from '../errors.ts'
 

@@ -19,7 +19,7 @@ import {
 } from '../../data/shared-facts.ts'
 import { fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
 import type { Mesh, PeerId } from '../../mesh/mesh.ts'
-import type { FetchFile } from '../../peer/member-files.ts'
+import type { FetchFile } from '../../peer/services/member-files.ts'
 import { peersWithRole } from '../../protocols/roles.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import { withChildSignal } from '../../util/signal.ts'

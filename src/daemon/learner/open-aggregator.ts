@@ -5,7 +5,7 @@
 import { combineStored } from '../../agreement/combine-stored.ts'
 import type { Combine } from '../../agreement/rule.ts'
 import { type AggregatorOptions, createAggregator } from '../../gar/threads/aggregator.ts'
-import { heapMemory, type PayloadMemory } from '../../peer/payload.ts'
+import { heapMemory, type PayloadMemory } from '../../peer/pull/payload.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { InfluenceObserver } from '../status/influence.ts'

@@ -4,12 +4,17 @@
  */
 
 import { join } from 'node:path'
-import { fetchDocument } from '../../peer/admission-client.ts'
-import type { Host } from '../../peer/host.ts'
+import type { Host } from '../../peer/host/host.ts'
 import type { Identity } from '../../peer/identity.ts'
 import { maxDescriptionLength } from '../../peer/limits.ts'
-import { verifyRoster } from '../../peer/roster.ts'
-import { type SwarmDocument, signDocument, swarmIdOf, verifyDocument } from '../../peer/swarm-document.ts'
+import { fetchDocument } from '../../peer/membership/admission-client.ts'
+import { verifyRoster } from '../../peer/membership/roster.ts'
+import {
+  type SwarmDocument,
+  signDocument,
+  swarmIdOf,
+  verifyDocument,
+} from '../../peer/membership/swarm-document.ts'
 import { canReturn } from '../../protocols/protocol.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'

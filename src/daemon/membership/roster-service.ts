@@ -4,18 +4,23 @@
  */
 import type { Evidence } from '../../mesh/inbox.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
-import type { Host } from '../../peer/host.ts'
+import type { Host } from '../../peer/host/host.ts'
 import { maxOpenVotes, maxRosterChanges } from '../../peer/limits.ts'
-import { type Equivocation, isSameProposal, type Proposal, proposalId } from '../../peer/roster-change.ts'
+import {
+  type Equivocation,
+  isSameProposal,
+  type Proposal,
+  proposalId,
+} from '../../peer/membership/roster-change.ts'
 import {
   type ChangedRoster,
   findProposalProblem,
   hasMember,
   type RosterHistory,
   sizeAfter,
-} from '../../peer/roster-history.ts'
-import { RosterSync } from '../../peer/roster-sync.ts'
-import { RosterVotes } from '../../peer/roster-votes.ts'
+} from '../../peer/membership/roster-history.ts'
+import { RosterSync } from '../../peer/membership/roster-sync.ts'
+import { RosterVotes } from '../../peer/membership/roster-votes.ts'
 import { toHex } from '../../util/digest.ts'
 import type { Log } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'

@@ -3,8 +3,8 @@
  * members do not regularly broadcast their models, such as protocols with servers.
  */
 import type { Mesh, Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
-import type { Greeter } from '../../peer/greeter.ts'
-import type { FetchFile } from '../../peer/member-files.ts'
+import type { Greeter } from '../../peer/messages/greeter.ts'
+import type { FetchFile } from '../../peer/services/member-files.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import { decodeModel, fileTimeoutMs, medianModel, modelBytes } from './handover.ts'
 import type { ModelSource, StepModel } from './model-source.ts'

@@ -2,7 +2,7 @@
  * Port forwarding (UPnP) and discovery of nearby members (mDNS). Both send to the whole local network, so they run only
  * if the user enables them.
  */
-import type { Host } from '../../peer/host.ts'
+import type { Host } from '../../peer/host/host.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { logLineOf } from '../../util/log.ts'
 import type { SwarmOrigin } from '../membership/find-swarm.ts'
@@ -20,7 +20,7 @@ export async function openLocalNetwork(
 ): Promise<void> {
   if (options.upnp)
     try {
-      const { mapPorts } = await import('../../peer/network/port-mapping.ts')
+      const { mapPorts } = await import('../../peer/host/port-mapping.ts')
       cleanup.add(await mapPorts(host))
     } catch (error) {
       if (!isCodedError(error, 'PEER_NO_PORT_MAPPING')) throw error

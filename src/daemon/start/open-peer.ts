@@ -2,7 +2,7 @@
 import { resolve } from 'node:path'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { type ConnectionRefusal, peerError, refusalSentences, refusalVerdicts } from '../../peer/errors.ts'
-import { createHost, type Host } from '../../peer/host.ts'
+import { createHost, type Host } from '../../peer/host/host.ts'
 import { createIdentity, type Identity, readIdentity } from '../../peer/identity.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import { type CodedError, isCodedError } from '../../util/coded-error.ts'

@@ -1,10 +1,10 @@
 /**
  * Saves the IP address from which each member last connected, so that members can reconnect after this peer restarts.
  *
- * During a flood of connections, this peer may refuse unknown addresses (`peer/work-budget.ts`). Without the saved
+ * During a flood of connections, this peer may refuse unknown addresses (`peer/base/work-budget.ts`). Without the saved
  * addresses, it would refuse its members too.
  */
-import type { WorkBudget } from '../../peer/work-budget.ts'
+import type { WorkBudget } from '../../peer/base/work-budget.ts'
 import { readMemberIps, writeMemberIps } from './state-directory.ts'
 
 /**

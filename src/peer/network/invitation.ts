@@ -6,9 +6,9 @@
  */
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { printable } from '../../util/coded-error.ts'
-import { reachOf, widestFirst } from '../address-scope.ts'
 import { peerError } from '../errors.ts'
 import { maxInvitedAddresses } from '../limits.ts'
+import { reachOf, widestFirst } from './address-scope.ts'
 import { transportFor } from './addresses.ts'
 
 export interface Invitation {

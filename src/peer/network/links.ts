@@ -6,10 +6,10 @@ import type { Identify } from '@libp2p/identify'
 import type { Connection, IdentifyResult, Libp2p, PeerId as Libp2pPeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import { openConnection } from '../base/stream-io.ts'
+import { systemClock } from '../base/system.ts'
+import { socketOf } from '../base/traffic.ts'
 import { maxAddresses } from '../limits.ts'
-import { openConnection } from '../stream-io.ts'
-import { systemClock } from '../system.ts'
-import { socketOf } from '../traffic.ts'
 import {
   dialableAddresses,
   isOnThisMachine,

@@ -14,11 +14,10 @@
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { peerIdFromMultihash, peerIdFromString } from '@libp2p/peer-id'
 import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
-import type { Gater } from '../gater.ts'
-import { LeakyBucket } from '../leaky-bucket.ts'
+import { LeakyBucket } from '../base/leaky-bucket.ts'
+import { systemClock } from '../base/system.ts'
+import type { WorkBudget } from '../base/work-budget.ts'
 import { circuitAllowance, maxCircuitStreams, maxCircuitsPerPair, relayedAllowance } from '../limits.ts'
-import { systemClock } from '../system.ts'
-import type { WorkBudget } from '../work-budget.ts'
 import { circuitAddress, relayOf } from './addresses.ts'
 import { CircuitEnd, forward } from './circuit.ts'
 import {
@@ -30,6 +29,7 @@ import {
   requireBytesField,
   sendMessage,
 } from './control-messages.ts'
+import type { Gater } from './gater.ts'
 import { componentsOf } from './internals.ts'
 
 /**

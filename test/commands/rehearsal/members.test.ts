@@ -7,7 +7,7 @@ import { attacksOfMembers, createMembers, withMembers } from '../../../src/comma
 import { keyPath } from '../../../src/daemon/state/state-directory.ts'
 import { checkFounder, resolveSwarm } from '../../../src/daemon/swarm/resolve-swarm.ts'
 import { newIdentity, readIdentity } from '../../../src/peer/identity.ts'
-import { assignRoles, rosterOf } from '../../../src/peer/roster.ts'
+import { assignRoles, rosterOf } from '../../../src/peer/membership/roster.ts'
 
 test('each attacker gets one of the attacks in turn, and the last one repeats', () => {
   const deal = (attack: string, byzantine: number) => attacksOfMembers({ attack, byzantine }, 7)

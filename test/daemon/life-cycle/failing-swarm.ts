@@ -6,8 +6,8 @@
  * The members run the daemon's state machines: `RecoveryRules`, `RosterHistory` and `RosterVotes`. Sockets, files and
  * the protocol are models. Admission is left out: every machine that runs receives and forwards changes.
  */
-import type { Proposal } from '../../../src/peer/roster-change.ts'
-import { hasMember } from '../../../src/peer/roster-history.ts'
+import type { Proposal } from '../../../src/peer/membership/roster-change.ts'
+import { hasMember } from '../../../src/peer/membership/roster-history.ts'
 import { accomplice, attack, farStep } from './attacker.ts'
 import { Machine } from './machine.ts'
 import { type Id, linkOf, type Omission, World } from './world.ts'

@@ -1,7 +1,7 @@
 /** An honest peer's machine: its disk, its clock, its operator's requests, and the process that runs on it. */
-import type { Proposal, ProvenChange } from '../../../src/peer/roster-change.ts'
-import { type ChangedRoster, hasMember } from '../../../src/peer/roster-history.ts'
-import { RosterVotes } from '../../../src/peer/roster-votes.ts'
+import type { Proposal, ProvenChange } from '../../../src/peer/membership/roster-change.ts'
+import { type ChangedRoster, hasMember } from '../../../src/peer/membership/roster-history.ts'
+import { RosterVotes } from '../../../src/peer/membership/roster-votes.ts'
 import { Disk, type Files } from './disk.ts'
 import { Participant, type Surroundings } from './participant.ts'
 import { type Endpoint, type Id, type Message, signAs, type World } from './world.ts'

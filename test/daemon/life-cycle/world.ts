@@ -1,6 +1,6 @@
 /** The time, the random numbers and the network of a simulated swarm. Times are in milliseconds. */
-import type { ProvenChange, RosterVote } from '../../../src/peer/roster-change.ts'
-import { RosterHistory } from '../../../src/peer/roster-history.ts'
+import type { ProvenChange, RosterVote } from '../../../src/peer/membership/roster-change.ts'
+import { RosterHistory } from '../../../src/peer/membership/roster-history.ts'
 import { type Random, seededRandom } from '../../../src/util/prng.ts'
 import { Timers } from './timers.ts'
 

@@ -8,8 +8,8 @@ import { type StoredMembership, writeMembership } from '../../../src/daemon/stat
 import { resolveSwarm } from '../../../src/daemon/swarm/resolve-swarm.ts'
 import { formatSwarmDescription } from '../../../src/daemon/swarm/swarm-file.ts'
 import { type Identity, newIdentity } from '../../../src/peer/identity.ts'
-import { rosterOf, signRoster } from '../../../src/peer/roster.ts'
-import { signDocument, swarmIdOf } from '../../../src/peer/swarm-document.ts'
+import { rosterOf, signRoster } from '../../../src/peer/membership/roster.ts'
+import { signDocument, swarmIdOf } from '../../../src/peer/membership/swarm-document.ts'
 import { createLog } from '../../../src/util/log.ts'
 
 // Without an exchange of models, a member that was away cannot return.

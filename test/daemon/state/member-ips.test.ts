@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { keepMemberIps } from '../../../src/daemon/state/member-ips.ts'
-import { WorkBudget } from '../../../src/peer/work-budget.ts'
+import { WorkBudget } from '../../../src/peer/base/work-budget.ts'
 import { LocalSwarm } from '../local-swarm.ts'
 
 test("after a restart, strangers that use up their time do not lock out a member's address", async (t) => {

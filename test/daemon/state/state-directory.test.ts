@@ -14,8 +14,8 @@ import {
   writeMembership,
 } from '../../../src/daemon/state/state-directory.ts'
 import { newIdentity } from '../../../src/peer/identity.ts'
-import { rosterOf, signRoster } from '../../../src/peer/roster.ts'
-import { signDocument, swarmIdOf } from '../../../src/peer/swarm-document.ts'
+import { rosterOf, signRoster } from '../../../src/peer/membership/roster.ts'
+import { signDocument, swarmIdOf } from '../../../src/peer/membership/swarm-document.ts'
 
 let root: string
 before(async () => {

@@ -9,16 +9,16 @@ import {
   BadFrameError,
   joinerRequestSchema,
   parseFrame,
-} from '../../../src/peer/admission-frames.ts'
-import { processProtocol } from '../../../src/peer/duplicate-key.ts'
-import { helloSchema } from '../../../src/peer/greeter.ts'
-import { fileProtocol } from '../../../src/peer/member-files.ts'
+} from '../../../src/peer/membership/admission-frames.ts'
+import { processProtocol } from '../../../src/peer/membership/duplicate-key.ts'
+import { RosterHistory } from '../../../src/peer/membership/roster-history.ts'
+import { rosterProtocol } from '../../../src/peer/membership/roster-sync.ts'
+import { verifyDocument } from '../../../src/peer/membership/swarm-document.ts'
+import { helloSchema } from '../../../src/peer/messages/greeter.ts'
 import { dialableAddresses } from '../../../src/peer/network/addresses.ts'
 import { parseInvitation } from '../../../src/peer/network/invitation.ts'
-import { measurementSchema } from '../../../src/peer/published-metrics.ts'
-import { RosterHistory } from '../../../src/peer/roster-history.ts'
-import { rosterProtocol } from '../../../src/peer/roster-sync.ts'
-import { verifyDocument } from '../../../src/peer/swarm-document.ts'
+import { fileProtocol } from '../../../src/peer/services/member-files.ts'
+import { measurementSchema } from '../../../src/peer/services/published-metrics.ts'
 import { oneOf, refusing, type Target } from '../target.ts'
 
 const peer = '12D3KooWGzh4qJcVqYnFqg5g2k6Jrk9VUS1nNw6WnFzGnNzB5mZ1'

@@ -1,0 +1,161 @@
+/** Reading and writing libp2p streams: frames, backpressure and timeouts. */
+import type { Connection, Libp2p, PeerId as Libp2pPeerId, MessageStream, Stream } from '@libp2p/interface'
+import { decode, encode } from 'it-length-prefixed'
+import type { Uint8ArrayList } from 'uint8arraylist'
+import type { Milliseconds } from '../../mesh/mesh.ts'
+import { maxLengthBytes } from '../limits.ts'
+
+export type Bytes = Uint8Array | Uint8ArrayList
+
+/** Sends one small frame. Throws if the stream is closed. */
+export function sendFrame(stream: Stream, frame: Uint8Array): void {
+  stream.send(encode.single(frame))
+}
+
+/**
+ * Sends frames as fast as the other side reads the frames. Rejects if the stream closes, or if the other side accepts
+ * no data for `timeoutMs`.
+ */
+export function sendFrames(
+  stream: Stream,
+  frames: Iterable<Uint8Array>,
+  timeoutMs: Milliseconds,
+): Promise<void> {
+  return writeAll(stream, encode(frames), timeoutMs)
+}
+
+/**
+ * Adds a length prefix to `frame`, and yields the result in pieces of at most `pieceBytes` bytes. Each piece is a copy,
+ * made only when it is needed.
+ */
+export function* framePieces(frame: Uint8Array, pieceBytes: number): Generator<Uint8Array, void> {
+  const bytes = encode.single(frame)
+  for (let start = 0; start < bytes.byteLength; start += pieceBytes)
+    yield bytes.slice(start, Math.min(start + pieceBytes, bytes.byteLength))
+}
+
+/**
+ * Splits `source` into length-prefixed frames. Throws as soon as a prefix announces more than `maxBytes`. Use
+ * `isInvalidFrame` to recognise that error.
+ */
+export function receiveFrames(
+  source: AsyncIterable<Bytes>,
+  maxBytes: number,
+): AsyncGenerator<Uint8ArrayList> {
+  return decode(source, { maxDataLength: maxBytes, maxLengthLength: maxLengthBytes })
+}
+
+/** Whether `receiveFrames` threw `error` because of the length of a frame. */
+export function isInvalidFrame(error: unknown): boolean {
+  return error instanceof Error && /^Invalid(Data|Message)Length/.test(error.name)
+}
+
+/** Whether `receiveFrames` threw `error` because the stream ended within a frame. */
+export function isTruncatedFrame(error: unknown): boolean {
+  return error instanceof Error && error.name.startsWith('UnexpectedEOF')
+}
+
+/**
+ * Declares that no more data may arrive on `stream`. If more data arrives anyway, this function calls `onMore` and
+ * aborts the stream.
+ *
+ * Use this function after reading the last expected frame. Otherwise the stream would buffer up to 4 MiB that nobody
+ * reads.
+ */
+export function endReading(stream: Stream, onMore: () => void = () => {}): void {
+  const listener = () => {
+    onMore()
+    stream.abort(new Error('the other side sent more than the protocol allows'))
+  }
+  stream.addEventListener('message', listener, { once: true })
+}
+
+/**
+ * Closes a stream gracefully, with two time limits. This side has `sendTimeoutMs` to send its remaining data. The other
+ * side then has `closeTimeoutMs` to close too, or the stream is aborted.
+ */
+export async function closeWithin(
+  stream: Stream,
+  sendTimeoutMs: Milliseconds,
+  closeTimeoutMs: Milliseconds,
+): Promise<void> {
+  await stream.close({ signal: AbortSignal.timeout(sendTimeoutMs) })
+  if (stream.status !== 'open') return
+  const abort = () => stream.abort(new Error('the other side keeps its stream open'))
+  const timer = setTimeout(abort, closeTimeoutMs)
+  stream.addEventListener('close', () => clearTimeout(timer), { once: true })
+}
+
+/**
+ * Writes all of `source`, as fast as the other side reads. Rejects if the stream closes. Aborts the stream if the other
+ * side accepts no data for `timeoutMs`.
+ */
+export async function writeAll(
+  stream: Stream,
+  source: Iterable<Bytes> | AsyncIterable<Bytes>,
+  timeoutMs: Milliseconds,
+): Promise<void> {
+  const timer = new IdleTimer(timeoutMs, () => stream.abort(new Error('the other side does not read')))
+  try {
+    for await (const bytes of source) {
+      if (!stream.send(bytes)) await drained(stream)
+      timer.reset()
+    }
+  } finally {
+    timer.stop()
+  }
+}
+
+/**
+ * Resolves when the stream accepts more data; rejects when the stream closes. This function replaces `stream.onDrain()`
+ * of @libp2p/utils 7. That function has a defect: it waits only on the first call.
+ */
+async function drained(stream: Stream): Promise<void> {
+  while (stream.writableNeedsDrain) {
+    if (stream.status !== 'open') throw new Error('the stream is closed')
+    const { promise, resolve, reject } = Promise.withResolvers<void>()
+    const onClose = () => reject(new Error('the stream closed'))
+    stream.addEventListener('drain', () => resolve(), { once: true })
+    stream.addEventListener('close', onClose, { once: true })
+    try {
+      await promise
+    } finally {
+      stream.removeEventListener('close', onClose)
+    }
+  }
+}
+
+/** A timer that calls `onExpire` once, `ms` after its creation or last reset. Its owner must stop it. */
+export class IdleTimer {
+  readonly #timer: NodeJS.Timeout
+
+  constructor(ms: Milliseconds, onExpire: () => void) {
+    this.#timer = setTimeout(onExpire, ms)
+  }
+
+  reset(): void {
+    this.#timer.refresh()
+  }
+
+  stop(): void {
+    clearTimeout(this.#timer)
+  }
+}
+
+/**
+ * Returns the number of bytes waiting to be sent on a connection. Counts both the plaintext buffer and the encrypted
+ * buffer.
+ */
+export function unsentBytes(connection: Connection): number {
+  const bufferOf = (owner: { readonly maConn?: MessageStream } | undefined) =>
+    owner?.maConn?.writeBufferLength ?? 0
+  return bufferOf(connection as object) + bufferOf(Reflect.get(connection, 'muxer'))
+}
+
+/** Returns the newest open connection to `peer`. Older connections may be dead after an address change. */
+export function openConnection(
+  node: Pick<Libp2p, 'getConnections'>,
+  peer: Libp2pPeerId,
+): Connection | undefined {
+  return node.getConnections(peer).findLast(({ status }) => status === 'open')
+}

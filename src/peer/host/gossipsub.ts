@@ -1,0 +1,144 @@
+/** Configures gossipsub so that it talks only to members, and never sees strangers. */
+import {
+  type GossipSub,
+  type GossipSubComponents,
+  type GossipsubOpts,
+  gossipsub,
+} from '@chainsafe/libp2p-gossipsub'
+import type { Connection, Libp2p, PeerId, Stream, Topology } from '@libp2p/interface'
+import type { Milliseconds } from '../../mesh/mesh.ts'
+import { sha256 } from '../../util/digest.ts'
+import { openConnection } from '../base/stream-io.ts'
+import { maxGossipQueueBytes, maxGossipRpcBytes } from '../limits.ts'
+import type { Gater } from '../network/gater.ts'
+
+export interface MembersGossipsubOptions {
+  /** The topics that this peer is subscribed to. */
+  readonly openTopics: ReadonlySet<string>
+  readonly gater: Gater
+  readonly gossipTimeoutMs: Milliseconds
+}
+
+/** Returns the gossip service for `createLibp2p`. */
+export function membersGossipsub({ openTopics, gater, gossipTimeoutMs }: MembersGossipsubOptions) {
+  return (components: GossipSubComponents): GossipSub =>
+    gossipsub(gossipsubOptions(openTopics))({
+      privateKey: components.privateKey,
+      peerId: components.peerId,
+      peerStore: components.peerStore,
+      connectionManager: components.connectionManager,
+      logger: components.logger,
+      registrar: membersRegistrar(components, gater, gossipTimeoutMs),
+    })
+}
+
+export function gossipsubOptions(openTopics: ReadonlySet<string>): Partial<GossipsubOpts> {
+  return {
+    globalSignaturePolicy: 'StrictSign',
+    // floodsub is the older protocol. Peers that use only floodsub would receive every message and validate none.
+    fallbackToFloodsub: false,
+    // Publishing must not fail in two cases: no other peer is subscribed yet, or another peer has already relayed the
+    // same message.
+    allowPublishToZeroTopicPeers: true,
+    ignoreDuplicatePublishError: true,
+    // Send each own announcement directly to all connected members. Gossip brings the announcement to the other
+    // members.
+    floodPublish: true,
+    emitSelf: false,
+    doPX: false,
+    // Identifies a message by its content, so that the same announcement from two relays is one message.
+    msgIdFn: ({ data }) => sha256(data),
+    // The same id as a string. gossipsub compares these ids before it verifies the signature that gossipsub
+    // adds to each message. So a repeated message costs only a hash. gossipsub remembers the id only if the
+    // signature was valid.
+    fastMsgIdFn: ({ data }) => (data === undefined ? '' : Buffer.from(sha256(data)).toString('latin1')),
+    dataTransform: {
+      inboundTransform(topic, data) {
+        if (!openTopics.has(topic)) throw new Error('this peer is not subscribed to the topic')
+        return data
+      },
+      outboundTransform: (_, data) => data,
+    },
+    maxInboundDataLength: maxGossipRpcBytes,
+    maxOutboundBufferSize: maxGossipQueueBytes,
+    // Room for about 16 topics of 1 KiB each. A roster has only one topic.
+    maxTopicBytesPerPeer: 16 * 1024,
+    // Many members may share an address, for example in a laboratory or on one machine.
+    scoreParams: { IPColocationFactorWeight: 0 },
+  }
+}
+
+type Registrar = GossipSubComponents['registrar']
+
+/**
+ * Wraps libp2p's registrar so that gossipsub sees only members. gossipsub learns about all peers and streams from the
+ * registrar.
+ *
+ * The usual way to filter streams would be libp2p's stream middleware. But the middleware has a bug in libp2p 3.3: each
+ * incoming stream adds the stream handler to the middleware chain again.
+ */
+function membersRegistrar(
+  { registrar, connectionManager }: Pick<GossipSubComponents, 'registrar' | 'connectionManager'>,
+  gater: Gater,
+  gossipTimeoutMs: Milliseconds,
+): Registrar {
+  const forMembers = (topology: Topology): Topology => {
+    const onConnect = async (peer: PeerId, connection: Connection): Promise<void> => {
+      if (!gater.isMember(peer.toString())) return
+      await topology.onConnect?.(peer, connection)
+      setTimeout(() => void repair(peer, connection), gossipTimeoutMs).unref()
+    }
+    /**
+     * Restarts gossip with `peer`, unless `connection` has an open outgoing gossip stream.
+     *
+     * This works around a bug in version 17 of gossipsub, which opens its stream only once, when a peer connects. If
+     * the connection breaks at that moment, gossipsub holds on to the dead stream and never opens another.
+     */
+    const repair = async (peer: PeerId, connection: Connection): Promise<void> => {
+      if (connection.status !== 'open' || gossipStreams(connection, 'outbound').length > 0) return
+      for (const stream of gossipStreams(connection, 'inbound'))
+        stream.abort(new Error('gossip is set up again'))
+      await topology.onDisconnect?.(peer)
+      await onConnect(peer, connection)
+    }
+    return {
+      ...topology,
+      onConnect,
+      // libp2p reports a disconnection late. If the member is connected again by then, its new gossip streams must stay
+      // open.
+      async onDisconnect(peer) {
+        const connection = openConnection(connectionManager, peer)
+        await (connection === undefined ? topology.onDisconnect?.(peer) : repair(peer, connection))
+      },
+    }
+  }
+  return {
+    handle: (protocol, handler, options) => registrar.handle(protocol, gater.membersOnly(handler), options),
+    register: (protocol, topology, options) => registrar.register(protocol, forMembers(topology), options),
+    unhandle: (protocol, options) => registrar.unhandle(protocol, options),
+    unregister: (id) => registrar.unregister(id),
+    getProtocols: () => registrar.getProtocols(),
+    getHandler: (protocol) => registrar.getHandler(protocol),
+    use: (protocol, middleware) => registrar.use(protocol, middleware),
+    unuse: (protocol) => registrar.unuse(protocol),
+    getMiddleware: (protocol) => registrar.getMiddleware(protocol),
+    getTopologies: (protocol) => registrar.getTopologies(protocol),
+  }
+}
+
+/**
+ * Whether this peer has an open gossip stream to `peer`. Checks the connections directly, because gossipsub keeps
+ * streams even after their connection has closed.
+ */
+export function hasGossipStream(node: Pick<Libp2p, 'getConnections'>, peer: PeerId): boolean {
+  return node
+    .getConnections(peer)
+    .some((connection) => connection.status === 'open' && gossipStreams(connection, 'outbound').length > 0)
+}
+
+function gossipStreams({ streams }: Connection, direction: Stream['direction']): readonly Stream[] {
+  return streams.filter(
+    (stream) =>
+      stream.direction === direction && stream.status === 'open' && stream.protocol.startsWith('/meshsub/'),
+  )
+}

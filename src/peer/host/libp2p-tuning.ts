@@ -1,0 +1,98 @@
+/** Removes work that libp2p repeats for every message or stream. `bench/mesh.ts` measures the effect. */
+import { createSecretKey, type KeyObject } from 'node:crypto'
+import type { ComponentLogger, Connection, ConnectionEncrypter, Libp2p, Logger } from '@libp2p/interface'
+import type { SendResult } from '@libp2p/utils'
+import type { Uint8ArrayList } from 'uint8arraylist'
+import { wireVersionOf } from '../../gossip/wire.ts'
+import type { Bytes } from '../base/stream-io.ts'
+import { socketOf } from '../base/traffic.ts'
+import { pieceBytes } from '../limits.ts'
+import { transportFor } from '../network/addresses.ts'
+import { transportOf } from '../network/internals.ts'
+
+type Cipher = (
+  data: Bytes,
+  nonce: Uint8Array,
+  ad: Uint8Array,
+  key: Uint8Array | KeyObject,
+  to?: Uint8Array,
+) => Bytes
+
+/** libp2p's encryption (Noise) uses `node:crypto` for messages of at least this size, otherwise WebAssembly. */
+const nodeCipherBytes = 1_200
+
+/**
+ * Speeds up libp2p's encryption (Noise) by caching its keys as `KeyObject`s. If a key is passed to `node:crypto` as
+ * plain bytes, Node.js 24 runs a slow type check for every message.
+ */
+export function reuseKeyObjects(noise: ConnectionEncrypter): void {
+  const crypto: Record<'encrypt' | 'decrypt', Cipher> = Reflect.get(noise, 'crypto')
+  const objects = new WeakMap<Uint8Array, KeyObject>()
+  for (const name of ['encrypt', 'decrypt'] as const) {
+    const cipher = crypto[name]
+    crypto[name] = (data, nonce, ad, key, to) => {
+      if (data.byteLength < nodeCipherBytes || !(key instanceof Uint8Array))
+        return cipher(data, nonce, ad, key, to)
+      const object = objects.get(key) ?? createSecretKey(key)
+      objects.set(key, object)
+      return cipher(data, nonce, ad, object, to)
+    }
+  }
+}
+
+/** Small writes to a socket are batched. The batch is sent early once it has this many bytes. */
+const batchBytes = 4096
+
+/**
+ * Makes `connection` write a large message in one system call, and batch the small messages of one event loop turn. By
+ * default, libp2p spends a separate call and packet on each length prefix, header and authentication tag.
+ */
+export function batchWrites(connection: Connection): void {
+  const socket = socketOf(transportOf(connection))
+  if (socket === undefined || transportFor(connection.remoteAddr) !== 'tcp') return
+  const sendData = (data: Uint8ArrayList): SendResult => {
+    let sentBytes = 0
+    if (socket.writableCorked === 0) {
+      socket.cork()
+      process.nextTick(() => socket.uncork())
+    }
+    for (const piece of data) {
+      socket.write(piece)
+      sentBytes += piece.byteLength
+      // The rest waits in the connection, whose backlog is limited.
+      if (sentBytes > pieceBytes) break
+    }
+    if (socket.writableLength >= batchBytes) socket.uncork()
+    return { sentBytes, canSendMore: socket.writableLength < socket.writableHighWaterMark }
+  }
+  Reflect.set(transportOf(connection), 'sendData', sendData)
+}
+
+/**
+ * Keeps libp2p from updating its peer store whenever a stream of a medoid protocol opens. The update is redundant,
+ * because libp2p's identify protocol has already stored the protocols that the peer supports.
+ */
+export function skipProtocolRecords({ peerStore, peerId }: Libp2p): void {
+  const merge = peerStore.merge.bind(peerStore)
+  Reflect.set(peerStore, 'merge', async (...[peer, data, options]: Parameters<typeof merge>) => {
+    const isOwn = data.protocols?.every((id) => wireVersionOf(id) !== undefined)
+    const isForStream = isOwn && Object.keys(data).length === 1 && !peer.equals(peerId)
+    return isForStream ? undefined : merge(peer, data, options)
+  })
+}
+
+const nothing = () => {}
+const silent: Logger = Object.assign(() => {}, {
+  enabled: false,
+  error: nothing,
+  trace: nothing,
+  newScope: () => silent,
+})
+
+/**
+ * Options that give libp2p one shared silent logger, unless `DEBUG` is set. By default, libp2p creates three loggers
+ * for each stream, even if they print nothing.
+ */
+export const quietLogging: { readonly logger?: ComponentLogger } = process.env.DEBUG
+  ? {}
+  : { logger: { forComponent: () => silent } }

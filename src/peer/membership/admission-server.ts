@@ -1,0 +1,351 @@
+/**
+ * Answers peers that want to join the swarm (joiners). Every peer runs an admission server, and sends the swarm's
+ * signed settings to anyone who asks.
+ *
+ * The founder also chooses the members. The settings say how many members the swarm has, and the founder gives out that
+ * many places:
+ *
+ * 1. The first joiners that ask get the places. A joiner keeps its place as long as its stream is open. There are two
+ *    restrictions:
+ *    - If the founder has a list of allowed peers, all other peers are refused.
+ *    - If the settings give a certain peer a role, such as server, a place is reserved for that peer.
+ * 2. When all places are taken, the founder assigns the remaining roles: first to itself, then to the joiners in the
+ *    order of admission. It then signs the roster.
+ * 3. `announce` sends the roster to all joiners.
+ *
+ * Once the roster is signed, only a majority of the members can change the roster. A member that is new or returns gets
+ * the roster from any other member. A stranger is told how many members must vote to admit it, or gets PEER_SWARM_FULL
+ * if the roster cannot change.
+ *
+ * Every admission server has these limits:
+ * - It reads one request of each peer at a time.
+ * - A request has at most `maxAdmissionRequestBytes`, and must arrive within `admissionRequestTimeoutMs`.
+ * - Only joiners that have a place may wait for the roster.
+ */
+
+import type { Connection, Libp2p, Stream } from '@libp2p/interface'
+import { protocolId } from '../../gossip/wire.ts'
+import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import { type CodedError, printable } from '../../util/coded-error.ts'
+import { closeWithin, endReading } from '../base/stream-io.ts'
+import { peerError } from '../errors.ts'
+import { type Identity, isPeerId } from '../identity.ts'
+import { admissionCloseTimeoutMs, admissionRequestTimeoutMs } from '../limits.ts'
+import { dialableAddresses, isOnThisMachine } from '../network/addresses.ts'
+import {
+  type AddressBook,
+  type AdmissionAnswer,
+  BadFrameError,
+  type CompleteSwarm,
+  type JoinerRequest,
+  receiveRequest,
+  sendJson,
+} from './admission-frames.ts'
+import { assignRoles, memberCount, rosterOf, type SwarmRoles, signRoster } from './roster.ts'
+import { hasMember, type RosterHistory } from './roster-history.ts'
+import { type SwarmDocument, swarmIdOf } from './swarm-document.ts'
+
+export interface AdmissionServerOptions {
+  readonly host: Libp2p
+  readonly identity: Identity
+  readonly document: SwarmDocument
+  readonly roles: SwarmRoles
+  /**
+   * The only peers to admit.
+   * @default everybody
+   */
+  readonly listed?: ReadonlySet<PeerId>
+  /** The founder's addresses. Until the roster exists, a member passes them on to joiners. */
+  readonly founderAddresses?: readonly string[]
+  /** Called with the number of members that are present, the founder included. */
+  readonly onPresent?: (present: number) => void
+  /** Called when a stranger sends an invalid request. */
+  readonly onProblem?: (problem: CodedError) => void
+}
+
+/**
+ * The interval between keep-alive messages to a waiting joiner. libp2p closes streams that are idle for two minutes.
+ */
+const heartbeatMs: Milliseconds = 20_000
+
+/**
+ * The timeout for checking that a waiting joiner is still alive. The check happens when a new process asks to join with
+ * the same identity. If the waiting joiner does not answer in time, the new process takes its place.
+ */
+const probeTimeoutMs: Milliseconds = 5_000
+
+interface Joiner {
+  readonly connection: Connection
+  readonly stream: Stream
+  /** The addresses at which other members may dial the joiner. */
+  readonly addresses: readonly string[]
+  readonly process: string | undefined
+  /** The pending check of whether the joiner's process is still alive. Undefined while no check runs. */
+  probe?: Promise<void> | undefined
+}
+
+/** A roster that can change during the run. */
+export interface ChangingRoster {
+  readonly history: RosterHistory
+  /** Returns the addresses of the current members. */
+  readonly addresses: () => AddressBook
+}
+
+type AdmissionRequest = Extract<JoinerRequest, { readonly ask: 'admission' }>
+
+export class AdmissionServer {
+  readonly #options: AdmissionServerOptions
+  readonly #swarmId: string
+  /** Joiners that have a place in the future roster, in the order of admission. */
+  readonly #joiners = new Map<PeerId, Joiner>()
+  readonly #complete = Promise.withResolvers<CompleteSwarm>()
+  #swarm: CompleteSwarm | undefined
+  #changing: ChangingRoster | undefined
+  /**
+   * Whether the members are fixed. Once the founder starts to sign the roster, no peer gets or loses a place.
+   */
+  #isSealed = false
+  /** The stream of each peer's unfinished request. A new request aborts this stream, so requests cannot pile up. */
+  readonly #reading = new Map<PeerId, Stream>()
+  #heartbeat: NodeJS.Timeout | undefined
+
+  constructor(options: AdmissionServerOptions) {
+    this.#options = options
+    this.#swarmId = swarmIdOf(options.document)
+  }
+
+  /** Starts to answer requests. */
+  async open(): Promise<void> {
+    const serve = (stream: Stream, connection: Connection) => this.#serve(stream, connection)
+    await this.#options.host.handle(protocolId('admission'), serve, { maxInboundStreams: 4 })
+    this.#heartbeat = setInterval(() => this.#reportPresence(), heartbeatMs).unref()
+    if (this.#isFounder() && !this.#isSealed && this.#isFull()) await this.#seal()
+  }
+
+  /** Stops answering. Waiting joiners stay connected until libp2p shuts down. */
+  async close(): Promise<void> {
+    clearInterval(this.#heartbeat)
+    await this.#options.host.unhandle(protocolId('admission'))
+  }
+
+  /**
+   * Waits for the roster and the members' addresses. Resolves when this server signs a new roster, or gets an existing
+   * roster through `settle`.
+   */
+  complete(): Promise<CompleteSwarm> {
+    return this.#complete.promise
+  }
+
+  /** Gives the server an existing roster, loaded from disk or received from another member. Resolves `complete()`. */
+  settle(swarm: CompleteSwarm): void {
+    this.#isSealed = true
+    this.#swarm = swarm
+    this.#complete.resolve(swarm)
+  }
+
+  /** Lets the server see changes of the roster, so that it also admits members that are added during the run. */
+  follow(roster: ChangingRoster): void {
+    this.#changing = roster
+  }
+
+  /**
+   * Whether `peer` is a future member: a joiner that waits for the roster, or a peer on the founder's list that may
+   * still join.
+   */
+  isExpected(peer: PeerId): boolean {
+    return this.#joiners.has(peer) || this.#options.listed?.has(peer) === true
+  }
+
+  /** Whether `peer` is a joiner that holds a place in the future roster. */
+  isWaiting(peer: PeerId): boolean {
+    return this.#joiners.has(peer)
+  }
+
+  /**
+   * Sends the roster to all joiners. The founder must write the roster to disk first. Otherwise, after a crash, the
+   * founder would sign a second roster for the same swarm.
+   */
+  async announce(): Promise<void> {
+    const swarm = await this.#complete.promise
+    this.#swarm ??= swarm
+    await Promise.all(
+      [...this.#joiners].map(([peer, { stream }]) => sendLast(stream, answerFor(swarm, peer))),
+    )
+    this.#joiners.clear()
+  }
+
+  async #serve(stream: Stream, connection: Connection): Promise<void> {
+    const peer = connection.remotePeer.toString()
+    this.#reading.get(peer)?.abort(new Error('the peer sends another request'))
+    this.#reading.set(peer, stream)
+    try {
+      const request = await receiveRequest(stream, AbortSignal.timeout(admissionRequestTimeoutMs))
+      endReading(stream, () => this.#report(peer, new Error('it sent more than its request')))
+      const earlier = this.#joiners.get(peer)
+      if (earlier !== undefined && request.ask === 'admission' && earlier.process !== request.process) {
+        earlier.probe ??= this.#probe(peer, earlier)
+        await earlier.probe
+      }
+      const answer: AdmissionAnswer | undefined =
+        request.ask === 'document'
+          ? { is: 'document', document: this.#options.document }
+          : this.#admit(connection, request, stream)
+      if (answer?.is === 'roster')
+        for (const proven of this.#changing?.history.changes ?? []) sendJson(stream, { is: 'change', proven })
+      if (answer !== undefined) await sendLast(stream, answer)
+    } catch (cause) {
+      // After a bad request, this peer closes the stream but not the connection. So the stranger can ask again.
+      // A request that is late or whose connection broke is nobody's fault. The joiner asks again.
+      if (cause instanceof BadFrameError && connection.status === 'open') this.#report(peer, cause)
+      stream.abort(new Error('bad request'))
+    } finally {
+      if (this.#reading.get(peer) === stream) this.#reading.delete(peer)
+    }
+  }
+
+  /**
+   * Checks that a waiting joiner is still alive, and frees its place in the future roster if it does not answer. An
+   * open connection proves nothing: it still looks open after the joiner has lost power.
+   */
+  async #probe(peer: PeerId, joiner: Joiner): Promise<void> {
+    try {
+      const signal = AbortSignal.timeout(probeTimeoutMs)
+      const stream = await joiner.connection.newStream(protocolId('admission'), { signal })
+      stream.abort(new Error('no longer needed'))
+    } catch (cause) {
+      if (cause instanceof Error && cause.name === 'UnsupportedProtocolError') return
+      this.#leave(peer, joiner)
+      joiner.connection.abort(new Error('the joiner does not answer', { cause }))
+    } finally {
+      joiner.probe = undefined
+    }
+  }
+
+  #report(peer: PeerId, cause: unknown): void {
+    const reason = printable(cause instanceof Error ? cause.message : String(cause))
+    this.#options.onProblem?.(peerError({ code: 'PEER_BAD_REQUEST', peer, reason }, { cause }))
+  }
+
+  /**
+   * Decides on a request to join. Returns the answer to send now, or undefined if the joiner is admitted and must wait
+   * for the roster.
+   */
+  #admit(connection: Connection, request: AdmissionRequest, stream: Stream): AdmissionAnswer | undefined {
+    const { listed, founderAddresses = [] } = this.#options
+    const { remotePeer, remoteAddr } = connection
+    const peer: PeerId = remotePeer.toString()
+    if (request.swarmId !== this.#swarmId) return { is: 'refused', code: 'PEER_OTHER_SWARM' }
+    if (this.#swarm !== undefined) return answerFor(this.#swarm, peer, this.#changing)
+    if (!this.#isFounder()) return { is: 'redirect', addresses: [...founderAddresses] }
+    // libp2p accepts several types of keys, but a roster with any other type than Ed25519 is invalid.
+    const isListed = listed === undefined ? isPeerId(peer) : listed.has(peer)
+    if (!isListed || this.#isReservedForOthers(peer)) return { is: 'refused', code: 'PEER_NOT_LISTED' }
+    // The stream ends without an answer, so the joiner asks again.
+    if (this.#isSealed) throw new Error('the roster is not on disk yet')
+    const earlier = this.#joiners.get(peer)
+    // Another process with this key has answered the probe, so it keeps its place.
+    if (earlier !== undefined && earlier.process !== request.process)
+      return { is: 'refused', code: 'PEER_KEY_IN_USE' }
+    const addresses = dialableAddresses(peer, request.addresses, isOnThisMachine(remoteAddr))
+    this.#givePlace(peer, { connection, stream, addresses, process: request.process })
+    return undefined
+  }
+
+  /** Whether `peer` must be refused, because all free places are kept for other peers with a fixed role. */
+  #isReservedForOthers(peer: PeerId): boolean {
+    const { roles, identity } = this.#options
+    if (this.#joiners.has(peer) || roles.named.has(peer)) return false
+    const absent = [...roles.named.keys()].filter(
+      (named) => named !== identity.peer && !this.#joiners.has(named),
+    )
+    return absent.length > 0 && this.#joiners.size + absent.length >= memberCount(roles) - 1
+  }
+
+  /**
+   * Holds a place in the future roster for `peer`, for as long as the stream of its request stays open. If the peer
+   * asks again, the new stream replaces the old one.
+   */
+  #givePlace(peer: PeerId, joiner: Joiner): void {
+    // A closed stream emits no further `close` event, so its joiner would keep the place for ever.
+    if (joiner.stream.status !== 'open') return
+    const earlier = this.#joiners.get(peer)
+    this.#joiners.set(peer, joiner)
+    earlier?.stream.abort(new Error('the peer asked again'))
+    joiner.stream.addEventListener('close', () => this.#leave(peer, joiner), { once: true })
+    this.#reportPresence()
+    if (this.#isFull()) void this.#seal().catch(this.#complete.reject)
+  }
+
+  #leave(peer: PeerId, joiner: Joiner): void {
+    if (this.#isSealed || this.#joiners.get(peer) !== joiner) return
+    this.#joiners.delete(peer)
+    this.#reportPresence()
+  }
+
+  #reportPresence(): void {
+    const present = this.#joiners.size + 1
+    if (this.#isSealed) return
+    this.#options.onPresent?.(present)
+    for (const { stream } of this.#joiners.values())
+      if (stream.status === 'open')
+        sendJson(stream, { is: 'waiting', present, n: memberCount(this.#options.roles) })
+  }
+
+  async #seal(): Promise<void> {
+    this.#isSealed = true
+    const { host, identity, roles } = this.#options
+    const peers = [identity.peer, ...this.#joiners.keys()]
+    const roster = rosterOf(this.#swarmId, assignRoles(peers, roles))
+    const addresses: Record<PeerId, readonly string[]> = {
+      [identity.peer]: host.getMultiaddrs().map((address) => address.toString()),
+    }
+    for (const [peer, joiner] of this.#joiners) addresses[peer] = joiner.addresses
+    this.#complete.resolve({ signed: await signRoster(identity, roster), addresses })
+  }
+
+  #isFounder(): boolean {
+    return this.#options.identity.peer === this.#options.document.founder
+  }
+
+  #isFull(): boolean {
+    return this.#joiners.size === memberCount(this.#options.roles) - 1
+  }
+}
+
+/**
+ * Returns the answer to a peer that asks to join, for a swarm whose roster is already signed.
+ * - A member gets the roster.
+ * - A removed member also gets the roster, as proof of its removal.
+ * - A stranger is told how many members must vote to admit it, if the roster can change (`changing` is given).
+ * - A stranger is refused if the roster cannot change.
+ */
+function answerFor(swarm: CompleteSwarm, peer: PeerId, changing?: ChangingRoster): AdmissionAnswer {
+  const { signed } = swarm
+  const current = changing?.history.current
+  if (current === undefined && !signed.roster.members.some((member) => member.peer === peer))
+    return { is: 'refused', code: 'PEER_SWARM_FULL' }
+  if (current !== undefined && !hasMember(current, peer) && !current.removed.has(peer))
+    return { is: 'candidate', needed: current.majority }
+  const addresses = changing?.addresses() ?? swarm.addresses
+  return {
+    is: 'roster',
+    signed: {
+      roster: { ...signed.roster, members: [...signed.roster.members] },
+      signature: signed.signature,
+    },
+    addresses: Object.fromEntries(Object.entries(addresses).map(([name, known]) => [name, [...known]])),
+  }
+}
+
+/**
+ * Sends the last answer on a stream and closes the stream. Never rejects: a joiner that has not received the answer
+ * asks again.
+ */
+async function sendLast(stream: Stream, answer: AdmissionAnswer): Promise<void> {
+  try {
+    sendJson(stream, answer)
+    await closeWithin(stream, admissionRequestTimeoutMs, admissionCloseTimeoutMs)
+  } catch (error) {
+    stream.abort(error instanceof Error ? error : new Error(String(error)))
+  }
+}

@@ -1,0 +1,84 @@
+/** Sends a JSON request to another member and receives a JSON answer. Each call opens a new stream. */
+import type { Connection, Stream, StreamHandler } from '@libp2p/interface'
+import type { z } from 'zod'
+import { type ProtocolName, protocolId } from '../../gossip/wire.ts'
+import type { PeerId } from '../../mesh/mesh.ts'
+import { abortable } from '../../util/signal.ts'
+import { closeWithin, endReading, sendFrame } from '../base/stream-io.ts'
+import type { Host } from '../host/host.ts'
+import { callTimeoutMs, maxCallStreams } from '../limits.ts'
+import { receiveJson } from './admission-frames.ts'
+
+export interface CallProtocol<Request, Answer> {
+  readonly name: ProtocolName
+  readonly request: z.ZodType<Request>
+  readonly answer: z.ZodType<Answer>
+  /** The size of the largest frame. */
+  readonly maxBytes: number
+}
+
+/** Sends `request` as JSON, and returns the answer. Returns undefined if no valid answer arrives in time. */
+export async function call<Request, Answer>(
+  connection: Connection,
+  { name, answer, maxBytes }: CallProtocol<Request, Answer>,
+  request: Request,
+): Promise<Answer | undefined> {
+  return withRequest(connection, name, request, (stream) => readJson(stream, answer, maxBytes))
+}
+
+/** Answers the calls of members until the host closes. */
+export async function serveCalls<Request, Answer>(
+  host: Host,
+  protocol: CallProtocol<Request, Answer>,
+  answer: (request: Request, peer: PeerId) => Answer,
+): Promise<void> {
+  await serveRequests(host, protocol, async (request, peer, stream) =>
+    sendFrame(stream, Buffer.from(JSON.stringify(answer(request, peer)))),
+  )
+}
+
+/** Sends a request on a new stream, and lets `read` read the answer. Returns undefined if anything fails. */
+export async function withRequest<T>(
+  connection: Connection,
+  name: ProtocolName,
+  request: unknown,
+  read: (stream: Stream) => Promise<T>,
+): Promise<T | undefined> {
+  let stream: Stream | undefined
+  try {
+    stream = await connection.newStream(protocolId(name), { signal: AbortSignal.timeout(callTimeoutMs) })
+    sendFrame(stream, Buffer.from(JSON.stringify(request)))
+    return await read(stream)
+  } catch {
+    return undefined
+  } finally {
+    stream?.abort(new Error('no longer needed'))
+  }
+}
+
+/** Serves members' requests until the host closes. Calls `write` to send each answer. */
+export async function serveRequests<Request>(
+  { node, gater }: Host,
+  { name, request: schema, maxBytes }: Omit<CallProtocol<Request, unknown>, 'answer'>,
+  write: (request: Request, peer: PeerId, stream: Stream) => Promise<void>,
+): Promise<void> {
+  const serve: StreamHandler = async (stream, { remotePeer }) => {
+    try {
+      const request = await readJson(stream, schema, maxBytes)
+      endReading(stream)
+      await write(request, remotePeer.toString(), stream)
+      await closeWithin(stream, callTimeoutMs, callTimeoutMs)
+    } catch (cause) {
+      stream.abort(new Error('the request was not answered', { cause }))
+    }
+  }
+  await node.handle(protocolId(name), gater.membersOnly(serve), { maxInboundStreams: maxCallStreams })
+}
+
+async function readJson<T>(stream: Stream, schema: z.ZodType<T>, maxBytes: number): Promise<T> {
+  const frames = receiveJson(stream, schema, maxBytes)
+  const { value, done } = await abortable(frames.next(), AbortSignal.timeout(callTimeoutMs))
+  if (done) throw new Error('the stream ended before its frame')
+  await frames.return()
+  return value
+}

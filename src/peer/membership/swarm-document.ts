@@ -1,0 +1,56 @@
+/**
+ * The swarm document: the description of a swarm, signed by its founder. The swarm id is a digest of the description
+ * and the founder's peer id. So a joiner that knows the id recognises the right document, no matter which peer sends
+ * it. `daemon/swarm/swarm-file.ts` reads the description.
+ */
+import { z } from 'zod'
+import type { PeerId } from '../../mesh/mesh.ts'
+import { sha256, toHex } from '../../util/digest.ts'
+import { peerError } from '../errors.ts'
+import { type Identity, isPeerId, isSignedBy, signDocumentBytes } from '../identity.ts'
+import { maxDescriptionLength } from '../limits.ts'
+
+export interface SwarmDocument {
+  /** The settings of the swarm, as canonical JSON. */
+  readonly description: string
+  readonly founder: PeerId
+  /** The founder's signature over the field `description`, in base64. */
+  readonly signature: string
+}
+
+export const peerIdSchema = z.string().refine(isPeerId)
+/** A SHA-256 digest in hex, such as a swarm id. */
+export const digestSchema = z.string().regex(/^[0-9a-f]{64}$/)
+/** A signature in base64. */
+export const signatureSchema = z.base64().max(128)
+
+/** Validates the fields of a received or stored `SwarmDocument`. Use `verifyDocument` to check its signature. */
+export const documentSchema = z.strictObject({
+  description: z.string().max(maxDescriptionLength),
+  founder: peerIdSchema,
+  signature: signatureSchema,
+})
+
+export async function signDocument(founder: Identity, description: string): Promise<SwarmDocument> {
+  const signature = await signDocumentBytes(founder, 'swarm', Buffer.from(description))
+  return { description, founder: founder.peer, signature: Buffer.from(signature).toString('base64') }
+}
+
+/** The swarm id, in hex: SHA-256 of the description, a zero byte and the founder's peer id. */
+export function swarmIdOf({ description, founder }: Pick<SwarmDocument, 'description' | 'founder'>): string {
+  return toHex(sha256(description, '\0', founder))
+}
+
+/**
+ * Checks a swarm document. Rejects with PEER_WRONG_SWARM if its swarm id is not `expectedId`, and with
+ * PEER_FORGED_SWARM if its signature is invalid.
+ */
+export async function verifyDocument(document: SwarmDocument, expectedId?: string): Promise<void> {
+  const swarmId = swarmIdOf(document)
+  if (expectedId !== undefined && swarmId !== expectedId)
+    throw peerError({ code: 'PEER_WRONG_SWARM', expected: expectedId, found: swarmId })
+  const { description, founder } = document
+  const signature = Buffer.from(document.signature, 'base64')
+  if (!(await isSignedBy(founder, 'swarm', Buffer.from(description), signature)))
+    throw peerError({ code: 'PEER_FORGED_SWARM', founder })
+}

@@ -1,0 +1,183 @@
+/**
+ * Handles every announcement and datagram that arrives. It validates the message, fetches the payload and delivers the
+ * message to the inbox. If the message is for all members and did not arrive by gossip, the handler also relays the
+ * message.
+ */
+
+import {
+  type Arrival,
+  effectsOf,
+  type NotAccepted,
+  type ValidationContext,
+  type ValidationEffects,
+  type VerifiedAnnouncement,
+  validateAnnouncement,
+  validateDatagram,
+  verifyAnnouncement,
+} from '../../gossip/validate.ts'
+import { deliveryOf } from '../../mesh/delivery.ts'
+import type { FaultKind } from '../../mesh/fault.ts'
+import { type Inbox, sizeFault } from '../../mesh/inbox.ts'
+import type { Fault, PeerId, Step, Tag } from '../../mesh/mesh.ts'
+import { formatTag } from '../../mesh/tag.ts'
+import type { BytesOrFile } from '../../util/stored-data.ts'
+import { copyBytes } from '../../util/typed-array.ts'
+import { LeakyBucket } from '../base/leaky-bucket.ts'
+import { systemClock } from '../base/system.ts'
+import { outsideWindowAllowance } from '../limits.ts'
+import type { Fetcher } from '../pull/fetcher.ts'
+import type { Payload } from '../pull/payload.ts'
+import type { Publication, PublicationStore } from './publications.ts'
+
+export interface AnnouncementHandlerOptions {
+  readonly context: ValidationContext
+  readonly inbox: Inbox
+  readonly publications: PublicationStore
+  readonly fetcher: Fetcher
+  readonly blame: (fault: Fault) => void
+  readonly onDropped: (dropped: Fault) => void
+  /** Called with the size of each announced payload that reaches the inbox. */
+  readonly onDelivered: (bytes: number) => void
+  /** Forwards a received announcement to all members. */
+  readonly relay: (publication: Publication) => void
+  /** Called when a member has sent a message for a step beyond this peer's window. */
+  readonly onAhead: (peer: PeerId, step: Step) => void
+  /**
+   * Called when a message signed by `peer` for `step` arrives. `signed` is the signed part of the announcement, and is
+   * passed only if the message was accepted.
+   */
+  readonly onSigned: (peer: PeerId, step: Step, signed?: Uint8Array) => void
+}
+
+export class AnnouncementHandler {
+  readonly #options: AnnouncementHandlerOptions
+  /** The payload downloads in progress. `handleAnswer` waits for these instead of downloading a payload twice. */
+  readonly #fetching = new Map<Publication, Promise<Payload>>()
+
+  /**
+   * A rate limiter for each forwarding member. It limits the signature checks for messages whose step is too old or too
+   * new.
+   */
+  readonly #outsideWindow = new Map<PeerId, LeakyBucket>()
+
+  constructor(options: AnnouncementHandlerOptions) {
+    const mayVerifyOutsideWindow = (relay: PeerId) => {
+      const usage = this.#outsideWindow.get(relay) ?? new LeakyBucket()
+      this.#outsideWindow.set(relay, usage)
+      return usage.take(1, outsideWindowAllowance, systemClock.now())
+    }
+    this.#options = { ...options, context: { ...options.context, mayVerifyOutsideWindow } }
+  }
+
+  /**
+   * Handles a received announcement. The result tells gossip to forward it (`accept`), to drop it (`ignore`), or to
+   * drop it and penalise the peer that relayed it (`reject`).
+   */
+  handle(announcement: Uint8Array, arrival: Arrival): ValidationEffects['gossip'] {
+    const { context, inbox } = this.#options
+    const result = validateAnnouncement(context, inbox, announcement, arrival)
+    if (result.verdict !== 'accept') return this.#drop(result, arrival.relay)
+    this.#accept(result.announcement, arrival)
+    return 'accept'
+  }
+
+  /** Handles the decrypted content of a datagram. Returns `reject` if the sender committed a fault. */
+  handleDatagram(opened: Uint8Array, from: PeerId): ValidationEffects['gossip'] {
+    const { context, inbox } = this.#options
+    const result = validateDatagram(context.describe, inbox, opened, from)
+    if (result.verdict !== 'accept') return this.#drop(result, from)
+    const { tag, payload } = result.content
+    inbox.deliver({ from, tag, payload: copyBytes(payload) })
+    return 'accept'
+  }
+
+  /**
+   * Handles an answer to `Mesh.ask`, and returns the requested payload.
+   *
+   * The answer is an announcement from `peer`. If the announcement is invalid, this method blames `peer` and returns
+   * undefined. If the announcement is meant for all members, it also goes to the inbox and is relayed.
+   */
+  async handleAnswer(
+    announcement: Uint8Array,
+    peer: PeerId,
+    tag: Tag,
+    signal: AbortSignal,
+  ): Promise<BytesOrFile | undefined> {
+    const { context, publications, blame } = this.#options
+    const arrival: Arrival = { relay: peer, via: 'ask' }
+    const result = verifyAnnouncement(context, announcement, arrival)
+    const { fault } = effectsOf(result, peer)
+    if (fault !== undefined) blame(fault)
+    if (result.verdict !== 'accept') return undefined
+    const { envelope, inline, hashes } = result.announcement
+    const mismatch = this.#answerFault(result.announcement, peer, tag)
+    if (mismatch !== undefined) {
+      blame({ peer, kind: mismatch, tag })
+      return undefined
+    }
+    if (context.describe(tag)?.audience === 'all') {
+      this.handle(announcement, arrival)
+      const publication = publications.find(peer, tag, envelope.digest)
+      const payload = publication?.payload ?? (publication && this.#fetching.get(publication))
+      if (payload !== undefined) return (await payload).bytes
+    }
+    this.#options.onSigned(peer, tag.step, result.announcement.signed)
+    if (inline !== undefined && hashes !== undefined) return copyBytes(inline)
+    return (await this.#options.fetcher.fetch(envelope, peer, signal)).bytes
+  }
+
+  #drop(result: NotAccepted, relay: PeerId): ValidationEffects['gossip'] {
+    const { blame, onDropped, onAhead, onSigned } = this.#options
+    const { gossip, fault, dropped } = effectsOf(result, relay)
+    if (fault !== undefined) blame(fault)
+    if (dropped !== undefined) onDropped(dropped)
+    if (result.kind === 'MESH_TOO_FAR_AHEAD' && result.tag !== undefined) {
+      onSigned(result.culprit, result.tag.step)
+      onAhead(result.culprit, result.tag.step)
+    }
+    return gossip
+  }
+
+  /** Checks the answer of `peer` to a request for `tag`. Returns the kind of fault, or undefined for a valid answer. */
+  #answerFault({ envelope }: VerifiedAnnouncement, peer: PeerId, tag: Tag): FaultKind | undefined {
+    if (envelope.from !== peer || formatTag(envelope.tag) !== formatTag(tag)) return 'PULL_BAD_FRAME'
+    const description = this.#options.context.describe(tag)
+    return description === undefined ? 'MESH_UNKNOWN_TAG' : sizeFault(description, envelope.byteLength)
+  }
+
+  #accept({ envelope, signed, inline, hashes }: VerifiedAnnouncement, { relay, via }: Arrival): void {
+    const { context, publications, fetcher } = this.#options
+    this.#options.onSigned(envelope.from, envelope.tag.step, signed)
+    const isForAll = context.describe(envelope.tag)?.audience === 'all'
+    const publication: Publication = {
+      envelope,
+      signed,
+      readers: isForAll ? 'all' : new Set(),
+      payload: undefined,
+    }
+    // Only the sender serves a message for some recipients. So this peer stores only messages for all members.
+    if (isForAll) publications.add(publication)
+    if (inline !== undefined && hashes !== undefined)
+      this.#deliver(publication, { bytes: copyBytes(inline), hashes })
+    else this.#deliverWhenFetched(publication, fetcher.fetchAnnounced(envelope, relay))
+    if (isForAll && via !== 'gossip') this.#options.relay(publication)
+  }
+
+  #deliverWhenFetched(publication: Publication, fetched: Promise<Payload>): void {
+    const delivered = fetched.then((payload) => {
+      this.#deliver(publication, payload)
+      return payload
+    })
+    this.#fetching.set(publication, delivered)
+    // The promise rejects when the step is forgotten or the mesh closes. In both cases nobody needs the payload any
+    // more.
+    delivered.catch(() => {}).finally(() => this.#fetching.delete(publication))
+  }
+
+  #deliver(publication: Publication, payload: Payload): void {
+    publication.payload = payload
+    this.#options.onDelivered(payload.bytes.byteLength)
+    const { from, tag } = publication.envelope
+    this.#options.inbox.deliver(deliveryOf(from, tag, payload.bytes))
+  }
+}

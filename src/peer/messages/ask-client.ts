@@ -1,0 +1,56 @@
+/**
+ * Asks a member for a message until the member answers. If a stream ends without an answer, opens a new stream and asks
+ * again.
+ */
+
+import type { Fault, PeerId, Tag } from '../../mesh/mesh.ts'
+import { abortable } from '../../util/signal.ts'
+import type { BytesOrFile } from '../../util/stored-data.ts'
+import type { MemberStreams } from '../host/member-streams.ts'
+import type { Presence } from '../host/presence.ts'
+import { firstPauseMs, lastPauseMs, maxOpenRequests, type WireLimits } from '../limits.ts'
+import { ask, RequestLimiter } from '../pull/pull-client.ts'
+import type { AnnouncementHandler } from './announcement-handler.ts'
+
+export interface AskClientOptions {
+  readonly streams: MemberStreams
+  readonly presence: Presence
+  readonly announcements: AnnouncementHandler
+  readonly limits: WireLimits
+  readonly blame: (fault: Fault) => void
+}
+
+export class AskClient {
+  readonly #options: AskClientOptions
+  readonly #limiter = new RequestLimiter(maxOpenRequests)
+
+  constructor(options: AskClientOptions) {
+    this.#options = options
+  }
+
+  /** Returns the payload that `peer` published or offers under `tag`. Rejects when `signal` aborts. */
+  async ask(peer: PeerId, tag: Tag, signal: AbortSignal): Promise<BytesOrFile> {
+    const { presence, announcements } = this.#options
+    for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, lastPauseMs)) {
+      const announcement = await this.#limiter.run(peer, () => this.#askOnce(peer, tag, signal))
+      signal.throwIfAborted()
+      if (announcement !== undefined) {
+        const answer = announcements.handleAnswer(announcement, peer, tag, signal)
+        const payload = await abortable(answer, signal)
+        if (payload !== undefined) return payload
+      }
+      await presence.pause(pauseMs, signal)
+      signal.throwIfAborted()
+    }
+  }
+
+  async #askOnce(peer: PeerId, tag: Tag, signal: AbortSignal): Promise<Uint8Array | undefined> {
+    const { streams, limits, blame } = this.#options
+    if (signal.aborted) return undefined
+    const stream = await streams.open(peer, 'pull', limits.stallTimeoutMs)
+    if (stream === undefined) return undefined
+    const outcome = await ask(stream, { kind: 'ask', origin: peer, tag }, signal)
+    if (outcome.end === 'fault') blame({ peer, kind: outcome.kind, tag })
+    return outcome.end === 'done' ? outcome.value : undefined
+  }
+}

@@ -1,0 +1,238 @@
+/**
+ * Downloads announced payloads in chunks. In this file, a server is any member that is asked for a payload.
+ *
+ * - If a server fails, the next one resumes the download. At most one chunk is lost.
+ * - If a server is slow compared with other members (pull-rates.ts), the next one is asked in parallel. So slow
+ *   attackers delay a payload only until an honest server is asked.
+ */
+
+import { setMaxListeners } from 'node:events'
+import { setTimeout } from 'node:timers/promises'
+import type { Envelope } from '../../gossip/announcement.ts'
+import type { FaultKind } from '../../mesh/fault.ts'
+import type { DescribeTag, Fault, Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
+import { permutation, type Random } from '../../util/prng.ts'
+import type { ScratchSpace } from '../../util/stored-data.ts'
+import type { TransferTimer } from '../base/traffic.ts'
+import type { WorkBudget } from '../base/work-budget.ts'
+import type { MemberStreams } from '../host/member-streams.ts'
+import type { Presence } from '../host/presence.ts'
+import { firstPauseMs, lastPauseMs, maxOpenRequests, type WireLimits } from '../limits.ts'
+import { type Payload, type StepMemory, Transfer } from './payload.ts'
+import { PrefetchLimit } from './prefetch-limit.ts'
+import { pull, RequestLimiter, type RequestOutcome } from './pull-client.ts'
+import type { PullMeter, PullRates } from './pull-rates.ts'
+
+export interface FetcherOptions {
+  readonly self: PeerId
+  readonly streams: MemberStreams
+  readonly presence: Presence
+  readonly describe: DescribeTag
+  readonly random: Random
+  readonly limits: WireLimits
+  readonly transfers: TransferTimer
+  readonly rates: PullRates
+  readonly memory: StepMemory
+  readonly scratch: ScratchSpace | undefined
+  readonly work: WorkBudget
+  readonly blame: (fault: Fault) => void
+  /** Called when a pull stalls: the serving peer has sent nothing for too long. A busy machine can cause this. */
+  readonly onStalled: (stalled: Fault) => void
+}
+
+export class Fetcher {
+  readonly prefetchLimit = new PrefetchLimit()
+  readonly #options: FetcherOptions
+  readonly #limiter = new RequestLimiter(maxOpenRequests)
+  readonly #steps = new Map<Step, AbortController>()
+  #isClosed = false
+
+  constructor(options: FetcherOptions) {
+    this.#options = options
+  }
+
+  /**
+   * Downloads an announced payload. Rejects if its step becomes too old (`forgetBefore`), the mesh closes, or `signal`
+   * aborts.
+   *
+   * @param relay the peer that delivered the announcement
+   */
+  async fetch(envelope: Envelope, relay: PeerId, signal?: AbortSignal): Promise<Payload> {
+    const ofStep = this.#signalOf(envelope.tag.step)
+    const until = signal === undefined ? ofStep : AbortSignal.any([ofStep, signal])
+    const { limits, presence, transfers, memory, scratch } = this.#options
+    const meters = new Map<PeerId, PullMeter>()
+    return fetchPayload(new Transfer(envelope, memory, scratch), {
+      limits,
+      servers: () => this.#servers(envelope, relay),
+      pull: (server, transfer, chunkTimeoutMs, signal) =>
+        this.#limiter.run(server, () =>
+          transfers.time(this.#pull(server, transfer, meters, chunkTimeoutMs, signal)),
+        ),
+      keepsPace: () => meters.values().some((meter) => meter.keepsPace()),
+      onFault: (server, kind) => this.#blame(envelope, server, kind),
+      onStalled: (server) =>
+        this.#options.onStalled({ peer: server, kind: 'PULL_STALLED', tag: envelope.tag }),
+      pause: (ms) => presence.pause(ms, until),
+      signal: until,
+    })
+  }
+
+  /**
+   * Like `fetch`, for a payload that the protocol may not need yet. Delays the download if too many payloads from the
+   * same sender were already fetched in advance. This keeps an attacker from filling the disk.
+   */
+  async fetchAnnounced(envelope: Envelope, relay: PeerId): Promise<Payload> {
+    const { from, tag } = envelope
+    const limit = this.#options.scratch && this.#options.describe(tag)?.maxPrefetched
+    if (limit !== undefined) await this.prefetchLimit.waitForRoom(from, tag, limit, this.#signalOf(tag.step))
+    return this.fetch(envelope, relay)
+  }
+
+  /** Stops fetching payloads for steps before `step`, and releases the memory of these steps. */
+  forgetBefore(step: Step): void {
+    for (const [old, controller] of this.#steps) {
+      if (old >= step) continue
+      this.#steps.delete(old)
+      controller.abort(new Error('the step is over'))
+    }
+    this.prefetchLimit.forgetBefore(step)
+    this.#options.memory.forgetBefore(step)
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.forgetBefore(Number.POSITIVE_INFINITY)
+  }
+
+  async #pull(
+    server: PeerId,
+    transfer: Transfer,
+    meters: Map<PeerId, PullMeter>,
+    chunkTimeoutMs: Milliseconds,
+    signal: AbortSignal,
+  ): Promise<RequestOutcome<void>> {
+    const { streams, limits } = this.#options
+    const stream = await streams.open(server, 'pull', limits.stallTimeoutMs)
+    if (stream === undefined) return { end: 'nothing' }
+    const { stallTimeoutMs } = limits
+    const onChunk = (bytes: number) => this.#options.work.reward(server, bytes)
+    const meter = this.#options.rates.start(server)
+    meters.set(server, meter)
+    return pull(stream, transfer, { stallTimeoutMs, chunkTimeoutMs, onChunk, meter, signal })
+  }
+
+  /**
+   * Returns the connected members to ask for the payload: first its sender, then `relay`, which forwarded the
+   * announcement, then the others in random order. For a private message, only the sender is asked.
+   */
+  #servers({ from, tag }: Envelope, relay: PeerId): readonly PeerId[] {
+    const { self, presence, describe, random } = this.#options
+    const { present } = presence
+    const isForAll = describe(tag)?.audience === 'all'
+    const others = [...present]
+    const shuffled = [...permutation(others.length, random)].map((i) => others[i] ?? from)
+    const candidates = new Set(isForAll ? [from, relay, ...shuffled] : [from])
+    return [...candidates].filter((peer) => peer !== self && present.has(peer))
+  }
+
+  #blame({ from, tag }: Envelope, server: PeerId, kind: FaultKind): void {
+    // GOSSIP_DIGEST_MISMATCH blames the sender, who signed the digest. If another server sends wrong hashes, this is a
+    // fault in the pull protocol.
+    const isRelay = kind === 'GOSSIP_DIGEST_MISMATCH' && server !== from
+    this.#options.blame({ peer: server, kind: isRelay ? 'PULL_BAD_FRAME' : kind, tag })
+  }
+
+  #signalOf(step: Step): AbortSignal {
+    const controller = this.#steps.get(step) ?? new AbortController()
+    this.#steps.set(step, controller)
+    // Each pull of the step adds a listener. Without this call, Node.js would warn of a leak.
+    setMaxListeners(0, controller.signal)
+    if (this.#isClosed) controller.abort(new Error('the mesh is closed'))
+    return controller.signal
+  }
+}
+
+export interface FetchOptions {
+  readonly limits: WireLimits
+  /** The connected members that may have the payload, in the order in which to ask them. */
+  readonly servers: () => readonly PeerId[]
+  /** Pulls the missing chunks from `server`. Never rejects: an abort resolves with `end: 'nothing'`. */
+  readonly pull: (
+    server: PeerId,
+    transfer: Transfer,
+    chunkTimeoutMs: Milliseconds,
+    signal: AbortSignal,
+  ) => Promise<RequestOutcome<void>>
+  /** Whether this payload is arriving about as fast as payloads from other members usually do. */
+  readonly keepsPace: () => boolean
+  readonly onFault: (server: PeerId, kind: FaultKind) => void
+  readonly onStalled: (server: PeerId) => void
+  /** Resolves after `ms`, or earlier if a member connects. */
+  readonly pause: (ms: Milliseconds) => Promise<void>
+  readonly signal: AbortSignal
+}
+
+/** Pulls a payload: asks one member after another until the payload is complete. Rejects when `signal` aborts. */
+export async function fetchPayload(transfer: Transfer, options: FetchOptions): Promise<Payload> {
+  const { limits, servers, pull, keepsPace, onFault, onStalled, pause, signal } = options
+  const completion = new AbortController()
+  const until = AbortSignal.any([signal, completion.signal])
+  const isOver = new Promise<void>((resolve) => until.addEventListener('abort', () => resolve()))
+  const faulty = new Set<PeerId>()
+  const pulling = new Set<PeerId>()
+  let { chunkTimeoutMs } = limits
+  let wasSlow = false
+
+  const pullFrom = async (server: PeerId): Promise<void> => {
+    pulling.add(server)
+    const outcome = await pull(server, transfer, chunkTimeoutMs, until)
+    pulling.delete(server)
+    if (transfer.complete !== undefined) return completion.abort(new Error('the payload is complete'))
+    if (outcome.end === 'stalled') onStalled(server)
+    wasSlow ||= outcome.end === 'slow'
+    if (outcome.end !== 'fault') return
+    // The server sent provably wrong data, so it is not asked for this payload again.
+    faulty.add(server)
+    onFault(server, outcome.kind)
+  }
+
+  for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, lastPauseMs)) {
+    let { headStartMs } = limits
+    for (const server of servers()) {
+      while (!until.aborted && keepsPace()) await endsWithin(limits.headStartMs, isOver, until)
+      if (until.aborted) break
+      if (faulty.has(server) || pulling.has(server)) continue
+      // If a pull takes longer than the head start, the next server gets twice the head start. So on a busy machine
+      // only a few pulls of one payload run at the same time.
+      if (!(await endsWithin(headStartMs, pullFrom(server), until))) headStartMs *= 2
+      if (transfer.complete !== undefined) return transfer.complete
+      signal.throwIfAborted()
+    }
+    // Pulls that are still running continue during the pause. A server that did not have the payload may have it after
+    // the pause.
+    if (!until.aborted) await Promise.race([pause(pauseMs), isOver])
+    if (transfer.complete !== undefined) return transfer.complete
+    signal.throwIfAborted()
+    if (wasSlow) chunkTimeoutMs *= 2
+    wasSlow = false
+  }
+}
+
+/**
+ * Awaits `work`, but for at most `ms` milliseconds. Returns false only if this time runs out. Returns true if `work`
+ * resolves or `signal` aborts. Rejects if `work` rejects.
+ */
+async function endsWithin(ms: Milliseconds, work: Promise<void>, signal: AbortSignal): Promise<boolean> {
+  const ended = new AbortController()
+  const timeout = setTimeout(ms, false, { signal: AbortSignal.any([signal, ended.signal]) })
+  timeout.catch(() => {})
+  try {
+    return await Promise.race([work.then(() => true), timeout])
+  } catch (error) {
+    if (!signal.aborted) throw error
+    return true
+  } finally {
+    ended.abort()
+  }
+}

@@ -1,0 +1,166 @@
+/** Payloads that this peer pulls from other members, and the memory that holds the payloads. */
+
+import type { Uint8ArrayList } from 'uint8arraylist'
+import type { Envelope } from '../../gossip/announcement.ts'
+import {
+  type ChunkHashes,
+  chunkBytes,
+  chunkCount,
+  hashAt,
+  hashChunk,
+  payloadDigest,
+  sameBytes,
+} from '../../gossip/chunks.ts'
+import type { Step } from '../../mesh/mesh.ts'
+import { sha256Bytes } from '../../util/digest.ts'
+import type { BytesOrFile, ScratchFile, ScratchSpace } from '../../util/stored-data.ts'
+import { copyBytes } from '../../util/typed-array.ts'
+
+export interface Payload {
+  /** The content of the payload, in a file or in memory. In memory, it is aligned to 8 bytes. */
+  readonly bytes: BytesOrFile
+  readonly hashes: ChunkHashes
+  /** Whether this peer has discarded the payload. Its memory may then hold another payload. */
+  readonly isForgotten?: () => boolean
+}
+
+/**
+ * An allocator for the memory that holds received payloads.
+ *
+ * A daemon supplies memory that the aggregation rules can read directly, which saves a copy of each payload. Released
+ * memory may be handed out again for another payload, so never read memory after `release`.
+ */
+export interface PayloadMemory {
+  /** Returns memory aligned to 8 bytes, with arbitrary content. */
+  allocate(byteLength: number): Uint8Array
+  /** Takes back memory that nobody reads any more, so that it can be reused. */
+  release(memory: Uint8Array): void
+}
+
+/** Allocates memory for payloads on the heap. The garbage collector frees it. */
+export const heapMemory: PayloadMemory = {
+  allocate: (byteLength) => new Uint8Array(Buffer.allocUnsafeSlow(byteLength).buffer),
+  release: () => {},
+}
+
+/** Tracks the memory allocated for each step's payloads, so that `forgetBefore` can release it later. */
+export class StepMemory {
+  readonly #memory: PayloadMemory
+  readonly #allocated = new Map<Step, Uint8Array[]>()
+  #forgottenBefore: Step = 0
+
+  constructor(memory: PayloadMemory) {
+    this.#memory = memory
+  }
+
+  /**
+   * Allocates memory for a payload of `step`. The memory stays valid until `forgetBefore` is called with a later step.
+   */
+  allocate(step: Step, byteLength: number): Uint8Array {
+    // Nobody would release memory for a forgotten step. So this memory comes from the heap. So does memory for step 0,
+    // whose payloads no rule reads, because the aggregator's memory never shrinks after a large model file.
+    if (step === 0 || this.isForgotten(step)) return heapMemory.allocate(byteLength)
+    const memory = this.#memory.allocate(byteLength)
+    const ofStep = this.#allocated.get(step) ?? []
+    this.#allocated.set(step, ofStep)
+    ofStep.push(memory)
+    return memory
+  }
+
+  isForgotten(step: Step): boolean {
+    return step < this.#forgottenBefore
+  }
+
+  forgetBefore(step: Step): void {
+    this.#forgottenBefore = Math.max(this.#forgottenBefore, step)
+    for (const [old, allocated] of this.#allocated) {
+      if (!this.isForgotten(old)) continue
+      this.#allocated.delete(old)
+      for (const memory of allocated) this.#memory.release(memory)
+    }
+  }
+}
+
+/**
+ * A payload that is being pulled. Every chunk is checked before it is stored. If the peer that serves the payload
+ * fails, the next peer continues from the first missing chunk. Several peers may send chunks at the same time.
+ */
+export class Transfer {
+  readonly envelope: Envelope
+  readonly #memory: StepMemory
+  readonly #chunkCount: number
+  #nextChunk = 0
+  #duplicates = 0
+  #maxDuplicates = 4
+  readonly #scratch: ScratchSpace | undefined
+  #payload: (Payload & { readonly bytes: Uint8Array | ScratchFile }) | undefined
+
+  /**
+   * @param scratch if given, the payload is stored in a temporary file. Payloads sent before training (step 0) always
+   *   stay in memory.
+   */
+  constructor(envelope: Envelope, memory: StepMemory, scratch?: ScratchSpace) {
+    this.#scratch = envelope.tag.step > 0 ? scratch : undefined
+    this.envelope = envelope
+    this.#memory = memory
+    this.#chunkCount = chunkCount(envelope.byteLength)
+  }
+
+  /** The index of the first missing chunk. */
+  get nextChunk(): number {
+    return this.#nextChunk
+  }
+
+  /** The payload. Undefined until all chunks are stored. */
+  get complete(): Payload | undefined {
+    return this.#nextChunk === this.#chunkCount ? this.#payload : undefined
+  }
+
+  /**
+   * Counts a chunk that arrived twice because several peers are sending the payload. Returns true if the caller should
+   * drop the slower peer, which sent the duplicate.
+   *
+   * The result is true only for the 4th, 8th, 16th, ... duplicate. So an attacker cannot get one honest sender after
+   * another dropped without delivering the payload itself.
+   */
+  countDuplicate(): boolean {
+    if (++this.#duplicates < this.#maxDuplicates) return false
+    this.#maxDuplicates *= 2
+    return true
+  }
+
+  /** Stores the chunk hashes that a peer has sent. Returns false if they do not match the announced digest. */
+  acceptHashes(hashes: Uint8Array): boolean {
+    const { byteLength, digest, tag } = this.envelope
+    if (hashes.byteLength !== this.#chunkCount * sha256Bytes) return false
+    if (!sameBytes(payloadDigest(hashes, byteLength), digest)) return false
+    // Memory is allocated only now, when a server has shown that the payload exists.
+    this.#payload ??= {
+      bytes: this.#scratch?.create() ?? this.#memory.allocate(tag.step, byteLength),
+      hashes: copyBytes(hashes),
+      isForgotten: () => this.#memory.isForgotten(tag.step),
+    }
+    return true
+  }
+
+  /**
+   * Checks and stores chunk number `index`. Returns false if the chunk is wrong, or if an earlier chunk is still
+   * missing. A correct duplicate is accepted, but not stored again.
+   */
+  acceptChunk(index: number, chunk: Uint8ArrayList): boolean {
+    if (this.#payload === undefined || index > this.#nextChunk || index >= this.#chunkCount) return false
+    const { bytes, hashes } = this.#payload
+    let offset = index * chunkBytes
+    if (chunk.byteLength !== Math.min(chunkBytes, this.envelope.byteLength - offset)) return false
+    if (!sameBytes(hashChunk(chunk), hashAt(hashes, index))) return false
+    if (index < this.#nextChunk) return true
+    if ('append' in bytes) bytes.append(chunk.subarray())
+    else
+      for (const piece of chunk) {
+        bytes.set(piece, offset)
+        offset += piece.byteLength
+      }
+    this.#nextChunk += 1
+    return true
+  }
+}

@@ -1,0 +1,200 @@
+/**
+ * Answers the two kinds of requests of the pull protocol (`gossip/pull-frames.ts`):
+ * - `pull` downloads a payload that has been announced;
+ * - `ask` requests this peer's own message with a given tag.
+ */
+import { setTimeout } from 'node:timers/promises'
+import type { Connection, Stream } from '@libp2p/interface'
+import { chunkAt, chunkCount } from '../../gossip/chunks.ts'
+import {
+  type AskRequest,
+  decodeRequest,
+  encodeAnswer,
+  maxRequestBytes,
+  type PullRequest,
+  type RequestFrame,
+} from '../../gossip/pull-frames.ts'
+import type { Fault, Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import {
+  closeWithin,
+  endReading,
+  framePieces,
+  IdleTimer,
+  isInvalidFrame,
+  receiveFrames,
+  sendFrames,
+  unsentBytes,
+  writeAll,
+} from '../base/stream-io.ts'
+import type { WorkBudget } from '../base/work-budget.ts'
+import { maxPayloadBacklogBytes, maxServedRequests, pieceBytes } from '../limits.ts'
+import type { Payload } from './payload.ts'
+
+/** Where `PullServer` looks up the payloads and announcements that other members request. */
+export interface PayloadSource {
+  /**
+   * The requested payload. Undefined if this peer does not have the complete payload, or if `asker` may not read it.
+   */
+  find(request: PullRequest, asker: PeerId): Payload | undefined
+  /**
+   * Waits until this peer has a message for `asker` under the requested tag, and resolves to its announcement. Resolves
+   * to undefined if there will never be such a message. Rejects when `signal` aborts.
+   */
+  waitForAnnouncement(
+    request: AskRequest,
+    asker: PeerId,
+    signal: AbortSignal,
+  ): Promise<Uint8Array | undefined>
+}
+
+export interface PullServerOptions {
+  readonly frameTimeoutMs: Milliseconds
+  readonly source: PayloadSource
+  readonly work: WorkBudget
+  readonly blame: (fault: Fault) => void
+  /** Called when a request is refused because its sender has too many requests open. */
+  readonly onBusy: (refused: Fault) => void
+  /** Wraps a transfer to record its duration. Passes its result through. */
+  readonly time: <T>(transfer: Promise<T>) => Promise<T>
+}
+
+/** How long to wait before checking again whether a connection still has too many unsent bytes. */
+const backlogPauseMs: Milliseconds = 10
+
+export class PullServer {
+  readonly #options: PullServerOptions
+  /**
+   * The number of open requests, by kind of request (`pull` or `ask`) and member. `maxServedRequests` limits each of
+   * these numbers.
+   */
+  readonly #running = new Map<string, number>()
+  /**
+   * How many bytes of each payload this peer has sent to each member. The count reveals repeated downloads.
+   *
+   * A member may download a payload twice, for example because it has restarted. Further downloads are penalised: this
+   * peer reduces the processor time that it allows for the member's traffic (work-budget.ts), which throttles the
+   * member.
+   */
+  readonly #sent = new WeakMap<Payload, Map<PeerId, number>>()
+
+  constructor(options: PullServerOptions) {
+    this.#options = options
+  }
+
+  /** Handles one stream. Never rejects. */
+  readonly serve = async (stream: Stream, connection: Connection): Promise<void> => {
+    const peer: PeerId = connection.remotePeer.toString()
+    const { frameTimeoutMs, blame, onBusy } = this.#options
+    try {
+      const request = await this.#receive(stream, peer)
+      // A closed stream emits no further `close` event, so its ask would count as open for ever.
+      if (request === undefined || stream.status !== 'open') return
+      endReading(stream, () => blame({ peer, kind: 'PULL_BAD_FRAME', tag: request.tag }))
+      await this.#count(`${request.kind} ${peer}`, async (isAllowed) => {
+        if (isAllowed) return this.#answer(stream, request, connection)
+        onBusy({ peer, kind: 'PULL_TOO_MANY', tag: request.tag })
+        return this.#send(stream, [encodeAnswer('busy')])
+      })
+      await closeWithin(stream, frameTimeoutMs, frameTimeoutMs)
+    } catch (error) {
+      // The client left or its connection broke. The client will ask again, or ask another member.
+      stream.abort(error instanceof Error ? error : new Error('the stream broke'))
+    }
+  }
+
+  /**
+   * Reads the request. If it is invalid or late, aborts the stream and returns undefined. Blames `peer` for an invalid
+   * request, but not for a late one: its machine may just be busy.
+   */
+  async #receive(stream: Stream, peer: PeerId): Promise<RequestFrame | undefined> {
+    const timer = new IdleTimer(this.#options.frameTimeoutMs, () =>
+      stream.abort(new Error('the request took too long')),
+    )
+    try {
+      for await (const frame of receiveFrames(stream, maxRequestBytes)) {
+        const request = decodeRequest(frame.subarray())
+        if (request !== undefined) return request
+        this.#options.blame({ peer, kind: 'PULL_BAD_FRAME' })
+        break
+      }
+    } catch (error) {
+      if (isInvalidFrame(error)) this.#options.blame({ peer, kind: 'PULL_BAD_FRAME' })
+    } finally {
+      timer.stop()
+    }
+    stream.abort(new Error('no valid request'))
+    return undefined
+  }
+
+  async #count(key: string, work: (isAllowed: boolean) => Promise<void>): Promise<void> {
+    const before = this.#running.get(key) ?? 0
+    this.#running.set(key, before + 1)
+    try {
+      await work(before < maxServedRequests)
+    } finally {
+      const now = (this.#running.get(key) ?? 1) - 1
+      if (now === 0) this.#running.delete(key)
+      else this.#running.set(key, now)
+    }
+  }
+
+  async #answer(stream: Stream, request: RequestFrame, connection: Connection): Promise<void> {
+    const peer: PeerId = connection.remotePeer.toString()
+    const { source, time } = this.#options
+    if (request.kind === 'ask') return this.#answerAsk(stream, request, peer)
+    const payload = source.find(request, peer)
+    if (payload === undefined) return this.#send(stream, [encodeAnswer('absent')])
+    const pieces = this.#paced(payload, request.firstChunk, stream, connection)
+    await time(writeAll(stream, pieces, this.#options.frameTimeoutMs))
+  }
+
+  /**
+   * Yields the pieces of an answer, and pauses whenever the connection has too many unsent bytes. The stream's own flow
+   * control is not enough: a malicious client can grant a huge receive window, or reset the stream while pieces are
+   * still queued.
+   */
+  async *#paced(payload: Payload, firstChunk: number, stream: Stream, connection: Connection) {
+    const peer: PeerId = connection.remotePeer.toString()
+    const sent = this.#sent.get(payload) ?? new Map<PeerId, number>()
+    this.#sent.set(payload, sent)
+    for (const piece of answerPieces(payload, firstChunk)) {
+      while (stream.status === 'open' && unsentBytes(connection) > maxPayloadBacklogBytes)
+        await setTimeout(backlogPauseMs)
+      const before = sent.get(peer) ?? 0
+      sent.set(peer, before + piece.byteLength)
+      // An honest member can need a payload again after a restart. It pays for further copies.
+      const isNeeded = before < 2 * payload.bytes.byteLength
+      this.#options.work.reward(peer, isNeeded ? piece.byteLength : -piece.byteLength)
+      yield piece
+    }
+  }
+
+  async #answerAsk(stream: Stream, request: AskRequest, peer: PeerId): Promise<void> {
+    const closed = new AbortController()
+    stream.addEventListener('close', () => closed.abort(new Error('the client left')), { once: true })
+    const announcement = await this.#options.source.waitForAnnouncement(request, peer, closed.signal)
+    const answer = announcement === undefined ? encodeAnswer('absent') : encodeAnswer('here', announcement)
+    await this.#send(stream, [answer])
+  }
+
+  #send(stream: Stream, frames: Iterable<Uint8Array>): Promise<void> {
+    return sendFrames(stream, frames, this.#options.frameTimeoutMs)
+  }
+}
+
+/**
+ * Yields the answer to a pull: first the hashes of the payload's chunks, then the chunks. Copies only one small piece
+ * at a time, so that a slow client ties up little memory. Stops early if this peer discards the payload, because the
+ * payload's memory may then be reused.
+ */
+function* answerPieces(
+  { bytes, hashes, isForgotten = () => false }: Payload,
+  firstChunk: number,
+): Generator<Uint8Array, void> {
+  yield* framePieces(encodeAnswer('here', hashes), pieceBytes)
+  for (let i = firstChunk; i < chunkCount(bytes.byteLength); i++)
+    for (const piece of framePieces(chunkAt(bytes, i), pieceBytes)) {
+      if (isForgotten()) return
+      yield piece
+    }
+}

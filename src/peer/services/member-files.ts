@@ -1,0 +1,128 @@
+/**
+ * Transfers the files that a member needs before it can train, such as the first model.
+ *
+ * A member may need these files at any time during the run. The mesh forgets a message after a few steps, so the files
+ * have a protocol of their own.
+ *
+ * Files are not signed, so the caller must check them. It compares a file with a digest that it already trusts, or with
+ * the copies that other members serve.
+ *
+ *     -> {"name":"first-model","offset":0}
+ *     <- frames with the bytes from `offset` on, and then an empty frame
+ */
+import type { Stream } from '@libp2p/interface'
+import { peerIdFromString } from '@libp2p/peer-id'
+import { z } from 'zod'
+import type { PeerId } from '../../mesh/mesh.ts'
+import { abortable } from '../../util/signal.ts'
+import { LeakyBucket } from '../base/leaky-bucket.ts'
+import { IdleTimer, openConnection, receiveFrames, sendFrames } from '../base/stream-io.ts'
+import { systemClock } from '../base/system.ts'
+import type { Host } from '../host/host.ts'
+import { callTimeoutMs, fileAllowance, fileFrameBytes, firstPauseMs, lastPauseMs } from '../limits.ts'
+import { serveRequests, withRequest } from '../membership/json-call.ts'
+
+export const fileProtocol = {
+  name: 'file',
+  request: z.strictObject({
+    name: z.enum(['first-model', 'data-facts', 'latest-model']),
+    offset: z.int().min(0),
+  }),
+  maxBytes: 128,
+} as const
+export type FileName = z.infer<typeof fileProtocol.request>['name']
+
+/** Returns the content of a file from `offset` on, in pieces. Throws if this member does not have the file. */
+export type ReadFile = (name: FileName, offset: number) => Iterable<Uint8Array> | AsyncIterable<Uint8Array>
+
+export interface FileRequest {
+  readonly name: FileName
+  readonly maxBytes: number
+  /** Called with the size of each piece that arrives. */
+  readonly onBytes?: (bytes: number) => void
+  readonly signal: AbortSignal
+}
+
+/** Asks a member for a file again and again, until the whole file has arrived. Rejects only when the signal aborts. */
+export type FetchFile = (peer: PeerId, request: FileRequest) => Promise<Uint8Array>
+
+/** Serves files to members until the host closes. Each member gets one file at a time. */
+export async function serveFiles(host: Host, read: ReadFile): Promise<void> {
+  const serving = new Map<PeerId, Stream>()
+  const requests = new Map<PeerId, LeakyBucket>()
+  await serveRequests(host, fileProtocol, async ({ name, offset }, peer, stream) => {
+    serving.get(peer)?.abort(new Error('the member asks for another file'))
+    serving.set(peer, stream)
+    const usage = requests.get(peer) ?? new LeakyBucket()
+    requests.set(peer, usage)
+    let isNeeded: boolean | undefined
+    for await (const piece of read(name, offset)) {
+      isNeeded ??= usage.take(1, fileAllowance, systemClock.now())
+      for (const frame of framesOf(piece)) {
+        host.work.reward(peer, isNeeded ? frame.length : -frame.length)
+        await sendFrames(stream, [frame], callTimeoutMs)
+      }
+    }
+    await sendFrames(stream, [new Uint8Array()], callTimeoutMs)
+  })
+}
+
+function* framesOf(piece: Uint8Array): Generator<Uint8Array, void> {
+  for (let start = 0; start < piece.length; start += fileFrameBytes)
+    yield piece.slice(start, start + fileFrameBytes)
+}
+
+interface Download {
+  bytes?: Uint8Array
+  length: number
+}
+
+export function fileFetcher({ node, work }: Host): FetchFile {
+  return async (peer, request) => {
+    const { name, signal } = request
+    const download: Download = { length: 0 }
+    for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, lastPauseMs)) {
+      // The other files never change, so their transfer continues where it broke off.
+      if (name === 'latest-model') download.length = 0
+      const connection = openConnection(node, peerIdFromString(peer))
+      const read = (stream: Stream) =>
+        abortable(
+          receive(stream, download, request, (bytes) => {
+            work.reward(peer, bytes)
+            request.onBytes?.(bytes)
+          }),
+          signal,
+        )
+      const file =
+        connection && (await withRequest(connection, 'file', { name, offset: download.length }, read))
+      signal.throwIfAborted()
+      if (file !== undefined) return file
+      await systemClock.sleep(pauseMs, { signal })
+      signal.throwIfAborted()
+    }
+  }
+}
+
+/** Appends the frames of `stream` to `download`. Returns the file if it is complete. */
+async function receive(
+  stream: Stream,
+  download: Download,
+  { maxBytes }: FileRequest,
+  onBytes: (bytes: number) => void,
+): Promise<Uint8Array | undefined> {
+  const timer = new IdleTimer(callTimeoutMs, () => stream.abort(new Error('the file does not arrive')))
+  try {
+    for await (const frame of receiveFrames(stream, fileFrameBytes)) {
+      timer.reset()
+      if (download.length + frame.byteLength > maxBytes) break
+      download.bytes ??= new Uint8Array(maxBytes)
+      if (frame.byteLength === 0) return download.bytes.subarray(0, download.length)
+      download.bytes.set(frame.subarray(), download.length)
+      download.length += frame.byteLength
+      onBytes(frame.byteLength)
+    }
+    return undefined
+  } finally {
+    timer.stop()
+  }
+}

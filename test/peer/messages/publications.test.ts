@@ -1,0 +1,30 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { decodeAnnouncement, signEnvelope } from '../../../src/gossip/announcement.ts'
+import { announcementOf, PublicationStore, Publisher } from '../../../src/peer/messages/publications.ts'
+
+test('a relay does not send the bytes of a payload whose memory was released', () => {
+  const digest = new Uint8Array(32)
+  const tag = { step: 1, phase: 'model', kind: 'value', round: 0 }
+  const envelope = { rosterDigest: digest, from: 'a', tag, digest, byteLength: 8 }
+  const signed = signEnvelope(envelope, () => new Uint8Array(64))
+  const sentBytes = (isForgotten: boolean) => {
+    const payload = { bytes: new Uint8Array(8), hashes: digest, isForgotten: () => isForgotten }
+    return decodeAnnouncement(announcementOf({ envelope, signed, readers: 'all', payload }, 8))?.inline
+      ?.length
+  }
+  assert.deepEqual([sentBytes(false), sentBytes(true)], [8, undefined])
+})
+
+test('an offer in a file is read once, under however many tags members ask for it', async (t) => {
+  const publisher = new Publisher({
+    ...{ self: 'a', rosterDigest: new Uint8Array(32), sign: () => new Uint8Array(64) },
+    ...{ describe: () => undefined, publications: new PublicationStore(4) },
+  })
+  const offer = { byteLength: 8, isFinite: true, read: t.mock.fn() }
+  for (const step of [2, 1, 1, 2]) {
+    const tag = { step, phase: 'gradient', kind: 'position', round: 0 }
+    assert.deepEqual((await publisher.publishAnswer(tag, offer)).envelope.tag, tag)
+  }
+  assert.equal(offer.read.mock.callCount(), 1)
+})
