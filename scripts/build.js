@@ -12,7 +12,7 @@ const root = fileURLToPath(new URL('..', import.meta.url))
 const dist = new URL('../dist/', import.meta.url)
 const binaries = {
   'gar/kernels/simd/kernels.wasm': await compileKernels(),
-  'protocols/two-server/ring/ring.wasm': await compileRing(),
+  'protocols/published/two-server/ring/ring.wasm': await compileRing(),
 }
 rmSync(dist, { recursive: true, force: true })
 for (const [name, binary] of Object.entries(binaries)) {

@@ -4,7 +4,7 @@
  * them by f/n.
  */
 import { parseArgs } from 'node:util'
-import type { KardamReport } from '../src/protocols/kardam/kardam-server.ts'
+import type { KardamReport } from '../src/protocols/published/kardam/kardam-server.ts'
 import { constant, exponential } from '../src/sim/links.ts'
 import { type ProtocolSwarm, runProtocol } from '../test/protocols/protocol-swarm.ts'
 

@@ -91,7 +91,10 @@ interface Import {
 }
 
 /** AssemblyScript is another language: its modules import one another, and nothing here. */
-const otherLanguage = ['src/gar/kernels/simd/assembly/**', 'src/protocols/two-server/ring/assembly/**']
+const otherLanguage = [
+  'src/gar/kernels/simd/assembly/**',
+  'src/protocols/published/two-server/ring/assembly/**',
+]
 const files = globSync('src/**/*.ts', { cwd: root, exclude: otherLanguage }).map((file) =>
   file.replaceAll('\\', '/'),
 )

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Attendance } from '../../src/mesh/attendance.ts'
-import { LenientAttendance } from '../../src/protocols/lenient-attendance.ts'
+import { LenientAttendance } from '../../src/protocols/published/lenient-attendance.ts'
 
 const missLimit = 2
 

@@ -11,8 +11,8 @@ import { parseProtocol } from '../../../src/protocols/protocol-table.ts'
 import { constant } from '../../../src/sim/links.ts'
 import { seeded, seedsUpTo } from '../../sim/seeded.ts'
 import { createAttackers } from '../attackers.ts'
-import { distanceOf, pulling } from '../averaging/descent.ts'
 import { type Attacker, dimension, farthestFrom, planOf, runProtocol, silent } from '../protocol-swarm.ts'
+import { distanceOf, pulling } from '../published/averaging/descent.ts'
 
 const base = {
   protocol: 'local-steps:local=5',
