@@ -8,7 +8,7 @@ import { scenario } from '../examples/unequal-sizes.ts'
 import { partition } from '../src/data/partition.ts'
 import { readClasses } from '../src/data/samples.ts'
 import { type Arm, runArm } from '../src/lab.ts'
-import { openSamples } from '../src/model/open-training.ts'
+import { openSamples } from '../src/model/training/open-training.ts'
 
 const { train, test } = await openSamples({ source: 'mnist' })
 const labels = await readClasses(train)

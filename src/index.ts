@@ -30,9 +30,9 @@ export {
   type ThreadedOptions,
 } from './gar/threads/aggregator.ts'
 export { aggregateStream, type StreamOptions, type VectorSource } from './gar/threads/stream.ts'
+export { readModel } from './model/files/model-file.ts'
 export type { Evaluation, GradientOptions, Learner } from './model/learner.ts'
 export type { LearnerOptions, LearnerSummary, LocalLearner } from './model/learner-options.ts'
-export { readModel } from './model/model-file.ts'
-export { startLearner } from './model/worker-learner.ts'
+export { startLearner } from './model/thread/worker-learner.ts'
 export { CodedError, isCodedError } from './util/coded-error.ts'
 export { createLog, type Log, silentLog } from './util/log.ts'

@@ -67,8 +67,8 @@ export type {
   TagPattern,
 } from './mesh/mesh.ts'
 export { formatTag, parseTag } from './mesh/tag.ts'
+export { type ModelShape, modelShape } from './model/files/model-file.ts'
 export type { Evaluation, GradientOptions, Learner } from './model/learner.ts'
-export { type ModelShape, modelShape } from './model/model-file.ts'
 export { describeLearn } from './protocols/learn-row.ts'
 export {
   type Protocol,

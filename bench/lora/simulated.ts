@@ -14,7 +14,7 @@ import { readSwarmFile } from '../../src/daemon/swarm/swarm-file.ts'
 import { emptySummary } from '../../src/data/shared-facts.ts'
 import { runSimulatedSwarm } from '../../src/lab/simulated-swarm.ts'
 import type { Learner } from '../../src/model/learner.ts'
-import { startLearner } from '../../src/model/worker-learner.ts'
+import { startLearner } from '../../src/model/thread/worker-learner.ts'
 import { constant } from '../../src/sim/links.ts'
 import { dataset, localSteps, mbit, members, rounds, seconds, secondsByPart, writeTask } from './task.ts'
 

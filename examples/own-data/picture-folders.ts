@@ -3,7 +3,7 @@ import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import sharp from 'sharp'
 import { type Dataset, readClasses } from '../../src/data/samples.ts'
-import { openSamples } from '../../src/model/open-training.ts'
+import { openSamples } from '../../src/model/training/open-training.ts'
 
 /** For each folder, the number of pictures of each class. The folder `test` gets pictures of the test part. */
 export type Counts = Readonly<Record<string, (label: number) => number>>

@@ -53,7 +53,7 @@ async function gradientConformance(
   { screen, signal }: ConformanceContext,
 ): Promise<ExitCode> {
   const { openEngine } = await import('../model/engines/open-engine.ts')
-  const { runGradientCases } = await import('../model/gradient-cases.ts')
+  const { runGradientCases } = await import('../model/use/gradient-cases.ts')
   const engine = await openEngine(name)
   const counts = { passed: 0, failed: 0, skipped: 0 }
   for await (const result of runGradientCases(directory, engine)) {

@@ -241,8 +241,8 @@ async function tryOwn(swarm: ResolvedSwarm, options: TryModelOptions) {
 
 async function tryDemo({ backend }: TryModelOptions) {
   const [{ openModel }, { inspectModel }] = await Promise.all([
-    import('../model/open-model.ts'),
-    import('../model/inspect-model.ts'),
+    import('../model/training/open-model.ts'),
+    import('../model/use/inspect-model.ts'),
   ])
   const options = { selection: { freeze: [] }, batch: 32, sizes: new Map<string, number>() }
   const { engines } = await inspectModel(await openModel('mlp', { seed: 1 }), options, { choice: backend })

@@ -2,8 +2,8 @@
 import { builtInModels } from '../model/built-in/built-in-models.ts'
 import type { EngineChoice, EngineResult } from '../model/engines/choose-engine.ts'
 import type { Loss } from '../model/graph/losses.ts'
-import type { Inspection } from '../model/inspect-model.ts'
-import { openModel } from '../model/open-model.ts'
+import { openModel } from '../model/training/open-model.ts'
+import type { Inspection } from '../model/use/inspect-model.ts'
 import { formatBytes } from '../util/format-bytes.ts'
 import { commandError } from './errors.ts'
 import { alignColumns } from './terminal.ts'
@@ -37,7 +37,7 @@ export async function inspect(
     return
   }
   const graph = await openModel(model, { seed: 1 })
-  const { inspectModel } = await import('../model/inspect-model.ts')
+  const { inspectModel } = await import('../model/use/inspect-model.ts')
   const options = {
     loss,
     selection: { freeze, ...(train.length > 0 && { train }) },

@@ -2,8 +2,8 @@
 
 import { encodeNpyHeader } from '../data/npy.ts'
 import { openNewData } from '../data/unlabelled-data.ts'
-import { continueText } from '../model/continue-text.ts'
-import { type PredictOptions, unusableRows } from '../model/predictions.ts'
+import { continueText } from '../model/use/continue-text.ts'
+import { type PredictOptions, unusableRows } from '../model/use/predictions.ts'
 import { printable } from '../util/coded-error.ts'
 import { commandError } from './errors.ts'
 import { openTrained, type TrainedFlags, type TrainedModel } from './open-trained.ts'

@@ -3,8 +3,8 @@ import { type LogitLayout, labelAt, likeliestClass } from '../data/logit-layout.
 import { elementsPerSample } from '../data/samples.ts'
 import type { SampleFormat } from '../data/shared-facts.ts'
 import { tableLayout } from '../data/table-dataset.ts'
-import { layoutFor } from '../model/choose-loss.ts'
-import type { PredictedBatch } from '../model/predictions.ts'
+import { layoutFor } from '../model/training/choose-loss.ts'
+import type { PredictedBatch } from '../model/use/predictions.ts'
 import type { TrainedModel } from './open-trained.ts'
 
 /** In all methods, undefined outputs stand for a sample without a prediction. */

@@ -7,7 +7,7 @@ import { tryModel } from '../daemon/learner/try-model.ts'
 import { requireOneBatch } from '../daemon/start/preflight.ts'
 import type { ResolvedSwarm } from '../daemon/swarm/resolve-swarm.ts'
 import type { DataReport } from '../data/check-data.ts'
-import { isModelFile } from '../model/open-model.ts'
+import { isModelFile } from '../model/training/open-model.ts'
 import { isCodedError } from '../util/coded-error.ts'
 
 /** Returns `report` with a further finding if the swarm's model cannot compute a gradient on the data. */

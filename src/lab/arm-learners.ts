@@ -4,14 +4,14 @@
  * member's center.
  */
 import type { Split } from '../data/partition.ts'
-import { measureBackdoor } from '../model/backdoor-success.ts'
-import { createLearner } from '../model/create-learner.ts'
-import { countTrained, learnerMakers } from '../model/create-learners.ts'
 import type { Learner } from '../model/learner.ts'
 import { withoutData, wrapLearner } from '../model/learner.ts'
 import type { LearnerData, LearnerOptions } from '../model/learner-options.ts'
-import { withMomentumAt } from '../model/momentum.ts'
 import { quadraticLearner } from '../model/quadratic-learner.ts'
+import { createLearner } from '../model/training/create-learner.ts'
+import { countTrained, learnerMakers } from '../model/training/create-learners.ts'
+import { withMomentumAt } from '../model/training/momentum.ts'
+import { measureBackdoor } from '../model/use/backdoor-success.ts'
 import { learnerSettings, learningRateSchedule } from '../settings/training.ts'
 import { seededRandom } from '../util/prng.ts'
 import { memberData } from './member-datasets.ts'

@@ -9,7 +9,7 @@ import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { reasonOf } from '../util/coded-error.ts'
 import { modelError } from './errors.ts'
-import { writeModelFile } from './model-file.ts'
+import { writeModelFile } from './files/model-file.ts'
 
 export const calibrationName = 'calibration.json'
 

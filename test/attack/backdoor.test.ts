@@ -9,9 +9,9 @@ import { mnistDirectory } from '../../src/data/mnist.ts'
 import { backdoorTarget } from '../../src/data/poison.ts'
 import { parseRule } from '../../src/gar/pipeline.ts'
 import { runSimulatedSwarm } from '../../src/lab/simulated-swarm.ts'
-import { measureBackdoor } from '../../src/model/backdoor-success.ts'
-import { createLearner } from '../../src/model/create-learner.ts'
 import type { LocalLearner } from '../../src/model/learner-options.ts'
+import { createLearner } from '../../src/model/training/create-learner.ts'
+import { measureBackdoor } from '../../src/model/use/backdoor-success.ts'
 
 const n = 5
 const average = parseRule('average')

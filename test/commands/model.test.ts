@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url'
 import { inspect, type ModelFlags } from '../../src/commands/model.ts'
 import type { Graph } from '../../src/model/graph/graph.ts'
 import { writeGraph } from '../../src/model/graph/write.ts'
-import type { Inspection } from '../../src/model/inspect-model.ts'
+import type { Inspection } from '../../src/model/use/inspect-model.ts'
 import { isCodedError } from '../../src/util/coded-error.ts'
 
 const exported = fileURLToPath(new URL('../vectors/gradients/file-dynamic-batch.onnx', import.meta.url))

@@ -7,9 +7,9 @@ import { evaluate } from '../../src/commands/evaluate.ts'
 import { type PredictFlags, predict } from '../../src/commands/predict.ts'
 import { encodeNpyHeader } from '../../src/data/npy.ts'
 import { ModelWriter } from '../../src/model/built-in/model-writer.ts'
-import { createLearner } from '../../src/model/create-learner.ts'
 import { writeGraph } from '../../src/model/graph/write.ts'
 import type { LearnerData, LearnerOptions } from '../../src/model/learner-options.ts'
+import { createLearner } from '../../src/model/training/create-learner.ts'
 
 const root = await mkdtemp(join(tmpdir(), 'medoid-outputs-'))
 after(() => rm(root, { recursive: true }))

@@ -7,8 +7,8 @@ import { after, test } from 'node:test'
 import { makeFirstModel } from '../../src/daemon/learner/first-model.ts'
 import { firstModelPath } from '../../src/daemon/state/state-directory.ts'
 import { resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
-import { openModel } from '../../src/model/open-model.ts'
-import { writeTrainedModel } from '../../src/model/trained-model.ts'
+import { writeTrainedModel } from '../../src/model/files/trained-model.ts'
+import { openModel } from '../../src/model/training/open-model.ts'
 
 const data = await mkdtemp(join(tmpdir(), 'medoid-first-'))
 after(() => rm(data, { recursive: true }))

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url'
 import { makeFirstModel } from '../../src/daemon/learner/first-model.ts'
 import { resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
 import { writeGraph } from '../../src/model/graph/write.ts'
-import { openModel } from '../../src/model/open-model.ts'
+import { openModel } from '../../src/model/training/open-model.ts'
 
 test('a founder is refused if the pictures have another size than the model declares', async (t) => {
   const data = await mkdtemp(join(tmpdir(), 'medoid-size-'))

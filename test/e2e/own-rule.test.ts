@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { modelShape, readModel } from '../../src/model/model-file.ts'
+import { modelShape, readModel } from '../../src/model/files/model-file.ts'
 import { MedoidProcess, readReport, startSwarm, temporaryDirectory } from './daemons.ts'
 
 /** Discards all gradients. A swarm that really uses this rule keeps its first model. */

@@ -8,7 +8,7 @@ import type { DaemonReport, DaemonStatus } from '../../src/daemon/status/status.
 import type { ResolvedSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
 import { readSwarmFile } from '../../src/daemon/swarm/swarm-file.ts'
 import { runSimulatedSwarm } from '../../src/lab/simulated-swarm.ts'
-import { modelShape, readModel } from '../../src/model/model-file.ts'
+import { modelShape, readModel } from '../../src/model/files/model-file.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
 import { readReport, type Swarm, startSwarm } from './daemons.ts'
 

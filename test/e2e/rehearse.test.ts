@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import type { RehearsalReport } from '../../src/commands/rehearsal/report.ts'
+import { readTensorFile } from '../../src/model/files/model-file.ts'
 import { writeGraph } from '../../src/model/graph/write.ts'
-import { readTensorFile } from '../../src/model/model-file.ts'
-import { openModel } from '../../src/model/open-model.ts'
+import { openModel } from '../../src/model/training/open-model.ts'
 import { MedoidProcess, temporaryDirectory } from './daemons.ts'
 
 const script = fileURLToPath(new URL('member-script.ts', import.meta.url))

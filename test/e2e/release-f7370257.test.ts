@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
-import { readTensorFile } from '../../src/model/model-file.ts'
+import { readTensorFile } from '../../src/model/files/model-file.ts'
 import { restoreDirectory, storedPath } from '../releases/f7370257/stored.ts'
 import { assertNoFaults, MedoidProcess, readReport, temporaryDirectory } from './daemons.ts'
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { modelShape, readModel } from '../../src/model/model-file.ts'
+import { modelShape, readModel } from '../../src/model/files/model-file.ts'
 import { MedoidProcess, readReport, startSwarm, waitForStatus } from './daemons.ts'
 
 const steps = 60

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { modelShape, readModel } from '../../src/model/model-file.ts'
+import { modelShape, readModel } from '../../src/model/files/model-file.ts'
 import { lineTrainer } from '../model/trainer/line-trainer.ts'
 import { readReport, startSwarm, temporaryDirectory } from './daemons.ts'
 

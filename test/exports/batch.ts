@@ -2,7 +2,7 @@
 import type { BatchTensor, Samples } from '../../src/data/samples.ts'
 import { onnxruntimeEngine } from '../../src/model/engines/onnxruntime.ts'
 import type { Graph } from '../../src/model/graph/graph.ts'
-import { GraphNetwork } from '../../src/model/graph-network.ts'
+import { GraphNetwork } from '../../src/model/training/graph-network.ts'
 
 export interface StoredTensor {
   readonly shape: number[]

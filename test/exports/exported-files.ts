@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import { firstGraphParts } from '../../src/model/first-graph.ts'
 import { readGraph } from '../../src/model/graph/read.ts'
-import { openModel } from '../../src/model/open-model.ts'
+import { firstGraphParts } from '../../src/model/training/first-graph.ts'
+import { openModel } from '../../src/model/training/open-model.ts'
 import { type StoredBatch, samplesOf } from './batch.ts'
 
 export const pathOf = (file: string) => fileURLToPath(new URL(`files/${file}`, import.meta.url))

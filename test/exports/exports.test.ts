@@ -1,10 +1,10 @@
 /** Models that PyTorch 2.10 exported in three ways. make_files.py wrote them, with PyTorch's gradients and outputs. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { warningsOfFile } from '../../src/model/export-warnings.ts'
+import { stateDictOf } from '../../src/model/files/state-dict.ts'
 import { parametersOf, separateMerged } from '../../src/model/graph/parameters.ts'
-import { openModel } from '../../src/model/open-model.ts'
-import { stateDictOf } from '../../src/model/state-dict.ts'
+import { openModel } from '../../src/model/training/open-model.ts'
+import { warningsOfFile } from '../../src/model/use/export-warnings.ts'
 import { relativeDistance } from '../model/helpers.ts'
 import { networkOf } from './batch.ts'
 

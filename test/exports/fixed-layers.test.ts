@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { onnxruntimeEngine } from '../../src/model/engines/onnxruntime.ts'
-import { GraphNetwork } from '../../src/model/graph-network.ts'
-import { forInference } from '../../src/model/trained-model.ts'
+import { forInference } from '../../src/model/files/trained-model.ts'
+import { GraphNetwork } from '../../src/model/training/graph-network.ts'
 import { relativeDistance } from '../model/helpers.ts'
 import { networkOf, type StoredBatch, samplesOf } from './batch.ts'
 

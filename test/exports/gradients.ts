@@ -7,12 +7,12 @@
  */
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { warningsOfFile } from '../../src/model/export-warnings.ts'
-import { firstGraphParts } from '../../src/model/first-graph.ts'
+import { onnxName, writeTrainedModel } from '../../src/model/files/trained-model.ts'
 import { parametersOf, separateMerged } from '../../src/model/graph/parameters.ts'
 import { readGraph } from '../../src/model/graph/read.ts'
-import { openModel } from '../../src/model/open-model.ts'
-import { onnxName, writeTrainedModel } from '../../src/model/trained-model.ts'
+import { firstGraphParts } from '../../src/model/training/first-graph.ts'
+import { openModel } from '../../src/model/training/open-model.ts'
+import { warningsOfFile } from '../../src/model/use/export-warnings.ts'
 import { isCodedError } from '../../src/util/coded-error.ts'
 import { networkOf, type StoredBatch, samplesOf } from './batch.ts'
 

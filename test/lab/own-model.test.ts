@@ -8,7 +8,7 @@ import { readDimension } from '../../src/lab/arm-learners.ts'
 import { runArm } from '../../src/lab/run-arm.ts'
 import { defineScenario, type ScenarioInput } from '../../src/lab/scenario.ts'
 import { writeGraph } from '../../src/model/graph/write.ts'
-import { openModel } from '../../src/model/open-model.ts'
+import { openModel } from '../../src/model/training/open-model.ts'
 
 const directory = await mkdtemp(join(tmpdir(), 'medoid-scenario-model-'))
 after(() => rm(directory, { recursive: true }))

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { exportWarnings } from '../../src/model/export-warnings.ts'
 import type { Graph } from '../../src/model/graph/graph.ts'
 import { parametersOf } from '../../src/model/graph/parameters.ts'
-import { openModel } from '../../src/model/open-model.ts'
+import { openModel } from '../../src/model/training/open-model.ts'
+import { exportWarnings } from '../../src/model/use/export-warnings.ts'
 
 const cnn = await openModel('cnn', { seed: 1 })
 const parameters = parametersOf(cnn)

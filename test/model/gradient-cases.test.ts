@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { onnxruntimeEngine } from '../../src/model/engines/onnxruntime.ts'
-import { type GradientResult, runGradientCases } from '../../src/model/gradient-cases.ts'
+import { type GradientResult, runGradientCases } from '../../src/model/use/gradient-cases.ts'
 
 const directory = fileURLToPath(new URL('../vectors/gradients', import.meta.url))
 

@@ -4,7 +4,7 @@ import { mkdir, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { modelShape, readModel, writeModel } from '../../src/model/model-file.ts'
+import { modelShape, readModel, writeModel } from '../../src/model/files/model-file.ts'
 import { isCodedError } from '../../src/util/coded-error.ts'
 
 let directory: string

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { withMomentum, withMomentumAt, withStepMomentum } from '../../src/model/momentum.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
+import { withMomentum, withMomentumAt, withStepMomentum } from '../../src/model/training/momentum.ts'
 
 const learnerAt = (center: number) =>
   quadraticLearner({ center: Float32Array.of(center), schedule: { kind: 'constant', rate: 0.5 } })

@@ -1,8 +1,8 @@
 /** The quadratic learner of the simulator, and worker momentum on it, which can be checked by hand. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { withMomentum } from '../../src/model/momentum.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
+import { withMomentum } from '../../src/model/training/momentum.ts'
 import { isCodedError } from '../../src/util/coded-error.ts'
 
 const schedule = { kind: 'constant', rate: 0.5 } as const

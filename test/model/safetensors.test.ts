@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
-import { decodeSafetensors, encodeSafetensors, maxHeaderBytes } from '../../src/model/safetensors.ts'
+import { decodeSafetensors, encodeSafetensors, maxHeaderBytes } from '../../src/model/files/safetensors.ts'
 import { isCodedError } from '../../src/util/coded-error.ts'
 
 /** A file with this header and this many bytes of numbers. */

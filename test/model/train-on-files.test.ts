@@ -9,8 +9,8 @@ import { openLocalData } from '../../src/data/open-data.ts'
 import { combineSummaries } from '../../src/data/shared-facts.ts'
 import { parseBuiltInModel } from '../../src/model/built-in/built-in-models.ts'
 import { onnxruntimeEngine } from '../../src/model/engines/onnxruntime.ts'
-import { GraphLearner } from '../../src/model/graph-learner.ts'
-import { GraphNetwork } from '../../src/model/graph-network.ts'
+import { GraphLearner } from '../../src/model/training/graph-learner.ts'
+import { GraphNetwork } from '../../src/model/training/graph-network.ts'
 import { seededRandom } from '../../src/util/prng.ts'
 
 const directory = await mkdtemp(join(tmpdir(), 'medoid-train-'))

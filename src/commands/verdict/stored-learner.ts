@@ -5,8 +5,8 @@ import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import { parseSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
 import { decodeSampleFormat } from '../../data/decode-facts.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
+import { readTensorFile } from '../../model/files/model-file.ts'
 import type { BackendChoice, LearnerOptions } from '../../model/learner-options.ts'
-import { readTensorFile } from '../../model/model-file.ts'
 import { commandError } from '../errors.ts'
 
 /** A member that has saved a model, which medoid itself has trained. */

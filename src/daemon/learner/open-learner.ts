@@ -6,6 +6,7 @@ import type { Attack } from '../../attack/parse-attack.ts'
 import { type DataSettings, mnistSettings } from '../../data/data-settings.ts'
 import type { DataSummary } from '../../data/shared-facts.ts'
 import type { Member, PeerId } from '../../mesh/mesh.ts'
+import { type ModelShape, modelShape, writeModel } from '../../model/files/model-file.ts'
 import { isExternal, type Learner } from '../../model/learner.ts'
 import type {
   BackendChoice,
@@ -14,9 +15,8 @@ import type {
   LearnerOptions,
   LocalLearner,
 } from '../../model/learner-options.ts'
-import { type ModelShape, modelShape, writeModel } from '../../model/model-file.ts'
-import { withMomentumAt } from '../../model/momentum.ts'
-import { startLearner } from '../../model/worker-learner.ts'
+import { startLearner } from '../../model/thread/worker-learner.ts'
+import { withMomentumAt } from '../../model/training/momentum.ts'
 import { peersWithRole } from '../../protocols/roles.ts'
 import { learnerSettings } from '../../settings/training.ts'
 import type { Cleanup } from '../../util/cleanup.ts'

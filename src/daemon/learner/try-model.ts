@@ -2,7 +2,7 @@
 import { openLocalData } from '../../data/open-data.ts'
 import { combineSummaries } from '../../data/shared-facts.ts'
 import type { BackendChoice, LearnerData, LearnerSummary } from '../../model/learner-options.ts'
-import { startLearner } from '../../model/worker-learner.ts'
+import { startLearner } from '../../model/thread/worker-learner.ts'
 import { firstModelPath } from '../state/state-directory.ts'
 import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
 import { fitCategoryLists } from './data-facts.ts'

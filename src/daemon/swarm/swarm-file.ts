@@ -5,7 +5,7 @@
 import { readFile } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { parse, stringify } from 'yaml'
-import { isModelFile } from '../../model/open-model.ts'
+import { isModelFile } from '../../model/training/open-model.ts'
 import { canonicalJson, type Json } from '../../util/digest.ts'
 import { valueAt } from '../../util/settings-table.ts'
 import { daemonError } from '../errors.ts'

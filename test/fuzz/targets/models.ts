@@ -1,9 +1,10 @@
 /** ONNX files, from their bytes to the graph of their gradient, and safetensors files. */
+
+import { decodeSafetensors } from '../../../src/model/files/safetensors.ts'
 import { parametersOf, separateMerged } from '../../../src/model/graph/parameters.ts'
 import { readGraph } from '../../../src/model/graph/read.ts'
 import { restoreModule } from '../../../src/model/graph/restore-module.ts'
 import { trainingGraph } from '../../../src/model/graph/training.ts'
-import { decodeSafetensors } from '../../../src/model/safetensors.ts'
 import { oneOf, refusing } from '../target.ts'
 
 function differentiate(bytes: Buffer): void {

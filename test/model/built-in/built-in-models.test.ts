@@ -6,8 +6,8 @@ import type { BatchTensor, Samples, TensorSpec } from '../../../src/data/samples
 import { builtInModels, parseBuiltInModel } from '../../../src/model/built-in/built-in-models.ts'
 import type { ModelTask } from '../../../src/model/built-in/define-model.ts'
 import { onnxruntimeEngine } from '../../../src/model/engines/onnxruntime.ts'
-import { GraphNetwork } from '../../../src/model/graph-network.ts'
 import { initialState, takeStep } from '../../../src/model/optimisers.ts'
+import { GraphNetwork } from '../../../src/model/training/graph-network.ts'
 import { isCodedError } from '../../../src/util/coded-error.ts'
 import { normals, relativeDistance } from '../helpers.ts'
 

@@ -6,7 +6,7 @@ import '@tensorflow/tfjs-backend-cpu'
 import { setBackend } from '@tensorflow/tfjs-core'
 import type { Engine } from '../../../src/model/engines/engine.ts'
 import { tfjsDifferentiator, tfjsEngine } from '../../../src/model/engines/tfjs.ts'
-import { runGradientCases } from '../../../src/model/gradient-cases.ts'
+import { runGradientCases } from '../../../src/model/use/gradient-cases.ts'
 
 await setBackend('cpu')
 const directory = fileURLToPath(new URL('../../vectors/gradients', import.meta.url))

@@ -7,7 +7,7 @@ import { forwardPass } from '../../../src/model/graph/forward.ts'
 import type { Graph, Node } from '../../../src/model/graph/graph.ts'
 import { bytesField, textField, varintField } from '../../../src/model/graph/protobuf.ts'
 import { readGraph } from '../../../src/model/graph/read.ts'
-import { inspectModel } from '../../../src/model/inspect-model.ts'
+import { inspectModel } from '../../../src/model/use/inspect-model.ts'
 
 test('a shape stays known through Split and a reduction', () => {
   const b = new Builder()

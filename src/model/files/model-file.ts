@@ -1,10 +1,10 @@
 /** Reads and writes trained models as safetensors files. A crash never leaves a partly written file. */
 import { type FileHandle, open } from 'node:fs/promises'
-import { writeFileAtomic } from '../util/write-file.ts'
-import { parseBuiltInModel } from './built-in/built-in-models.ts'
-import { modelError } from './errors.ts'
-import { flatten, type Layout, layoutOf, unflatten } from './flatten.ts'
-import { parametersOf } from './graph/parameters.ts'
+import { writeFileAtomic } from '../../util/write-file.ts'
+import { parseBuiltInModel } from '../built-in/built-in-models.ts'
+import { modelError } from '../errors.ts'
+import { flatten, type Layout, layoutOf, unflatten } from '../flatten.ts'
+import { parametersOf } from '../graph/parameters.ts'
 import { decodeSafetensors, maxHeaderBytes, safetensorsParts, type TensorFile } from './safetensors.ts'
 
 /** The size of the largest file that Node.js can read at once, in bytes. */

@@ -2,17 +2,17 @@
  * Creates all learners of a simulated swarm in the calling thread. They share the engine, the compiled model and the
  * data sets.
  */
-import { partitionDataset } from '../data/partition.ts'
-import { type Poison, poisoned } from '../data/poison.ts'
-import { subsetOf } from '../data/samples.ts'
-import { sizeOf } from './graph/graph.ts'
-import { parametersOf, separateMerged } from './graph/parameters.ts'
+import { partitionDataset } from '../../data/partition.ts'
+import { type Poison, poisoned } from '../../data/poison.ts'
+import { subsetOf } from '../../data/samples.ts'
+import { sizeOf } from '../graph/graph.ts'
+import { parametersOf, separateMerged } from '../graph/parameters.ts'
+import { type Learner, withoutData, wrapLearner } from '../learner.ts'
+import type { LearnerData, LearnerOptions } from '../learner-options.ts'
+import { plainSgd } from '../optimisers.ts'
 import { GraphLearner, type GraphLearnerOptions } from './graph-learner.ts'
-import { type Learner, withoutData, wrapLearner } from './learner.ts'
-import type { LearnerData, LearnerOptions } from './learner-options.ts'
 import { withMomentumAt } from './momentum.ts'
 import { type OpenedSamples, openModelFor, openNetworkFor, openSamples } from './open-training.ts'
-import { plainSgd } from './optimisers.ts'
 
 type Source = Pick<LearnerData, 'source' | 'samples'>
 

@@ -1,9 +1,9 @@
 /** Measures how often a backdoor works in a trained model. */
-import { triggeredSamples } from '../data/poison.ts'
-import { GraphLearner } from './graph-learner.ts'
-import type { LearnerOptions } from './learner-options.ts'
-import { openNetworkFor, openSamples } from './open-training.ts'
-import { plainSgd } from './optimisers.ts'
+import { triggeredSamples } from '../../data/poison.ts'
+import type { LearnerOptions } from '../learner-options.ts'
+import { plainSgd } from '../optimisers.ts'
+import { GraphLearner } from '../training/graph-learner.ts'
+import { openNetworkFor, openSamples } from '../training/open-training.ts'
 
 /**
  * Returns the share of the test samples of other classes that the model gives the attacker's class once they carry the

@@ -1,12 +1,12 @@
 /** Trains the model in a worker thread, so that the main thread stays free for networking. */
 
 import { Worker } from 'node:worker_threads'
-import { parseDataSettings } from '../data/data-settings.ts'
-import { siblingModule } from '../util/module-file.ts'
-import { abortable } from '../util/signal.ts'
-import { modelError } from './errors.ts'
-import type { Evaluation, GradientOptions } from './learner.ts'
-import type { LearnerOptions, LearnerSummary, LocalLearner } from './learner-options.ts'
+import { parseDataSettings } from '../../data/data-settings.ts'
+import { siblingModule } from '../../util/module-file.ts'
+import { abortable } from '../../util/signal.ts'
+import { modelError } from '../errors.ts'
+import type { Evaluation, GradientOptions } from '../learner.ts'
+import type { LearnerOptions, LearnerSummary, LocalLearner } from '../learner-options.ts'
 import {
   decodeError,
   type LearnerAnswers,

@@ -1,15 +1,15 @@
 /** Finds likely mistakes in the export of a model: the file can be trained, but probably not as its author expects. */
-import { printable } from '../util/coded-error.ts'
-import { usesBatchStatistics } from './graph/fixed-layers.ts'
-import type { Graph, Node, Tensor } from './graph/graph.ts'
+import { printable } from '../../util/coded-error.ts'
+import { usesBatchStatistics } from '../graph/fixed-layers.ts'
+import type { Graph, Node, Tensor } from '../graph/graph.ts'
 import {
   isGeneratedName,
   type ModelParameter,
   type ParameterSelection,
   parametersOf,
   separateMerged,
-} from './graph/parameters.ts'
-import { lostTensors } from './graph/restore-module.ts'
+} from '../graph/parameters.ts'
+import { lostTensors } from '../graph/restore-module.ts'
 
 /**
  * Returns a warning for each likely mistake in the export of the model. Each warning says how to correct the mistake.

@@ -1,10 +1,10 @@
 /** Opens an ONNX file or a built-in model. */
-import { parseBuiltInModel } from './built-in/built-in-models.ts'
-import type { ModelTask } from './built-in/define-model.ts'
-import { modelError } from './errors.ts'
-import type { Graph } from './graph/graph.ts'
-import { readGraphFile } from './graph/read-file.ts'
-import { restoreModule } from './graph/restore-module.ts'
+import { parseBuiltInModel } from '../built-in/built-in-models.ts'
+import type { ModelTask } from '../built-in/define-model.ts'
+import { modelError } from '../errors.ts'
+import type { Graph } from '../graph/graph.ts'
+import { readGraphFile } from '../graph/read-file.ts'
+import { restoreModule } from '../graph/restore-module.ts'
 
 export interface OpenModelOptions {
   /** The seed for the initial weights of a built-in model. */

@@ -2,23 +2,23 @@
  * A model that is ready to run on an engine. It computes gradients, outputs and statistics. Callers pass the
  * trained parameters to each call, so several learners can share a network.
  */
-import type { LogitLayout } from '../data/logit-layout.ts'
-import { castTensor, type BatchTensor as DataTensor, type Samples } from '../data/samples.ts'
-import type { CompiledGraph, Engine, GradientTask, NamedTensors } from './engines/engine.ts'
-import { withLogits } from './final-activation.ts'
-import { flatten, type Layout, layoutOf, unflatten } from './flatten.ts'
-import { graphError } from './graph/errors.ts'
-import { freezeNormalisation } from './graph/fixed-layers.ts'
-import { type Graph, intOf, type Signature, sizeOf, type Tensor } from './graph/graph.ts'
-import type { Loss } from './graph/losses.ts'
-import { type ParameterSelection, parametersOf, separateMerged } from './graph/parameters.ts'
+import type { LogitLayout } from '../../data/logit-layout.ts'
+import { castTensor, type BatchTensor as DataTensor, type Samples } from '../../data/samples.ts'
+import type { CompiledGraph, Engine, GradientTask, NamedTensors } from '../engines/engine.ts'
+import { flatten, type Layout, layoutOf, unflatten } from '../flatten.ts'
+import { graphError } from '../graph/errors.ts'
+import { freezeNormalisation } from '../graph/fixed-layers.ts'
+import { type Graph, intOf, type Signature, sizeOf, type Tensor } from '../graph/graph.ts'
+import type { Loss } from '../graph/losses.ts'
+import { type ParameterSelection, parametersOf, separateMerged } from '../graph/parameters.ts'
 import {
   evaluationGraph,
   predictionGraph,
   statisticsGraph,
   type TrainingTask,
   trainingGraph,
-} from './graph/training.ts'
+} from '../graph/training.ts'
+import { withLogits } from './final-activation.ts'
 
 export interface GraphNetworkOptions {
   readonly model: Graph

@@ -1,9 +1,9 @@
 /** Continues texts with a language model. */
-import { openUnpacked } from '../data/byte-source.ts'
-import { requireFiles, textPattern } from '../data/find-files.ts'
-import type { SampleFormat } from '../data/shared-facts.ts'
-import { tokenizerOf } from '../data/tokenizer.ts'
-import { type Random, seededRandom } from '../util/prng.ts'
+import { openUnpacked } from '../../data/byte-source.ts'
+import { requireFiles, textPattern } from '../../data/find-files.ts'
+import type { SampleFormat } from '../../data/shared-facts.ts'
+import { tokenizerOf } from '../../data/tokenizer.ts'
+import { type Random, seededRandom } from '../../util/prng.ts'
 import type { Predictor } from './predictions.ts'
 
 export interface TextOptions {

@@ -1,9 +1,9 @@
 /** Encodes the model with which a swarm starts. The swarm's id depends on the digest of these bytes. */
-import { sha256, toHex } from '../util/digest.ts'
-import type { Graph } from './graph/graph.ts'
-import { restoreModule } from './graph/restore-module.ts'
-import { graphParts } from './graph/write.ts'
-import { withWeights } from './state-dict.ts'
+import { sha256, toHex } from '../../util/digest.ts'
+import { withWeights } from '../files/state-dict.ts'
+import type { Graph } from '../graph/graph.ts'
+import { restoreModule } from '../graph/restore-module.ts'
+import { graphParts } from '../graph/write.ts'
 
 /**
  * Returns the ONNX file of a swarm's first model, as arrays to write one after another.

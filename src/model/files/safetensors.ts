@@ -14,10 +14,10 @@
  * Files may come from attackers. Every size is checked before memory is allocated, and the tensors must fill
  * the data without gaps and overlaps.
  */
-import { copyNumbers } from '../data/elements.ts'
-import { bytesOf } from '../util/typed-array.ts'
-import { modelError } from './errors.ts'
-import type { NamedTensor } from './flatten.ts'
+import { copyNumbers } from '../../data/elements.ts'
+import { bytesOf } from '../../util/typed-array.ts'
+import { modelError } from '../errors.ts'
+import type { NamedTensor } from '../flatten.ts'
 
 /** The size of the largest header that `decodeSafetensors` accepts, in bytes. */
 export const maxHeaderBytes = 1 << 24

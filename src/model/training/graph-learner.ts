@@ -7,20 +7,20 @@ import {
   findOwnClasses,
   isBalanced,
   type OwnClasses,
-} from '../data/batches.ts'
-import { logitMetrics } from '../data/label-metrics.ts'
-import { type MetricsAccumulator, metricsFor } from '../data/metrics.ts'
-import { type Dataset, readClasses, type Samples, subsetOf, type TargetSpec } from '../data/samples.ts'
-import { freeArray } from '../util/typed-array.ts'
-import { type Calibration, calibrated } from './calibration.ts'
-import type { NamedTensors } from './engines/engine.ts'
-import { requireLength } from './flatten.ts'
-import type { Graph, Tensor } from './graph/graph.ts'
-import type { Loss } from './graph/losses.ts'
+} from '../../data/batches.ts'
+import { logitMetrics } from '../../data/label-metrics.ts'
+import { type MetricsAccumulator, metricsFor } from '../../data/metrics.ts'
+import { type Dataset, readClasses, type Samples, subsetOf, type TargetSpec } from '../../data/samples.ts'
+import { freeArray } from '../../util/typed-array.ts'
+import { type Calibration, calibrated } from '../calibration.ts'
+import type { NamedTensors } from '../engines/engine.ts'
+import { requireLength } from '../flatten.ts'
+import type { Graph, Tensor } from '../graph/graph.ts'
+import type { Loss } from '../graph/losses.ts'
+import type { Evaluation, GradientOptions, Learner } from '../learner.ts'
+import { initialState, type Optimiser, type OptimiserState, takeStep } from '../optimisers.ts'
+import { type LearningRateSchedule, learningRate } from '../schedule.ts'
 import { excludedLogit, type GraphNetwork } from './graph-network.ts'
-import type { Evaluation, GradientOptions, Learner } from './learner.ts'
-import { initialState, type Optimiser, type OptimiserState, takeStep } from './optimisers.ts'
-import { type LearningRateSchedule, learningRate } from './schedule.ts'
 
 export interface GraphLearnerOptions {
   /** The neural network to train. Several learners can share it, so `GraphLearner.close` leaves it open. */

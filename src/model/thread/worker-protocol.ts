@@ -1,7 +1,7 @@
 /** The messages between a learner's worker thread and the parent thread. All messages are plain data. */
-import { CodedError, isCodedError, type Problem } from '../util/coded-error.ts'
-import { modelError } from './errors.ts'
-import type { Evaluation, GradientOptions } from './learner.ts'
+import { CodedError, isCodedError, type Problem } from '../../util/coded-error.ts'
+import { modelError } from '../errors.ts'
+import type { Evaluation, GradientOptions } from '../learner.ts'
 
 /** A method of `LocalLearner`, and its arguments. */
 export type LearnerCall =

@@ -2,22 +2,22 @@
  * Inspects a model: lists its parameters, and measures the time for one gradient on this machine. The
  * measurement uses random inputs.
  */
-import { seededRandom } from '../util/prng.ts'
-import { type ComparisonOptions, compareEngines, type EngineComparison } from './engines/choose-engine.ts'
-import type { NamedTensors } from './engines/engine.ts'
-import { warningsOfFile } from './export-warnings.ts'
-import { graphError } from './graph/errors.ts'
-import { freezeNormalisation } from './graph/fixed-layers.ts'
-import { forwardPass } from './graph/forward.ts'
-import { elementTypes, type Graph, type Signature, sizeOf, type Tensor } from './graph/graph.ts'
-import type { Loss } from './graph/losses.ts'
+import { seededRandom } from '../../util/prng.ts'
+import { type ComparisonOptions, compareEngines, type EngineComparison } from '../engines/choose-engine.ts'
+import type { NamedTensors } from '../engines/engine.ts'
+import { graphError } from '../graph/errors.ts'
+import { freezeNormalisation } from '../graph/fixed-layers.ts'
+import { forwardPass } from '../graph/forward.ts'
+import { elementTypes, type Graph, type Signature, sizeOf, type Tensor } from '../graph/graph.ts'
+import type { Loss } from '../graph/losses.ts'
 import {
   type ModelParameter,
   type ParameterSelection,
   parametersOf,
   separateMerged,
-} from './graph/parameters.ts'
-import { type TrainingTask, trainingGraph } from './graph/training.ts'
+} from '../graph/parameters.ts'
+import { type TrainingTask, trainingGraph } from '../graph/training.ts'
+import { warningsOfFile } from './export-warnings.ts'
 
 export interface InspectOptions {
   /** @default the loss that fits the shape of the output */

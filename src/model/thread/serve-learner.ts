@@ -1,7 +1,7 @@
 /** The worker thread's side of a learner: creates the learner, and answers the parent thread's calls in order. */
 import { parentPort, type Transferable } from 'node:worker_threads'
-import { freeArray } from '../util/typed-array.ts'
-import type { LocalLearner } from './learner-options.ts'
+import { freeArray } from '../../util/typed-array.ts'
+import type { LocalLearner } from '../learner-options.ts'
 import { encodeError, type LearnerAnswers, type LearnerRequest, type WorkerReply } from './worker-protocol.ts'
 
 function reply(message: WorkerReply<unknown>, transfer: Transferable[] = []): void {

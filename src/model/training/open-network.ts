@@ -1,14 +1,14 @@
 /** Opens a model on the fastest engine of this machine. */
-import type { Samples } from '../data/samples.ts'
+import type { Samples } from '../../data/samples.ts'
 import {
   type ComparisonOptions,
   chooseEngine,
   type EngineChoice,
   type EngineResult,
-} from './engines/choose-engine.ts'
-import { findGraphicsCards } from './engines/graphics-cards.ts'
-import { onnxruntimeEngine } from './engines/onnxruntime.ts'
-import { engineLabels, openEngine } from './engines/open-engine.ts'
+} from '../engines/choose-engine.ts'
+import { findGraphicsCards } from '../engines/graphics-cards.ts'
+import { onnxruntimeEngine } from '../engines/onnxruntime.ts'
+import { engineLabels, openEngine } from '../engines/open-engine.ts'
 import { GraphNetwork, type GraphNetworkOptions } from './graph-network.ts'
 
 export interface OpenedNetwork {

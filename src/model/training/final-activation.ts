@@ -1,5 +1,5 @@
 /** Finds a Sigmoid or Softmax at the end of a model. Losses and metrics need the logits that enter it. */
-import type { Graph, Node } from './graph/graph.ts'
+import type { Graph, Node } from '../graph/graph.ts'
 
 /** Operations that pass their first input on, at most in another shape or order. */
 const rearranging = new Set(['Identity', 'Cast', 'Reshape', 'Flatten', 'Squeeze', 'Unsqueeze', 'Transpose'])

@@ -3,10 +3,10 @@
  * for PyTorch. Both files include the model's metadata, such as the format of its samples.
  */
 import { join } from 'node:path'
-import { withoutRandomMasks } from './graph/fixed-layers.ts'
-import type { Graph, Node } from './graph/graph.ts'
-import type { Loss } from './graph/losses.ts'
-import { graphParts } from './graph/write.ts'
+import { withoutRandomMasks } from '../graph/fixed-layers.ts'
+import type { Graph, Node } from '../graph/graph.ts'
+import type { Loss } from '../graph/losses.ts'
+import { graphParts } from '../graph/write.ts'
 import { writeModelFile } from './model-file.ts'
 import { safetensorsParts } from './safetensors.ts'
 import { stateDictOf } from './state-dict.ts'

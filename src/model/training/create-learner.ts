@@ -2,21 +2,21 @@
  * Creates a learner in the calling thread. Training blocks this thread, so a daemon uses `startLearner`
  * instead.
  */
-import { isBalanced } from '../data/batches.ts'
-import type { DataSettings } from '../data/data-settings.ts'
-import { dataError } from '../data/errors.ts'
-import { partitionDataset } from '../data/partition.ts'
-import { poisoned } from '../data/poison.ts'
-import { type Dataset, readClasses, subsetOf } from '../data/samples.ts'
-import { type Calibration, calibrationOf, writeCalibration } from './calibration.ts'
-import type { Loss } from './graph/losses.ts'
+import { isBalanced } from '../../data/batches.ts'
+import type { DataSettings } from '../../data/data-settings.ts'
+import { dataError } from '../../data/errors.ts'
+import { partitionDataset } from '../../data/partition.ts'
+import { poisoned } from '../../data/poison.ts'
+import { type Dataset, readClasses, subsetOf } from '../../data/samples.ts'
+import { type Calibration, calibrationOf, writeCalibration } from '../calibration.ts'
+import { lossNotes, writeTrainedModel } from '../files/trained-model.ts'
+import type { Loss } from '../graph/losses.ts'
+import { withoutData, wrapLearner } from '../learner.ts'
+import type { LearnerOptions, LearnerSummary, LocalLearner } from '../learner-options.ts'
+import { plainSgd } from '../optimisers.ts'
 import { GraphLearner } from './graph-learner.ts'
-import { withoutData, wrapLearner } from './learner.ts'
-import type { LearnerOptions, LearnerSummary, LocalLearner } from './learner-options.ts'
 import { withMomentumAt } from './momentum.ts'
 import { type OpenedSamples, openNetworkFor, openSamples } from './open-training.ts'
-import { plainSgd } from './optimisers.ts'
-import { lossNotes, writeTrainedModel } from './trained-model.ts'
 
 /**
  * Loads the backend, the data and the model, and returns the learner. Peers with the same seed start from the same

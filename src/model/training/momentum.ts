@@ -5,9 +5,9 @@
  * Sources of this method: Karimireddy, He and Jaggi, "Learning from history for Byzantine robust optimization", 2021;
  * Farhadkhani et al., "Byzantine machine learning made easy by resilient averaging of momentums", 2022.
  */
-import type { Learner } from './learner.ts'
-import { wrapLearner } from './learner.ts'
-import type { MomentumPlacement } from './learner-options.ts'
+import type { Learner } from '../learner.ts'
+import { wrapLearner } from '../learner.ts'
+import type { MomentumPlacement } from '../learner-options.ts'
 
 export interface MomentumOptions {
   readonly momentum: number

@@ -9,13 +9,13 @@
  * | any | 0 and 1, in the shape of the output | bce-logits |
  * | any | quantities, in the shape of the output | mse |
  */
-import type { DataSettings } from '../data/data-settings.ts'
-import { type LogitLayout, logitLayout } from '../data/logit-layout.ts'
-import { isFirstReading } from '../data/reading.ts'
-import type { Samples, TargetSpec } from '../data/samples.ts'
-import { graphError } from './graph/errors.ts'
-import { sizeOf } from './graph/graph.ts'
-import type { Loss } from './graph/losses.ts'
+import type { DataSettings } from '../../data/data-settings.ts'
+import { type LogitLayout, logitLayout } from '../../data/logit-layout.ts'
+import { isFirstReading } from '../../data/reading.ts'
+import type { Samples, TargetSpec } from '../../data/samples.ts'
+import { graphError } from '../graph/errors.ts'
+import { sizeOf } from '../graph/graph.ts'
+import type { Loss } from '../graph/losses.ts'
 
 export interface LossTask {
   /** The loss that the user chose. */

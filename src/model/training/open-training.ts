@@ -1,17 +1,17 @@
 /** Prepares training: opens the data sets, and loads the model into an engine such as ONNX Runtime. */
-import type { DataSettings } from '../data/data-settings.ts'
-import type { LogitLayout } from '../data/logit-layout.ts'
-import { openLocalData } from '../data/open-data.ts'
-import type { Dataset, Samples } from '../data/samples.ts'
-import { combineSummaries, encodeSampleFormat } from '../data/shared-facts.ts'
+import type { DataSettings } from '../../data/data-settings.ts'
+import type { LogitLayout } from '../../data/logit-layout.ts'
+import { openLocalData } from '../../data/open-data.ts'
+import type { Dataset, Samples } from '../../data/samples.ts'
+import { combineSummaries, encodeSampleFormat } from '../../data/shared-facts.ts'
+import type { EngineResult } from '../engines/choose-engine.ts'
+import { onnxruntimeEngine } from '../engines/onnxruntime.ts'
+import type { Graph } from '../graph/graph.ts'
+import type { Loss } from '../graph/losses.ts'
+import type { LearnerData, LearnerOptions } from '../learner-options.ts'
 import { chooseLoss, layoutFor, outputsFor } from './choose-loss.ts'
-import type { EngineResult } from './engines/choose-engine.ts'
-import { onnxruntimeEngine } from './engines/onnxruntime.ts'
 import { finalActivation } from './final-activation.ts'
-import type { Graph } from './graph/graph.ts'
-import type { Loss } from './graph/losses.ts'
 import { GraphNetwork } from './graph-network.ts'
-import type { LearnerData, LearnerOptions } from './learner-options.ts'
 import { isModelFile, openModel } from './open-model.ts'
 import { openBuiltIn, openNetwork } from './open-network.ts'
 
@@ -43,7 +43,7 @@ export async function openSamples(
   }: Pick<LearnerData, 'source' | 'commonTest' | 'samples' | 'facts'>,
   parsed?: DataSettings,
 ): Promise<OpenedSamples> {
-  const settings = parsed ?? (await import('../data/data-settings.ts')).parseDataSettings(samples)
+  const settings = parsed ?? (await import('../../data/data-settings.ts')).parseDataSettings(samples)
   const data = await openLocalData(settings, source)
   const facts = shared ?? combineSummaries([data.summary], 0)
   const { train, test } = await data.open(facts)

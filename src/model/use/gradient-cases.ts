@@ -5,11 +5,11 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { z } from 'zod'
-import type { Engine, NamedTensors } from './engines/engine.ts'
-import { sizeOf, type Tensor } from './graph/graph.ts'
-import type { Loss } from './graph/losses.ts'
-import { readGraph } from './graph/read.ts'
-import { trainingGraph } from './graph/training.ts'
+import type { Engine, NamedTensors } from '../engines/engine.ts'
+import { sizeOf, type Tensor } from '../graph/graph.ts'
+import type { Loss } from '../graph/losses.ts'
+import { readGraph } from '../graph/read.ts'
+import { trainingGraph } from '../graph/training.ts'
 
 export interface GradientResult {
   readonly name: string

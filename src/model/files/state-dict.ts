@@ -2,10 +2,10 @@
  * Reads and writes the weights of a graph as PyTorch's `state_dict`. Exporters rename and transpose some
  * weights, so names and shapes can differ from those in the graph.
  */
-import { modelError } from './errors.ts'
-import type { NamedTensor } from './flatten.ts'
-import type { Graph, Tensor } from './graph/graph.ts'
-import { isGeneratedName, parametersOf, separateMerged } from './graph/parameters.ts'
+import { modelError } from '../errors.ts'
+import type { NamedTensor } from '../flatten.ts'
+import type { Graph, Tensor } from '../graph/graph.ts'
+import { isGeneratedName, parametersOf, separateMerged } from '../graph/parameters.ts'
 import { readTensorFile } from './model-file.ts'
 import type { TensorFile } from './safetensors.ts'
 

@@ -1,9 +1,9 @@
 /** Runs a trained model on a data set, batch by batch. */
-import { type Dataset, type Samples, takeRows } from '../data/samples.ts'
-import { type Calibration, calibrated } from './calibration.ts'
-import type { Engine } from './engines/engine.ts'
-import type { Graph } from './graph/graph.ts'
-import { type BatchOutput, GraphNetwork } from './graph-network.ts'
+import { type Dataset, type Samples, takeRows } from '../../data/samples.ts'
+import { type Calibration, calibrated } from '../calibration.ts'
+import type { Engine } from '../engines/engine.ts'
+import type { Graph } from '../graph/graph.ts'
+import { type BatchOutput, GraphNetwork } from '../training/graph-network.ts'
 
 export interface PredictedBatch {
   /** The index, in the data set, of this batch's first sample. */
