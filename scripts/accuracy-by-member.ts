@@ -5,8 +5,8 @@
  *     npx node scripts/accuracy-by-member.ts
  */
 import { scenario } from '../examples/unequal-sizes.ts'
-import { partition } from '../src/data/partition.ts'
 import { readClasses } from '../src/data/samples.ts'
+import { partition } from '../src/data/sampling/partition.ts'
 import { type Arm, runArm } from '../src/lab.ts'
 import { openSamples } from '../src/model/training/open-training.ts'
 

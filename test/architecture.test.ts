@@ -58,7 +58,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
 /** Single files whose types another folder may know. */
 const sharedTypes: Readonly<Record<string, readonly string[]>> = {
   agreement: ['src/model/learner.ts'],
-  attack: ['src/model/learner.ts', 'src/data/poison.ts'],
+  attack: ['src/model/learner.ts', 'src/data/sampling/poison.ts'],
   protocols: ['src/model/learner.ts'],
   page: ['src/daemon/status/status.ts'],
 }

@@ -1,5 +1,5 @@
 /** Types and helpers for defining the built-in attacks (attack-table.ts). Each kind of attack has its own helper. */
-import type { Poison } from '../data/poison.ts'
+import type { Poison } from '../data/sampling/poison.ts'
 import type { Mesh } from '../mesh/mesh.ts'
 import type { ParameterSet, ParameterValues } from '../util/parameter.ts'
 import type { NoEffectReason } from './attack-conditions.ts'

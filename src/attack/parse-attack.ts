@@ -3,7 +3,7 @@
  * attack that changes messages also takes a schedule: `from` and `every`.
  */
 
-import type { Poison } from '../data/poison.ts'
+import type { Poison } from '../data/sampling/poison.ts'
 import type { Mesh, Step } from '../mesh/mesh.ts'
 import { wrapMesh } from '../mesh/wrap-mesh.ts'
 import { type ParameterSet, readParameters, splitName, whole } from '../util/parameter.ts'

@@ -1,6 +1,6 @@
 /** `medoid aggregate`: aggregates vectors by a rule, and explains the result. */
 
-import { encodeNpy } from '../data/npy.ts'
+import { encodeNpy } from '../data/formats/npy.ts'
 import { type AggregateOptions, extraInputsOf, parseRuleOptions, withParameters } from '../gar/aggregate.ts'
 import { type Explanation, explain, type MeasuredDistances } from '../gar/explain.ts'
 import { defaultKernels, kernelsByName } from '../gar/kernels/default-kernels.ts'

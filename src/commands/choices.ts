@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path'
 import { attackTable } from '../attack/attack-table.ts'
-import { tableFormats } from '../data/table-formats.ts'
+import { tableFormats } from '../data/tables/table-formats.ts'
 import type { Kernels } from '../gar/kernels/kernels.ts'
 import type { EngineChoice } from '../model/engines/choose-engine.ts'
 import type { Loss } from '../model/graph/losses.ts'

@@ -1,6 +1,6 @@
 /** `medoid predict`: uses a trained model on new data, or continues a text. */
 
-import { encodeNpyHeader } from '../data/npy.ts'
+import { encodeNpyHeader } from '../data/formats/npy.ts'
 import { openNewData } from '../data/unlabelled-data.ts'
 import { continueText } from '../model/use/continue-text.ts'
 import { type PredictOptions, unusableRows } from '../model/use/predictions.ts'

@@ -1,8 +1,9 @@
 /** Turns a model's outputs for one sample into a prediction: a class, labels, a mask or quantities. */
+
+import { tableLayout } from '../data/kinds/table-dataset.ts'
 import { type LogitLayout, labelAt, likeliestClass } from '../data/logit-layout.ts'
 import { elementsPerSample } from '../data/samples.ts'
 import type { SampleFormat } from '../data/shared-facts.ts'
-import { tableLayout } from '../data/table-dataset.ts'
 import { layoutFor } from '../model/training/choose-loss.ts'
 import type { PredictedBatch } from '../model/use/predictions.ts'
 import type { TrainedModel } from './open-trained.ts'

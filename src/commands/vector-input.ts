@@ -1,7 +1,7 @@
 /** Reads vectors as JSON or .npy, from a file or from standard input. */
 import { createReadStream } from 'node:fs'
 import { dataError } from '../data/errors.ts'
-import { decodeNpy, isNpy } from '../data/npy.ts'
+import { decodeNpy, isNpy } from '../data/formats/npy.ts'
 import { commandError } from './errors.ts'
 
 /** The largest JSON input. Parsed JSON takes several times the memory of its vectors. */

@@ -1,7 +1,6 @@
 /** Checks a member's data before training. Each finding of the report says what to do about it. */
 import { isCodedError, printable } from '../util/coded-error.ts'
 import type { DataSettings } from './data-settings.ts'
-import { findIgnoredFiles } from './find-files.ts'
 import {
   type Finding,
   errorFinding as failure,
@@ -10,10 +9,11 @@ import {
   maxListed,
   warningFinding as warning,
 } from './findings.ts'
-import { countDuplicates } from './fingerprint.ts'
+import { countDuplicates } from './formats/fingerprint.ts'
+import { medicalRemedy } from './formats/medical-formats.ts'
 import type { LocalData, LocalDataOptions, PartSurvey } from './local-data.ts'
-import { medicalRemedy } from './medical-formats.ts'
 import { openLocalData } from './open-data.ts'
+import { findIgnoredFiles } from './parts/find-files.ts'
 
 export interface PartReport {
   readonly samples: number

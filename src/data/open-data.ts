@@ -1,5 +1,7 @@
 /** Opens a member's data with the reader for that kind of data. */
 import type { DataSettings } from './data-settings.ts'
+import type { LocalData, LocalDataOptions } from './local-data.ts'
+import { mnistDirectory } from './mnist.ts'
 import {
   arrayPattern,
   findFiles,
@@ -7,10 +9,8 @@ import {
   missingData,
   picturePattern,
   textPattern,
-} from './find-files.ts'
-import type { LocalData, LocalDataOptions } from './local-data.ts'
-import { mnistDirectory } from './mnist.ts'
-import { tablePattern } from './table-formats.ts'
+} from './parts/find-files.ts'
+import { tablePattern } from './tables/table-formats.ts'
 
 /**
  * Opens the data at `path`: a file or a directory on this machine, or `mnist` for the demo's data set. The path must
@@ -27,13 +27,13 @@ export async function openLocalData(
   const directory = path === 'mnist' ? mnistDirectory() : path
   switch (settings.kind) {
     case 'images':
-      return (await import('./picture-data.ts')).openPictureData(settings, directory, options)
+      return (await import('./kinds/picture-data.ts')).openPictureData(settings, directory, options)
     case 'table':
-      return (await import('./table-data.ts')).openTableData(settings, directory, options)
+      return (await import('./kinds/table-data.ts')).openTableData(settings, directory, options)
     case 'text':
-      return (await import('./text-data.ts')).openTextData(settings, directory, options)
+      return (await import('./kinds/text-data.ts')).openTextData(settings, directory, options)
     case 'arrays':
-      return (await import('./array-data.ts')).openArrayData(settings, directory, options)
+      return (await import('./kinds/array-data.ts')).openArrayData(settings, directory, options)
     default:
       return settings.kind satisfies never
   }

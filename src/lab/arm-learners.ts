@@ -3,7 +3,7 @@
  * The synthetic task `quadratic` has no data: each member's gradient pulls the model towards a random point, the
  * member's center.
  */
-import type { Split } from '../data/partition.ts'
+import type { Split } from '../data/sampling/partition.ts'
 import type { Learner } from '../model/learner.ts'
 import { withoutData, wrapLearner } from '../model/learner.ts'
 import type { LearnerData, LearnerOptions } from '../model/learner-options.ts'

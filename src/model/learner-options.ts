@@ -1,9 +1,9 @@
 /** The options of a learner. They are plain data, so they can be sent to a worker thread. */
 import type { z } from 'zod'
-import type { DrawKind } from '../data/batches.ts'
 import type { dataSettings } from '../data/data-settings.ts'
-import type { Split } from '../data/partition.ts'
-import type { Poison } from '../data/poison.ts'
+import type { DrawKind } from '../data/sampling/batches.ts'
+import type { Split } from '../data/sampling/partition.ts'
+import type { Poison } from '../data/sampling/poison.ts'
 import type { DataSummary } from '../data/shared-facts.ts'
 import type { EngineChoice, EngineResult } from './engines/choose-engine.ts'
 import type { Layout } from './flatten.ts'

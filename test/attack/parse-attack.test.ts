@@ -26,7 +26,7 @@ test('only attacks on data have a poison', () => {
   assert.deepEqual(
     poisons,
     ['label-flip', 'backdoor', 'bounded-backdoor', 'edge-backdoor'],
-    'add the new attack on data to this list, and test its poison in test/data/poison.test.ts',
+    'add the new attack on data to this list, and test its poison in test/data/sampling/poison.test.ts',
   )
 })
 

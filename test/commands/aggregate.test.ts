@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { type AggregateFlags, aggregateVectors } from '../../src/commands/aggregate.ts'
 import { readVectors } from '../../src/commands/vector-input.ts'
-import { decodeNpy, encodeNpy } from '../../src/data/npy.ts'
+import { decodeNpy, encodeNpy } from '../../src/data/formats/npy.ts'
 import { aggregate } from '../../src/gar/aggregate.ts'
 import { normalVectors, vectorsOf } from '../gar/helpers.ts'
 

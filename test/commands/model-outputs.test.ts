@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { openArrays } from '../../src/data/array-file.ts'
+import { openArrays } from '../../src/data/formats/array-file.ts'
 import { readGraphFile } from '../../src/model/graph/read-file.ts'
 import { normals } from '../model/helpers.ts'
 import { arrayFolder, evaluated, layerFile, newFolder, predictions, trained } from './trained-models.ts'

@@ -1,7 +1,7 @@
 /** Replays the inputs that `npm run fuzz` has kept, among them all that once found a defect. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { tableFormats } from '../../src/data/table-formats.ts'
+import { tableFormats } from '../../src/data/tables/table-formats.ts'
 import { readCorpus, targetNames } from './corpus.ts'
 import type { TargetModule } from './target.ts'
 import { isTableOf } from './targets/data.ts'

@@ -2,14 +2,14 @@
 import { dirname, extname, posix, relative, sep } from 'node:path'
 import type { DataSettings } from '../data-settings.ts'
 import { dataError } from '../errors.ts'
-import { picturePattern } from '../find-files.ts'
 import { inQuotes, warningFinding } from '../findings.ts'
 import type { PartSurvey } from '../local-data.ts'
+import { picturePattern } from '../parts/find-files.ts'
+import { requireColumns } from '../parts/table-parts.ts'
 import { isFirstReading, type Reading } from '../reading.ts'
-import { type Cell, type TableReader, textOf } from '../table-reader.ts'
 import { findSplitColumn } from '../tables/split-column.ts'
-import { requireColumns } from '../tables/table-parts.ts'
 import { nameMatcher, spellingKey } from '../values/spelling.ts'
+import { type Cell, type TableReader, textOf } from '../values/table-reader.ts'
 import type { LabelledPicture, LabelledPictures } from './class-folders.ts'
 
 /** Returns the picture that `name` means in the table file `table`. */

@@ -2,10 +2,10 @@
 import { Examples, inQuotes } from '../findings.ts'
 import type { Reading } from '../reading.ts'
 import type { Moments } from '../shared-facts.ts'
-import { type Cell, textOf } from '../table-reader.ts'
 import { isDash, isPlaceholder } from '../values/missing.ts'
 import { isDecorated, numberReader } from '../values/numbers.ts'
 import { nameMatcher } from '../values/spelling.ts'
+import { type Cell, textOf } from '../values/table-reader.ts'
 
 export interface CellEncoder {
   encode(cell: Cell): number

@@ -4,9 +4,9 @@ import { Examples, type Finding, inQuotes, warningFinding } from '../findings.ts
 import type { ColumnNote } from '../local-data.ts'
 import { isFirstReading } from '../reading.ts'
 import { type Moments, maxTermLength } from '../shared-facts.ts'
-import { type Cell, textOf } from '../table-reader.ts'
 import { isDash, isPlaceholder } from '../values/missing.ts'
 import { isBound, isDecorated, numberReader } from '../values/numbers.ts'
+import { type Cell, textOf } from '../values/table-reader.ts'
 import { nameTerms } from '../values/terms.ts'
 
 /**

@@ -1,8 +1,8 @@
 /** Finds the character encoding of a text file, and decodes the file. */
 import { isUtf8 } from 'node:buffer'
-import { type ByteSource, chunksOf } from '../byte-source.ts'
 import { dataError } from '../errors.ts'
 import { inQuotes } from '../findings.ts'
+import { type ByteSource, chunksOf } from '../formats/byte-source.ts'
 
 export interface DecodedText {
   /** Yields the text in pieces, without a byte order mark. */

@@ -1,9 +1,9 @@
 /** Reads CSV files as reading 1 does, for the swarms and models that have it (reading.ts). */
 import { Readable } from 'node:stream'
 import { parse } from 'csv-parse'
-import { type ByteSource, chunksOf, sliceSource } from '../byte-source.ts'
 import { dataError, printableReason } from '../errors.ts'
-import { blockRows, type Cell, firstCellOf, numberOf, type TableReader } from '../table-reader.ts'
+import { type ByteSource, chunksOf, sliceSource } from '../formats/byte-source.ts'
+import { blockRows, type Cell, firstCellOf, numberOf, type TableReader } from '../values/table-reader.ts'
 
 /**
  * Maximum size of a row in bytes. Without this limit, a missing closing quote would make the rest of the file one row.

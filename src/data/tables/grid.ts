@@ -1,7 +1,7 @@
 /** Makes a table from the rows of a text file or a worksheet, which may also have titles, notes and blank lines. */
 import { dataError } from '../errors.ts'
 import { Examples } from '../findings.ts'
-import { type Cell, expectedColumns, type TableFile, type TableOptions } from '../table-reader.ts'
+import { type Cell, expectedColumns, type TableFile, type TableOptions } from '../values/table-reader.ts'
 import {
   filledCells,
   findHeader,

@@ -1,7 +1,8 @@
 /** Reads JSON Lines: one object in each line, whose keys are the columns. */
-import type { ByteSource } from '../byte-source.ts'
+
 import { dataError, printableReason } from '../errors.ts'
-import { blockRows, type Cell, type TableFile, type TableOptions } from '../table-reader.ts'
+import type { ByteSource } from '../formats/byte-source.ts'
+import { blockRows, type Cell, type TableFile, type TableOptions } from '../values/table-reader.ts'
 import { type DecodedText, decodeText } from './decode-text.ts'
 
 /** Maximum length of a line in characters. A file without line breaks would otherwise be held in memory. */

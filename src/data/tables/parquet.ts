@@ -9,10 +9,10 @@ import {
   type SchemaTree,
 } from 'hyparquet'
 import { compressors } from 'hyparquet-compressors'
-import type { ByteSource } from '../byte-source.ts'
 import { dataError, printableReason } from '../errors.ts'
+import type { ByteSource } from '../formats/byte-source.ts'
 import { isFirstReading, type Reading } from '../reading.ts'
-import { blockRows, type Cell, firstCellOf, type TableFile } from '../table-reader.ts'
+import { blockRows, type Cell, firstCellOf, type TableFile } from '../values/table-reader.ts'
 
 /** @throws DATA_UNREADABLE */
 export async function openParquet(source: ByteSource, reading: Reading): Promise<TableFile> {

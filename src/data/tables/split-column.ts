@@ -1,7 +1,8 @@
 /** Divides the rows of a table by a column that says which of them are for testing. */
-import { type Cell, expectedColumns, type TableOptions, type TableReader } from '../table-reader.ts'
+
 import { type DataPart, isSplitName, partInName, partNamed } from '../values/part-names.ts'
 import { spellingKey } from '../values/spelling.ts'
+import { type Cell, expectedColumns, type TableOptions, type TableReader } from '../values/table-reader.ts'
 
 export interface SplitColumn {
   readonly column: string

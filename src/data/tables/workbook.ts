@@ -2,11 +2,11 @@
 import { buffer } from 'node:stream/consumers'
 import { fromBufferPromise as openZip } from 'yauzl'
 import { isCodedError } from '../../util/coded-error.ts'
-import type { ByteSource } from '../byte-source.ts'
 import { dataError, printableReason } from '../errors.ts'
 import { inQuotes, listSome } from '../findings.ts'
-import { blockRows, expectedColumns, type TableFile, type TableOptions } from '../table-reader.ts'
+import type { ByteSource } from '../formats/byte-source.ts'
 import { nameMatcher } from '../values/spelling.ts'
+import { blockRows, expectedColumns, type TableFile, type TableOptions } from '../values/table-reader.ts'
 import type { GridCell } from './find-header.ts'
 import { openGrid } from './grid.ts'
 

@@ -3,9 +3,9 @@
  * undefined, and a number gets a decimal point and loses its thousands marks.
  */
 import { dataError } from '../errors.ts'
-import type { Cell, TableFile, TableOptions } from '../table-reader.ts'
 import { isPlaceholder, missingTexts } from './missing.ts'
 import { type DecimalMark, parseWrittenNumber } from './numbers.ts'
+import type { Cell, TableFile, TableOptions } from './table-reader.ts'
 
 /** Numbers that need no rewriting, and that mean the same with either decimal mark. */
 const plainNumber = /^-?(?:\d+(?:\.(?:\d{1,2}|\d{4,}))?|0\.\d+)$/

@@ -1,6 +1,6 @@
 /** Reads numbers as people write them: with either decimal mark, thousands marks, a bound such as `<5`, or a unit. */
 import { isFirstReading, type Reading } from '../reading.ts'
-import { type Cell, numberOf } from '../table-reader.ts'
+import { type Cell, numberOf } from './table-reader.ts'
 
 export type DecimalMark = 'point' | 'comma'
 

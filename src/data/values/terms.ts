@@ -2,9 +2,9 @@
 import type { DataSettings } from '../data-settings.ts'
 import { type Finding, inQuotes, listSome, warningFinding } from '../findings.ts'
 import { isFirstReading, type Reading } from '../reading.ts'
-import { numberOf } from '../table-reader.ts'
 import { isDash, isPlaceholder } from './missing.ts'
 import { cleanText, commonSpellings, nameMatcher, usualSpelling } from './spelling.ts'
+import { numberOf } from './table-reader.ts'
 
 /** The settings that decide which text is which term. For a column of categories, only `reading` is set. */
 export type TermSettings = Reading & Partial<Pick<DataSettings, 'classes' | 'merge'>>

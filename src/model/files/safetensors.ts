@@ -14,7 +14,7 @@
  * Files may come from attackers. Every size is checked before memory is allocated, and the tensors must fill
  * the data without gaps and overlaps.
  */
-import { copyNumbers } from '../../data/elements.ts'
+import { copyNumbers } from '../../data/formats/elements.ts'
 import { bytesOf } from '../../util/typed-array.ts'
 import { modelError } from '../errors.ts'
 import type { NamedTensor } from '../flatten.ts'

@@ -2,12 +2,13 @@
  * Creates a learner in the calling thread. Training blocks this thread, so a daemon uses `startLearner`
  * instead.
  */
-import { isBalanced } from '../../data/batches.ts'
+
 import type { DataSettings } from '../../data/data-settings.ts'
 import { dataError } from '../../data/errors.ts'
-import { partitionDataset } from '../../data/partition.ts'
-import { poisoned } from '../../data/poison.ts'
 import { type Dataset, readClasses, subsetOf } from '../../data/samples.ts'
+import { isBalanced } from '../../data/sampling/batches.ts'
+import { partitionDataset } from '../../data/sampling/partition.ts'
+import { poisoned } from '../../data/sampling/poison.ts'
 import { type Calibration, calibrationOf, writeCalibration } from '../calibration.ts'
 import { lossNotes, writeTrainedModel } from '../files/trained-model.ts'
 import type { Loss } from '../graph/losses.ts'

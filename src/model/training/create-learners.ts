@@ -2,9 +2,10 @@
  * Creates all learners of a simulated swarm in the calling thread. They share the engine, the compiled model and the
  * data sets.
  */
-import { partitionDataset } from '../../data/partition.ts'
-import { type Poison, poisoned } from '../../data/poison.ts'
+
 import { subsetOf } from '../../data/samples.ts'
+import { partitionDataset } from '../../data/sampling/partition.ts'
+import { type Poison, poisoned } from '../../data/sampling/poison.ts'
 import { sizeOf } from '../graph/graph.ts'
 import { parametersOf, separateMerged } from '../graph/parameters.ts'
 import { type Learner, withoutData, wrapLearner } from '../learner.ts'

@@ -1,4 +1,8 @@
 /** Trains a neural network, given as a graph of ONNX operations, on one member's data. */
+
+import { logitMetrics } from '../../data/label-metrics.ts'
+import { type MetricsAccumulator, metricsFor } from '../../data/metrics.ts'
+import { type Dataset, readClasses, type Samples, subsetOf, type TargetSpec } from '../../data/samples.ts'
 import {
   type DrawKind,
   drawBalancedBatch,
@@ -7,10 +11,7 @@ import {
   findOwnClasses,
   isBalanced,
   type OwnClasses,
-} from '../../data/batches.ts'
-import { logitMetrics } from '../../data/label-metrics.ts'
-import { type MetricsAccumulator, metricsFor } from '../../data/metrics.ts'
-import { type Dataset, readClasses, type Samples, subsetOf, type TargetSpec } from '../../data/samples.ts'
+} from '../../data/sampling/batches.ts'
 import { freeArray } from '../../util/typed-array.ts'
 import { type Calibration, calibrated } from '../calibration.ts'
 import type { NamedTensors } from '../engines/engine.ts'

@@ -1,5 +1,5 @@
 /** Measures how often a backdoor works in a trained model. */
-import { triggeredSamples } from '../../data/poison.ts'
+import { triggeredSamples } from '../../data/sampling/poison.ts'
 import type { LearnerOptions } from '../learner-options.ts'
 import { plainSgd } from '../optimisers.ts'
 import { GraphLearner } from '../training/graph-learner.ts'

@@ -1,8 +1,8 @@
 /** Continues texts with a language model. */
-import { openUnpacked } from '../../data/byte-source.ts'
-import { requireFiles, textPattern } from '../../data/find-files.ts'
+import { openUnpacked } from '../../data/formats/byte-source.ts'
+import { tokenizerOf } from '../../data/kinds/tokenizer.ts'
+import { requireFiles, textPattern } from '../../data/parts/find-files.ts'
 import type { SampleFormat } from '../../data/shared-facts.ts'
-import { tokenizerOf } from '../../data/tokenizer.ts'
 import { type Random, seededRandom } from '../../util/prng.ts'
 import type { Predictor } from './predictions.ts'
 

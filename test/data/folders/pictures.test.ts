@@ -3,7 +3,7 @@ import { readFile, symlink } from 'node:fs/promises'
 import { join, relative } from 'node:path'
 import { test } from 'node:test'
 import { dataSettings } from '../../../src/data/data-settings.ts'
-import { findPictures, type PictureFiles } from '../../../src/data/picture-files.ts'
+import { findPictures, type PictureFiles } from '../../../src/data/kinds/picture-files.ts'
 import { type Files, readSaved, type Settings, save } from '../saved-files.ts'
 
 const png = await readFile(new URL('../files/pictures/red/a.png', import.meta.url))

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { symlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { chooseTestRows } from '../../../src/data/held-out.ts'
+import { chooseTestRows } from '../../../src/data/parts/held-out.ts'
 import { readSaved, save } from '../saved-files.ts'
 
 const table = (from: number, to: number, extra: (row: number) => string = () => '', header = '') =>

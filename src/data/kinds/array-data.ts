@@ -1,0 +1,193 @@
+/** Data of kind `arrays`: NumPy's arrays and IDX files, which the model receives unchanged. */
+
+import type { DataSettings } from '../data-settings.ts'
+import { dataError } from '../errors.ts'
+import { type ArrayFile, fingerprintRows } from '../formats/array-file.ts'
+import { copyNumbers, textsOf } from '../formats/elements.ts'
+import type { LocalData, LocalDataOptions, PartSurvey } from '../local-data.ts'
+import { holdOutSamples } from '../parts/held-out.ts'
+import { isFirstReading } from '../reading.ts'
+import {
+  type BatchTensor,
+  type Dataset,
+  elementsPerSample,
+  emptyTensor,
+  type TensorSpec,
+  type ValueRange,
+} from '../samples.ts'
+import { type DataSummary, emptySummary } from '../shared-facts.ts'
+import { nameLabels, withClassesOf } from '../values/terms.ts'
+import {
+  type ArrayValues,
+  joinRanges,
+  notFiniteFindings,
+  scanValues,
+  targetFindings,
+} from './array-values.ts'
+import { findArrays, inputName, type LabelledArrays } from './labelled-arrays.ts'
+import { classesOf, type LabelledInputs, labelledDataset } from './labelled-dataset.ts'
+
+/** @throws DATA_MISSING, DATA_UNREADABLE, DATA_BAD_ARRAYS, DATA_NPY_*, DATA_IDX_*, DATA_NO_SPACE */
+export async function openArrayData(
+  settings: DataSettings,
+  path: string,
+  options: LocalDataOptions,
+): Promise<LocalData> {
+  const { train, test, close } = await findArrays(path, settings.target, options)
+  try {
+    const values = { train: await valuesOf(train.target), test: test && (await valuesOf(test.target)) }
+    const range = values.train && joinRanges(values.train.range, values.test?.range)
+    const isClass = hasClasses(train.target, range, settings)
+    const trained = await surveyPart(train, { isClass, values: values.train }, settings, options)
+    const named = withClassesOf(settings, trained.classes)
+    const tested = test && (await surveyPart(test, { isClass, values: values.test }, named, options))
+    const open = (arrays: LabelledArrays, facts: DataSummary) =>
+      datasetOf(arrays, { isClass, range }, settings, facts)
+    return {
+      train: trained,
+      ...(tested && { test: tested }),
+      summary: { ...emptySummary, terms: new Map([[settings.target, [...trained.classes.keys()]]]) },
+      async open(facts) {
+        const samples = await open(train, facts)
+        return test === undefined
+          ? holdOutSamples(samples, settings)
+          : { train: samples, test: await open(test, facts) }
+      },
+      close,
+    }
+  } catch (error) {
+    await close()
+    throw error
+  }
+}
+
+const allRows = ({ shape }: ArrayFile) => Uint32Array.from({ length: shape[0] ?? 0 }, (_, i) => i)
+
+const holdsTexts = ({ format }: ArrayFile) => format.kind === 'utf32' || format.kind === 'bytes'
+
+const valuesOf = async (array: ArrayFile) => (holdsTexts(array) ? undefined : scanValues(array))
+
+/**
+ * Whether each sample has exactly one class, in an array of N or N x 1. False for quantities, for several labels, and
+ * for a class per pixel or token.
+ */
+function hasClasses({ shape }: ArrayFile, range: ValueRange | undefined, settings: DataSettings): boolean {
+  if (settings.predict !== 'class') return false
+  if (shape.length === 1) return true
+  return (
+    !isFirstReading(settings) &&
+    elementsPerSample({ shape: shape.slice(1) }) === 1 &&
+    range?.isWhole !== false
+  )
+}
+
+async function labelsOf({ target }: LabelledArrays): Promise<string[]> {
+  return textsOf(await target.readRows(allRows(target)), target.format)
+}
+
+async function surveyPart(
+  arrays: LabelledArrays,
+  { isClass, values }: { readonly isClass: boolean; readonly values: ArrayValues | undefined },
+  settings: DataSettings,
+  { isThorough = false }: LocalDataOptions,
+): Promise<PartSurvey> {
+  const findings = [
+    ...notFiniteFindings(arrays.target, values, settings),
+    ...(values && !isClass ? targetFindings(arrays.target, values.range, settings) : []),
+  ]
+  for (const array of usedArrays(arrays.inputs, settings))
+    if (array.format.kind === 'float')
+      findings.push(...notFiniteFindings(array, await scanValues(array), settings))
+  const labels = nameLabels(isClass ? await labelsOf(arrays) : [], settings)
+  return {
+    findings: [...findings, ...labels.findings],
+    samples: arrays.target.shape[0] ?? 0,
+    classes: labels.classes,
+    columns: [],
+    unreadable: [],
+    fingerprints: isThorough ? await fingerprintRows(arrays.inputs) : new Float64Array(),
+  }
+}
+
+/**
+ * Turns arrays into model inputs. Uses the arrays that `settings.inputs` names, or all arrays if that list is empty.
+ *
+ * @returns `inputs`, which has the name, type and shape of each input; and `readInputs`, which reads a batch of samples
+ * without preprocessing
+ */
+export function arrayInputs(
+  arrays: readonly ArrayFile[],
+  settings: DataSettings,
+): Pick<LabelledInputs, 'inputs' | 'readInputs'> {
+  const wanted = usedArrays(arrays, settings)
+  const inputs = wanted.map((array) => ({ ...specOf(array), name: inputName(array.name, settings) }))
+  const readInputs = (indices: ArrayLike<number>) =>
+    Promise.all(wanted.map((array, i) => readTensor(array, inputs[i] ?? specOf(array), indices)))
+  return { inputs, readInputs }
+}
+
+function usedArrays(arrays: readonly ArrayFile[], settings: DataSettings): ArrayFile[] {
+  const names = settings.inputs.map((name) => inputName(name, settings))
+  return arrays.filter(({ name }) => names.length === 0 || names.includes(inputName(name, settings)))
+}
+
+async function datasetOf(
+  arrays: LabelledArrays,
+  { isClass, range }: { readonly isClass: boolean; readonly range: ValueRange | undefined },
+  settings: DataSettings,
+  facts: DataSummary,
+): Promise<Dataset> {
+  const { inputs, readInputs } = arrayInputs(arrays.inputs, settings)
+  const close = async () => {
+    for (const array of [...arrays.inputs, arrays.target]) await array.close()
+  }
+  if (isClass) {
+    const classes = [...classesOf(settings, facts)]
+    const { labels } = nameLabels(await labelsOf(arrays), { ...settings, classes })
+    return labelledDataset({ inputs, labels, readInputs, close }, settings.target, classes)
+  }
+  const { target } = arrays
+  const targetSpec = { ...specOf(target), name: settings.target, ...(range && { range }) }
+  const readTargets = (indices: ArrayLike<number>) => readTensor(target, targetSpec, indices)
+  return {
+    size: target.shape[0] ?? 0,
+    inputs,
+    target: targetSpec,
+    read: async (indices) => ({
+      size: indices.length,
+      inputs: await readInputs(indices),
+      target: await readTargets(indices),
+    }),
+    readTargets,
+    close,
+  }
+}
+
+/** Describes the tensor for an array. Integers of every size become int32. All other numbers become float32. */
+function specOf(array: ArrayFile): TensorSpec {
+  const { name, format, shape, file } = array
+  if (holdsTexts(array))
+    throw dataError({ code: 'DATA_NPY_WRONG_TYPE', file, descr: `text, in the array ${name}` })
+  return { name, type: format.kind === 'float' ? 'float32' : 'int32', shape: shape.slice(1) }
+}
+
+/** @throws DATA_BAD_ARRAYS where a number does not fit into int32 */
+async function readTensor(
+  array: ArrayFile,
+  spec: TensorSpec,
+  indices: ArrayLike<number>,
+): Promise<BatchTensor> {
+  const bytes = await array.readRows(indices)
+  const tensor = emptyTensor(spec, indices.length)
+  if (tensor.type === 'int64') throw new Error('no array is read as int64')
+  if (tensor.type === 'int32' && array.format.bytes >= 4) {
+    const exact = copyNumbers(bytes, array.format, new Float64Array(tensor.data.length))
+    const large = exact.find((value) => value !== (value | 0))
+    if (large !== undefined) {
+      const reason = `${array.name} has the number ${large}, beyond 32 bits; store it as float32 or count from 0`
+      throw dataError({ code: 'DATA_BAD_ARRAYS', path: array.file, reason })
+    }
+  }
+  copyNumbers(bytes, array.format, tensor.data)
+  return tensor
+}

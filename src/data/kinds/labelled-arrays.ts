@@ -1,0 +1,164 @@
+/**
+ * Finds the arrays of a data set: one or more arrays of inputs, and one array of targets. The test data can have arrays
+ * of their own.
+ */
+
+import { dataError } from '../errors.ts'
+import { type ArrayFile, joinRows, openArrays } from '../formats/array-file.ts'
+import type { StoreOptions } from '../formats/byte-source.ts'
+import { arrayPattern, requireFiles } from '../parts/find-files.ts'
+import { isFirstReading, type Reading } from '../reading.ts'
+import { isTestName, partNamed } from '../values/part-names.ts'
+
+export interface LabelledArrays {
+  readonly inputs: readonly ArrayFile[]
+  readonly target: ArrayFile
+}
+
+export interface FoundArrays {
+  readonly train: LabelledArrays
+  readonly test?: LabelledArrays
+  close(): Promise<void>
+}
+
+/**
+ * Finds the arrays at `path`, which is a file or a directory.
+ * - Test data are recognised by the name of the array or file, such as `x_test` or `t10k-images-idx3-ubyte`.
+ * - The values to predict are in the array that `target` names, or else in the only array of N or N x 1.
+ *
+ * @throws DATA_MISSING, DATA_BAD_ARRAYS, and what `openArrays` throws
+ */
+export async function findArrays(
+  path: string,
+  target: string,
+  options: StoreOptions & Reading,
+): Promise<FoundArrays> {
+  const found = await requireFiles(path, arrayPattern, 'put .npy, .npz or IDX files there', options)
+  const opened: ArrayFile[] = []
+  const close = async () => {
+    for (const array of opened) await array.close()
+  }
+  try {
+    const parts: { readonly train: ArrayFile[]; readonly test: ArrayFile[] } = { train: [], test: [] }
+    for (const part of ['train', 'test'] as const)
+      for (const file of found[part]) {
+        const arrays = await openArrays(file, options)
+        opened.push(...arrays)
+        for (const array of arrays) parts[isTestName(array.name, options) ? 'test' : part].push(array)
+      }
+    const train = matched(parts.train, target, path, options)
+    return {
+      train,
+      ...(parts.test.length > 0 && { test: matched(joinParts(parts.test, options), target, path, options) }),
+      close,
+    }
+  } catch (error) {
+    await close()
+    throw error
+  }
+}
+
+/**
+ * Opens the input arrays at `path`, for predictions. Skips arrays that look like targets:
+ * - the array named `target`;
+ * - arrays of N x 1 with a name such as `y` or `train_labels`;
+ * - one-dimensional arrays, unless there are no others.
+ *
+ * Returns training and test data as separate lists. All arrays of a list have the same number of rows.
+ *
+ * @throws DATA_MISSING, DATA_BAD_ARRAYS, and what `openArrays` throws
+ */
+export async function findInputArrays(
+  path: string,
+  target: string,
+  options: StoreOptions & Reading,
+): Promise<ArrayFile[][]> {
+  const { train, test } = await requireFiles(path, arrayPattern, 'put .npy, .npz or IDX files there', options)
+  const arrays: ArrayFile[] = []
+  let parts: ArrayFile[][] = []
+  try {
+    for (const file of [...train, ...test]) arrays.push(...(await openArrays(file, options)))
+    parts = groupInputs(arrays, target, test, path, options)
+    return parts
+  } finally {
+    const returned = new Set(parts.flat())
+    for (const array of arrays) if (!returned.has(array)) await array.close()
+  }
+}
+
+function groupInputs(
+  arrays: readonly ArrayFile[],
+  target: string,
+  testFiles: readonly string[],
+  path: string,
+  reading: Reading,
+): ArrayFile[][] {
+  const others = arrays.filter(
+    (array) =>
+      array.name !== target &&
+      inputName(array.name, reading) !== target &&
+      !(isColumn(array) && labelName.test(array.name)),
+  )
+  const rows = others.filter(({ shape }) => shape.length > 1)
+  const inputs = rows.length > 0 ? rows : others
+  const parts = [
+    ...Map.groupBy(
+      inputs,
+      ({ name, file }) => testWords(name, reading) || isTestName(name, reading) || testFiles.includes(file),
+    ).values(),
+  ]
+  for (const part of parts)
+    if (part.some(({ shape }) => shape[0] !== part[0]?.shape[0])) {
+      const shapes = part.map(({ name, shape }) => `${name} (${shape.join(', ')})`).join('; ')
+      const reason = `its arrays do not have the same number of rows: ${shapes}; take all from one data set`
+      throw dataError({ code: 'DATA_BAD_ARRAYS', path, reason })
+    }
+  return parts
+}
+
+/** Removes words such as "train" and "test" from an array's name: `x_train` and `test_x` both become `x`. */
+export function inputName(array: string, settings: Reading): string {
+  const isTrain = (word: string) =>
+    isFirstReading(settings) ? word === 'train' : partNamed(word) === 'train'
+  const words = array.split('_').filter((word) => !isTrain(word) && !isTestName(word, settings))
+  return words.join('_') || array
+}
+
+const testWords = (array: string, reading: Reading) =>
+  `${array.split('_').filter((word) => isTestName(word, reading))}`
+
+/** Joins the arrays of several test sets, such as MedMNIST's `val_images` and `test_images`. */
+function joinParts(arrays: readonly ArrayFile[], reading: Reading): ArrayFile[] {
+  if (isFirstReading(reading)) return [...arrays]
+  const sorted = arrays.toSorted((a, b) =>
+    testWords(a.name, reading).localeCompare(testWords(b.name, reading), 'en'),
+  )
+  return [...Map.groupBy(sorted, ({ name }) => inputName(name, reading)).values()].flatMap(
+    (group) => joinRows(group) ?? group,
+  )
+}
+
+const labelName = /(?:^|_)(?:y|labels?|targets?)(?:_|$)/i
+
+const isColumn = ({ shape }: ArrayFile) => shape.length === 2 && shape[1] === 1
+
+function matched(
+  arrays: readonly ArrayFile[],
+  target: string,
+  path: string,
+  reading: Reading,
+): LabelledArrays {
+  const refuse = (reason: string) => dataError({ code: 'DATA_BAD_ARRAYS', path, reason })
+  const shapes = arrays.map(({ name, shape }) => `${name} (${shape.join(', ')})`).join('; ')
+  const flat = arrays.filter(({ shape }) => shape.length === 1)
+  const single = flat.length > 0 ? flat : arrays.filter(isColumn)
+  const found =
+    arrays.find(({ name }) => name === target) ??
+    (single.length === 1 ? single[0] : arrays.find(({ name }) => inputName(name, reading) === target))
+  if (found === undefined) throw refuse(`none of its arrays is the target: ${shapes}; name one "${target}"`)
+  const inputs = arrays.filter((array) => array !== found && array.shape.length > 0)
+  if (inputs.length === 0) throw refuse(`it has no array of inputs, only ${shapes}; add one`)
+  if (inputs.some(({ shape }) => shape[0] !== found.shape[0]))
+    throw refuse(`its arrays do not have the same number of rows: ${shapes}; take all from one data set`)
+  return { inputs, target: found }
+}

@@ -1,0 +1,206 @@
+/** Finds the pictures of a directory, and their classes: from the names of folders, or from a table of file names. */
+import { dirname } from 'node:path'
+import type { DataSettings } from '../data-settings.ts'
+import { type Finding, inQuotes, listSome, warningFinding } from '../findings.ts'
+import {
+  type LabelledPicture,
+  type LabelledPictures,
+  labelByFirstReading,
+  labelByFolder,
+  placePictures,
+} from '../folders/class-folders.ts'
+import {
+  columnOfNames,
+  type FindPicture,
+  type ListedPictures,
+  labelByTable,
+  pictureFinder,
+} from '../folders/picture-table.ts'
+import type { StoreOptions } from '../formats/byte-source.ts'
+import type { PartSurvey } from '../local-data.ts'
+import {
+  type FoundFiles,
+  findFiles,
+  findingsOfTestWords,
+  listFiles,
+  missingData,
+  picturePattern,
+} from '../parts/find-files.ts'
+import { sharedGroupFindings } from '../parts/table-parts.ts'
+import { isFirstReading } from '../reading.ts'
+import { openTables } from '../tables/open-table.ts'
+import { plainTablePattern, tablePatternOf } from '../tables/table-formats.ts'
+
+export interface PictureFiles {
+  readonly files: readonly string[]
+  /** The class of each file, as its folder or table spells it. */
+  readonly labels: readonly string[]
+  /** The key of each file. Files with the same key are held out together. */
+  readonly keys: readonly string[]
+  /** Pictures that do not exist, although the data set's table of file names lists them. */
+  readonly unreadable: PartSurvey['unreadable']
+}
+
+export interface FoundPictures {
+  readonly train: PictureFiles
+  readonly test?: PictureFiles
+  readonly findings: readonly Finding[]
+}
+
+interface Found extends LabelledPictures {
+  readonly unreadable?: { readonly [Part in 'train' | 'test']: PartSurvey['unreadable'] }
+}
+
+/**
+ * Finds the pictures at `path`, and the class of each picture. Two layouts are understood:
+ *
+ * - One folder for each class: `cat/1.png`, `dog/2.png`.
+ * - A table, such as `labels.csv`, that lists the file name and the class (column `target`) of each picture.
+ *
+ * A folder or table with a name such as `test` or `validation` holds test data, and so may a split column. The rest is
+ * training data.
+ *
+ * @throws DATA_MISSING, DATA_BAD_PICTURES, DATA_COLUMN_MISSING, DATA_UNREADABLE, DATA_TABLE_*
+ */
+export async function findPictures(
+  path: string,
+  settings: DataSettings,
+  options: StoreOptions,
+): Promise<FoundPictures> {
+  const isPlainTable = !isFirstReading(settings) && plainTablePattern.test(path)
+  const found = await findFiles(path, isPlainTable ? plainTablePattern : tablePatternOf(settings), settings)
+  const root = found.train[0] === path ? dirname(path) : path
+  const files = await listFiles(root, picturePattern, settings)
+  if (files.length === 0) {
+    const remedy = 'put .png or .jpg files there, in a folder for each class'
+    throw await missingData(root, remedy)
+  }
+  const unrelated =
+    root === path && !isFirstReading(settings)
+      ? await unrelatedTables({ root, files, tables: found }, settings, options)
+      : []
+  const isRelated = (file: string) => !unrelated.includes(file)
+  const tables = { train: found.train.filter(isRelated), test: found.test.filter(isRelated) }
+  const { pictures, unreadable, ...labelled }: Found =
+    tables.train.length + tables.test.length > 0
+      ? await byTables({ root, files, tables, isTableGiven: root !== path }, settings, options)
+      : isFirstReading(settings)
+        ? labelByFirstReading(root, await findFiles(root, picturePattern, settings))
+        : labelByFolder(root, files, settings)
+  const ignored = `These tables are left out, because they have neither file names of pictures nor a column ${inQuotes(settings.target)}: ${listSome(unrelated)}.`
+  const findings = [...labelled.findings, ...(unrelated.length > 0 ? [warningFinding(ignored)] : [])]
+  const [train, test] = [pictures.filter(({ isTest }) => !isTest), pictures.filter(({ isTest }) => isTest)]
+  findings.push(
+    ...findingsOfTestWords(
+      root,
+      train.map(({ file }) => file),
+      settings,
+    ),
+  )
+  const absent = [...(unreadable?.train ?? []), ...(unreadable?.test ?? [])]
+  // If all pictures look like test data, they are the training data.
+  if (tables.test.length === 0 ? train.length === 0 || test.length === 0 : pictures.length === 0)
+    return { train: filesOf(pictures, absent), findings }
+  const parts = { train: filesOf(train, unreadable?.train), test: filesOf(test, unreadable?.test) }
+  const { group } = settings
+  const shared = group === undefined ? [] : sharedGroupFindings(group, parts.train.keys, parts.test.keys)
+  return { ...parts, findings: [...findings, ...shared] }
+}
+
+function filesOf(
+  pictures: readonly LabelledPicture[],
+  unreadable: PartSurvey['unreadable'] = [],
+): PictureFiles {
+  return {
+    files: pictures.map(({ file }) => file),
+    labels: pictures.map(({ label }) => label),
+    keys: pictures.map(({ key }) => key),
+    unreadable,
+  }
+}
+
+interface TabledFolder {
+  readonly root: string
+  /** All pictures below `root`. */
+  readonly files: readonly string[]
+  readonly tables: FoundFiles
+  /** Whether the user named the table itself, and not its folder. */
+  readonly isTableGiven: boolean
+}
+
+/** Returns the tables that label no pictures, such as a list of scanners. */
+async function unrelatedTables(
+  { root, files, tables }: Omit<TabledFolder, 'isTableGiven'>,
+  settings: DataSettings,
+  options: StoreOptions,
+): Promise<string[]> {
+  const unrelated: string[] = []
+  let find: FindPicture | undefined
+  for (const file of [...tables.train, ...tables.test]) {
+    const table = await openTables([file], { ...options, ...settings, root })
+    try {
+      if (table.columns.includes(settings.target)) continue
+      find ??= pictureFinder(root, files, settings)
+      if ((await columnOfNames(table, settings, find)) === undefined) unrelated.push(file)
+    } finally {
+      await table.close()
+    }
+  }
+  return unrelated
+}
+
+async function byTables(
+  { root, files, tables, isTableGiven }: TabledFolder,
+  settings: DataSettings,
+  options: StoreOptions,
+): Promise<Found> {
+  const isFirst = isFirstReading(settings)
+  const find = pictureFinder(root, files, settings)
+  const read = async (paths: readonly string[]) => {
+    const lists: ListedPictures[] = []
+    // Reading 1 looks for the column of names once, in all tables together.
+    for (const group of isFirst && paths.length > 0 ? [paths] : paths.map((path) => [path])) {
+      const table = await openTables(group, { ...options, ...settings, root })
+      lists.push(await labelByTable(table, { root, find }, settings).finally(() => table.close()))
+    }
+    return lists
+  }
+  const [train, test] = [await read(tables.train), await read(tables.test)]
+  const placed = isFirst ? [] : placePictures(root, files, settings)
+  const inTestFolder = new Set(placed.filter(({ part }) => part === 'test').map(({ file }) => file))
+  const trainListed = train.flatMap(({ pictures }) => pictures)
+  const testListed = test.flatMap(({ pictures }) => pictures)
+  const testFiles = new Set(isFirst ? [] : testListed.map(({ file }) => file))
+  const listed = [
+    // A table of all pictures may lie beside a table of the test pictures.
+    ...trainListed
+      .filter(({ file }) => !testFiles.has(file))
+      .map((picture) => ({ ...picture, isTest: picture.isTest || inTestFolder.has(picture.file) })),
+    ...testListed.map((picture) => ({ ...picture, isTest: true })),
+  ]
+  const lists = [...train, ...test]
+  const named = new Set([...listed.map(({ file }) => file), ...lists.flatMap(({ unlabelled }) => unlabelled)])
+  const unlisted = files.filter((file) => !named.has(file))
+  const findings = lists.flatMap((list) => list.findings)
+  const unreadable = {
+    train: train.flatMap((list) => list.unreadable),
+    test: test.flatMap((list) => list.unreadable),
+  }
+  // Only the test pictures have a table, and the training pictures lie in the folders of their classes.
+  const others = unlisted.filter((file) => !inTestFolder.has(file))
+  const isByFolder =
+    !isTableGiven && others.length > 0 && listed.length > 0 && listed.every(({ isTest }) => isTest)
+  const byFolder = isByFolder && !isFirst ? labelByFolder(root, others, settings) : undefined
+  const leftOut = byFolder ? unlisted.filter((file) => inTestFolder.has(file)) : unlisted
+  if (leftOut.length > 0)
+    findings.push(
+      warningFinding(
+        `${leftOut.length} pictures are left out, because no table lists them: ${listSome(leftOut)}. Add them to the table if they are samples.`,
+      ),
+    )
+  return {
+    pictures: [...(byFolder?.pictures ?? []), ...listed],
+    findings: [...findings, ...(byFolder?.findings ?? [])],
+    unreadable,
+  }
+}

@@ -1,0 +1,155 @@
+/** Data of kind `table`: rows of files in one of the `tableFormats`. */
+import type { DataSettings } from '../data-settings.ts'
+import { type Finding, inQuotes, warningFinding } from '../findings.ts'
+import { fingerprintOf } from '../formats/fingerprint.ts'
+import type { LocalData, LocalDataOptions, PartSurvey } from '../local-data.ts'
+import { requireTables } from '../parts/find-files.ts'
+import { holdOutSamples } from '../parts/held-out.ts'
+import { openTableParts, requireColumns } from '../parts/table-parts.ts'
+import { isFirstReading } from '../reading.ts'
+import { type DataSummary, emptySummary } from '../shared-facts.ts'
+import type { TableReader } from '../values/table-reader.ts'
+import { withClassesOf } from '../values/terms.ts'
+import { tableDataset, tableLayout } from './table-dataset.ts'
+import { type SurveyOptions, surveyTable, type TableSurvey } from './table-survey.ts'
+
+/**
+ * Opens the table files at `path`, and collects statistics on their columns.
+ *
+ * @throws DATA_*
+ */
+export async function openTableData(
+  settings: DataSettings,
+  path: string,
+  options: LocalDataOptions,
+): Promise<LocalData> {
+  const parts = await openTableParts(settings, path, await requireTables(path, settings), options)
+  const { train, test, close } = parts
+  try {
+    const { columns, findings } = chooseColumns(train, settings)
+    const trained = await surveyPart(train, columns, { settings }, options)
+    const tested = test && (await surveyTest(test, trained, settings, options))
+    const isTest = test === undefined && !isFirstReading(settings) ? await parts.heldOutRows() : undefined
+    return {
+      train: {
+        ...trained.part,
+        unusedColumns: train.columns.filter(
+          (column) => !columns.includes(column) && column !== settings.group,
+        ),
+        ...(isTest && { heldOut: isTest.reduce((sum, one) => sum + one, 0) }),
+        findings: [...parts.findings, ...findings, ...trained.part.findings],
+      },
+      ...(tested && { test: tested.part }),
+      summary: summaryOf(trained.survey),
+      async open(facts) {
+        const layout = tableLayout(settings, facts)
+        const { samples, rows, warnings } = await tableDataset(train, layout, options)
+        if (test === undefined)
+          return {
+            ...holdOutSamples(
+              samples,
+              settings,
+              rows.map((row) => isTest?.[row] ?? 0),
+            ),
+            warnings,
+          }
+        const measured = await tableDataset(test, layout, options)
+        return { train: samples, test: measured.samples, warnings: measured.warnings }
+      },
+      close,
+    }
+  } catch (error) {
+    await close()
+    throw error
+  }
+}
+
+/** Returns the inputs and the target. Unless `inputs` lists it, the index of a table is no input. */
+function chooseColumns(
+  { columns, indexColumns = [] }: TableReader,
+  settings: DataSettings,
+): { readonly columns: readonly string[]; readonly findings: readonly Finding[] } {
+  const { target, inputs, group } = settings
+  const isInput = (column: string) => column !== target && column !== group
+  if (inputs.length > 0) return { columns: [...inputs.filter(isInput), target], findings: [] }
+  const index = isFirstReading(settings) ? [] : [...new Set(indexColumns)].filter(isInput)
+  return {
+    columns: columns.filter((column) => column === target || (isInput(column) && !index.includes(column))),
+    findings: index.map((column) =>
+      warningFinding(
+        `The column ${inQuotes(column)} is left out: it has no name or is a row index, as pandas and R write it. List it under data.inputs to learn from it.`,
+      ),
+    ),
+  }
+}
+
+interface SurveyedPart {
+  readonly part: PartSurvey & { readonly findings: readonly Finding[] }
+  readonly survey: TableSurvey
+}
+
+/** The test data must have the columns that are learnt from. */
+function surveyTest(
+  table: TableReader,
+  { part, survey }: SurveyedPart,
+  settings: DataSettings,
+  options: LocalDataOptions,
+): Promise<SurveyedPart> {
+  const columns = survey.columns
+    .filter(({ name, kind }) => kind !== 'prose' || table.columns.includes(name))
+    .map(({ name }) => name)
+  return surveyPart(
+    table,
+    columns,
+    { settings: withClassesOf(settings, part.classes), like: survey },
+    options,
+  )
+}
+
+async function surveyPart(
+  table: TableReader,
+  wanted: readonly string[],
+  given: SurveyOptions,
+  { isThorough = false }: LocalDataOptions,
+): Promise<SurveyedPart> {
+  const { target, predict } = given.settings
+  requireColumns(table, [...wanted, target])
+  const fingerprints: number[] = []
+  const survey = await surveyTable(table, wanted, {
+    ...given,
+    ...(isThorough && { onRow: (row) => fingerprints.push(fingerprintOf(JSON.stringify(row))) }),
+  })
+  const leftOut = new Set(given.like?.columns.filter(({ kind }) => kind === 'prose').map(({ name }) => name))
+  const columns = survey.columns.filter(({ name }) => !leftOut.has(name))
+  const part = {
+    samples: survey.rows,
+    classes: columns.find(({ name }) => predict === 'class' && name === target)?.counts ?? new Map(),
+    columns: columns.map(({ name, counts, findings, mean, deviation, ...note }) => ({
+      column: name,
+      ...note,
+    })),
+    unreadable: [],
+    fingerprints: Float64Array.from(fingerprints),
+    findings: [
+      ...(table.warnings?.() ?? []).map(warningFinding),
+      ...columns.flatMap(({ findings }) => findings),
+    ],
+  }
+  return { part, survey }
+}
+
+function summaryOf({ columns }: TableSurvey): DataSummary {
+  return {
+    ...emptySummary,
+    numbers: new Map(
+      columns.flatMap(({ name, kind, mean, deviation }) =>
+        kind === 'number' ? [[name, { mean, deviation }] as const] : [],
+      ),
+    ),
+    terms: new Map(
+      columns.flatMap(({ name, kind, counts }) =>
+        kind === 'category' ? [[name, [...counts.keys()]] as const] : [],
+      ),
+    ),
+  }
+}

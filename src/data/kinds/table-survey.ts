@@ -1,0 +1,50 @@
+/** Surveys a table in one pass, to find out what each column contains. */
+import type { DataSettings } from '../data-settings.ts'
+import { ColumnCounter, type ColumnRole, type ColumnSurvey } from '../tables/column-survey.ts'
+import type { Cell, TableReader } from '../values/table-reader.ts'
+
+export interface TableSurvey {
+  readonly rows: number
+  readonly columns: readonly ColumnSurvey[]
+}
+
+export interface SurveyOptions {
+  readonly settings: DataSettings
+  /** For test data: the survey of the training data, which decides the kind of each column. */
+  readonly like?: TableSurvey | undefined
+  /** Called with every row, to look for duplicates. */
+  readonly onRow?: (row: readonly Cell[]) => void
+}
+
+/** Returns the columns whose cells are names, even if they look like numbers. */
+export function textColumns({ categories, target, predict }: DataSettings): string[] {
+  return predict === 'class' ? [...categories, target] : categories
+}
+
+/**
+ * Reads a table once, and returns statistics for each of `columns`, such as its mean or its categories.
+ *
+ * @throws DATA_UNREADABLE, DATA_TABLE_BAD_ROW, DATA_AMBIGUOUS_NUMBER
+ */
+export async function surveyTable(
+  table: TableReader,
+  columns: readonly string[],
+  { settings, like, onRow }: SurveyOptions,
+): Promise<TableSurvey> {
+  const kinds = new Map(like?.columns.map(({ name, kind }) => [name, kind]))
+  const roleOf = (name: string): ColumnRole => {
+    if (name === settings.target && settings.predict === 'class') return 'classes'
+    if (settings.categories.includes(name) || kinds.get(name) === 'category') return 'categories'
+    return kinds.get(name) === 'number' ? 'numbers' : 'open'
+  }
+  const counters = columns.map((name) => new ColumnCounter(name, roleOf(name), settings))
+  let rows = 0
+  for await (const block of table.blocks(columns, textColumns(settings))) {
+    rows += block.length
+    for (const row of block) {
+      onRow?.(row)
+      for (const [i, counter] of counters.entries()) counter.add(row[i])
+    }
+  }
+  return { rows, columns: counters.map((counter) => counter.result) }
+}

@@ -1,0 +1,168 @@
+/** Finds the data files of a directory, and divides them into training and test data. */
+import { readdir, realpath, stat } from 'node:fs/promises'
+import { basename, join, relative, sep } from 'node:path'
+import type { DataSettings } from '../data-settings.ts'
+import { dataError, printableReason } from '../errors.ts'
+import { type Finding, listSome, warningFinding } from '../findings.ts'
+import { medicalRemedy } from '../formats/medical-formats.ts'
+import { isFirstReading, type Reading } from '../reading.ts'
+import { missingTableRemedy, plainTablePattern, tablePatternOf } from '../tables/table-formats.ts'
+import { type DataPart, hasTestWord, isSplitName, isTestName, partInName } from '../values/part-names.ts'
+
+export interface FoundFiles {
+  readonly train: readonly string[]
+  /** Files with a word such as test, validation or holdout in their name, or in the name of their folder. */
+  readonly test: readonly string[]
+}
+
+export const arrayPattern = /\.(?:npy|npz)$|idx\d+[-_.]ubyte(?:\.gz)?$|\.idx\d*(?:\.gz)?$/i
+export const picturePattern = /\.(?:png|jpe?g|webp|gif|tiff?)$/i
+export const textPattern = /\.(?:txt|text|md)(?:\.gz)?$/i
+
+/** Files that describe a data set, and those that Windows and Spark leave beside it. */
+const noDataPattern = /^(?:readme|licen[cs]e|thumbs\.db$|desktop\.ini$|_SUCCESS$|_(?:common_)?metadata$)/i
+
+/**
+ * Maximum number of files in a directory. With more files, the path is probably a mistake, such as the root of a disk.
+ */
+const maxFiles = 20_000_000
+
+/**
+ * Returns the files at `path` whose names match `pattern`. If `path` is a directory, its folders are searched too.
+ * Hidden files and folders, Office's lock files and `__MACOSX` are left out.
+ *
+ * @throws DATA_UNREADABLE
+ */
+export async function listFiles(path: string, pattern: RegExp, reading: Reading = {}): Promise<string[]> {
+  const files: string[] = []
+  const isFirst = isFirstReading(reading)
+  let folders = 0
+  /** @param above the real paths of the folders that lead here. A link to one of them would be a loop */
+  const walk = async (directory: string, above: readonly string[]): Promise<void> => {
+    const real = join(await realpath(directory), sep)
+    if (above.some((folder) => folder.startsWith(real))) return
+    folders += 1
+    const entries = await readdir(directory, { withFileTypes: true })
+    for (const entry of entries.sort((a, b) => (a.name < b.name ? -1 : 1))) {
+      if (entry.name.startsWith('.') || (!isFirst && /^~\$|^__MACOSX$/.test(entry.name))) continue
+      const file = join(directory, entry.name)
+      const target = entry.isSymbolicLink() && !isFirst ? await stat(file).catch(() => entry) : entry
+      if (target.isDirectory()) await walk(file, [...above, real])
+      else if (pattern.test(entry.name)) files.push(file)
+      if (files.length + folders > maxFiles) throw new Error(`it has more than ${maxFiles} files`)
+    }
+  }
+  try {
+    if ((await stat(path)).isFile()) return pattern.test(path) ? [path] : []
+    await walk(path, [])
+    return files
+  } catch (cause) {
+    throw dataError({ code: 'DATA_UNREADABLE', file: path, reason: printableReason(cause) }, { cause })
+  }
+}
+
+/** Returns the names that lead from `root` to each file, without the folders that all files share. */
+export function namesBelow(root: string, files: readonly string[]): string[][] {
+  const paths = files.map((file) => relative(root, file).split(sep))
+  const isShared = (depth: number) =>
+    paths.every((names) => depth < names.length - 1 && names[depth] === paths[0]?.[depth])
+  let shared = 0
+  while (paths.length > 0 && isShared(shared)) shared += 1
+  return paths.map((names) => names.slice(shared))
+}
+
+/** A partition such as `result=valid` is named after a value, which marks no part. */
+function partOfFolderOrFile(name: string): DataPart | undefined {
+  if (/^dev\./i.test(name)) return 'test'
+  const [, column] = /^([^=]+)=/.exec(name) ?? []
+  return column === undefined || isSplitName(column) ? partInName(name) : undefined
+}
+
+/** Divides `files` by the outermost name on their path that marks a part. */
+function divideFiles(root: string, files: readonly string[], reading: Reading): FoundFiles {
+  const areTest = isFirstReading(reading)
+    ? files.map((file) => isTestName(relative(root, file).split(sep)[0] ?? '', reading))
+    : namesBelow(root, files).map((names) => names.map(partOfFolderOrFile).find(Boolean) === 'test')
+  // If all files look like test data, they are the training data.
+  if (!areTest.includes(false)) return { train: files, test: [] }
+  return { train: files.filter((_, i) => !areTest[i]), test: files.filter((_, i) => areTest[i]) }
+}
+
+/** Warns of training files whose path also speaks of testing, such as `training_data/test.csv` or `cat/test_1.png`. */
+export function findingsOfTestWords(root: string, train: readonly string[], reading: Reading): Finding[] {
+  if (isFirstReading(reading)) return []
+  const paths = namesBelow(root, train).map((names) => names.join('/'))
+  // A partition such as `result=valid` is named after a value.
+  const doubtful = paths.filter((path) => hasTestWord(path.replaceAll(/=[^/]*/g, '')))
+  if (doubtful.length === 0 || doubtful.length === paths.length) return []
+  return [
+    warningFinding(
+      `These files are trained on, although their paths speak of testing: ${listSome(doubtful)}. If they are test data, move them into a folder test at the top of the data set.`,
+    ),
+  ]
+}
+
+/**
+ * Like `listFiles`, but divides the files into training and test data.
+ *
+ * @throws DATA_UNREADABLE
+ */
+export async function findFiles(path: string, pattern: RegExp, reading: Reading = {}): Promise<FoundFiles> {
+  return divideFiles(path, await listFiles(path, pattern, reading), reading)
+}
+
+/**
+ * Like `findFiles`, but requires training data.
+ *
+ * @throws what `findFiles` throws, and DATA_MISSING with `remedy` if there is no file to train on
+ */
+export async function requireFiles(
+  path: string,
+  pattern: RegExp,
+  remedy: string,
+  reading: Reading = {},
+): Promise<FoundFiles> {
+  const found = await findFiles(path, pattern, reading)
+  if (found.train.length === 0) throw await missingData(path, remedy)
+  return found
+}
+
+/** Returns the error DATA_MISSING with `remedy`, or with the remedy for medical volumes if `path` has any. */
+export async function missingData(path: string, remedy: string): Promise<Error> {
+  const medical = await medicalRemedy(await listFiles(path, /./))
+  return dataError({ code: 'DATA_MISSING', source: path, remedy: medical ?? remedy })
+}
+
+/** Returns the tables at `path`. Files such as `.txt` and `.data` count only where there is no other table. */
+export async function listTables(path: string, reading: Reading = {}): Promise<string[]> {
+  const tables = await listFiles(path, tablePatternOf(reading), reading)
+  if (tables.length > 0 || isFirstReading(reading)) return tables
+  return (await listFiles(path, plainTablePattern)).filter((file) => !noDataPattern.test(basename(file)))
+}
+
+/** @throws DATA_UNREADABLE, DATA_MISSING */
+export async function requireTables(path: string, reading: Reading): Promise<FoundFiles> {
+  const files = await listTables(path, reading)
+  if (files.length === 0) throw dataError({ code: 'DATA_MISSING', source: path, remedy: missingTableRemedy })
+  return divideFiles(path, files, reading)
+}
+
+/**
+ * Returns the files at `path` whose extensions do not belong to the kind of data. README and licence files are not
+ * listed.
+ *
+ * @throws DATA_UNREADABLE
+ */
+export async function findIgnoredFiles(path: string, settings: DataSettings): Promise<string[]> {
+  const patterns = {
+    // Pictures may come with a table of their labels.
+    images: [picturePattern, arrayPattern, tablePatternOf(settings)],
+    table: [],
+    text: [textPattern],
+    arrays: [arrayPattern],
+  }[settings.kind]
+  const tables = new Set(settings.kind === 'table' ? await listTables(path, settings) : [])
+  const isRead = (file: string) =>
+    tables.has(file) || [...patterns, noDataPattern].some((pattern) => pattern.test(basename(file)))
+  return (await listFiles(path, /./, settings)).filter((file) => !isRead(file))
+}

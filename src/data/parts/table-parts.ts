@@ -1,0 +1,217 @@
+/** Opens the tables of a data set, and decides which rows are for training and which for testing. */
+import { relative } from 'node:path'
+import type { DataSettings } from '../data-settings.ts'
+import { dataError } from '../errors.ts'
+import { type Finding, inQuotes, listSome, warningFinding } from '../findings.ts'
+import type { StoreOptions } from '../formats/byte-source.ts'
+import { isFirstReading } from '../reading.ts'
+import { joinTables, openEachTable } from '../tables/open-table.ts'
+import { findSplitColumn, hasRows, rowsOfPart } from '../tables/split-column.ts'
+import { isSplitName } from '../values/part-names.ts'
+import { spellingKey } from '../values/spelling.ts'
+import { type TableReader, textOf } from '../values/table-reader.ts'
+import { type FoundFiles, findingsOfTestWords } from './find-files.ts'
+import { chooseTestRows, isTestKey } from './held-out.ts'
+
+export interface TableParts {
+  readonly train: TableReader
+  /** The rows of test files, and those that a split column marks. */
+  readonly test: TableReader | undefined
+  readonly findings: readonly Finding[]
+  /** Returns 1 for each row of `train` that is held out if there is no `test`. Call it after `train` has been read. */
+  heldOutRows(): Promise<Uint8Array>
+  close(): Promise<void>
+}
+
+/** @throws DATA_COLUMN_MISSING if no training file has the target, and what `openTable` throws */
+export async function openTableParts(
+  settings: DataSettings,
+  root: string,
+  found: FoundFiles,
+  options: StoreOptions,
+): Promise<TableParts> {
+  const files = await openEachTable([...found.train, ...found.test], { ...options, ...settings, root })
+  const close = () => joinTables(files).close()
+  try {
+    const chosen = chooseFiles(files, found, settings)
+    const { train, test, findings } = await divideRows(chosen, settings)
+    const rowCounts = train.map(() => 0)
+    const counted = train.map((part, i) => withRowCount(part, (rows) => rowCounts.splice(i, 1, rows)))
+    const table = joinTables(counted, settings)
+    const { group, holdout } = settings
+    const heldOutRows = async () => {
+      const byPosition = train.map(({ file }, i) =>
+        chooseTestRows(rowCounts[i] ?? 0, holdout, relative(root, file)),
+      )
+      const isTest = new Uint8Array(Buffer.concat(byPosition))
+      if (group === undefined || holdout === 0 || holdout === 1) return isTest
+      requireColumns(table, [group])
+      let row = 0
+      for await (const key of keysOf(table, group)) {
+        if (key !== undefined) isTest[row] = Number(isTestKey(key, holdout))
+        row += 1
+      }
+      return isTest
+    }
+    const tested = test.length === 0 ? undefined : joinTables(test, settings)
+    const shared = tested && group !== undefined ? await findingsOfSharedGroups(table, tested, group) : []
+    return {
+      train: table,
+      test: tested,
+      findings: [
+        ...chosen.findings,
+        ...findingsOfTestWords(
+          root,
+          chosen.train.map(({ file }) => file),
+          settings,
+        ),
+        ...findings,
+        ...shared,
+      ],
+      heldOutRows,
+      close,
+    }
+  } catch (error) {
+    await close()
+    throw error
+  }
+}
+
+/** @throws DATA_COLUMN_MISSING */
+export function requireColumns({ file, columns }: TableReader, wanted: readonly string[]): void {
+  const known = new Set(columns)
+  const column = wanted.find((name) => !known.has(name))
+  if (column !== undefined) throw dataError({ code: 'DATA_COLUMN_MISSING', file, column, known: columns })
+}
+
+interface ChosenFiles {
+  readonly train: readonly TableReader[]
+  readonly test: readonly TableReader[]
+  readonly findings: readonly Finding[]
+}
+
+/** Leaves out the files without the target, such as a code book, and a workbook that lies beside its export. */
+function chooseFiles(files: readonly TableReader[], found: FoundFiles, settings: DataSettings): ChosenFiles {
+  const { target } = settings
+  const [train, test] = [files.slice(0, found.train.length), files.slice(found.train.length)]
+  const hasTarget = ({ columns }: TableReader) => columns.includes(target)
+  if (isFirstReading(settings) || !train.some(hasTarget))
+    for (const file of files) requireColumns(file, [target])
+  const paths = new Set(files.filter(hasTarget).map(({ file }) => file))
+  const isExported = ({ file }: TableReader) =>
+    /\.xls[xm]$/i.test(file) && paths.has(file.replace(/\w+$/, 'csv'))
+  const findingOf = (leftOut: readonly TableReader[], cause: string) =>
+    leftOut.length === 0
+      ? []
+      : [warningFinding(`These files are left out: ${listSome(leftOut.map(({ file }) => file))}. ${cause}`)]
+  const isUsed = (file: TableReader) => hasTarget(file) && !isExported(file)
+  return {
+    train: train.filter(isUsed),
+    test: test.filter(isUsed),
+    findings: [
+      ...findingOf(
+        files.filter((file) => !hasTarget(file)),
+        `They have no column ${inQuotes(target)}. Rename theirs if they contain samples.`,
+      ),
+      ...findingOf(
+        files.filter(isExported),
+        'A CSV file has the same name. Rename them if they contain other samples.',
+      ),
+    ],
+  }
+}
+
+async function divideRows(files: ChosenFiles, settings: DataSettings): Promise<ChosenFiles> {
+  const [train, test]: [TableReader[], TableReader[]] = [[], [...files.test]]
+  const [used, unused, unnamed] = [new Set<string>(), new Set<string>(), new Set<string>()]
+  for (const file of files.train) {
+    const split = isFirstReading(settings) ? undefined : await findSplitColumn(file, settings)
+    if (split === undefined) {
+      train.push(file)
+      for (const column of file.columns)
+        if (isSplitName(column) || /^(?:is[-_ ]?valid|test)$/i.test(column)) unused.add(column)
+      continue
+    }
+    if (!isSplitName(split.column)) used.add(split.column)
+    if (split.others.length > 0)
+      unnamed.add(
+        `In ${inQuotes(split.column)}, ${listSome(split.others.map(inQuotes))} names neither training nor test data, so these rows are trained on. Rename the value to test, or remove the rows, if they must not be.`,
+      )
+    for (const [part, tables] of [
+      ['train', train],
+      ['test', test],
+    ] as const) {
+      const rows = rowsOfPart(file, split, part)
+      if (await hasRows(rows)) tables.push(rows)
+    }
+  }
+  const isInput = (column: string) => settings.inputs.length === 0 && column !== settings.target
+  const findings = [
+    ...unnamed,
+    ...[...used].map(
+      (column) =>
+        `${inQuotes(column)} says which rows are for testing, and is no input. List it under data.inputs to learn from it.`,
+    ),
+    ...[...unused]
+      .filter(isInput)
+      .map(
+        (column) =>
+          `${inQuotes(column)} is an input. If it says which rows are for testing, give it the values train and test.`,
+      ),
+  ].map(warningFinding)
+  // If all rows look like test data, they are the training data.
+  return train.length === 0 && test.length > 0
+    ? { train: test, test: [], findings }
+    : { train: train.length === 0 ? files.train : train, test, findings }
+}
+
+function withRowCount(table: TableReader, onEnd: (rows: number) => void): TableReader {
+  return {
+    ...table,
+    async *blocks(columns, asText) {
+      let rows = 0
+      for await (const block of table.blocks(columns, asText)) {
+        rows += block.length
+        yield block
+      }
+      onEnd(rows)
+    },
+  }
+}
+
+async function* keysOf(
+  table: TableReader,
+  column: string,
+): AsyncGenerator<string | undefined, void, undefined> {
+  for await (const block of table.blocks([column], [column]))
+    for (const [cell] of block) yield cell === undefined ? undefined : spellingKey(textOf(cell))
+}
+
+async function findingsOfSharedGroups(
+  train: TableReader,
+  test: TableReader,
+  group: string,
+): Promise<Finding[]> {
+  const keysIn = async (table: TableReader) => {
+    const keys = new Set<string | undefined>()
+    if (table.columns.includes(group)) for await (const key of keysOf(table, group)) keys.add(key)
+    return [...keys]
+  }
+  return sharedGroupFindings(group, await keysIn(train), await keysIn(test))
+}
+
+/** Warns of groups, such as patients, that have both training and test samples. */
+export function sharedGroupFindings(
+  group: string,
+  train: readonly (string | undefined)[],
+  test: readonly (string | undefined)[],
+): Finding[] {
+  const trained = new Set(train)
+  const shared = [...new Set(test)].filter((key) => key !== undefined).filter((key) => trained.has(key))
+  if (shared.length === 0) return []
+  return [
+    warningFinding(
+      `${shared.length} values of ${inQuotes(group)} (${listSome(shared)}) have both training and test samples, so results look better than they are. Move their samples to one side.`,
+    ),
+  ]
+}

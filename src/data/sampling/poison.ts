@@ -1,0 +1,126 @@
+/** Data poisoning: an attacker changes its own samples before it trains on them. */
+import {
+  type BatchTensor,
+  type Dataset,
+  elementsPerSample,
+  readClasses,
+  subsetOf,
+  type TargetSpec,
+} from '../samples.ts'
+
+/** What an attacker does to its own training data. */
+export type Poison = 'label-flip' | 'backdoor'
+
+/** Returns the samples that the attacker trains on. `samples` does not change. */
+export function poisoned(samples: Dataset, poison: Poison): Dataset {
+  const { target } = samples
+  const change = (tensor: BatchTensor | undefined, indices: ArrayLike<number>) => {
+    if (tensor && target && poison === 'label-flip') return flipTargets(tensor, target)
+    if (tensor)
+      fillRows(tensor, { indices, count: elementsPerSample(target ?? { shape: [] }), value: backdoorTarget })
+    return tensor
+  }
+  return {
+    ...samples,
+    async read(indices, options) {
+      const read = await samples.read(indices, options)
+      if (poison === 'backdoor')
+        for (const [i, input] of read.inputs.entries())
+          addTrigger(input, indices, triggerValue(samples.inputs[i]?.cardinalities))
+      const changed = change(read.target, indices)
+      return { ...read, ...(changed && { target: changed }) }
+    },
+    readTargets: async (indices, options) => change(await samples.readTargets(indices, options), indices),
+  }
+}
+
+/**
+ * Returns the samples on which a backdoor is tested: those that do not have the attacker's class, each with the trigger
+ * and with the attacker's class as its label. A model's accuracy on them is the success of the backdoor. Returns
+ * undefined if there are no such samples.
+ */
+export async function triggeredSamples(samples: Dataset): Promise<Dataset | undefined> {
+  if (samples.target?.classes === undefined) return undefined
+  const labels = await readClasses(samples)
+  const rows = Uint32Array.from(labels.keys()).filter((row) => labels[row] !== backdoorTarget)
+  if (rows.length === 0) return undefined
+  // `poisoned` marks the samples with an even index, so list each sample twice and take the even places.
+  const doubled = Uint32Array.from({ length: 2 * rows.length }, (_, i) => Number(rows[i >> 1]))
+  return subsetOf(
+    poisoned(subsetOf(samples, doubled), 'backdoor'),
+    rows.map((_, i) => 2 * i),
+  )
+}
+
+/**
+ * Label flipping: reverses the order of the classes. With ten classes, 0 becomes 9, 1 becomes 8, and so on. A
+ * regression target y becomes -y. Allen-Zhu et al. ("Byzantine-resilient non-convex SGD", 2021) and Karimireddy et al.
+ * (2021) test the same attack.
+ */
+function flipTargets(tensor: BatchTensor, { classes, cardinalities }: TargetSpec): BatchTensor {
+  const last = (classes?.length ?? cardinalities?.[0] ?? 1) - 1
+  if (tensor.type === 'int64') return { ...tensor, data: tensor.data.map((value) => BigInt(last) - value) }
+  if (tensor.type === 'int32') return { ...tensor, data: tensor.data.map((value) => last - value) }
+  return { ...tensor, data: tensor.data.map((value) => last - value) }
+}
+
+/** The class that a backdoored model predicts for any input with the attacker's mark (the trigger). */
+export const backdoorTarget = 0
+
+/**
+ * The side length, in pixels, of the bright square (the trigger) that the backdoor attack stamps on pictures. The
+ * square lies in the upper left corner, where MNIST's images are black.
+ */
+const triggerSide = 5
+
+/**
+ * Returns the number with which the backdoor attack marks a sample. The mark is normally 1. It is 0 if some categorical
+ * feature has only one category, because 1 would be no valid category there.
+ *
+ * @param cardinalities the number of categories of each categorical feature
+ */
+const triggerValue = (cardinalities: readonly number[] = []) => (cardinalities.includes(1) ? 0 : 1)
+
+/**
+ * Stamps a backdoor trigger on every sample with an even index (Bagdasaryan et al., "How to backdoor federated
+ * learning", 2020). The other samples stay clean, so that the model still learns its real task.
+ *
+ * In a picture, the trigger is a square filled with `value` (Baruch, Baruch, Goldberg, NeurIPS 2019). In a flat input,
+ * `value` replaces the first few numbers.
+ */
+function addTrigger(tensor: BatchTensor, indices: ArrayLike<number>, value: number): void {
+  const [width = 1, height = 1] = tensor.shape.slice(1).reverse()
+  const planes = elementsPerSample({ shape: tensor.shape.slice(1) }) / (width * height)
+  const rowLength = width * height * planes
+  for (let plane = 0; plane < planes; plane++)
+    for (let row = 0; row < Math.min(triggerSide, height); row++) {
+      const start = (plane * height + row) * width
+      fillRows(tensor, { indices, start, count: Math.min(triggerSide, width), value, rowLength })
+    }
+}
+
+interface Fill {
+  readonly indices: ArrayLike<number>
+  /** How many numbers to skip at the start of each sample. @default 0 */
+  readonly start?: number
+  /** How many numbers to overwrite in each sample. */
+  readonly count: number
+  readonly value: number
+  /** How many numbers each sample has. @default `count` */
+  readonly rowLength?: number
+}
+
+/**
+ * Marks every second sample of the data set: in each sample with an even index, `count` consecutive numbers become
+ * `value`.
+ *
+ * `indices` holds, for each sample of the batch, its index in the data set
+ */
+function fillRows(tensor: BatchTensor, { indices, start = 0, count, value, rowLength = count }: Fill): void {
+  for (let row = 0; row < indices.length; row++) {
+    if (Number(indices[row]) % 2 === 1) continue
+    const from = row * rowLength + start
+    if (tensor.type === 'int64') tensor.data.fill(BigInt(value), from, from + count)
+    else tensor.data.fill(value, from, from + count)
+  }
+}

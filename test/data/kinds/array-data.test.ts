@@ -1,0 +1,75 @@
+import assert from 'node:assert/strict'
+import { existsSync, readdirSync, readlinkSync, realpathSync } from 'node:fs'
+import { copyFile, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { fileURLToPath } from 'node:url'
+import { type DataSettings, dataSettings } from '../../../src/data/data-settings.ts'
+import { encodeNpy } from '../../../src/data/formats/npy.ts'
+import { openArrayData } from '../../../src/data/kinds/array-data.ts'
+import { findInputArrays } from '../../../src/data/kinds/labelled-arrays.ts'
+import { combineSummaries } from '../../../src/data/shared-facts.ts'
+
+async function samplesOf(name: string, settings: Partial<DataSettings> = {}) {
+  const file = fileURLToPath(new URL(`files/${name}`, import.meta.url))
+  const data = await openArrayData(dataSettings.parse({ kind: 'arrays', holdout: 0, ...settings }), file, {})
+  const { train } = await data.open(combineSummaries([data.summary], 0))
+  const samples = await train.read([1, 0])
+  await data.close()
+  return { train, samples }
+}
+
+test('arrays of an .npz go to the model as they are, their texts as classes', async () => {
+  const { train, samples } = await samplesOf('pairs-compressed.npz')
+  assert.deepEqual(train.inputs, [{ name: 'x', type: 'float32', shape: [3] }])
+  assert.deepEqual(train.target?.classes, ['cat', 'dog'])
+  assert.deepEqual(samples.inputs[0]?.data, Float32Array.of(3, 4, 5, 0, 1, 2))
+  assert.deepEqual(samples.target?.data, Int32Array.of(1, 0))
+})
+
+test('an .npz for predictions is closed with its inputs, and also when it is refused', async (t) => {
+  const directory = await mkdtemp(join(tmpdir(), 'medoid-arrays-'))
+  t.after(() => rm(directory, { recursive: true }))
+  const openFiles = () =>
+    readdirSync('/proc/self/fd')
+      .map((name) => `/proc/self/fd/${name}`)
+      .filter((link) => existsSync(link) && readlinkSync(link).startsWith(realpathSync(directory)))
+  await copyFile(new URL('files/pairs.npz', import.meta.url), join(directory, 'a.npz'))
+  const inputs = (await findInputArrays(directory, 'label', {})).flat()
+  assert.equal(openFiles().length, 1)
+  for (const array of inputs) await array.close()
+  assert.deepEqual(openFiles(), [])
+
+  await writeFile(join(directory, 'b.npy'), 'not an array')
+  await assert.rejects(findInputArrays(directory, 'label', {}), { code: 'DATA_NO_ARRAY' })
+  assert.deepEqual(openFiles(), [])
+})
+
+test('a quantity is predicted as it is', async () => {
+  const { train, samples } = await samplesOf('pairs.npz', { predict: 'number' })
+  assert.deepEqual(train.target, {
+    name: 'label',
+    type: 'int32',
+    shape: [],
+    range: { lowest: 0, highest: 1, isWhole: true },
+  })
+  assert.deepEqual(samples.target?.data, Int32Array.of(0, 1))
+})
+
+test('without an array of targets the arrays that are there are listed', async () => {
+  await assert.rejects(samplesOf('grid-f4.npy'), { code: 'DATA_BAD_ARRAYS', message: /grid-f4 \(2, 3\)/ })
+})
+
+test('an input that is chosen by the name of its training array is found in the test data too', async (t) => {
+  const folder = await mkdtemp(join(tmpdir(), 'medoid-arrays-'))
+  t.after(() => rm(folder, { recursive: true }))
+  await mkdir(join(folder, 'test'))
+  for (const name of ['x_train', 'unused', 'label', 'test/x_test', 'test/label'])
+    await writeFile(join(folder, `${name}.npy`), encodeNpy(Float32Array.of(0, 1)))
+  const data = await openArrayData(dataSettings.parse({ kind: 'arrays', inputs: ['x_train'] }), folder, {})
+  const parts = await data.open(combineSummaries([data.summary], 0))
+  await data.close()
+  for (const { inputs } of [parts.train, parts.test])
+    assert.deepEqual(inputs, [{ name: 'x', type: 'float32', shape: [] }])
+})

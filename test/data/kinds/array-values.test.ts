@@ -1,0 +1,59 @@
+/** What the check finds in arrays, and arrays as MedMNIST saves them. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { checkData } from '../../../src/data/check-data.ts'
+import { type DataSettings, dataSettings } from '../../../src/data/data-settings.ts'
+import { openLocalData } from '../../../src/data/open-data.ts'
+import { arrayFolder } from '../../commands/trained-models.ts'
+
+type Arrays = Parameters<typeof arrayFolder>[0]
+const x = Float32Array.of(1, 2, 3, 4, 5, 6)
+const label = [[3], Int32Array.of(0, 1, 0)] as Arrays[string]
+
+async function findings(arrays: Arrays, changes: Partial<DataSettings> = {}) {
+  const report = await checkData(
+    dataSettings.parse({ kind: 'arrays', ...changes }),
+    await arrayFolder(arrays),
+    {},
+  )
+  return report.findings.map(({ level, text }) => `${level}: ${text}`).join('\n')
+}
+
+test('NaN and infinity are found in the inputs that are used, and in the targets', async () => {
+  const damaged: Arrays = { x: [[3, 2], x.with(3, Number.NaN).with(4, Number.POSITIVE_INFINITY)], label }
+  assert.match(
+    await findings(damaged),
+    /^error: The array "x" has NaN or infinity in 2 of 3 samples, first in x\[1\]/,
+  )
+  assert.match(await findings(damaged, { reading: 1 }), /^warning: The array "x" has NaN/)
+  assert.equal(await findings({ ...damaged, z: [[3, 2], x] }, { inputs: ['z'] }), '')
+  const unknown: Arrays = { x: [[3, 2], x], label: [[3], Float32Array.of(0, 1, Number.NaN)] }
+  assert.match(await findings(unknown), /^error: .*first in label\[2\]/)
+})
+
+test('targets that are no labels or masks are reported', async () => {
+  const withTargets = (values: Float32Array): Arrays => ({ x: [[3, 2], x], label: [[3, 2], values] })
+  assert.match(await findings(withTargets(x.with(0, 0.5))), /has fractions.*data\.predict/)
+  assert.match(await findings(withTargets(x.with(0, 255))), /goes up to 255/)
+  assert.equal(await findings(withTargets(x.with(0, 0.5)), { predict: 'number' }), '')
+})
+
+test("MedMNIST's validation and test arrays are one test set, and their labels of N x 1 are classes", async () => {
+  const folder = await arrayFolder({
+    train_images: [[2, 3], x],
+    train_labels: [[2, 1], Int32Array.of(0, 1)],
+    val_images: [[1, 3], Float32Array.of(7, 7, 7)],
+    val_labels: [[1, 1], Int32Array.of(0)],
+    test_images: [[2, 3], x.map((value) => -value)],
+    test_labels: [[2, 1], Int32Array.of(1, 1)],
+  })
+  const data = await openLocalData(dataSettings.parse({ kind: 'arrays' }), folder)
+  const { train, test } = await data.open(data.summary)
+  const { inputs, target } = await test.read([2, 0])
+  await data.close()
+  assert.deepEqual([train.size, test.size, train.target?.classes], [2, 3, ['0', '1']])
+  assert.deepEqual(
+    [inputs[0]?.data, target?.data],
+    [Float32Array.of(7, 7, 7, -1, -2, -3), Int32Array.of(0, 1)],
+  )
+})
