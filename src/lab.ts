@@ -6,12 +6,16 @@
 
 export { runComparison, runScenario } from './commands/run-scenario.ts'
 export type { CurvePoint, FinalMeasurement, Measurement, RunOutcome, RunResult } from './lab/results.ts'
-export { type ArmResult, type RunArmOptions, runArm } from './lab/run-arm.ts'
+export { type ArmResult, type RunArmOptions, runArm } from './lab/run/run-arm.ts'
+export type { Adversary } from './lab/run/simulated-attackers.ts'
+export {
+  runSimulatedSwarm,
+  type SimulatedRun,
+  type SimulatedSwarmOptions,
+} from './lab/run/simulated-swarm.ts'
 export type { MeasuredContraction, SpreadRecord, VectorSpread } from './lab/run-measurements.ts'
-export { type Arm, defineScenario, type Scenario, type ScenarioInput } from './lab/scenario.ts'
-export type { ArmSettings } from './lab/scenario-schema.ts'
-export type { Adversary } from './lab/simulated-attackers.ts'
-export { runSimulatedSwarm, type SimulatedRun, type SimulatedSwarmOptions } from './lab/simulated-swarm.ts'
+export { type Arm, defineScenario, type Scenario, type ScenarioInput } from './lab/scenario/scenario.ts'
+export type { ArmSettings } from './lab/scenario/scenario-schema.ts'
 export { type QuadraticLearnerOptions, quadraticLearner } from './model/quadratic-learner.ts'
 export {
   constant as constantLatency,

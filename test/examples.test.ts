@@ -12,8 +12,8 @@ import { exampleOn as textOn } from '../examples/own-data/text.ts'
 import { krumToy, medianToy, playToy } from '../examples/toy-examples.ts'
 import { makeFirstModel } from '../src/daemon/learner/first-model.ts'
 import { resolveSwarm } from '../src/daemon/swarm/resolve-swarm.ts'
-import { planOfArm, resolveArm } from '../src/lab/resolve-arm.ts'
-import { readScenarioFile } from '../src/lab/scenario-file.ts'
+import { planOfArm, resolveArm } from '../src/lab/scenario/resolve-arm.ts'
+import { readScenarioFile } from '../src/lab/scenario/scenario-file.ts'
 import { protocolTable } from '../src/protocols/protocol-table.ts'
 
 const example = fileURLToPath(new URL('../examples/simulated-attackers.ts', import.meta.url))

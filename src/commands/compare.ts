@@ -6,10 +6,10 @@ import {
   type ComparisonPoint,
   compareSystems,
   referenceAttack,
-} from '../lab/comparison.ts'
-import { drawComparison } from '../lab/comparison-pictures.ts'
-import { readScenarioFile } from '../lab/scenario-file.ts'
-import { curvesCsv, summarise, summaryCsv } from '../lab/summary.ts'
+} from '../lab/report/comparison.ts'
+import { drawComparison } from '../lab/report/comparison-pictures.ts'
+import { curvesCsv, summarise, summaryCsv } from '../lab/report/summary.ts'
+import { readScenarioFile } from '../lab/scenario/scenario-file.ts'
 import { formatBytes } from '../util/format-bytes.ts'
 import { type Presentation, type SimulateContext, type SimulateFlags, simulateScenario } from './simulate.ts'
 import { alignColumns } from './terminal.ts'

@@ -2,7 +2,7 @@
 import { parseAgreementRule } from '../agreement/rule.ts'
 import { type OwnRuleCopy, ownRuleSetting } from '../daemon/swarm/own-rule-setting.ts'
 import { type ResolvedSwarm, resolveSwarm, withOwnRule } from '../daemon/swarm/resolve-swarm.ts'
-import { isScriptPath } from '../lab/script-file.ts'
+import { isScriptPath } from '../lab/scenario/script-file.ts'
 import type { ModelName } from '../settings/training.ts'
 import { localStepsTraining } from './local-steps-training.ts'
 import { readOwnRule } from './own-rule-file.ts'

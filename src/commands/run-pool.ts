@@ -1,9 +1,9 @@
 /** Executes the runs of a scenario in parallel processes. */
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
+import type { Run } from '../lab/report/runs.ts'
 import type { CurvePoint } from '../lab/results.ts'
-import type { ArmResult } from '../lab/run-arm.ts'
-import type { Run } from '../lab/runs.ts'
+import type { ArmResult } from '../lab/run/run-arm.ts'
 import { siblingModule } from '../util/module-file.ts'
 import type { RunReply, RunRequest } from './run-process.ts'
 

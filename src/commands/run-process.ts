@@ -1,10 +1,10 @@
 /** A process of `medoid simulate`: takes one run after another from its parent, and returns the results. */
 import { createWriteStream } from 'node:fs'
 import { finished } from 'node:stream/promises'
+import { selectRuns } from '../lab/report/runs.ts'
 import type { CurvePoint } from '../lab/results.ts'
-import { type ArmResult, runArm } from '../lab/run-arm.ts'
-import { selectRuns } from '../lab/runs.ts'
-import { readScenarioFile } from '../lab/scenario-file.ts'
+import { type ArmResult, runArm } from '../lab/run/run-arm.ts'
+import { readScenarioFile } from '../lab/scenario/scenario-file.ts'
 
 /** Asks a child process of `medoid simulate` to run one arm with one seed. */
 export interface RunRequest {

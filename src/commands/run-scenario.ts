@@ -1,7 +1,7 @@
 /** Lets a scenario file run as a program: `node my-scenario.ts [DIR]`. */
 import { readFile } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
-import type { Scenario } from '../lab/scenario.ts'
+import type { Scenario } from '../lab/scenario/scenario.ts'
 import { comparisonPresentation } from './compare.ts'
 import { exitCodeOf, exitCodes } from './exit-codes.ts'
 import { type Presentation, simulateScenario } from './simulate.ts'

@@ -1,12 +1,18 @@
 /** `medoid simulate`: runs every arm of a scenario with every seed, and shows the results in tables and pictures. */
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
+import {
+  type JournalMatch,
+  type Run,
+  type RunSelection,
+  relabelResult,
+  selectRuns,
+} from '../lab/report/runs.ts'
+import { summarise } from '../lab/report/summary.ts'
 import type { CurvePoint, RunResult } from '../lab/results.ts'
 import { type JournalLine, readJournal } from '../lab/results.ts'
-import { type JournalMatch, type Run, type RunSelection, relabelResult, selectRuns } from '../lab/runs.ts'
-import type { Scenario } from '../lab/scenario.ts'
-import { readScenarioFile, type ScenarioFile } from '../lab/scenario-file.ts'
-import { summarise } from '../lab/summary.ts'
+import type { Scenario } from '../lab/scenario/scenario.ts'
+import { readScenarioFile, type ScenarioFile } from '../lab/scenario/scenario-file.ts'
 import { medoidCommand } from '../util/shell-command.ts'
 import { stateRoot } from './choices.ts'
 import { commandError } from './errors.ts'

@@ -3,7 +3,9 @@
 import { appendFile, mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { drawSweep, pictureNames } from '../lab/pictures.ts'
+import { drawSweep, pictureNames } from '../lab/report/pictures.ts'
+import { type JournalMatch, matchJournal, type Run } from '../lab/report/runs.ts'
+import { curvesCsv, summarise, summaryCsv } from '../lab/report/summary.ts'
 import {
   appendToJournal,
   formatJournalLine,
@@ -11,10 +13,8 @@ import {
   readJournal,
   writeJournal,
 } from '../lab/results.ts'
-import { type JournalMatch, matchJournal, type Run } from '../lab/runs.ts'
-import type { Scenario } from '../lab/scenario.ts'
-import type { ScenarioFile } from '../lab/scenario-file.ts'
-import { curvesCsv, summarise, summaryCsv } from '../lab/summary.ts'
+import type { Scenario } from '../lab/scenario/scenario.ts'
+import type { ScenarioFile } from '../lab/scenario/scenario-file.ts'
 import { lockFile } from '../util/file-lock.ts'
 import { writeFileAtomic } from '../util/write-file.ts'
 import { commandError } from './errors.ts'

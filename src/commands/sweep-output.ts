@@ -1,8 +1,8 @@
 /** The output of `medoid simulate`: progress, and the table at the end. */
 
+import type { Run } from '../lab/report/runs.ts'
+import type { ArmSummary, MeanMinMax } from '../lab/report/summary.ts'
 import type { MeasuredContraction } from '../lab/run-measurements.ts'
-import type { Run } from '../lab/runs.ts'
-import type { ArmSummary, MeanMinMax } from '../lab/summary.ts'
 import type { RunEnding } from './run-pool.ts'
 import { alignColumns, type Screen } from './terminal.ts'
 

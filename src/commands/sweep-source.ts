@@ -1,8 +1,8 @@
 /** A simulated sweep as the page shows it: progress, result and mean learning curve of each arm. */
 import { randomUUID } from 'node:crypto'
+import type { Run } from '../lab/report/runs.ts'
 import type { CurvePoint as MeasuredPoint, Measurement } from '../lab/results.ts'
-import type { Run } from '../lab/runs.ts'
-import type { Arm } from '../lab/scenario.ts'
+import type { Arm } from '../lab/scenario/scenario.ts'
 import { finiteFigures, mean, meanFigures } from '../page/figures.ts'
 import type { FiguresByName, PlottedPoint, SweepArm } from '../page/page-state.ts'
 import type { NewRun } from '../page/run-record.ts'

@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { journalPath, ResultWriter } from '../../src/commands/sweep-directory.ts'
+import { relabelResult, selectRuns } from '../../src/lab/report/runs.ts'
 import { readJournal } from '../../src/lab/results.ts'
-import { runArm } from '../../src/lab/run-arm.ts'
-import { relabelResult, selectRuns } from '../../src/lab/runs.ts'
-import { defineScenario } from '../../src/lab/scenario.ts'
+import { runArm } from '../../src/lab/run/run-arm.ts'
+import { defineScenario } from '../../src/lab/scenario/scenario.ts'
 
 const scenario = defineScenario({
   name: 'tiny',

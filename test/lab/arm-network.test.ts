@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { describeNetwork } from '../../src/lab/arm-network.ts'
-import { checkScenario } from '../../src/lab/scenario.ts'
+import { describeNetwork } from '../../src/lab/run/arm-network.ts'
+import { checkScenario } from '../../src/lab/scenario/scenario.ts'
 
 const describeInput = (input: object) => {
   const [arm] = checkScenario({ name: 'x', ...input }).arms

@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { summaryTable } from '../../src/commands/sweep-output.ts'
+import { relabelResult, selectRuns } from '../../src/lab/report/runs.ts'
+import { summarise, summaryCsv } from '../../src/lab/report/summary.ts'
 import { appendToJournal, readJournal } from '../../src/lab/results.ts'
-import { runArm } from '../../src/lab/run-arm.ts'
-import { relabelResult, selectRuns } from '../../src/lab/runs.ts'
-import { defineScenario } from '../../src/lab/scenario.ts'
-import { summarise, summaryCsv } from '../../src/lab/summary.ts'
+import { runArm } from '../../src/lab/run/run-arm.ts'
+import { defineScenario } from '../../src/lab/scenario/scenario.ts'
 
 test('a run with a backdoor reports its success for each honest member, and other runs report none', async (t) => {
   const scenario = defineScenario({

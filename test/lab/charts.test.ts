@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { drawBars, drawDots, drawHeatmap, drawLines } from '../../src/lab/charts.ts'
+import { drawBars, drawDots, drawHeatmap, drawLines } from '../../src/lab/report/charts.ts'
 
 const x = [10, 20, 30]
 

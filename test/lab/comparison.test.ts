@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { comparisonLines, comparisonMarkdown } from '../../src/commands/compare.ts'
-import { compareSystems } from '../../src/lab/comparison.ts'
-import { drawComparison } from '../../src/lab/comparison-pictures.ts'
+import { compareSystems } from '../../src/lab/report/comparison.ts'
+import { drawComparison } from '../../src/lab/report/comparison-pictures.ts'
+import { selectRuns } from '../../src/lab/report/runs.ts'
 import type { RunResult } from '../../src/lab/results.ts'
-import { selectRuns } from '../../src/lab/runs.ts'
-import { defineScenario, type ScenarioInput } from '../../src/lab/scenario.ts'
+import { defineScenario, type ScenarioInput } from '../../src/lab/scenario/scenario.ts'
 
 /** A scenario whose runs have the accuracy `accuracyOf`, except for the changes that `given` returns for an arm. */
 function comparison(

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parseAttack } from '../../src/attack/parse-attack.ts'
 import { parseRule } from '../../src/gar/pipeline.ts'
-import { runSimulatedSwarm } from '../../src/lab/simulated-swarm.ts'
+import { runSimulatedSwarm } from '../../src/lab/run/simulated-swarm.ts'
 import type { LocalLearner } from '../../src/model/learner-options.ts'
 import { createLearner } from '../../src/model/training/create-learner.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { LearningCurve } from '../../src/lab/learning-curve.ts'
+import { LearningCurve } from '../../src/lab/run/learning-curve.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
 
 /** Three learners with the models 1, 1 and 3. The score of a learner is its parameter. */

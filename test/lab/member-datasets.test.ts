@@ -4,9 +4,9 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { memberData } from '../../src/lab/member-datasets.ts'
-import { runArm } from '../../src/lab/run-arm.ts'
-import { defineScenario, type ScenarioInput } from '../../src/lab/scenario.ts'
+import { memberData } from '../../src/lab/run/member-datasets.ts'
+import { runArm } from '../../src/lab/run/run-arm.ts'
+import { defineScenario, type ScenarioInput } from '../../src/lab/scenario/scenario.ts'
 
 const directory = await mkdtemp(join(tmpdir(), 'medoid-datasets-'))
 after(() => rm(directory, { recursive: true }))

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parseAgreementRule } from '../../src/agreement/rule.ts'
-import { memoizeRule } from '../../src/lab/memoized-rule.ts'
+import { memoizeRule } from '../../src/lab/run/memoized-rule.ts'
 
 const vectors = [1, 2, 4, 8, 16].map((x) => Float32Array.of(x, -x))
 

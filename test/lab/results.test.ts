@@ -3,13 +3,13 @@ import { appendFile, mkdtemp, readFile, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { drawSweep } from '../../src/lab/pictures.ts'
+import { drawSweep } from '../../src/lab/report/pictures.ts'
+import { makeRun, matchJournal, relabelResult, selectRuns } from '../../src/lab/report/runs.ts'
+import { curvesCsv, summarise, summaryCsv } from '../../src/lab/report/summary.ts'
+import { worstCases } from '../../src/lab/report/worst-case.ts'
 import type { RunResult } from '../../src/lab/results.ts'
 import { appendToJournal, formatJournalLine, readJournal, writeJournal } from '../../src/lab/results.ts'
-import { makeRun, matchJournal, relabelResult, selectRuns } from '../../src/lab/runs.ts'
-import { defineScenario } from '../../src/lab/scenario.ts'
-import { curvesCsv, summarise, summaryCsv } from '../../src/lab/summary.ts'
-import { worstCases } from '../../src/lab/worst-case.ts'
+import { defineScenario } from '../../src/lab/scenario/scenario.ts'
 
 const scenario = defineScenario({
   name: 'x',

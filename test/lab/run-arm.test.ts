@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
-import { type ArmResult, runArm } from '../../src/lab/run-arm.ts'
-import { defineScenario, type ScenarioInput } from '../../src/lab/scenario.ts'
-import type { ArmSettings } from '../../src/lab/scenario-schema.ts'
+import { type ArmResult, runArm } from '../../src/lab/run/run-arm.ts'
+import { defineScenario, type ScenarioInput } from '../../src/lab/scenario/scenario.ts'
+import type { ArmSettings } from '../../src/lab/scenario/scenario-schema.ts'
 import { hashTrace } from '../../src/sim/trace.ts'
 import { type Seeded, seeded, seedsUpTo } from '../sim/seeded.ts'
 

@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { test } from 'node:test'
-import { runArm } from '../../src/lab/run-arm.ts'
-import { defineScenario, type ScenarioInput } from '../../src/lab/scenario.ts'
+import { runArm } from '../../src/lab/run/run-arm.ts'
+import { defineScenario, type ScenarioInput } from '../../src/lab/scenario/scenario.ts'
 
 async function recorded(
   input: Omit<ScenarioInput, 'name'>,

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { ownRule } from '../../src/gar/own-rule.ts'
-import { digestSettings, selectRuns } from '../../src/lab/runs.ts'
-import { checkScenario, defineScenario } from '../../src/lab/scenario.ts'
-import { readScenarioFile } from '../../src/lab/scenario-file.ts'
+import { digestSettings, selectRuns } from '../../src/lab/report/runs.ts'
+import { checkScenario, defineScenario } from '../../src/lab/scenario/scenario.ts'
+import { readScenarioFile } from '../../src/lab/scenario/scenario-file.ts'
 import { isCodedError } from '../../src/util/coded-error.ts'
 
 function complaintAbout(value: unknown): string {

@@ -5,7 +5,7 @@ import {
   runSimulatedSwarm,
   type SimulatedRun,
   type SimulatedSwarmOptions,
-} from '../../src/lab/simulated-swarm.ts'
+} from '../../src/lab/run/simulated-swarm.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
 import { parseProtocol } from '../../src/protocols/protocol-table.ts'
 import { seededRandom } from '../../src/util/prng.ts'

@@ -4,7 +4,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
 import { settingRows } from '../../src/daemon/swarm/swarm-schema.ts'
-import { scenarioRows } from '../../src/lab/scenario-schema.ts'
+import { scenarioRows } from '../../src/lab/scenario/scenario-schema.ts'
 import { canReturn } from '../../src/protocols/protocol.ts'
 import { parseProtocol, protocolTable, withTrainerDefaults } from '../../src/protocols/protocol-table.ts'
 import { listRoles } from '../../src/protocols/roles.ts'
@@ -120,7 +120,7 @@ test('the documents say correctly under which protocols a member can return', ()
     assert.equal(
       mentions(crashes, name),
       swarm.protocol.canRejoin === true,
-      `crashes in src/lab/scenario-schema.ts must name ${name} exactly if its row has canRejoin`,
+      `crashes in src/lab/scenario/scenario-schema.ts must name ${name} exactly if its row has canRejoin`,
     )
   }
 })

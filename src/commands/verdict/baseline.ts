@@ -1,7 +1,7 @@
 /** Finds out what a member would have achieved without the swarm. */
 import { parseAgreementRule } from '../../agreement/rule.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
-import { runSimulatedSwarm } from '../../lab/simulated-swarm.ts'
+import { runSimulatedSwarm } from '../../lab/run/simulated-swarm.ts'
 import type { Learner } from '../../model/learner.ts'
 import type { BackendChoice } from '../../model/learner-options.ts'
 import { startLearner } from '../../model/thread/worker-learner.ts'

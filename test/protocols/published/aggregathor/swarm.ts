@@ -2,7 +2,7 @@
 
 import { parseAgreementRule } from '../../../../src/agreement/rule.ts'
 import { parseAttack } from '../../../../src/attack/parse-attack.ts'
-import { runSimulatedSwarm, type SimulatedRun } from '../../../../src/lab/simulated-swarm.ts'
+import { runSimulatedSwarm, type SimulatedRun } from '../../../../src/lab/run/simulated-swarm.ts'
 import { quadraticLearner } from '../../../../src/model/quadratic-learner.ts'
 import { parseProtocol } from '../../../../src/protocols/protocol-table.ts'
 import { uniform } from '../../../../src/sim/links.ts'

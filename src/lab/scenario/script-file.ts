@@ -3,14 +3,14 @@
  */
 import { readFile } from 'node:fs/promises'
 import { basename, dirname, extname, resolve } from 'node:path'
-import { attackError } from '../attack/errors.ts'
-import { ownAdversary } from '../attack/own-attack.ts'
-import type { Attack } from '../attack/parse-attack.ts'
-import type { Script } from '../attack/script.ts'
-import { garError } from '../gar/errors.ts'
-import { ownRule, type VectorFunction } from '../gar/own-rule.ts'
-import type { ReadyRule } from '../gar/pipeline.ts'
-import { importModule, isModulePath } from '../util/module-file.ts'
+import { attackError } from '../../attack/errors.ts'
+import { ownAdversary } from '../../attack/own-attack.ts'
+import type { Attack } from '../../attack/parse-attack.ts'
+import type { Script } from '../../attack/script.ts'
+import { garError } from '../../gar/errors.ts'
+import { ownRule, type VectorFunction } from '../../gar/own-rule.ts'
+import type { ReadyRule } from '../../gar/pipeline.ts'
+import { importModule, isModulePath } from '../../util/module-file.ts'
 import { isSection, type Section } from './sweep.ts'
 
 export interface ScriptFile {

@@ -1,6 +1,6 @@
 /** Checks that the settings of an arm fit each other. An arm is one combination of a scenario's settings. */
-import { findInvalidCrash } from './crashes.ts'
-import { scenarioError } from './errors.ts'
+import { findInvalidCrash } from '../crashes.ts'
+import { scenarioError } from '../errors.ts'
 import { type ResolvedArm, resolveArm } from './resolve-arm.ts'
 import type { ArmSettings } from './scenario-schema.ts'
 

@@ -2,9 +2,9 @@
  * Measures honest members while they learn. Each member is measured when it completes a step. A point of the curve is
  * complete when all honest members have completed the step.
  */
-import { diameter } from '../gar/spread.ts'
+import { diameter } from '../../gar/spread.ts'
+import type { CurvePoint, FinalMeasurement, Measurement } from '../results.ts'
 import type { ArmLearners, ModelScore } from './arm-learners.ts'
-import type { CurvePoint, FinalMeasurement, Measurement } from './results.ts'
 
 export interface LearningCurveOptions {
   readonly swarm: Pick<ArmLearners, 'learners' | 'measure' | 'measureBackdoor' | 'hasOwnTests'>

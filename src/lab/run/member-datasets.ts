@@ -1,10 +1,10 @@
 /** Prepares the data of an arm in which each member has a data set of its own (`task.datasets`). */
-import { predictsClass } from '../data/data-settings.ts'
-import { openLocalData } from '../data/open-data.ts'
-import { combineSummaries, type DataSummary, sortTerms } from '../data/shared-facts.ts'
-import { nameMatcher } from '../data/values/spelling.ts'
-import type { LearnerData } from '../model/learner-options.ts'
-import type { ArmSettings } from './scenario-schema.ts'
+import { predictsClass } from '../../data/data-settings.ts'
+import { openLocalData } from '../../data/open-data.ts'
+import { combineSummaries, type DataSummary, sortTerms } from '../../data/shared-facts.ts'
+import { nameMatcher } from '../../data/values/spelling.ts'
+import type { LearnerData } from '../../model/learner-options.ts'
+import type { ArmSettings } from '../scenario/scenario-schema.ts'
 
 /**
  * Returns the data of each member that trains, or none without `task.datasets`. All members encode their samples by the

@@ -2,11 +2,11 @@
  * Lists the runs of a scenario, one for each arm and seed. Finds their results in the journal, the log of past runs.
  */
 import { createHash } from 'node:crypto'
-import { canonicalJson, type Json } from '../util/digest.ts'
-import { scenarioError } from './errors.ts'
-import { type JournalLine, journalFormat, type RunResult } from './results.ts'
-import type { Arm, Scenario } from './scenario.ts'
-import type { ArmSettings } from './scenario-schema.ts'
+import { canonicalJson, type Json } from '../../util/digest.ts'
+import { scenarioError } from '../errors.ts'
+import { type JournalLine, journalFormat, type RunResult } from '../results.ts'
+import type { Arm, Scenario } from '../scenario/scenario.ts'
+import type { ArmSettings } from '../scenario/scenario-schema.ts'
 
 export interface Run {
   readonly digest: string

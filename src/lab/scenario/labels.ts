@@ -1,5 +1,5 @@
 /** Labels the arms of a scenario (its combinations of settings) by the settings in which they differ. */
-import { valueAt } from '../util/settings-table.ts'
+import { valueAt } from '../../util/settings-table.ts'
 import { type ArmSettings, scenarioRows } from './scenario-schema.ts'
 
 /** The settings whose values explain themselves. An arm's label shows only the value: `median`, not `rule=median`. */

@@ -4,19 +4,19 @@
  * Attackers either run the normal protocol with altered messages (`attacks`), or follow one script (`adversary`).
  * Servers, if the protocol has any, get the lowest member indices; the members that train follow.
  */
-import type { AgreementWait } from '../agreement/averaging-agreement.ts'
-import type { ProfileOptions } from '../agreement/profile.ts'
-import type { AgreementRule } from '../agreement/rule.ts'
-import type { StepReport } from '../agreement/step-report.ts'
-import type { Attack } from '../attack/parse-attack.ts'
-import { fixedDeadlineMs } from '../mesh/adaptive-deadline.ts'
-import { synchronousWait } from '../mesh/exchange.ts'
-import type { Milliseconds } from '../mesh/mesh.ts'
-import { defaultWindow, type Step } from '../mesh/mesh.ts'
-import type { Learner } from '../model/learner.ts'
-import { canReturn, type Protocol, type ProtocolPlan, type RunOptions } from '../protocols/protocol.ts'
-import { parseProtocol } from '../protocols/protocol-table.ts'
-import { listRoles, resultHolders } from '../protocols/roles.ts'
+import type { AgreementWait } from '../../agreement/averaging-agreement.ts'
+import type { ProfileOptions } from '../../agreement/profile.ts'
+import type { AgreementRule } from '../../agreement/rule.ts'
+import type { StepReport } from '../../agreement/step-report.ts'
+import type { Attack } from '../../attack/parse-attack.ts'
+import { fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
+import { synchronousWait } from '../../mesh/exchange.ts'
+import type { Milliseconds } from '../../mesh/mesh.ts'
+import { defaultWindow, type Step } from '../../mesh/mesh.ts'
+import type { Learner } from '../../model/learner.ts'
+import { canReturn, type Protocol, type ProtocolPlan, type RunOptions } from '../../protocols/protocol.ts'
+import { parseProtocol } from '../../protocols/protocol-table.ts'
+import { listRoles, resultHolders } from '../../protocols/roles.ts'
 import {
   memberName,
   type ReportedFault,
@@ -24,16 +24,16 @@ import {
   type SimWorld,
   simLimits,
   simulate,
-} from '../sim/world.ts'
-import { type Crash, excludeCrashing, type Incarnation, runWithCrashes } from './crashes.ts'
-import type { MeasuredContraction } from './run-measurements.ts'
+} from '../../sim/world.ts'
+import { type Crash, excludeCrashing, type Incarnation, runWithCrashes } from '../crashes.ts'
+import type { MeasuredContraction } from '../run-measurements.ts'
 import {
   SpreadLog,
   type SpreadMeasure,
   type SpreadRecord,
   type WorkCounts,
   WorkLog,
-} from './run-measurements.ts'
+} from '../run-measurements.ts'
 import { type Adversary, startAttackers } from './simulated-attackers.ts'
 
 type WorldOptions = Omit<SimOptions, 'n' | 'seed' | 'roles' | 'describe' | 'limits' | 'forwards' | 'zeroCopy'>

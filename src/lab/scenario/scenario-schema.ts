@@ -3,13 +3,13 @@
  * Checks, error messages and docs/SETTINGS.md are derived from these definitions.
  */
 import { z } from 'zod'
-import type { AgreementRule } from '../agreement/rule.ts'
-import type { Attack } from '../attack/parse-attack.ts'
-import { dataSettings } from '../data/data-settings.ts'
-import { backendNames } from '../model/learner-options.ts'
-import { agreementSchema, synchronySchema } from '../settings/agreement.ts'
-import { alphaSetting, evaluationSchema, modelSetting } from '../settings/task.ts'
-import { trainingSettings } from '../settings/training.ts'
+import type { AgreementRule } from '../../agreement/rule.ts'
+import type { Attack } from '../../attack/parse-attack.ts'
+import { dataSettings } from '../../data/data-settings.ts'
+import { backendNames } from '../../model/learner-options.ts'
+import { agreementSchema, synchronySchema } from '../../settings/agreement.ts'
+import { alphaSetting, evaluationSchema, modelSetting } from '../../settings/task.ts'
+import { trainingSettings } from '../../settings/training.ts'
 import {
   choiceSetting,
   describeAllowed,
@@ -19,7 +19,7 @@ import {
   setting,
   textSetting,
   wholeSetting,
-} from '../util/settings-table.ts'
+} from '../../util/settings-table.ts'
 
 /**
  * Maximum number of members of a simulated swarm. It is higher than for real swarms, because simulated members need

@@ -1,8 +1,9 @@
 /** The pictures of a comparison: accuracy and error under each attack, bytes sent, and virtual time. */
+
+import type { Scenario } from '../scenario/scenario.ts'
 import { drawBars, drawDots, drawHeatmap, type HeatmapCell } from './charts.ts'
 import type { ComparedSystem, ComparisonCell, ComparisonPoint } from './comparison.ts'
 import { describeSharedSettings } from './pictures.ts'
-import type { Scenario } from './scenario.ts'
 
 const megabyte = 1e6
 

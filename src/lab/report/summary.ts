@@ -1,7 +1,7 @@
 /** Summarises the results of each arm over its seeds, as data and as CSV. */
-import type { CurvePoint, RunOutcome, RunResult } from './results.ts'
-import type { MeasuredContraction, WorkCounts } from './run-measurements.ts'
-import type { Arm, Scenario } from './scenario.ts'
+import type { CurvePoint, RunOutcome, RunResult } from '../results.ts'
+import type { MeasuredContraction, WorkCounts } from '../run-measurements.ts'
+import type { Arm, Scenario } from '../scenario/scenario.ts'
 
 /** Mean, minimum and maximum of a figure over the seeds of an arm. */
 export interface MeanMinMax {

@@ -1,4 +1,9 @@
 /** The pictures of a sweep: learning curves, distances between honest models, and the worst attack on each rule. */
+
+import type { RunResult } from '../results.ts'
+import { formatSetting } from '../scenario/labels.ts'
+import type { Arm, Scenario } from '../scenario/scenario.ts'
+import type { ArmSettings } from '../scenario/scenario-schema.ts'
 import {
   type Axis,
   drawHeatmap,
@@ -8,10 +13,6 @@ import {
   type Panel,
   type Series,
 } from './charts.ts'
-import { formatSetting } from './labels.ts'
-import type { RunResult } from './results.ts'
-import type { Arm, Scenario } from './scenario.ts'
-import type { ArmSettings } from './scenario-schema.ts'
 import { worstCases } from './worst-case.ts'
 
 export const pictureNames = ['accuracy', 'loss', 'spread', 'worst'] as const

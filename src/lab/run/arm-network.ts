@@ -2,11 +2,11 @@
  * Converts the network settings of an arm (one combination of a scenario's settings) to options of the simulator, and
  * describes them in words.
  */
-import { adversarialOrder, type DeliveryOrder, randomOrder } from '../sim/asynchronous-transport.ts'
-import { constant, exponential, type Latency, logNormal, uniform } from '../sim/links.ts'
-import { memberName, type SimOptions } from '../sim/world.ts'
-import { formatBytes } from '../util/format-bytes.ts'
-import type { ArmSettings } from './scenario-schema.ts'
+import { adversarialOrder, type DeliveryOrder, randomOrder } from '../../sim/asynchronous-transport.ts'
+import { constant, exponential, type Latency, logNormal, uniform } from '../../sim/links.ts'
+import { memberName, type SimOptions } from '../../sim/world.ts'
+import { formatBytes } from '../../util/format-bytes.ts'
+import type { ArmSettings } from '../scenario/scenario-schema.ts'
 
 /**
  * Returns the options of the simulator for the links between members.

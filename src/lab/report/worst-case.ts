@@ -1,9 +1,9 @@
 /** The worst accuracy over the attacks of a sweep, for each rule and number of attackers. */
 
-import { formatSetting } from './labels.ts'
-import { attackerCount } from './resolve-arm.ts'
-import type { RunResult } from './results.ts'
-import type { Arm, Scenario } from './scenario.ts'
+import type { RunResult } from '../results.ts'
+import { formatSetting } from '../scenario/labels.ts'
+import { attackerCount } from '../scenario/resolve-arm.ts'
+import type { Arm, Scenario } from '../scenario/scenario.ts'
 
 export type WorstCell =
   /**

@@ -1,6 +1,8 @@
 /** Compares the results and the costs of protocols on the same task, data, seeds and attacks. */
-import { describeNetwork } from './arm-network.ts'
-import { excludeCrashing } from './crashes.ts'
+
+import { excludeCrashing } from '../crashes.ts'
+import type { RunResult } from '../results.ts'
+import { describeNetwork } from '../run/arm-network.ts'
 import {
   differingPaths,
   formatLabelPart,
@@ -8,10 +10,9 @@ import {
   makeUnique,
   settingAt,
   settingPaths,
-} from './labels.ts'
-import { planOfArm, type ResolvedArm, resolveArm } from './resolve-arm.ts'
-import type { RunResult } from './results.ts'
-import type { Arm, Scenario } from './scenario.ts'
+} from '../scenario/labels.ts'
+import { planOfArm, type ResolvedArm, resolveArm } from '../scenario/resolve-arm.ts'
+import type { Arm, Scenario } from '../scenario/scenario.ts'
 import { type ArmSummary, type MeanMinMax, summarise } from './summary.ts'
 
 /** The result of a system under one attack. A system is a protocol with its rule and its other settings. */

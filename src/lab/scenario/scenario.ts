@@ -3,11 +3,11 @@
  * arm for each combination of the listed values (a sweep). Arms can also be written one by one, under `arms`. Every arm
  * runs once for each seed.
  */
-import type { AgreementRule } from '../agreement/rule.ts'
-import type { Attack } from '../attack/parse-attack.ts'
-import { firstProblem } from '../util/settings-table.ts'
+import type { AgreementRule } from '../../agreement/rule.ts'
+import type { Attack } from '../../attack/parse-attack.ts'
+import { firstProblem } from '../../util/settings-table.ts'
+import { scenarioError } from '../errors.ts'
 import { checkArm } from './check-arm.ts'
-import { scenarioError } from './errors.ts'
 import { labelArms } from './labels.ts'
 import { type ArmInput, type ArmSettings, armSchema } from './scenario-schema.ts'
 import { expandCombinations, isSection, mergeSections, type Section } from './sweep.ts'

@@ -4,7 +4,7 @@
  * The cache compares vectors by their place in memory, not by their values. This works because simulated members share
  * received vectors and never write to them. The results have the same bits as without the cache.
  */
-import type { AgreementRule } from '../agreement/rule.ts'
+import type { AgreementRule } from '../../agreement/rule.ts'
 
 /**
  * Number of cached results. A few suffice, because members work on nearly the same step and mostly receive the same

@@ -1,5 +1,5 @@
 /** Expands list-valued settings into every combination of their values. */
-import { scenarioError } from './errors.ts'
+import { scenarioError } from '../errors.ts'
 import { isAttack, isRule } from './scenario-schema.ts'
 
 /** A mapping of settings, not yet checked. */

@@ -2,18 +2,18 @@
  * The attackers of a simulated swarm. Usually an attacker runs the honest protocol code, and a wrapper around its mesh
  * or learner forges the vectors. Alternatively, a script controls a group of attackers.
  */
-import type { AgreementRule } from '../agreement/rule.ts'
-import { type AttackContext, rankOf, SharedVectors } from '../attack/attack-context.ts'
-import { forgingLearner } from '../attack/forging.ts'
-import type { Attack, AttackingMesh } from '../attack/parse-attack.ts'
-import { runScript, type Script } from '../attack/script.ts'
-import { roundingAggregate } from '../attack/vector-attack.ts'
-import type { Mesh, Milliseconds, PeerId } from '../mesh/mesh.ts'
-import type { Learner } from '../model/learner.ts'
-import { wrapLearner } from '../model/learner.ts'
-import type { Protocol } from '../protocols/protocol.ts'
-import { wiretap } from '../sim/wiretap.ts'
-import type { SimWorld } from '../sim/world.ts'
+import type { AgreementRule } from '../../agreement/rule.ts'
+import { type AttackContext, rankOf, SharedVectors } from '../../attack/attack-context.ts'
+import { forgingLearner } from '../../attack/forging.ts'
+import type { Attack, AttackingMesh } from '../../attack/parse-attack.ts'
+import { runScript, type Script } from '../../attack/script.ts'
+import { roundingAggregate } from '../../attack/vector-attack.ts'
+import type { Mesh, Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Learner } from '../../model/learner.ts'
+import { wrapLearner } from '../../model/learner.ts'
+import type { Protocol } from '../../protocols/protocol.ts'
+import { wiretap } from '../../sim/wiretap.ts'
+import type { SimWorld } from '../../sim/world.ts'
 
 /** Attackers that one script controls. */
 export interface Adversary {

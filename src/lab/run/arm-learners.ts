@@ -3,20 +3,20 @@
  * The synthetic task `quadratic` has no data: each member's gradient pulls the model towards a random point, the
  * member's center.
  */
-import type { Split } from '../data/sampling/partition.ts'
-import type { Learner } from '../model/learner.ts'
-import { withoutData, wrapLearner } from '../model/learner.ts'
-import type { LearnerData, LearnerOptions } from '../model/learner-options.ts'
-import { quadraticLearner } from '../model/quadratic-learner.ts'
-import { createLearner } from '../model/training/create-learner.ts'
-import { countTrained, learnerMakers } from '../model/training/create-learners.ts'
-import { withMomentumAt } from '../model/training/momentum.ts'
-import { measureBackdoor } from '../model/use/backdoor-success.ts'
-import { learnerSettings, learningRateSchedule } from '../settings/training.ts'
-import { seededRandom } from '../util/prng.ts'
+import type { Split } from '../../data/sampling/partition.ts'
+import type { Learner } from '../../model/learner.ts'
+import { withoutData, wrapLearner } from '../../model/learner.ts'
+import type { LearnerData, LearnerOptions } from '../../model/learner-options.ts'
+import { quadraticLearner } from '../../model/quadratic-learner.ts'
+import { createLearner } from '../../model/training/create-learner.ts'
+import { countTrained, learnerMakers } from '../../model/training/create-learners.ts'
+import { withMomentumAt } from '../../model/training/momentum.ts'
+import { measureBackdoor } from '../../model/use/backdoor-success.ts'
+import { learnerSettings, learningRateSchedule } from '../../settings/training.ts'
+import { seededRandom } from '../../util/prng.ts'
+import type { ResolvedArm } from '../scenario/resolve-arm.ts'
+import type { ArmSettings } from '../scenario/scenario-schema.ts'
 import { memberData } from './member-datasets.ts'
-import type { ResolvedArm } from './resolve-arm.ts'
-import type { ArmSettings } from './scenario-schema.ts'
 
 /** The test result of a model. */
 export interface ModelScore {

@@ -1,8 +1,8 @@
 /** Reads scenario files: YAML, or a TypeScript or JavaScript module that exports a scenario. */
 import { readFile } from 'node:fs/promises'
 import { parse } from 'yaml'
-import { importModule, isModulePath } from '../util/module-file.ts'
-import { scenarioError } from './errors.ts'
+import { importModule, isModulePath } from '../../util/module-file.ts'
+import { scenarioError } from '../errors.ts'
 import { checkScenario, type Scenario } from './scenario.ts'
 import { withScripts } from './script-file.ts'
 import { isSection } from './sweep.ts'
