@@ -4,9 +4,9 @@
  *     npx node scripts/accuracy-over-traffic.ts [directory for results]
  */
 import { fileURLToPath } from 'node:url'
-import { comparisonPresentation } from '../src/commands/compare.ts'
-import { simulateScenario } from '../src/commands/simulate.ts'
-import { Screen } from '../src/commands/terminal.ts'
+import { comparisonPresentation } from '../src/commands/research/compare.ts'
+import { simulateScenario } from '../src/commands/research/simulate.ts'
+import { Screen } from '../src/commands/shared/terminal.ts'
 import { drawLines, type Series } from '../src/lab/report/charts.ts'
 import { readDimension } from '../src/lab/run/arm-learners.ts'
 import { planOfArm, resolveArm } from '../src/lab/scenario/resolve-arm.ts'

@@ -14,7 +14,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { gunzipSync } from 'node:zlib'
-import { untunedTraining } from '../src/commands/local-steps-training.ts'
+import { untunedTraining } from '../src/commands/swarm/local-steps-training.ts'
 import { defineScenario, runArm } from '../src/lab.ts'
 
 const { values } = parseArgs({

@@ -13,7 +13,7 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { type Example, makeFolder, readFigures, trainAlone, trainTogether } from '../examples/own-data/run.ts'
 import { exampleOn, readBible } from '../examples/own-data/text.ts'
-import { untunedTraining } from '../src/commands/local-steps-training.ts'
+import { untunedTraining } from '../src/commands/swarm/local-steps-training.ts'
 import { type Random, seededRandom } from '../src/util/prng.ts'
 
 const { values } = parseArgs({

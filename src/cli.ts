@@ -1,9 +1,15 @@
 /** The command line: parses the arguments, calls a command, and returns its exit code. */
 import { readFileSync } from 'node:fs'
 import { Command, CommanderError, Help, InvalidArgumentError, Option } from 'commander'
-import type { AggregateFlags } from './commands/aggregate.ts'
-import type { BreakFlags } from './commands/break.ts'
-import type { CheckFlags } from './commands/check.ts'
+import type { DataFlags } from './commands/models/data.ts'
+import type { ModelFlags } from './commands/models/model.ts'
+import type { TrainedFlags } from './commands/models/open-trained.ts'
+import type { PredictFlags } from './commands/models/predict.ts'
+import type { AggregateFlags } from './commands/research/aggregate.ts'
+import type { BreakFlags } from './commands/research/break.ts'
+import type { CompareFlags } from './commands/research/compare.ts'
+import type { ConformanceFlags } from './commands/research/conformance.ts'
+import type { SimulateFlags } from './commands/research/simulate.ts'
 import {
   attackChoices,
   backendChoices,
@@ -14,25 +20,19 @@ import {
   lossChoices,
   modelChoices,
   tableFormatNames,
-} from './commands/choices.ts'
-import type { CompareFlags } from './commands/compare.ts'
-import type { ConformanceFlags } from './commands/conformance.ts'
-import type { DataFlags } from './commands/data.ts'
-import type { DemoFlags } from './commands/demo.ts'
-import type { DoctorFlags } from './commands/doctor.ts'
-import { type ExitCode, exitCodeOf, exitCodes } from './commands/exit-codes.ts'
-import type { InitFlags } from './commands/init.ts'
-import type { MembersFlags } from './commands/members.ts'
-import type { ModelFlags } from './commands/model.ts'
-import type { TrainedFlags } from './commands/open-trained.ts'
-import type { OpenFlags } from './commands/page.ts'
-import type { PredictFlags } from './commands/predict.ts'
-import type { RehearseFlags } from './commands/rehearse.ts'
-import type { SimulateFlags } from './commands/simulate.ts'
-import type { StatusFlags } from './commands/status.ts'
-import { onStopRequest } from './commands/stop-requests.ts'
-import { flushOutput, onOutputFailure, Screen } from './commands/terminal.ts'
-import type { UpFlags } from './commands/up.ts'
+} from './commands/shared/choices.ts'
+import { type ExitCode, exitCodeOf, exitCodes } from './commands/shared/exit-codes.ts'
+import type { OpenFlags } from './commands/shared/page.ts'
+import { onStopRequest } from './commands/shared/stop-requests.ts'
+import { flushOutput, onOutputFailure, Screen } from './commands/shared/terminal.ts'
+import type { CheckFlags } from './commands/swarm/check.ts'
+import type { DemoFlags } from './commands/swarm/demo.ts'
+import type { DoctorFlags } from './commands/swarm/doctor.ts'
+import type { InitFlags } from './commands/swarm/init.ts'
+import type { MembersFlags } from './commands/swarm/members.ts'
+import type { RehearseFlags } from './commands/swarm/rehearse.ts'
+import type { StatusFlags } from './commands/swarm/status.ts'
+import type { UpFlags } from './commands/swarm/up.ts'
 import { logFormats, logLevels } from './util/log.ts'
 
 const { version } = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8')) as {
@@ -147,7 +147,7 @@ program
   .option('--rule <file>', 'let the swarm aggregate gradients by your own rule, such as ./rule.ts')
   .addHelpText('after', examples('medoid init swarm.yaml', 'medoid init swarm.yaml --set n=7 --set f=2'))
   .action(async (file: string, flags: Omit<InitFlags, 'file'>) => {
-    const { init } = await import('./commands/init.ts')
+    const { init } = await import('./commands/swarm/init.ts')
     await init({ ...flags, file }, print)
   })
 
@@ -159,7 +159,7 @@ program
   .option('--json', 'print JSON', false)
   .addHelpText('after', examples('medoid check swarm.yaml', 'medoid check swarm.yaml --json'))
   .action(async (file: string, flags: Omit<CheckFlags, 'file'>) => {
-    const { check } = await import('./commands/check.ts')
+    const { check } = await import('./commands/swarm/check.ts')
     await check({ ...flags, file }, print)
   })
 
@@ -202,7 +202,7 @@ program
 The exit code is 1 if there is an error. Then medoid up would refuse to start, or would not reach the swarm.`,
   )
   .action(async (flags: DoctorFlags) => {
-    const { doctor } = await import('./commands/doctor.ts')
+    const { doctor } = await import('./commands/swarm/doctor.ts')
     outcome = await doctor(flags, { print, signal: interrupt.signal })
   })
 
@@ -223,7 +223,7 @@ program
     examples('medoid data patients.csv --set target=diagnosis', 'medoid data scans --swarm swarm.yaml'),
   )
   .action(async (path: string, flags: Omit<DataFlags, 'path'>) => {
-    const { data } = await import('./commands/data.ts')
+    const { data } = await import('./commands/models/data.ts')
     await data({ ...flags, path }, print)
   })
 
@@ -308,7 +308,7 @@ program
     ),
   )
   .action(async (flags: UpFlags) => {
-    const { up } = await import('./commands/up.ts')
+    const { up } = await import('./commands/swarm/up.ts')
     needsOutput = false
     graceMs = 30_000
     await up(flags, { stdout: process.stdout, stderr: process.stderr, signal: interrupt.signal })
@@ -321,7 +321,7 @@ program
   .option('--json', 'print one line of JSON for each peer', false)
   .addHelpText('after', examples('medoid status', 'medoid status --data /var/lib/medoid --json'))
   .action(async (flags: StatusFlags) => {
-    const { status } = await import('./commands/status.ts')
+    const { status } = await import('./commands/swarm/status.ts')
     await status(flags, print)
   })
 
@@ -341,7 +341,7 @@ program
   .option('--json', 'print one line of JSON', false)
   .addHelpText('after', examples('medoid members', 'medoid members replace OLD NEW --data /var/lib/medoid'))
   .action(async (words: string[], flags: MembersFlags) => {
-    const { members } = await import('./commands/members.ts')
+    const { members } = await import('./commands/swarm/members.ts')
     await members(words, flags, print)
   })
 
@@ -352,7 +352,7 @@ program
   .option('--no-browser', 'only print the address')
   .addHelpText('after', examples('medoid open', 'medoid open --data .medoid/peer-1 --no-browser'))
   .action(async (flags: OpenFlags) => {
-    const { open } = await import('./commands/page.ts')
+    const { open } = await import('./commands/shared/page.ts')
     await open(flags, print, interrupt.signal)
   })
 
@@ -391,7 +391,7 @@ withRehearsalOptions(
     ),
   )
   .action(async (flags: RehearseFlags) => {
-    const { rehearse } = await import('./commands/rehearse.ts')
+    const { rehearse } = await import('./commands/swarm/rehearse.ts')
     graceMs = 60_000
     await rehearse(flags, { screen, signal: interrupt.signal })
   })
@@ -427,7 +427,7 @@ withRehearsalOptions(
     ),
   )
   .action(async (flags: DemoFlags) => {
-    const { demo } = await import('./commands/demo.ts')
+    const { demo } = await import('./commands/swarm/demo.ts')
     await demo(flags, { screen, signal: interrupt.signal })
   })
 
@@ -479,7 +479,7 @@ program
     ),
   )
   .action(async (model: string | undefined, flags: ModelFlags) => {
-    const { inspect } = await import('./commands/model.ts')
+    const { inspect } = await import('./commands/models/model.ts')
     await inspect(model, flags, print)
   })
 
@@ -510,7 +510,7 @@ withTrainedModel(program.command('evaluate'))
 If <data> has a separate test part, only this part is used. Otherwise all samples are used, so leave out training data.`,
   )
   .action(async (model: string, data: string, flags: Omit<TrainedFlags, 'model' | 'data'>) => {
-    const { evaluate } = await import('./commands/evaluate.ts')
+    const { evaluate } = await import('./commands/models/evaluate.ts')
     await evaluate({ ...flags, model, data }, print, interrupt.signal)
   })
 
@@ -530,7 +530,7 @@ withTrainedModel(program.command('predict'))
     ),
   )
   .action(async (model: string, data: string, flags: Omit<PredictFlags, 'model' | 'data'>) => {
-    const { predict } = await import('./commands/predict.ts')
+    const { predict } = await import('./commands/models/predict.ts')
     const warn = (line: string) => void process.stderr.write(`${line}\n`)
     await predict({ ...flags, model, data }, { print, warn, signal: interrupt.signal })
   })
@@ -565,7 +565,7 @@ JSON input is an array of arrays, or { "ids": ["b", "a"], "vectors": [[1, 2], [3
 by id, as in a swarm.`,
   )
   .action(async (file: string | undefined, flags: AggregateFlags) => {
-    const { aggregateVectors } = await import('./commands/aggregate.ts')
+    const { aggregateVectors } = await import('./commands/research/aggregate.ts')
     await aggregateVectors(file, flags, { stdin: process.stdin, print })
   })
 
@@ -589,7 +589,7 @@ program
     examples('medoid conformance test/vectors', 'medoid conformance test/vectors/gradients'),
   )
   .action(async (directory: string, { backend, ...flags }: ConformanceChoice) => {
-    const { conformance } = await import('./commands/conformance.ts')
+    const { conformance } = await import('./commands/research/conformance.ts')
     outcome = await conformance(
       directory,
       { ...flags, kernels: backend ?? flags.kernels },
@@ -620,7 +620,7 @@ program
     ),
   )
   .action(async (file: string, flags: Omit<SimulateFlags, 'file'>) => {
-    const { simulateFile } = await import('./commands/simulate.ts')
+    const { simulateFile } = await import('./commands/research/simulate.ts')
     await simulateFile({ ...flags, file }, { screen, signal: interrupt.signal })
   })
 
@@ -637,7 +637,7 @@ program
   .option('--no-page', 'do not serve the web page that shows the runs')
   .addHelpText('after', examples('medoid compare examples/compare-all.ts --out results'))
   .action(async (file: string, flags: Omit<CompareFlags, 'file'>) => {
-    const { compare } = await import('./commands/compare.ts')
+    const { compare } = await import('./commands/research/compare.ts')
     await compare({ ...flags, file }, { screen, signal: interrupt.signal })
   })
 
@@ -672,7 +672,7 @@ program
     examples('medoid break --rule median --members 11 --f 5', 'medoid break --rule krum --attack ipm,alie'),
   )
   .action(async (flags: BreakFlags) => {
-    const { breakRule } = await import('./commands/break.ts')
+    const { breakRule } = await import('./commands/research/break.ts')
     await breakRule(flags, { screen, signal: interrupt.signal })
   })
 

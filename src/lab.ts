@@ -4,7 +4,7 @@
  * docs/SCENARIOS.md explains scenarios, sweeps and their results.
  */
 
-export { runComparison, runScenario } from './commands/run-scenario.ts'
+export { runComparison, runScenario } from './commands/research/run-scenario.ts'
 export type { CurvePoint, FinalMeasurement, Measurement, RunOutcome, RunResult } from './lab/results.ts'
 export { type ArmResult, type RunArmOptions, runArm } from './lab/run/run-arm.ts'
 export type { Adversary } from './lab/run/simulated-attackers.ts'

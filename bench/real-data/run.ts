@@ -2,7 +2,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { newSwarm } from '../../src/commands/init.ts'
+import { newSwarm } from '../../src/commands/swarm/init.ts'
 import { defineScenario, runArm, type ScenarioInput } from '../../src/lab.ts'
 import type { Evaluation } from '../../src/model/learner.ts'
 

@@ -1,8 +1,8 @@
 /** Eight sites train together, while things go wrong. */
 import { join } from 'node:path'
-import { stateRoot } from '../../src/commands/choices.ts'
-import { watchRun } from '../../src/commands/page.ts'
-import { swarmLine } from '../../src/commands/progress-line.ts'
+import { stateRoot } from '../../src/commands/shared/choices.ts'
+import { watchRun } from '../../src/commands/shared/page.ts'
+import { swarmLine } from '../../src/commands/shared/progress-line.ts'
 import { askChange } from '../../src/daemon/status/control-socket.ts'
 import type { DaemonReport } from '../../src/index.ts'
 import { SwarmSource } from '../../src/page/swarm-source.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { comparisonLines, comparisonMarkdown } from '../../src/commands/compare.ts'
+import { comparisonLines, comparisonMarkdown } from '../../src/commands/research/compare.ts'
 import { compareSystems } from '../../src/lab/report/comparison.ts'
 import { drawComparison } from '../../src/lab/report/comparison-pictures.ts'
 import { selectRuns } from '../../src/lab/report/runs.ts'

@@ -3,9 +3,9 @@ import { setTimeout } from 'node:timers/promises'
 import type { DaemonReport, DaemonStatus } from '../../daemon/status/status.ts'
 import { SwarmSource } from '../../page/swarm-source.ts'
 import { abortable } from '../../util/signal.ts'
-import { commandError } from '../errors.ts'
-import { swarmLine } from '../progress-line.ts'
-import type { Screen } from '../terminal.ts'
+import { commandError } from '../shared/errors.ts'
+import { swarmLine } from '../shared/progress-line.ts'
+import type { Screen } from '../shared/terminal.ts'
 import { MemberLogs, maxScriptFailures } from './member-logs.ts'
 import {
   currentStatus,

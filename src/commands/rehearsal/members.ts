@@ -10,7 +10,7 @@ import type { PeerId } from '../../mesh/mesh.ts'
 import { createIdentity } from '../../peer/identity.ts'
 import { listRosterRoles } from '../../peer/membership/roster.ts'
 import { peersWithRole } from '../../protocols/roles.ts'
-import { commandError } from '../errors.ts'
+import { commandError } from '../shared/errors.ts'
 
 export interface RehearsalMember {
   readonly peer: PeerId

@@ -1,8 +1,8 @@
 /** The output of a rehearsal: its first line, a live table of the members, and the result. */
 import type { DaemonStatus } from '../../daemon/status/status.ts'
 import { printable } from '../../util/coded-error.ts'
-import { describeActivity } from '../progress-line.ts'
-import { alignColumns } from '../terminal.ts'
+import { describeActivity } from '../shared/progress-line.ts'
+import { alignColumns } from '../shared/terminal.ts'
 import { verdictLines } from '../verdict/verdict.ts'
 import type { RehearsalMember } from './members.ts'
 import type { MemberReport, RehearsalReport } from './report.ts'

@@ -7,7 +7,7 @@ import { readTensorFile } from '../../model/files/model-file.ts'
 import type { TensorFile } from '../../model/files/safetensors.ts'
 import { onnxName } from '../../model/files/trained-model.ts'
 import { measureBackdoor } from '../../model/use/backdoor-success.ts'
-import { commandError } from '../errors.ts'
+import { commandError } from '../shared/errors.ts'
 import { readStoredLearner } from '../verdict/stored-learner.ts'
 import type { RehearsalMember } from './members.ts'
 

@@ -7,7 +7,7 @@ import { decodeSampleFormat } from '../../data/decode-facts.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { readTensorFile } from '../../model/files/model-file.ts'
 import type { BackendChoice, LearnerOptions } from '../../model/learner-options.ts'
-import { commandError } from '../errors.ts'
+import { commandError } from '../shared/errors.ts'
 
 /** A member that has saved a model, which medoid itself has trained. */
 export interface TrainedMember {

@@ -1,7 +1,7 @@
 /** The verdict: whether the swarm's model serves a member better than what it could have had alone. */
 import type { ShownVerdict } from '../../page/page-state.ts'
 import { printable } from '../../util/coded-error.ts'
-import { alignColumns } from '../terminal.ts'
+import { alignColumns } from '../shared/terminal.ts'
 
 interface Measured {
   /** Null if the model does not predict classes. */

@@ -1,0 +1,129 @@
+/** Loads a trained model for `medoid evaluate` and `medoid predict`, and determines how to encode data for it. */
+import { existsSync } from 'node:fs'
+import { stat } from 'node:fs/promises'
+import { availableParallelism } from 'node:os'
+import { join } from 'node:path'
+import type { DataSettings } from '../../data/data-settings.ts'
+import { decodeSampleFormat } from '../../data/decode-facts.ts'
+import { guessKind, openLocalData } from '../../data/open-data.ts'
+import { isFirstReading } from '../../data/reading.ts'
+import {
+  combineSummaries,
+  type DataSummary,
+  emptySummary,
+  type SampleFormat,
+} from '../../data/shared-facts.ts'
+import { readCalibration } from '../../model/calibration.ts'
+import { onnxruntimeEngine } from '../../model/engines/onnxruntime.ts'
+import { readTensorFile } from '../../model/files/model-file.ts'
+import { withWeights } from '../../model/files/state-dict.ts'
+import { notedLoss, onnxName } from '../../model/files/trained-model.ts'
+import type { Graph } from '../../model/graph/graph.ts'
+import type { Loss } from '../../model/graph/losses.ts'
+import { finalActivation, withLogits } from '../../model/training/final-activation.ts'
+import { openModel } from '../../model/training/open-model.ts'
+import { Predictor } from '../../model/use/predictions.ts'
+import { commandError } from '../shared/errors.ts'
+import { changeSettings } from './data.ts'
+
+export interface TrainedFlags {
+  /** An ONNX file, or the state directory of a peer. */
+  readonly model: string
+  /** The file or the directory with the samples. */
+  readonly data: string
+  /** Settings of the data, such as `target=income`. They replace those in the model file. */
+  readonly set: readonly string[]
+  /** Samples in a batch. */
+  readonly batch: number
+  readonly json: boolean
+  /** Whether to add the log class frequencies in a peer's state directory to the logits. @default true */
+  readonly calibration?: boolean
+}
+
+export interface TrainedModel {
+  /** Returns logits where the model predicts classes, labels or tokens, also if it ends in Sigmoid or Softmax. */
+  readonly predictor: Predictor
+  readonly format: SampleFormat
+  /** The loss with which the model was trained; undefined if the file does not tell. */
+  readonly loss: Loss | undefined
+  /** The operation that turns the model's logits into probabilities, if it has one. */
+  readonly activation: string | undefined
+  /** Whether the outputs are quantities. */
+  readonly isQuantity: boolean
+  /** Whether the predictor adds the member's log class frequencies to the logits. */
+  readonly isCalibrated: boolean
+}
+
+/**
+ * Loads a trained built-in model, `mlp` or `cnn`, from `model.safetensors` in `directory`. Returns undefined if that
+ * file is missing or belongs to another model. Also returns undefined if the directory has an ONNX model, which takes
+ * precedence.
+ */
+async function openBuiltIn(directory: string): Promise<Graph | undefined> {
+  const weights = join(directory, 'model.safetensors')
+  if (existsSync(join(directory, onnxName)) || !existsSync(weights)) return undefined
+  const { model = '' } = (await readTensorFile(weights)).metadata
+  if (model !== 'mlp' && model !== 'cnn') return undefined
+  return withWeights(await openModel(model, { seed: 0 }), weights)
+}
+
+/**
+ * Loads a trained model, and determines how data must be encoded for it.
+ *
+ * @param hasTargets true if the data include the correct answers (labels)
+ * @throws COMMAND_BAD_OPTION, MODEL_*, DATA_*
+ */
+export async function openTrained(
+  { model, data, set, calibration = true }: TrainedFlags,
+  hasTargets: boolean,
+): Promise<TrainedModel> {
+  const isDirectory = (await stat(model).catch(() => undefined))?.isDirectory() === true
+  const file = isDirectory ? join(model, onnxName) : model
+  if (!file.endsWith('.onnx')) {
+    const allowed = 'an ONNX file, or the state directory of a peer'
+    throw commandError({ code: 'COMMAND_BAD_OPTION', option: 'the model', value: model, allowed })
+  }
+  const builtIn = isDirectory ? await openBuiltIn(model) : undefined
+  if (isDirectory && builtIn === undefined && !existsSync(file)) {
+    const allowed = `a directory with ${onnxName}, which a peer writes every saveEverySteps steps and at the end`
+    throw commandError({ code: 'COMMAND_BAD_OPTION', option: 'the model', value: model, allowed })
+  }
+  const graph = builtIn ?? (await openModel(file, { seed: 0 }))
+  const known = decodeSampleFormat(graph.notes?.get('samples') ?? '')
+  const settings = changeSettings(known?.settings ?? { kind: await guessKind(data) }, set)
+  const loss = notedLoss(graph)
+  const activation = finalActivation(graph)?.operation
+  // `predict` prints the outputs themselves if the settings ask for numbers, but `evaluate` measures by the loss.
+  const hasLogitLoss = loss?.kind === 'bce-logits' || loss?.kind === 'cross-entropy'
+  const isQuantity =
+    settings.predict === 'number'
+      ? !(hasTargets && hasLogitLoss && settings.kind === 'arrays')
+      : loss?.kind === 'mse' &&
+        settings.classes.length === 0 &&
+        (hasTargets || (!isFirstReading(settings) && activation !== 'Softmax'))
+  const engine = onnxruntimeEngine({ threads: availableParallelism() })
+  const own =
+    isDirectory && calibration && known && !isQuantity
+      ? await readCalibration(model, known.settings.classes)
+      : undefined
+  const predictor = new Predictor(isQuantity ? graph : withLogits(graph), engine, own)
+  const facts = known?.facts ?? (await factsOf(settings, data, hasTargets))
+  return {
+    predictor,
+    format: { settings, facts },
+    loss,
+    activation,
+    isQuantity,
+    isCalibrated: own !== undefined,
+  }
+}
+
+/** Returns the facts of the given data, for a model file that has none. */
+async function factsOf(settings: DataSettings, data: string, hasTargets: boolean): Promise<DataSummary> {
+  // Pictures and arrays need no facts about the training data, except with `normalise: all`.
+  const isPlain = settings.kind !== 'table' && settings.kind !== 'text' && settings.normalise !== 'all'
+  if (isPlain && !hasTargets) return emptySummary
+  const local = await openLocalData(settings, data)
+  await local.close()
+  return combineSummaries([local.summary], 0)
+}

@@ -1,0 +1,195 @@
+/** `medoid compare`: runs a scenario and compares its protocols: accuracy under attack, and cost. */
+
+import {
+  type ComparedSystem,
+  type ComparisonCell,
+  type ComparisonPoint,
+  compareSystems,
+  referenceAttack,
+} from '../../lab/report/comparison.ts'
+import { drawComparison } from '../../lab/report/comparison-pictures.ts'
+import { curvesCsv, summarise, summaryCsv } from '../../lab/report/summary.ts'
+import { readScenarioFile } from '../../lab/scenario/scenario-file.ts'
+import { formatBytes } from '../../util/format-bytes.ts'
+import { alignColumns } from '../shared/terminal.ts'
+import { type Presentation, type SimulateContext, type SimulateFlags, simulateScenario } from './simulate.ts'
+
+export type CompareFlags = Omit<SimulateFlags, 'trace'>
+
+/**
+ * Runs a scenario as `medoid simulate` does, and prints a table for each value of f. A table has a column for each
+ * attack and a row for each system. A system is a group of arms that differ only in their attack.
+ *
+ * @throws SCENARIO_*, COMMAND_RUNS_FAILED
+ */
+export async function compare(flags: CompareFlags, surroundings: SimulateContext): Promise<void> {
+  await simulateScenario(await readScenarioFile(flags.file), flags, surroundings, comparisonPresentation)
+}
+
+export const comparisonPresentation: Presentation = {
+  lines: (scenario, results) => comparisonLines(compareSystems(scenario, results)),
+  async files(scenario, results) {
+    const points = compareSystems(scenario, results)
+    const pictures = await drawComparison(scenario, points)
+    return {
+      files: [
+        { name: 'comparison.md', content: comparisonMarkdown(points) },
+        { name: 'summary.csv', content: summaryCsv(summarise(scenario, results)) },
+        { name: 'curves.csv', content: curvesCsv(results) },
+        ...pictures.map(({ name, svg }) => ({ name: `${name}.svg`, content: svg })),
+      ],
+      stale: [],
+    }
+  },
+  json: (scenario, results) => ({ name: scenario.name, points: compareSystems(scenario, results) }),
+}
+
+/** Formats the comparison as tables for the terminal. */
+export function comparisonLines(points: readonly ComparisonPoint[]): string[] {
+  return points.flatMap((point) => [
+    `f = ${point.f}`,
+    ...alignColumns([headOf(point), ...point.systems.map(rowOf)]).map((line) => `  ${line}`),
+    ...[`virtual time: ${linksOf(point)}`, ...notesOf(point), ...refusalsOf(point)].map(
+      (line) => `  ${line}`,
+    ),
+    '',
+  ])
+}
+
+/** Formats the comparison as Markdown tables, with the reasons why nothing is proven for some systems. */
+export function comparisonMarkdown(points: readonly ComparisonPoint[]): string {
+  const line = (cells: readonly string[]) => `| ${cells.map(plain).join(' | ')} |`
+  const list = (items: readonly string[]) =>
+    items.length === 0 ? [] : ['', ...items.map((item) => `- ${item}`)]
+  const tables = points.map((point) => {
+    const head = headOf(point)
+    const rows = point.systems.map(rowOf)
+    return [
+      `### f = ${point.f}`,
+      '',
+      `Virtual time: ${linksOf(point)}.`,
+      '',
+      line(head),
+      line(head.map(() => '---')),
+      ...rows.map(line),
+      ...list([...notesOf(point), ...refusalsOf(point)]),
+      ...list(reasonsOf(point)),
+      '',
+    ].join('\n')
+  })
+  return `${tables.join('\n')}`
+}
+
+/** Escapes `|`, which would end a cell of a Markdown table. */
+function plain(cell: string): string {
+  return cell.replaceAll('|', '\\|')
+}
+
+function headOf({ attacks }: ComparisonPoint): string[] {
+  const names = attacks.map((attack) => (attack === 'none' ? 'nobody attacks' : attack))
+  return [
+    'system',
+    'members',
+    'standing',
+    ...names,
+    'steps',
+    'gradients',
+    ...perMember,
+    'virtual time',
+    'honest spread',
+  ]
+}
+
+const perMember = ['messages a member', 'bytes a member', 'by the busiest']
+
+function linksOf({ links }: ComparisonPoint): string {
+  return links ?? 'under the network that the system names, or else the one of the scenario'
+}
+
+function rowOf(row: ComparedSystem): string[] {
+  const { system, n, members, cells } = row
+  const cast = members === n ? `${n}` : `${n} + ${members - n}`
+  return [system, cast, standingOf(row), ...cells.map(cellText), ...costsOf(row)]
+}
+
+function standingOf({ standing, unprovenRounds, fallbackRounds }: ComparedSystem): string {
+  if (standing === 'refused') return standing
+  const rounds = [
+    ...(standing === 'proven' && unprovenRounds > 0 ? [`but for ${unprovenRounds} rounds`] : []),
+    ...(fallbackRounds > 0 ? [`${fallbackRounds} rounds by trimmed mean instead`] : []),
+  ]
+  return [standing === 'proven' ? 'proven' : 'outside the proof', ...rounds].join(', ')
+}
+
+function cellText(cell: ComparisonCell | undefined): string {
+  if (cell === undefined) return ''
+  if (cell.kind === 'refused') return 'refused'
+  if (cell.kind === 'lost') return lostText(cell)
+  if (cell.accuracy !== null) return cell.accuracy.toFixed(3)
+  return cell.loss === null ? 'lost' : `loss ${brief(cell.loss)}`
+}
+
+/** Returns the table cell for runs that ended early: "diverged at 12" (the step), or "2 of 3 diverged". */
+function lostText({ outcome, lost, runs, steps }: Extract<ComparisonCell, { kind: 'lost' }>): string {
+  return runs === 1 ? `${outcome} at ${steps + 1}` : `${lost} of ${runs} ${outcome}`
+}
+
+const uncosted = { work: null, virtualMs: null, spread: null, steps: 0 } as const
+
+function costsOf({ steps, cost }: ComparedSystem): string[] {
+  const { work, virtualMs, spread, steps: taken } = cost?.summary ?? uncosted
+  if (work === null) return ['0', '', '', '', '', '', '']
+  return [
+    taken === steps ? `${steps}` : `${taken} of ${steps}`,
+    `${Math.round(work.gradients)}`,
+    `${Math.round(work.messages)}`,
+    formatBytes(work.bytes),
+    formatBytes(work.mostBytes),
+    virtualMs === null ? '' : `${brief(virtualMs / 1000)} s`,
+    spread === null ? '' : brief(spread.mean),
+  ]
+}
+
+/**
+ * Returns the footnotes of the table. A row gets a footnote in two cases:
+ * - Its protocol skipped the model update in some steps.
+ * - Its traffic and time had to be measured under a different attack than in the other rows.
+ */
+function notesOf({ attacks, systems }: ComparisonPoint): string[] {
+  return systems.flatMap(({ system, cells, cost, steps }) => {
+    const refused = cells.flatMap((cell, i) =>
+      cell?.kind === 'done' && cell.refusedSteps > 0
+        ? [
+            `${system}, ${underAttack(attacks[i])}: ${brief(cell.refusedSteps)} of ${steps} steps refused, the model left as it was`,
+          ]
+        : [],
+    )
+    const isUsual = cost === undefined || cost.attack === referenceAttack(attacks)
+    return [
+      ...refused,
+      ...(isUsual ? [] : [`${system}: steps and costs are those ${underAttack(cost.attack)}`]),
+    ]
+  })
+}
+
+function underAttack(attack: string | undefined): string {
+  return attack === 'none' ? 'nobody attacking' : `under ${attack}`
+}
+
+/** Returns a line for each reason why medoid refused to run one of the compared configurations. */
+function refusalsOf({ systems }: ComparisonPoint): string[] {
+  return systems.flatMap(({ system, cells }) => {
+    const sentences = cells.flatMap((cell) => (cell?.kind === 'refused' ? [cell.sentence] : []))
+    return [...new Set(sentences)].map((sentence) => `${system}: refused: ${sentence}`)
+  })
+}
+
+function reasonsOf({ systems }: ComparisonPoint): string[] {
+  return systems.flatMap(({ system, standing, reason }) =>
+    standing === 'outside-proof' && reason !== null ? [`${system}: outside the proof: ${reason}`] : [],
+  )
+}
+
+function brief(value: number): string {
+  return Number(value.toPrecision(3)).toString()
+}

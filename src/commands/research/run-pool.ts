@@ -1,0 +1,90 @@
+/** Executes the runs of a scenario in parallel processes. */
+import { type ChildProcess, fork } from 'node:child_process'
+import { once } from 'node:events'
+import type { Run } from '../../lab/report/runs.ts'
+import type { CurvePoint } from '../../lab/results.ts'
+import type { ArmResult } from '../../lab/run/run-arm.ts'
+import { siblingModule } from '../../util/module-file.ts'
+import type { RunReply, RunRequest } from './run-process.ts'
+
+export interface PoolOptions {
+  /** The scenario file. Each process reads this file, because a user's functions cannot be sent to a process. */
+  readonly path: string
+  readonly jobs: number
+  /** The file that gets a line for each delivered message (`--trace`). Allowed only if there is exactly one run. */
+  readonly trace?: string | undefined
+  readonly onStart: (run: Run) => void
+  readonly onStep: (run: Run, step: number) => void
+  readonly onPoint: (run: Run, point: CurvePoint) => void
+  readonly onEnd: (run: Run, ending: RunEnding) => Promise<void>
+  readonly signal: AbortSignal
+}
+
+/** The result of a run, or the reason why it failed. */
+export type RunEnding = { readonly result: ArmResult } | { readonly failure: string }
+
+/** Resolves when every run has ended. Rejects when `signal` aborts or `onEnd` rejects. */
+export async function runInProcesses(runs: readonly Run[], options: PoolOptions): Promise<void> {
+  const { jobs, onStart, onEnd, signal } = options
+  const waiting = [...runs]
+  const processes = new Set<ChildProcess>()
+  const stop = () => {
+    for (const child of processes) child.kill('SIGKILL')
+  }
+  signal.addEventListener('abort', stop)
+  const work = async () => {
+    let child: ChildProcess | undefined
+    for (let run = waiting.shift(); run !== undefined; run = waiting.shift()) {
+      signal.throwIfAborted()
+      if (child === undefined || child.exitCode !== null || child.signalCode !== null) {
+        child = fork(siblingModule(import.meta.url, 'run-process'))
+        processes.add(child)
+      }
+      onStart(run)
+      const ending = await runIn(child, run, options)
+      signal.throwIfAborted()
+      await onEnd(run, ending)
+    }
+    child?.kill()
+  }
+  try {
+    await Promise.all(Array.from({ length: Math.min(jobs, runs.length) }, work))
+  } finally {
+    signal.removeEventListener('abort', stop)
+    stop()
+  }
+}
+
+/** Runs `run` in the process `child`. If the process ends early, only this run fails. */
+async function runIn(child: ChildProcess, run: Run, options: PoolOptions): Promise<RunEnding> {
+  const { path, trace, onStep, onPoint } = options
+  const over = new AbortController()
+  const answered = new Promise<RunEnding>((resolve) => {
+    const receive = (reply: RunReply) => {
+      switch (reply.kind) {
+        case 'step':
+          return onStep(run, reply.step)
+        case 'point':
+          return onPoint(run, reply.point)
+        case 'result':
+          return resolve({ result: reply.result })
+        case 'failed':
+          return resolve({ failure: reply.message })
+        default:
+          return reply satisfies never
+      }
+    }
+    child.on('message', receive)
+    over.signal.addEventListener('abort', () => child.off('message', receive))
+  })
+  const died = once(child, 'exit', { signal: over.signal }).then(
+    ([code, signal]): RunEnding => ({ failure: `its process ended: ${signal ?? `exit code ${code}`}` }),
+    (): Promise<RunEnding> => answered,
+  )
+  try {
+    child.send({ path, arm: run.arm.number, seed: run.seed, trace } satisfies RunRequest)
+    return await Promise.race([answered, died])
+  } finally {
+    over.abort()
+  }
+}

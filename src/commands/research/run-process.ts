@@ -1,0 +1,59 @@
+/** A process of `medoid simulate`: takes one run after another from its parent, and returns the results. */
+import { createWriteStream } from 'node:fs'
+import { finished } from 'node:stream/promises'
+import { selectRuns } from '../../lab/report/runs.ts'
+import type { CurvePoint } from '../../lab/results.ts'
+import { type ArmResult, runArm } from '../../lab/run/run-arm.ts'
+import { readScenarioFile } from '../../lab/scenario/scenario-file.ts'
+
+/** Asks a child process of `medoid simulate` to run one arm with one seed. */
+export interface RunRequest {
+  /** The scenario file. */
+  readonly path: string
+  readonly arm: number
+  readonly seed: number
+  /** The file to which the log of all message deliveries is written. If absent, no log is written. */
+  readonly trace?: string | undefined
+}
+
+/** A child process's message to `medoid simulate`: the progress of a run, its result, or its error. */
+export type RunReply =
+  | { readonly kind: 'step'; readonly step: number }
+  | { readonly kind: 'point'; readonly point: CurvePoint }
+  | { readonly kind: 'result'; readonly result: ArmResult }
+  | { readonly kind: 'failed'; readonly message: string }
+
+/** Steps between two progress messages. */
+const progressEverySteps = 5
+
+async function run({ path, arm, seed, trace }: RunRequest): Promise<ArmResult> {
+  const { scenario, source } = await readScenarioFile(path)
+  const [chosen] = selectRuns(scenario, source, { arm, seed })
+  if (chosen === undefined) throw new RangeError(`there is no arm ${arm}`)
+  const file = trace === undefined ? undefined : createWriteStream(trace)
+  const result = await runArm(chosen.settings, {
+    onStep: (step) => {
+      if (step % progressEverySteps === 0) tell({ kind: 'step', step })
+    },
+    onPoint: (point) => tell({ kind: 'point', point }),
+    ...(file === undefined ? {} : { onTrace: (line) => void file.write(`${line}\n`) }),
+  })
+  file?.end()
+  if (file !== undefined) await finished(file)
+  return result
+}
+
+function tell(reply: RunReply): void {
+  process.send?.(reply)
+}
+
+process.on('message', (request: RunRequest) => {
+  run(request).then(
+    (result) => tell({ kind: 'result', result }),
+    (error: unknown) =>
+      tell({ kind: 'failed', message: error instanceof Error ? error.message : `${error}` }),
+  )
+})
+// Ctrl-C and the end of the terminal also reach this process. The parent decides when it ends.
+for (const signal of ['SIGINT', 'SIGHUP']) process.on(signal, () => {})
+process.on('disconnect', () => process.exit())

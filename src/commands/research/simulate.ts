@@ -1,0 +1,256 @@
+/** `medoid simulate`: runs every arm of a scenario with every seed, and shows the results in tables and pictures. */
+import { availableParallelism } from 'node:os'
+import { join } from 'node:path'
+import {
+  type JournalMatch,
+  type Run,
+  type RunSelection,
+  relabelResult,
+  selectRuns,
+} from '../../lab/report/runs.ts'
+import { summarise } from '../../lab/report/summary.ts'
+import type { CurvePoint, RunResult } from '../../lab/results.ts'
+import { type JournalLine, readJournal } from '../../lab/results.ts'
+import type { Scenario } from '../../lab/scenario/scenario.ts'
+import { readScenarioFile, type ScenarioFile } from '../../lab/scenario/scenario-file.ts'
+import { medoidCommand } from '../../util/shell-command.ts'
+import { stateRoot } from '../shared/choices.ts'
+import { commandError } from '../shared/errors.ts'
+import { checkOutputFile, writeOutputFile } from '../shared/output-file.ts'
+import { watchRun } from '../shared/page.ts'
+import type { Screen } from '../shared/terminal.ts'
+import { type RunEnding, runInProcesses } from './run-pool.ts'
+import {
+  journalPath,
+  makeSweepDirectory,
+  type ResultFiles,
+  ResultWriter,
+  sortJournal,
+  sweepFiles,
+  withDirectoryLock,
+  writeResults,
+} from './sweep-directory.ts'
+import { SweepProgress, summaryTable } from './sweep-output.ts'
+import { SweepSource } from './sweep-source.ts'
+
+export interface SimulateFlags extends RunSelection {
+  /** The scenario file: .ts, .js or .yaml. */
+  readonly file: string
+  /** The JSON file for the summary. */
+  readonly json?: string
+  /** The directory for results, tables and pictures. Runs whose results are already there are skipped. */
+  readonly out?: string
+  /** The number of parallel processes. @default one process for each processor */
+  readonly jobs?: number
+  /** The file that gets a line for each delivered message. Allowed only if there is exactly one run. */
+  readonly trace?: string
+  /** A part of the runs, such as `3/20`: every 20th run, starting with the third. */
+  readonly shard?: string
+  /** Whether to record the runs and serve a web page that shows them. @default false */
+  readonly page?: boolean
+}
+
+export interface SimulateContext {
+  readonly screen: Screen
+  readonly signal: AbortSignal
+}
+
+/**
+ * Runs every arm with every seed. If a run fails, the other runs continue. The error is printed with the command that
+ * repeats the failed run.
+ *
+ * @throws SCENARIO_*, COMMAND_BAD_OPTION, COMMAND_CONFLICT and COMMAND_OUT_IN_USE before the first run;
+ *   COMMAND_RUNS_FAILED
+ */
+export async function simulateFile(flags: SimulateFlags, surroundings: SimulateContext): Promise<void> {
+  await simulateScenario(await readScenarioFile(flags.file), flags, surroundings)
+}
+
+/** How results are printed and written. `medoid simulate` and `medoid compare` each have their own presentation. */
+export interface Presentation {
+  lines(scenario: Scenario, results: readonly RunResult[]): readonly string[]
+  files(scenario: Scenario, results: readonly RunResult[]): Promise<ResultFiles>
+  /** The content of the file for `--json`. */
+  json(scenario: Scenario, results: readonly RunResult[]): object
+}
+
+const asSweep: Presentation = {
+  lines: (scenario, results) => summaryTable(summarise(scenario, results)),
+  files: sweepFiles,
+  json: (scenario, results) => ({ name: scenario.name, arms: summarise(scenario, results) }),
+}
+
+/** Like `simulateFile`, for a scenario that has been read already. */
+export async function simulateScenario(
+  file: ScenarioFile,
+  flags: Omit<SimulateFlags, 'file'>,
+  surroundings: SimulateContext,
+  presentation: Presentation = asSweep,
+): Promise<void> {
+  const { out, trace, jobs = availableParallelism() } = flags
+  if (jobs < 1)
+    throw commandError({
+      code: 'COMMAND_BAD_OPTION',
+      option: '--jobs',
+      value: `${jobs}`,
+      allowed: 'a whole number from 1 up',
+    })
+  const runs = shardOf(selectRuns(file.scenario, file.source, flags), flags.shard)
+  if (trace !== undefined && runs.length > 1)
+    throw commandError({
+      code: 'COMMAND_CONFLICT',
+      options: `--trace and ${runs.length} runs (--arm and --seed choose one)`,
+    })
+  if (flags.shard !== undefined && (out === undefined || flags.json !== undefined))
+    throw commandError({
+      code: 'COMMAND_BAD_OPTION',
+      option: '--shard',
+      value: flags.shard,
+      allowed: 'used with --out DIR, which receives its results, and without --json',
+    })
+  for (const path of [flags.json, trace]) await checkOutputFile(path)
+  const sweep = async () => {
+    const { done, failures } = await runMissing(file, runs, { ...flags, jobs }, surroundings)
+    // Tables and pictures of a part of the seeds would mislead.
+    if (flags.shard === undefined) await show(file, runs, done, flags, surroundings, presentation)
+    const traceHash = runs.length === 1 ? [...done.values()][0]?.traceHash : undefined
+    if (traceHash) surroundings.screen.print(`trace hash: ${traceHash}`)
+    if (failures.length > 0) throw failed(file, runs, failures)
+  }
+  if (out === undefined) return sweep()
+  await makeSweepDirectory(out)
+  await withDirectoryLock(out, sweep)
+}
+
+/**
+ * Returns the runs of one shard, such as `3/20`. Runs are assigned round-robin, so that each shard gets both cheap and
+ * expensive runs.
+ */
+function shardOf(runs: readonly Run[], shard = '1/1'): Run[] {
+  const [, part = 0, parts = 0] = /^(\d{1,9})\/(\d{1,9})$/.exec(shard)?.map(Number) ?? []
+  if (part >= 1 && part <= parts) return runs.filter((_, i) => i % parts === part - 1)
+  const allowed = 'a part and the number of parts, from 1/20 to 20/20 for example'
+  throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--shard', value: shard, allowed })
+}
+
+interface Ended {
+  readonly done: ReadonlyMap<Run, RunResult>
+  readonly failures: readonly Run[]
+}
+
+/** Executes the runs that have no saved result yet. If `out` is set, saves the new results in that directory. */
+async function runMissing(
+  file: ScenarioFile,
+  runs: readonly Run[],
+  { out, trace, jobs, page, shard }: Omit<SimulateFlags, 'file'> & { readonly jobs: number },
+  { screen, signal }: SimulateContext,
+): Promise<Ended> {
+  const journal = out === undefined ? new Map<string, JournalLine>() : await readJournal(journalPath(out))
+  // A trace can only be written during a run. So the run is repeated even if its result is known.
+  const done = new Map(trace === undefined ? runs.flatMap((run) => known(run, journal)) : [])
+  const waiting = runs.filter((run) => !done.has(run))
+  screen.print(introduction(file, runs, done.size))
+
+  const source = new SweepSource(file.scenario.name, `${count(runs.length, 'run')} of ${file.path}`, runs)
+  for (const [run, result] of done) source.end(run, { result })
+  const warn = (message: string) => screen.print(message)
+  // Shards run on many machines in one directory, and SQLite must not be shared over a network file system.
+  await using watched =
+    page && shard === undefined
+      ? await watchRun(source, { directory: join(stateRoot, 'simulate'), page, warn })
+      : undefined
+  if (watched?.url !== undefined) screen.print(`page: ${watched.url}`)
+
+  const progress = new SweepProgress(screen, runs, waiting)
+  const failures: Run[] = []
+  const writer =
+    out === undefined
+      ? undefined
+      : new ResultWriter(out, (reason) =>
+          screen.print(
+            `${out}: ${reason}. The runs go on, and their results are written when there is room.`,
+          ),
+        )
+  const onEnd = async (run: Run, ending: RunEnding) => {
+    progress.ended(run, ending)
+    source.end(run, ending)
+    if ('failure' in ending) return void failures.push(run)
+    const result = relabelResult(run, ending.result)
+    done.set(run, result)
+    await writer?.add({ run, result, seconds: progress.secondsOf(run) })
+  }
+  const onStep = (run: Run, step: number) => {
+    progress.step(run, step)
+    source.setStep(run, step)
+  }
+  const onPoint = (run: Run, point: CurvePoint) => source.addPoint(run, point)
+  const onStart = (run: Run) => progress.started(run)
+  try {
+    await runInProcesses(waiting, { path: file.path, jobs, trace, onStart, onStep, onPoint, onEnd, signal })
+    await writer?.finish(signal)
+  } finally {
+    progress.settle()
+  }
+  return { done, failures }
+}
+
+/** Prints and writes the results. If `out` is set, includes the scenario's earlier results from that directory. */
+async function show(
+  file: ScenarioFile,
+  runs: readonly Run[],
+  done: ReadonlyMap<Run, RunResult>,
+  { out, json }: Pick<SimulateFlags, 'out' | 'json'>,
+  { screen }: SimulateContext,
+  presentation: Presentation,
+): Promise<void> {
+  const { scenario } = file
+  const matched = out === undefined ? undefined : await sortJournal(out, file)
+  const results = matched?.results ?? runs.flatMap((run) => done.get(run) ?? [])
+  for (const line of presentation.lines(scenario, results)) screen.print(line)
+  if (json !== undefined)
+    await writeOutputFile(json, `${JSON.stringify(presentation.json(scenario, results), undefined, 2)}\n`)
+  if (out === undefined || matched === undefined) return
+  const written = await writeResults(out, await presentation.files(scenario, results))
+  screen.print(`written to ${out}: ${written.join(', ')}`)
+  for (const line of besides(runs, matched)) screen.print(line)
+}
+
+function failed({ path }: ScenarioFile, runs: readonly Run[], failures: readonly Run[]): Error {
+  const again = failures.map(({ arm, seed }) =>
+    medoidCommand('simulate', path, '--arm', `${arm.number}`, '--seed', `${seed}`),
+  )
+  return commandError({ code: 'COMMAND_RUNS_FAILED', failed: failures.length, runs: runs.length, again })
+}
+
+/** Returns `[[run, result]]` if the journal has a result for the run; otherwise `[]`. */
+function known(run: Run, journal: ReadonlyMap<string, JournalLine>): [Run, RunResult][] {
+  const result = journal.get(run.digest)?.result
+  return result === undefined ? [] : [[run, relabelResult(run, result)]]
+}
+
+/** Describes the stored results that do not belong to any of `runs`. */
+function besides(runs: readonly Run[], { results, unmatched: others }: JournalMatch): string[] {
+  const asked = new Set(runs.map(({ digest }) => digest))
+  const more = results.filter(({ digest }) => !asked.has(digest)).length
+  return [
+    ...(more === 0
+      ? []
+      : [`${count(more, 'run')} of other arms or seeds were already there and are included`]),
+    ...(others.length === 0
+      ? []
+      : [
+          `${count(others.length, 'run')} of other settings, perhaps of an older version of the scenario, are kept in runs.jsonl and in no table or picture`,
+        ]),
+  ]
+}
+
+function introduction({ scenario }: ScenarioFile, runs: readonly Run[], done: number): string {
+  const arms = new Set(runs.map(({ arm }) => arm.number)).size
+  const seeds = new Set(runs.map(({ seed }) => seed)).size
+  const rest = done === 0 ? '' : `, ${done} of which already have results`
+  return `${scenario.name}: ${count(arms, 'arm')}, ${count(seeds, 'seed')}, ${count(runs.length, 'run')}${rest}`
+}
+
+function count(number: number, what: string): string {
+  return `${number} ${what}${number === 1 ? '' : 's'}`
+}

@@ -1,0 +1,165 @@
+/** The directory of `medoid simulate --out`: the journal of results, tables, pictures, run times, and a lock. */
+
+import { appendFile, mkdir, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { setTimeout } from 'node:timers/promises'
+import { drawSweep, pictureNames } from '../../lab/report/pictures.ts'
+import { type JournalMatch, matchJournal, type Run } from '../../lab/report/runs.ts'
+import { curvesCsv, summarise, summaryCsv } from '../../lab/report/summary.ts'
+import {
+  appendToJournal,
+  formatJournalLine,
+  type RunResult,
+  readJournal,
+  writeJournal,
+} from '../../lab/results.ts'
+import type { Scenario } from '../../lab/scenario/scenario.ts'
+import type { ScenarioFile } from '../../lab/scenario/scenario-file.ts'
+import { lockFile } from '../../util/file-lock.ts'
+import { writeFileAtomic } from '../../util/write-file.ts'
+import { commandError } from '../shared/errors.ts'
+
+/** Returns the path of the journal, which has a line for each run. */
+export const journalPath = (directory: string) => join(directory, 'runs.jsonl')
+
+/**
+ * The path of the file with the duration of each run. Durations are kept separate so that all other files are identical
+ * on every machine.
+ */
+const timesPath = (directory: string) => join(directory, 'times.csv')
+
+export async function makeSweepDirectory(directory: string): Promise<void> {
+  await mkdir(directory, { recursive: true })
+}
+
+async function appendDuration(directory: string, { digest, arm, seed }: Run, seconds: number): Promise<void> {
+  await appendFile(timesPath(directory), `${digest},${arm.number},${seed},${seconds.toFixed(3)}\n`)
+}
+
+interface FinishedRun {
+  readonly run: Run
+  readonly result: RunResult
+  readonly seconds: number
+}
+
+const retryMs = 2_000
+
+/**
+ * Appends the result of each simulated run to `runs.jsonl`. While the disk is full, keeps results in memory, so that
+ * the simulation can continue.
+ */
+export class ResultWriter {
+  readonly #directory: string
+  readonly #onFailure: (reason: string) => void
+  readonly #unwritten: FinishedRun[] = []
+  #hasFailed = false
+  /** The latest queued call of `#write`. Calls must not overlap, or they would write the same result twice. */
+  #writing: Promise<boolean> = Promise.resolve(true)
+
+  /** @param onFailure called the first time that writing a result fails */
+  constructor(directory: string, onFailure: (reason: string) => void) {
+    this.#directory = directory
+    this.#onFailure = onFailure
+  }
+
+  /** Tries to write a result to the journal. If writing fails, still resolves, and keeps the result for a retry. */
+  async add(finished: FinishedRun): Promise<void> {
+    this.#unwritten.push(finished)
+    await this.#writeNext()
+  }
+
+  /** Resolves when all results are written. If `signal` aborts first, rejects with its reason. */
+  async finish(signal: AbortSignal, pauseMs = retryMs): Promise<void> {
+    while (!(await this.#writeNext()))
+      await setTimeout(pauseMs, undefined, { signal }).catch(() => signal.throwIfAborted())
+  }
+
+  #writeNext(): Promise<boolean> {
+    this.#writing = this.#writing.then(() => this.#write())
+    return this.#writing
+  }
+
+  /** Writes the results that are still in memory. Returns false if a write failed. */
+  async #write(): Promise<boolean> {
+    const journal = journalPath(this.#directory)
+    try {
+      // Reading the journal removes an incomplete last line, which a full disk may have left.
+      if (this.#hasFailed) await readJournal(journal)
+      for (let next = this.#unwritten[0]; next !== undefined; next = this.#unwritten[0]) {
+        await appendToJournal(journal, next.result)
+        this.#unwritten.shift()
+        await appendDuration(this.#directory, next.run, next.seconds)
+      }
+      return true
+    } catch (error) {
+      if (!this.#hasFailed) this.#onFailure(error instanceof Error ? error.message : String(error))
+      this.#hasFailed = true
+      return false
+    }
+  }
+}
+
+export interface ResultFile {
+  readonly name: string
+  readonly content: string
+}
+
+/** `files`: the tables and pictures to write. `stale`: names of files that an earlier run may have left. */
+export interface ResultFiles {
+  readonly files: readonly ResultFile[]
+  readonly stale: readonly string[]
+}
+
+/** Returns the files that `medoid simulate` writes. */
+export async function sweepFiles(scenario: Scenario, results: readonly RunResult[]): Promise<ResultFiles> {
+  const pictures = await drawSweep(scenario, results)
+  return {
+    files: [
+      { name: 'summary.csv', content: summaryCsv(summarise(scenario, results)) },
+      { name: 'curves.csv', content: curvesCsv(results) },
+      ...pictures.map(({ name, svg }) => ({ name: `${name}.svg`, content: svg })),
+    ],
+    stale: pictureNames.map((name) => `${name}.svg`),
+  }
+}
+
+/**
+ * Sorts `runs.jsonl` so that its results have the same order as the scenario's runs. Returns the results. Results that
+ * do not belong to the scenario go to the end. The caller must hold the directory's lock, because lines that another
+ * process adds meanwhile may be lost.
+ */
+export async function sortJournal(
+  directory: string,
+  { scenario, source }: Pick<ScenarioFile, 'scenario' | 'source'>,
+): Promise<JournalMatch> {
+  const matched = matchJournal(scenario, source, await readJournal(journalPath(directory)))
+  const lines = [...matched.results.map(formatJournalLine), ...matched.unmatched.map(({ text }) => text)]
+  await writeJournal(journalPath(directory), lines)
+  return matched
+}
+
+/**
+ * Writes tables and pictures, and removes stale files. Returns the file names to show to the user. The list starts with
+ * "runs.jsonl", which was already written during the runs.
+ */
+export async function writeResults(directory: string, { files, stale }: ResultFiles): Promise<string[]> {
+  const gone = stale.filter((name) => !files.some((file) => file.name === name))
+  await Promise.all(gone.map((name) => rm(join(directory, name), { force: true })))
+  for (const { name, content } of files) await writeFileAtomic(join(directory, name), content)
+  return ['runs.jsonl', ...files.map(({ name }) => name)]
+}
+
+/**
+ * Calls `work` while this process has the directory locked.
+ *
+ * @throws COMMAND_OUT_IN_USE
+ */
+export async function withDirectoryLock<T>(directory: string, work: () => Promise<T>): Promise<T> {
+  const lock = lockFile(join(directory, '.in-use'))
+  if (lock === undefined) throw commandError({ code: 'COMMAND_OUT_IN_USE', out: directory })
+  try {
+    return await work()
+  } finally {
+    lock.release()
+  }
+}

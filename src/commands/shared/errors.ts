@@ -1,0 +1,77 @@
+/** The errors of commands and their options. */
+import { createErrorFactory, printable, type Sentences } from '../../util/coded-error.ts'
+
+export type CommandProblem =
+  | {
+      readonly code: 'COMMAND_BAD_OPTION'
+      readonly option: string
+      readonly value: string
+      readonly allowed: string
+      /** Further sentences that explain the problem. */
+      readonly explanation?: string
+    }
+  | { readonly code: 'COMMAND_SEVERAL_PEERS'; readonly directories: readonly string[] }
+  | { readonly code: 'COMMAND_CONFLICT'; readonly options: string }
+  | {
+      readonly code: 'COMMAND_RUNS_FAILED'
+      readonly failed: number
+      readonly runs: number
+      /** For each failed run, the command that repeats this run. */
+      readonly again: readonly string[]
+    }
+  | { readonly code: 'COMMAND_INPUT_TOO_LARGE'; readonly file: string; readonly maxBytes: number }
+  | { readonly code: 'COMMAND_INPUT_NOT_JSON'; readonly file: string; readonly reason: string }
+  | { readonly code: 'COMMAND_INPUT_NOT_VECTORS'; readonly file: string; readonly what: string }
+  | {
+      readonly code: 'COMMAND_INPUT_NOT_FLOAT'
+      readonly file: string
+      readonly position: number
+      readonly coordinate: number
+      /** The invalid value as JSON. */
+      readonly value: string
+    }
+  | { readonly code: 'COMMAND_INPUT_BAD_IDS'; readonly file: string; readonly vectors: number }
+  | { readonly code: 'COMMAND_INPUT_NOT_ONE'; readonly file: string; readonly vectors: number }
+  | {
+      readonly code: 'COMMAND_DATASET_COUNT'
+      readonly given: number
+      readonly members: number
+      readonly servers: number
+    }
+  | { readonly code: 'COMMAND_OUT_IN_USE'; readonly out: string }
+  | { readonly code: 'COMMAND_NOT_WRITTEN'; readonly file: string; readonly reason: string }
+  | { readonly code: 'COMMAND_NO_RUNS'; readonly data: string }
+  | { readonly code: 'COMMAND_PEER_FAILED'; readonly peer: string; readonly reason: string }
+
+export const commandSentences: Sentences<CommandProblem> = {
+  COMMAND_BAD_OPTION: ({ option, value, allowed, explanation }) =>
+    `${option} is "${printable(value)}" and must be ${allowed}.${explanation === undefined ? '' : ` ${explanation}`}`,
+  COMMAND_SEVERAL_PEERS: ({ directories }) =>
+    `Peers run in ${directories.join(', ')}. Choose one of these directories with --data.`,
+  COMMAND_CONFLICT: ({ options }) => `${options} exclude each other. Leave out one of them.`,
+  COMMAND_RUNS_FAILED: ({ failed, runs, again }) =>
+    `${failed} of ${runs} runs failed. To repeat them one by one:\n${again.map((line) => `  ${line}`).join('\n')}`,
+  COMMAND_INPUT_TOO_LARGE: ({ file, maxBytes }) =>
+    `${file} exceeds the limit of ${maxBytes} bytes. Use .npy, or aggregateStream in a program.`,
+  COMMAND_INPUT_NOT_JSON: ({ file, reason }) =>
+    `${file} is neither JSON (${printable(reason, 120)}) nor .npy. Write it as [[1, 2], [3, 4]].`,
+  COMMAND_INPUT_NOT_VECTORS: ({ file, what }) =>
+    `${file}: ${what} is not an array. Write [[1, 2], [3, 4]], or { "ids": ["a", "b"], "vectors": [[1, 2], [3, 4]] }.`,
+  COMMAND_INPUT_NOT_FLOAT: ({ file, position, coordinate, value }) =>
+    `${file}: coordinate ${coordinate} of vector ${position} is ${printable(value, 40)}, which is not a finite float32 number. Use numbers up to 3.4e38.`,
+  COMMAND_INPUT_BAD_IDS: ({ file, vectors }) =>
+    `${file}: "ids" must be a list of ${vectors} unique texts, one for each vector.`,
+  COMMAND_INPUT_NOT_ONE: ({ file, vectors }) =>
+    `${file} has ${vectors} vectors and must have one, such as [1, 2].`,
+  COMMAND_DATASET_COUNT: ({ given, members, servers }) =>
+    `The number of data sets is ${given}, and the number of members is ${members}. Repeat --dataset once for each member${servers === 0 ? ', or change n in the swarm file' : `. The servers come first (${servers}), and only measure the model on theirs`}.`,
+  COMMAND_OUT_IN_USE: ({ out }) =>
+    `Another process writes to ${out}. Wait for it, or choose another directory with --out.`,
+  COMMAND_NOT_WRITTEN: ({ file, reason }) =>
+    `Cannot write ${file}: ${printable(reason, 200)}. Make room on the disk, or choose a file in another directory.`,
+  COMMAND_NO_RUNS: ({ data }) =>
+    `No peer has run in ${data}. Start one with medoid up, or name another state directory with --data.`,
+  COMMAND_PEER_FAILED: ({ peer, reason }) => `The run ended because ${peer} failed. ${reason}`,
+}
+
+export const commandError = createErrorFactory(commandSentences)

@@ -1,0 +1,57 @@
+/** The exit codes of all commands. `medoid --help` and docs/ERRORS.md list them. */
+import { isCodedError } from '../../util/coded-error.ts'
+
+export const exitCodes = {
+  ok: 0,
+  /** An error occurred during the run. */
+  failed: 1,
+  /** The command was called wrongly: an option, a swarm file, an address, a rule or an attack is invalid. */
+  usage: 2,
+  /** The guard refused the swarm: nothing is proven for its settings. */
+  refused: 3,
+  /** Stopped by Ctrl-C or SIGTERM: 128 + 2, as in shells. */
+  interrupted: 130,
+  /** The reader closed the output pipe early, as `head` does. 141 is 128 + 13, the shell's exit code for SIGPIPE. */
+  unread: 141,
+} as const
+
+export type ExitCode = (typeof exitCodes)[keyof typeof exitCodes]
+
+const usagePrefixes = ['SWARM_', 'SCENARIO_', 'GAR_', 'ATTACK_', 'CONFORMANCE_', 'COMMAND_']
+const usageCodes = new Set([
+  'AGGREGATOR_BAD_THREADS',
+  'PEER_BAD_ADDRESS',
+  'DAEMON_NOTHING_TO_RUN',
+  'DAEMON_ANOTHER_SWARM',
+  'DAEMON_BAD_CHANGE',
+  'AGREEMENT_UNKNOWN_PROTOCOL',
+  'AGREEMENT_BAD_PARAMETER',
+  'MODEL_UNKNOWN',
+  'MODEL_BAD_PARAMETER',
+  'MODEL_BAD_VALUE',
+  'MODEL_OPEN_SIZE',
+])
+/** Error codes that always count as a failed run, even if they match `usagePrefixes` or `refusalPrefix`. */
+const failures = new Set([
+  'COMMAND_NO_RUNS',
+  'COMMAND_NOT_WRITTEN',
+  'COMMAND_OUT_IN_USE',
+  'COMMAND_PEER_FAILED',
+  'COMMAND_RUNS_FAILED',
+  'GAR_OWN_RULE_FAILED',
+  'AGREEMENT_DIVERGED',
+  'AGREEMENT_TWO_SERVER_TOO_FEW',
+  'AGREEMENT_BTARD_BANNED',
+  'AGREEMENT_BTARD_TOO_MANY',
+])
+/** The prefix of the error codes with which the guard refuses a swarm. */
+const refusalPrefix = 'AGREEMENT_'
+
+export function exitCodeOf(error: unknown): ExitCode {
+  if (error instanceof DOMException && error.name === 'AbortError') return exitCodes.interrupted
+  if (!isCodedError(error) || failures.has(error.code)) return exitCodes.failed
+  const isUsage = usageCodes.has(error.code) || usagePrefixes.some((prefix) => error.code.startsWith(prefix))
+  if (isUsage) return exitCodes.usage
+  const isRefusal = error.code.startsWith(refusalPrefix) || error.code === 'DAEMON_WEAKER_ROSTER'
+  return isRefusal ? exitCodes.refused : exitCodes.failed
+}

@@ -1,0 +1,56 @@
+/** Options that several commands share: how a peer finds its swarm, and `--set`. */
+import { parse } from 'yaml'
+import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
+import { readSwarmFile } from '../../daemon/swarm/swarm-file.ts'
+import { parseInvitation } from '../../peer/network/invitation.ts'
+import { commandError } from './errors.ts'
+
+export interface OriginFlags {
+  /** A swarm file. */
+  readonly swarm?: string
+  /** An invitation, or multiaddrs of members. */
+  readonly join?: string
+  readonly swarmId?: string
+  /** Whether to use multicast DNS in the local network. */
+  readonly mdns?: boolean
+}
+
+/**
+ * Decides from the flags whether this peer founds a swarm, joins one, or resumes its earlier one.
+ *
+ * @throws COMMAND_CONFLICT, COMMAND_BAD_OPTION, PEER_BAD_ADDRESS; SWARM_* if the file is invalid
+ */
+export async function readOrigin({ swarm, join, swarmId, mdns }: OriginFlags): Promise<SwarmOrigin> {
+  if (swarm !== undefined && join !== undefined)
+    throw commandError({ code: 'COMMAND_CONFLICT', options: '--swarm and --join' })
+  if (swarmId !== undefined && !/^[0-9a-f]{64}$/.test(swarmId)) {
+    const allowed = '64 hexadecimal digits, as medoid init prints them'
+    throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--swarm-id', value: swarmId, allowed })
+  }
+  if (swarm !== undefined) return { kind: 'found', swarm: await readSwarmFile(swarm) }
+  if (join === undefined)
+    return mdns && swarmId !== undefined ? { kind: 'join', address: '', swarmId } : { kind: 'resume' }
+  const invitation = { ...(swarmId !== undefined && { swarmId }), ...parseInvitation(join) }
+  if (swarmId !== undefined && invitation.swarmId !== swarmId)
+    throw commandError({ code: 'COMMAND_CONFLICT', options: '--swarm-id and an invitation to another swarm' })
+  return { kind: 'join', ...invitation }
+}
+
+/**
+ * Parses one `--set name=value`. The value is YAML, as in a swarm file: `late=0` gives a number, `peers=[a, b]` a list.
+ *
+ * @param example a valid assignment, for the error message
+ * @throws COMMAND_BAD_OPTION
+ */
+export function parseAssignment(text: string, example: string): { name: string; value: unknown } {
+  const at = text.indexOf('=')
+  const name = text.slice(0, at)
+  if (at < 1 || name.endsWith('.'))
+    throw commandError({
+      code: 'COMMAND_BAD_OPTION',
+      option: '--set',
+      value: text,
+      allowed: `SETTING=VALUE, as in ${example}`,
+    })
+  return { name, value: parse(text.slice(at + 1)) }
+}

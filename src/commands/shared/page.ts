@@ -1,0 +1,150 @@
+/** The page of a run: `up`, `demo` and `simulate` serve it, and `medoid open` shows it in a browser. */
+import { spawn } from 'node:child_process'
+import { existsSync, readdirSync, statSync } from 'node:fs'
+import { mkdir, readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { z } from 'zod'
+import type { PageServer } from '../../page/page-server.ts'
+import { RunRecord } from '../../page/run-record.ts'
+import { type RunSource, RunWatcher } from '../../page/run-watcher.ts'
+import { writeFileAtomic } from '../../util/write-file.ts'
+import { stateRoot } from './choices.ts'
+import { commandError } from './errors.ts'
+
+const recordPath = (directory: string) => join(directory, 'runs.sqlite')
+const addressPath = (directory: string) => join(directory, 'page.json')
+
+/** Loads the page server on demand, which saves 7 MB in a peer that serves no page. */
+const loadServer = () => import('../../page/page-server.ts')
+
+const addressSchema = z.object({
+  port: z.int().min(1).max(65_535),
+  token: z.string().regex(/^[0-9a-f]{32}$/),
+})
+
+export interface WatchOptions {
+  /** The directory in which the run's history is recorded. */
+  readonly directory: string
+  /** Whether to serve the page. The run is recorded in either case. */
+  readonly page: boolean
+  /** Called if recording the run or serving the page fails, for example because the disk is full. */
+  readonly warn: (message: string) => void
+}
+
+export interface WatchedRun extends AsyncDisposable {
+  /** The address of the page; undefined if there is none. */
+  readonly url: string | undefined
+}
+
+/**
+ * Records a run and serves its page. Never rejects, because the run must continue even if recording or serving fails.
+ * The page keeps its address across restarts, so that an open browser tab can reconnect.
+ */
+export async function watchRun(
+  source: RunSource,
+  { directory, page, warn }: WatchOptions,
+): Promise<WatchedRun> {
+  const record = await mkdir(directory, { recursive: true, mode: 0o700 })
+    .then(() => new RunRecord(recordPath(directory)))
+    .catch((error: unknown) => {
+      warn(`this run is not recorded in ${recordPath(directory)}: ${String(error)}`)
+      return new RunRecord(':memory:')
+    })
+  const onRecordError = (error: unknown) => warn(`the record of this run has gaps: ${String(error)}`)
+  const watcher = new RunWatcher({ record, source, onRecordError })
+  let server: PageServer | undefined
+  try {
+    if (page) {
+      const { servePage } = await loadServer()
+      server = await servePage({ watcher, before: await readAddress(addressPath(directory)) })
+      const { port, token } = server
+      await writeFileAtomic(addressPath(directory), JSON.stringify({ port, token }), { mode: 0o600 })
+    }
+  } catch (error) {
+    warn(`medoid open will not find the page of this run: ${String(error)}`)
+  }
+  return {
+    url: server?.url,
+    async [Symbol.asyncDispose]() {
+      watcher[Symbol.dispose]()
+      await server?.[Symbol.asyncDispose]()
+      record[Symbol.dispose]()
+    },
+  }
+}
+
+async function readAddress(path: string): Promise<z.infer<typeof addressSchema> | undefined> {
+  try {
+    return addressSchema.parse(JSON.parse(await readFile(path, 'utf8')))
+  } catch {
+    return undefined
+  }
+}
+
+export interface OpenFlags {
+  /**
+   * The state directory of the peer.
+   * @default the directory of a running peer under `.medoid`. If no peer runs, the directory with the latest run
+   */
+  readonly data?: string
+  /** Whether to start a browser, rather than only print the address. */
+  readonly browser: boolean
+}
+
+/**
+ * Prints the address of a peer's page, and opens the page in a browser. If the peer is not running, serves its recorded
+ * runs until `signal` aborts.
+ */
+export async function open(
+  { data, browser }: OpenFlags,
+  print: (line: string) => void,
+  signal: AbortSignal,
+): Promise<void> {
+  const directories = data === undefined ? recentDirectories() : [data]
+  const show = (url: string) => {
+    print(url)
+    if (browser) openBrowser(url)
+  }
+  for (const directory of directories) {
+    const address = await readAddress(addressPath(directory))
+    const url = address && `http://127.0.0.1:${address.port}/${address.token}/`
+    if (url !== undefined && (await isServed(url))) return show(url)
+  }
+  const directory = directories.find((directory) => existsSync(recordPath(directory)))
+  if (directory === undefined) throw commandError({ code: 'COMMAND_NO_RUNS', data: data ?? stateRoot })
+  using record = new RunRecord(recordPath(directory))
+  using watcher = new RunWatcher({ record })
+  const { servePage } = await loadServer()
+  // The address is a new one, so that the peer finds its own port free when it starts again.
+  await using page = await servePage({ watcher })
+  show(page.url)
+  print(`This page shows the runs that are recorded in ${directory}. Ctrl-C ends it.`)
+  if (!signal.aborted)
+    await new Promise((resolve) => signal.addEventListener('abort', resolve, { once: true }))
+}
+
+/** Returns the directories under `.medoid` that hold recorded runs, the most recently written first. */
+function recentDirectories(): string[] {
+  const changedMs = (directory: string) => statSync(recordPath(directory)).mtimeMs
+  return (existsSync(stateRoot) ? readdirSync(stateRoot) : [])
+    .map((name) => join(stateRoot, name))
+    .filter((directory) => existsSync(recordPath(directory)))
+    .sort((a, b) => changedMs(b) - changedMs(a))
+}
+
+async function isServed(url: string): Promise<boolean> {
+  try {
+    return (await fetch(url, { signal: AbortSignal.timeout(10_000) })).ok
+  } catch {
+    return false
+  }
+}
+
+function openBrowser(url: string): void {
+  const commands = { darwin: 'open', win32: 'explorer' } as const
+  const command = commands[process.platform as keyof typeof commands] ?? 'xdg-open'
+  // Where there is no browser, the printed address is enough.
+  spawn(command, [url], { stdio: 'ignore', detached: true })
+    .on('error', () => {})
+    .unref()
+}

@@ -1,0 +1,174 @@
+/** `medoid check`: what is proven for a swarm file. */
+import { effectiveLate } from '../../agreement/contraction.ts'
+import type { Guarantee, PhaseGuarantee } from '../../agreement/guard.ts'
+import { momentumWarning, requireGuarantee } from '../../daemon/start/preflight.ts'
+import { isOwnRuleSetting } from '../../daemon/swarm/own-rule-setting.ts'
+import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
+import { readSwarmFile } from '../../daemon/swarm/swarm-file.ts'
+import { clampedText } from '../../gar/clamp.ts'
+import { isModelFile, openModel } from '../../model/training/open-model.ts'
+import { warningsOfFile } from '../../model/use/export-warnings.ts'
+import type { Protocol } from '../../protocols/protocol.ts'
+import { alignColumns } from '../shared/terminal.ts'
+
+export interface CheckFlags {
+  readonly file: string
+  /** Whether to accept a swarm for which nothing is proven. */
+  readonly outsideProof: boolean
+  readonly json: boolean
+}
+
+/**
+ * Prints what is proven for the swarm.
+ *
+ * @throws AGREEMENT_* after printing, if `medoid up` would refuse the swarm
+ * @throws SWARM_*, GAR_*, MODEL_* before printing, if the swarm file or its model is invalid
+ */
+export async function check(
+  { file, outsideProof, json }: CheckFlags,
+  print: (line: string) => void,
+): Promise<void> {
+  const swarm = await readSwarmFile(file)
+  const { model, seed, training } = swarm.settings
+  const isFile = typeof model === 'string' && isModelFile(model)
+  const warnings = isFile ? warningsOfFile(await openModel(model, { seed }), training) : []
+  const guarantee = swarm.protocol.assess(swarm.plan)
+  const report = checkReport(swarm, guarantee)
+  if (json) print(JSON.stringify(report))
+  else {
+    const notes = [...clampNote(swarm), ...momentumNote(swarm)].map((note) => `note       ${note}`)
+    for (const line of formatCheck(report, swarm.protocol).toSpliced(-1, 0, ...notes)) print(line)
+  }
+  if (!json) for (const note of optimiserNote(training)) print(`note       ${note}`)
+  if (!json) for (const warning of warnings) print(`warning    ${warning}`)
+  if (!json && swarm.settings.saveEverySteps === 0)
+    print('warning    with saveEverySteps=0, a power cut of all members leads back to the first model')
+  requireGuarantee(swarm, outsideProof)
+}
+
+/** Returns a one-line warning that the proofs assume SGD, or no lines if the optimiser is SGD. */
+export function optimiserNote({ optimiser }: ResolvedSwarm['settings']['training']): string[] {
+  if (optimiser.kind === 'sgd') return []
+  return [`the proofs assume training.optimiser.kind=sgd; with ${optimiser.kind}, nothing is proven`]
+}
+
+/** Returns a one-line note if the clamp would add to what is proven for the swarm's rule. */
+function clampNote({ settings, protocol, plan }: ResolvedSwarm): string[] {
+  const { rule } = settings.agreement
+  if (plan.f === 0 || plan.rule.isInHonestRange || !protocol.recommendsClamp) return []
+  const remedy = isOwnRuleSetting(rule)
+    ? 'clamp: true in its ownRule'
+    : `agreement.rule: ${clampedText(rule)}`
+  return [
+    `under ${rule}, an attacker can forge single coordinates; ${remedy} keeps each between honest values`,
+  ]
+}
+
+/** Returns a one-line note if the swarm's momentum would harm a training script. */
+function momentumNote(swarm: ResolvedSwarm): string[] {
+  const warning = swarm.modelKind === 'file' ? undefined : momentumWarning(swarm)
+  return warning === undefined ? [] : [`with --trainer, ${warning.message}`]
+}
+
+/** The output of `medoid check --json`. */
+export interface CheckReport {
+  readonly protocol: string
+  /** One entry for each server: the name of its role, such as `server`. Empty if the protocol has no servers. */
+  readonly servers: readonly string[]
+  /** The number of members that train. Servers are not counted. */
+  readonly n: number
+  readonly f: number
+  /** The number of honest vectors that may be missing in a round (u in docs/PROOFS.md). */
+  readonly late: number
+  readonly policy: string
+  readonly profile: string
+  readonly standing: Guarantee['standing']
+  readonly sentence: string
+  readonly phases: readonly PhaseReport[]
+}
+
+interface PhaseReport {
+  readonly phase: string
+  readonly rule: string
+  readonly bound: string
+  /** The smallest n that satisfies the condition in `bound`, such as `n >= 3f+1`; null if no n does. */
+  readonly needed: number | null
+  /** The proven factor by which a round shrinks the differences between honest vectors; null if nothing is proven. */
+  readonly factor: number | null
+  /** The quantity that shrinks by `factor`: `coordinate range` or `diameter`. Null if nothing is proven. */
+  readonly of: string | null
+  /** Where to find the proof of `factor`; null if nothing is proven. */
+  readonly source: string | null
+  /** How many exchanges this phase needs in the first training step, and how many in the last. */
+  readonly rounds: { readonly first: number; readonly last: number }
+  readonly standing: PhaseGuarantee['standing']
+  readonly sentence: string
+}
+
+function checkReport(
+  { settings, protocol, plan }: ResolvedSwarm,
+  { standing, sentence, phases }: Guarantee,
+): CheckReport {
+  const { text, servers } = protocol
+  const { n, f, policy, profile } = plan
+  return {
+    protocol: text,
+    servers,
+    n,
+    f,
+    late: effectiveLate(plan),
+    policy,
+    profile,
+    standing,
+    sentence,
+    phases: phases.map(({ phase, rule, bound, needed, contraction, rounds, standing, sentence }) => ({
+      phase,
+      rule,
+      bound,
+      needed: Number.isFinite(needed) ? needed : null,
+      factor: contraction?.factor ?? null,
+      of: contraction?.measure ?? null,
+      source: contraction?.source ?? null,
+      rounds: { first: rounds(1), last: rounds(settings.training.steps) },
+      standing,
+      sentence,
+    })),
+  }
+}
+
+/** Formats the report as lines of text. */
+export function formatCheck(
+  { protocol, servers, n, f, late, policy, profile, standing, sentence, phases }: CheckReport,
+  { hasProfiles }: Protocol,
+): string[] {
+  return [
+    `protocol   ${protocol}`,
+    ...(servers.length === 0 ? [] : [`servers    ${servers.join(', ')}, besides the n that train`]),
+    `swarm      n = ${n}, f = ${f}, u = ${late}, policy ${policy}${
+      hasProfiles ? `, profile ${profile}` : ''
+    }`,
+    '',
+    ...alignColumns([
+      ['phase', 'rule', 'bound', 'needed n', 'factor', 'rounds', 'standing'],
+      ...phases.map(({ phase, rule, bound, needed, factor, rounds, standing }) => [
+        phase,
+        rule,
+        bound,
+        needed === null ? '-' : String(needed),
+        factor === null ? '-' : factor.toFixed(3),
+        rounds.first === rounds.last ? String(rounds.last) : `${rounds.first} to ${rounds.last}`,
+        standing,
+      ]),
+    ]),
+    '',
+    ...phases.map(({ phase, sentence }) => `${phase.padEnd(10)} ${sentence}`),
+    verdict[standing](sentence),
+  ]
+}
+
+/** Formats the last line of `medoid check`, which says whether the swarm is proven, unproven or refused. */
+const verdict: Readonly<Record<Guarantee['standing'], (sentence: string) => string>> = {
+  proven: (sentence) => `proof      ${sentence}`,
+  'outside-proof': () => 'no proof   medoid up starts it only with --outside-proof',
+  impossible: () => 'refused    medoid up does not start it',
+}

@@ -1,0 +1,166 @@
+/** `medoid init`: creates a commented swarm file and the founder's key. */
+import { access } from 'node:fs/promises'
+import { dirname, join, resolve } from 'node:path'
+import { daemonError } from '../../daemon/errors.ts'
+import { keyPath, makeStateDirectory } from '../../daemon/state/state-directory.ts'
+import { ownRuleSetting } from '../../daemon/swarm/own-rule-setting.ts'
+import { checkFounder, type ResolvedSwarm, resolveUncheckedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
+import { formatSwarmDescription, formatSwarmFile } from '../../daemon/swarm/swarm-file.ts'
+import { isModelFile } from '../../model/training/open-model.ts'
+import { readOrCreateIdentity } from '../../peer/identity.ts'
+import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
+import { modelNames } from '../../settings/training.ts'
+import { splitName } from '../../util/parameter.ts'
+import { medoidCommand } from '../../util/shell-command.ts'
+import { writeFileAtomic } from '../../util/write-file.ts'
+import { commandError } from '../shared/errors.ts'
+import { parseAssignment } from '../shared/options.ts'
+import { readOwnRule } from '../shared/own-rule-file.ts'
+import { optimiserNote } from './check.ts'
+import { chooseStateDirectory } from './choose-state-directory.ts'
+import { defaultRounds, localStepsTraining, untunedTraining } from './local-steps-training.ts'
+
+export interface InitFlags {
+  /** The swarm file to create. */
+  readonly file: string
+  /** The founder's state directory. @default the directory that `medoid up` chooses for this swarm file */
+  readonly data?: string
+  /** Settings that differ from the defaults, such as `n=7` or `training.steps=200`. */
+  readonly set: readonly string[]
+  /** The file with the user's own rule for gradients. */
+  readonly rule?: string
+}
+
+/** The number of points on a run's learning curve. `init` sets the interval between evaluations accordingly. */
+const curvePoints = 20
+
+/**
+ * Creates the swarm file, and the founder's key if it does not exist yet.
+ *
+ * @throws SWARM_FILE_EXISTS, SWARM_*, COMMAND_BAD_OPTION
+ */
+export async function init({ file, set, ...flags }: InitFlags, print: (line: string) => void): Promise<void> {
+  const ownRule = flags.rule === undefined ? undefined : await readOwnRule(flags.rule)
+  const swarm = newSwarm([
+    ...set,
+    ...(ownRule === undefined ? [] : [`agreement.rule=${ownRuleSetting(ownRule)}`]),
+  ])
+  const { settings, modelKind, protocol, plan } = swarm
+  if (await exists(file)) throw daemonError({ code: 'SWARM_FILE_EXISTS', path: file })
+  const { model } = settings
+  // Built-in models may also have `modelKind` `file`, because members get them as a file.
+  if (typeof model === 'string' && isModelFile(model) && !(await exists(resolve(dirname(file), model)))) {
+    const allowed = `an existing file, with a path relative to the folder of ${file}`
+    throw commandError({ code: 'COMMAND_BAD_OPTION', option: 'model', value: model, allowed })
+  }
+  const data = flags.data ?? (await chooseStateDirectory({ kind: 'found', swarm }))
+  await makeStateDirectory(data)
+  const { peer } = await readOrCreateIdentity(keyPath(data))
+  checkFounder(swarm, peer)
+  await writeFileAtomic(file, formatSwarmFile(settings))
+  print(`swarm file   ${file}`)
+  print(`key          ${join(data, 'identity.key')} (the founder's identity: back it up, and keep it secret)`)
+  print(`founder      ${peer}`)
+  const id = swarmIdOf({ description: formatSwarmDescription(settings), founder: peer })
+  print(`swarm id     ${modelKind === 'file' ? 'medoid up prints it, once it has read the model' : id}`)
+  const { standing, sentence } = protocol.assess({ ...plan, rule: ownRule?.rule ?? plan.rule })
+  print(`${standing === 'proven' ? 'proof       ' : 'no proof    '} ${sentence}`)
+  for (const note of optimiserNote(settings.training)) print(`note         ${note}`)
+  // Without --data, `medoid up` finds the directory as this function does.
+  const directory = flags.data === undefined ? [] : ['--data', flags.data]
+  const dataset = settings.task.data === 'own' ? ['--dataset', 'PATH'] : []
+  const rule = flags.rule === undefined ? [] : ['--rule', flags.rule]
+  const next =
+    standing === 'proven' ? ['up', '--swarm', file, ...directory, ...dataset, ...rule] : ['check', file]
+  print(`next         ${medoidCommand(...next)}`)
+}
+
+/** Returns the swarm that `medoid init` writes for the `name=value` assignments in `set`. @throws SWARM_* */
+export function newSwarm(set: readonly string[]): ResolvedSwarm {
+  // The default swarm has 4 members and 1 attacker. It is the smallest swarm that withstands an attack, and does so
+  // only with `late` = 0.
+  const assignments = ['synchrony.late=0', ...defaultsFor(set), ...set]
+  const { steps } = resolveUncheckedSwarm(nested(assignments)).settings.training
+  return resolveUncheckedSwarm(
+    nested([`evaluation.everySteps=${Math.ceil(steps / curvePoints)}`, ...assignments]),
+  )
+}
+
+/** Returns the `name=value` assignments that a new swarm gets, unless the user's `set` overrides them. */
+function defaultsFor(set: readonly string[]): string[] {
+  const given = (name: string) => set.findLast((text) => text.startsWith(`${name}=`))?.slice(name.length + 1)
+  const fallback = given('synchrony.policy') === 'reliable' ? 'learn' : 'local-steps'
+  const named = set.filter((text) => text.startsWith('agreement.protocol='))
+  const { protocol } = resolveUncheckedSwarm(nested([`agreement.protocol=${fallback}`, ...named]))
+  return [
+    // A momentum that the user chooses applies to scripts too.
+    ...(given('training.momentum') === undefined ? ['training.scriptMomentum=0'] : []),
+    ...(protocol.recommendsClamp ? ['agreement.rule=arc>caf>clamp'] : []),
+    ...(splitName(protocol.text).name === 'local-steps' ? localStepsDefaults(given) : []),
+  ]
+}
+
+/** Returns the assignments that select the protocol `local-steps` and its default training settings. */
+function localStepsDefaults(given: (name: string) => string | undefined): string[] {
+  const isSgd = (given('training.optimiser.kind') ?? 'sgd') === 'sgd'
+  const isMnist = (given('task.data') ?? 'mnist') === 'mnist'
+  const tuned = modelNames.find((name) => isSgd && isMnist && name === (given('model') ?? 'mlp'))
+  const { steps, learningRate } =
+    tuned === undefined
+      ? untunedTraining(isSgd)
+      : localStepsTraining(tuned, Number(given('training.steps')) || defaultRounds)
+  return [
+    'agreement.protocol=local-steps',
+    `training.steps=${steps}`,
+    // After a power cut of all members, the run continues from the saved models. A round is long, so few may be lost.
+    'saveEverySteps=2',
+    ...(isMnist ? [] : ownDataDefaults(given, isSgd)),
+    ...Object.entries(learningRate).map(([name, value]) => `training.learningRate.${name}=${value}`),
+  ]
+}
+
+/** Returns the assignments that were chosen on real tables and pictures. docs/RESULTS.md has the measurements. */
+function ownDataDefaults(given: (name: string) => string | undefined, isSgd: boolean): string[] {
+  const kind = given('data.kind') ?? 'images'
+  // A user's own model or weights expect the pixels that they were made for.
+  const isNewModel = /^[a-z]+(?::|$)/.test(given('model') ?? 'mlp') && (given('weights') ?? 'none') === 'none'
+  return [
+    // `fill` is for sites that teach nothing, such as one whose patients are all ill.
+    'agreement.rule=arc>fill>caf>clamp',
+    // A fixed weight decay that helps a table of 700 rows harms one of 5,000.
+    ...(kind === 'table' && isSgd && given('data.predict') !== 'number' ? ['training.weightPrior=3'] : []),
+    ...(kind === 'images' && isNewModel ? ['data.normalise=all'] : []),
+  ]
+}
+
+type Section = Record<string, unknown>
+
+/** Turns assignments such as `training.steps=200` into nested settings. */
+function nested(assignments: readonly string[]): Section {
+  // Objects without a prototype, so that a name such as `__proto__` is an ordinary key.
+  const section = (): Section => Object.create(null)
+  const settings = section()
+  for (const text of assignments) {
+    const { name: path, value } = parseAssignment(text, 'n=7')
+    const names = path.split('.')
+    const last = names.pop() as string
+    let inner = settings
+    for (const name of names) {
+      if (!isSection(inner[name])) inner[name] = section()
+      inner = inner[name] as Section
+    }
+    inner[last] = value
+  }
+  return settings
+}
+
+function isSection(value: unknown): value is Section {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
+}
+
+async function exists(path: string): Promise<boolean> {
+  return access(path).then(
+    () => true,
+    () => false,
+  )
+}

@@ -1,0 +1,61 @@
+/** The options that say how a peer can be reached. `medoid up` and `medoid doctor` share them. */
+import { readFile } from 'node:fs/promises'
+import { defaultListen } from '../../daemon/start/options.ts'
+import type { Certificate } from '../../peer/network/certificate.ts'
+import { commandError } from '../shared/errors.ts'
+
+export interface NetworkFlags {
+  readonly listen: readonly string[]
+  readonly announce: readonly string[]
+  /** Whether this peer opens no port. */
+  readonly dialOnly?: boolean
+  readonly upnp?: boolean
+  /** A PEM file with a certificate chain and its key. */
+  readonly certificate?: string
+}
+
+export interface NetworkSettings {
+  readonly listen: readonly string[]
+  readonly announce: readonly string[]
+  readonly upnp: boolean
+  readonly certificate: Certificate | undefined
+}
+
+/** @throws COMMAND_CONFLICT, COMMAND_BAD_OPTION */
+export async function readNetwork(
+  flags: NetworkFlags & { readonly swarm?: string },
+): Promise<NetworkSettings> {
+  const { listen, announce, dialOnly = false, upnp = false, certificate, swarm } = flags
+  const needsPort = {
+    '--listen': listen.length > 0,
+    '--announce': announce.length > 0,
+    '--upnp': upnp,
+    '--swarm (joiners dial the founder)': swarm !== undefined,
+  }
+  const [conflict] = Object.entries(needsPort).find(([, isGiven]) => isGiven) ?? []
+  if (dialOnly && conflict !== undefined)
+    throw commandError({ code: 'COMMAND_CONFLICT', options: `--dial-only and ${conflict}` })
+  if (upnp && announce.length > 0)
+    throw commandError({ code: 'COMMAND_CONFLICT', options: '--upnp and --announce' })
+  return {
+    listen: dialOnly || listen.length > 0 ? listen : defaultListen,
+    announce,
+    upnp,
+    certificate: certificate === undefined ? undefined : await readCertificate(certificate),
+  }
+}
+
+async function readCertificate(path: string): Promise<Certificate> {
+  try {
+    const pem = await readFile(path, 'utf8')
+    const { createSecureContext } = await import('node:tls')
+    createSecureContext({ cert: [pem], key: [pem] })
+    return { cert: pem, key: pem }
+  } catch (cause) {
+    const allowed = 'a readable PEM file with a certificate and its private key'
+    throw commandError(
+      { code: 'COMMAND_BAD_OPTION', option: '--certificate', value: path, allowed },
+      { cause },
+    )
+  }
+}

@@ -1,0 +1,107 @@
+/** `medoid rehearse`: runs the swarm of a swarm file on this machine, with the user's own data or script. */
+import { existsSync } from 'node:fs'
+import { mkdir, readdir, rmdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import { type ResolvedSwarm, withOwnRule } from '../../daemon/swarm/resolve-swarm.ts'
+import { readSwarmFile } from '../../daemon/swarm/swarm-file.ts'
+import { memberCount } from '../../peer/membership/roster.ts'
+import { type AttackFlags, attacksOfMembers } from '../rehearsal/members.ts'
+import type { RehearsalReport } from '../rehearsal/report.ts'
+import {
+  type Rehearsal,
+  type RehearsalContext,
+  type RehearsalFlags,
+  runRehearsal,
+} from '../rehearsal/run-rehearsal.ts'
+import { stateRoot } from '../shared/choices.ts'
+import { commandError } from '../shared/errors.ts'
+import { readOwnRule } from '../shared/own-rule-file.ts'
+
+export interface RehearseFlags
+  extends RehearsalFlags,
+    AttackFlags,
+    Pick<Rehearsal, 'trainer' | 'trainerTimeout' | 'outsideProof' | 'threads' | 'baseline'> {
+  /** The swarm file. */
+  readonly swarm: string
+  /** The data of each member, the founder's first. */
+  readonly dataset: readonly string[]
+  /** The file with the user's own rule for gradients. */
+  readonly rule?: string
+  /** A new or empty directory for the trained models. @default a new one in `.medoid/rehearsal` */
+  readonly out?: string
+}
+
+/**
+ * @throws SWARM_*, COMMAND_DATASET_COUNT, COMMAND_BAD_OPTION, and the errors of `runRehearsal`
+ * @throws the error of a member whose training diverged, after the result is printed and the report is written
+ */
+export async function rehearse(flags: RehearseFlags, context: RehearsalContext): Promise<RehearsalReport> {
+  const { rule: ruleFile, dataset: datasets } = flags
+  if (flags.threads === 0)
+    throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--threads', value: '0', allowed: 'at least 1' })
+  const ownRule = ruleFile === undefined ? undefined : await readOwnRule(ruleFile)
+  const swarm = withOwnRule(await readSwarmFile(flags.swarm), ownRule)
+  checkDatasets(swarm, flags)
+  const { n, f } = swarm.settings
+  const attacks = attacksOfMembers(flags, n)
+  if (attacks.length > f)
+    context.screen.print(
+      `warning: the swarm is set to withstand f = ${f} attackers, and has ${attacks.length}. It may learn nothing, or wait for ever.`,
+    )
+  const out = await makeOutDirectory(flags.out)
+  try {
+    const report = await runRehearsal(
+      { ...flags, kind: 'rehearsal', swarm, datasets, attacks, ruleFile, out },
+      context,
+    )
+    if (report.failure) throw new Error(report.failure.message)
+    return report
+  } finally {
+    // This removes the directory only if no model was saved in it.
+    if (flags.out === undefined) await rmdir(out).catch(() => {})
+  }
+}
+
+function checkDatasets({ settings, roles }: ResolvedSwarm, { dataset, trainer }: RehearseFlags): void {
+  const members = memberCount(roles)
+  const isOptional = trainer !== undefined || settings.task.data === 'mnist'
+  if (dataset.length !== members && !(isOptional && dataset.length === 0))
+    throw commandError({
+      code: 'COMMAND_DATASET_COUNT',
+      given: dataset.length,
+      members,
+      servers: roles.servers.length,
+    })
+  // A script may create or download its data.
+  const missing = dataset.find((path) => trainer === undefined && path !== 'mnist' && !existsSync(path))
+  if (missing !== undefined)
+    throw commandError({
+      code: 'COMMAND_BAD_OPTION',
+      option: '--dataset',
+      value: missing,
+      allowed: 'an existing file or directory',
+    })
+}
+
+/**
+ * Creates the directory for the trained models. It must hold no files, so that no model of the user is replaced.
+ *
+ * @throws COMMAND_BAD_OPTION, COMMAND_NOT_WRITTEN
+ */
+async function makeOutDirectory(chosen: string | undefined): Promise<string> {
+  for (let run = 1; ; run++) {
+    const out = chosen ?? join(stateRoot, 'rehearsal', `run-${run}`)
+    const created = await mkdir(out, { recursive: true, mode: 0o700 }).catch((cause: Error) => {
+      throw commandError({ code: 'COMMAND_NOT_WRITTEN', file: out, reason: cause.message }, { cause })
+    })
+    if (created !== undefined) return out
+    if (chosen === undefined) continue
+    if ((await readdir(out)).length === 0) return out
+    throw commandError({
+      code: 'COMMAND_BAD_OPTION',
+      option: '--out',
+      value: out,
+      allowed: 'a new or empty directory',
+    })
+  }
+}

@@ -1,0 +1,182 @@
+/** `medoid status`: shows the status of the peers that run on this machine. */
+import { readdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import { daemonError } from '../../daemon/errors.ts'
+import { askStatus } from '../../daemon/status/control-socket.ts'
+import type { DaemonStatus } from '../../daemon/status/status.ts'
+import { countTimes, type MemberView, viewFormerMembers, viewMember } from '../../page/member-view.ts'
+import { formatInvitation } from '../../peer/network/invitation.ts'
+import { isCodedError } from '../../util/coded-error.ts'
+import { formatBytes } from '../../util/format-bytes.ts'
+import { stateRoot } from '../shared/choices.ts'
+import { describeActivity, evaluationText, shortPeer, swarmLine } from '../shared/progress-line.ts'
+
+export interface StatusFlags {
+  /** The state directory of one peer. @default all peers under `.medoid` */
+  readonly data?: string
+  readonly json: boolean
+}
+
+export async function status({ data, json }: StatusFlags, print: (line: string) => void): Promise<void> {
+  const found = data === undefined ? await statusesUnder(stateRoot) : [[data, await askStatus(data)] as const]
+  if (found.length === 0) throw daemonError({ code: 'DAEMON_NOT_RUNNING', data: stateRoot })
+  for (const [directory, status] of found) {
+    if (json) print(JSON.stringify(status))
+    else for (const line of formatStatus(directory, status)) print(line)
+  }
+}
+
+/** Returns the state directories of all running peers, with their statuses. */
+export async function statusesUnder(
+  root: string,
+): Promise<(readonly [data: string, status: DaemonStatus])[]> {
+  const names = await readdir(root).catch((error) => {
+    if (error.code === 'ENOENT') return []
+    throw error
+  })
+  const found = await Promise.all(
+    names.sort().map(async (name) => {
+      const data = join(root, name)
+      try {
+        return [[data, await askStatus(data)] as const]
+      } catch (error) {
+        if (isCodedError(error, 'DAEMON_NOT_RUNNING')) return []
+        throw error
+      }
+    }),
+  )
+  return found.flat()
+}
+
+export function formatStatus(directory: string, status: DaemonStatus): string[] {
+  const { swarm, members, faults, evaluation, gradient, model, times, datagrams } = status
+  const context = { observer: status, nameOf: shortPeer }
+  const total = times.compute + times.network + times.rule + times.waiting
+  const share = (ms: number) => `${total === 0 ? 0 : Math.round((100 * ms) / total)} %`
+  const megabytes = (bytes: number) => `${(bytes / 1e6).toFixed(1)} MB`
+  const spread = (name: string, value: DaemonStatus['model']) =>
+    value === undefined ? [] : [`${name.padEnd(10)} spread ${spreadText(value)}`]
+  return [
+    `peer       ${status.peer} (process ${status.pid}, in ${directory})`,
+    `swarm      ${swarm.name} ${swarm.id}`,
+    `settings   ${swarmLine(swarm)}, ${swarm.model}`,
+    ...(status.role === undefined ? [] : [`role       ${status.role}`]),
+    `proof      ${status.standing}`,
+    ...quorumText(status),
+    ...(status.attack === undefined ? [] : [`attack     ${status.attack}`]),
+    `step       ${status.step} of ${swarm.steps}: ${status.phase}, ${describeActivity(status)}`,
+    ...(status.backend === undefined ? [] : [`backend    ${status.backend}`]),
+    ...(status.gpu === undefined ? [] : [`gpu        ${status.gpu}`]),
+    ...(status.notUsed ?? []).map(({ engine, reason }) => `not used   ${engine}: ${reason}`),
+    ...spread('gradients', gradient),
+    ...spread('models', model),
+    ...(evaluation === undefined
+      ? []
+      : [
+          `measured   ${evaluationText(evaluation)} at step ${evaluation.step}${evaluation.samples === 0 ? '' : `, on ${evaluation.samples} samples`}`,
+        ]),
+    ...(evaluation?.common === undefined
+      ? []
+      : [`common     ${evaluationText(evaluation.common)} on ${evaluation.common.samples} samples`]),
+    `time       compute ${share(times.compute)}, network ${share(times.network)}, rule ${share(times.rule)}, waiting ${share(times.waiting)}`,
+    `rounds     ${status.unprovenRounds} beyond the proof, ${status.fallbackRounds} by trimmed mean instead of the rule; ${status.refusedSteps} steps left the model unchanged`,
+    ...shrinkingLines(status),
+    `traffic    ${megabytes(status.bytesIn)} in, ${megabytes(status.bytesOut)} out; memory ${megabytes(status.rssBytes)}`,
+    ...(datagrams === undefined
+      ? []
+      : [
+          `datagrams  ${datagrams.sent} sent, ${datagrams.taken} taken, ${Object.values(datagrams.dropped).reduce((sum, count) => sum + count, 0)} dropped`,
+        ]),
+    ...members.flatMap((member) => memberLines(viewMember(member, context))),
+    ...viewFormerMembers(context).map(({ name, state }) => `member     ${name} ${state}`),
+    ...invitationText(status),
+    ...faults.map(
+      ({ peer, code, count, message, evidence }) =>
+        `fault      ${code} by ${shortPeer(peer)}, ${countTimes(count)}: ${message}${evidence === undefined ? '' : `; ${evidence}`}`,
+    ),
+    '',
+  ]
+}
+
+/**
+ * Describes a member in up to two lines, with the same facts as the browser page of `medoid open`:
+ * 1. the member's role, state and connection;
+ * 2. details, such as how often the rule ignored the member's vectors, and how many bytes were exchanged with it.
+ */
+function memberLines(member: MemberView): string[] {
+  const { name, role, self, connected, state, lastHeardStep, missed } = member
+  const { influence, history, published, bytesIn, bytesOut = 0 } = member
+  const details = [
+    history && `ignored in ${history.ignored} of ${history.ignored + history.counted} steps`,
+    influence?.weight !== undefined && `weight ${Math.round(100 * influence.weight)} %`,
+    influence && `distance ${influence.distance.toFixed(1)}`,
+    bytesIn !== undefined && `${formatBytes(bytesIn)} in, ${formatBytes(bytesOut)} out`,
+    published && `reports ${evaluationText(published)}`,
+    ...member.remarks,
+  ].filter(Boolean)
+  return [
+    `member     ${name} ${role}, ${self ? 'this peer' : state}, last heard at step ${lastHeardStep}, missed ${missed}${connected ? linkText(member) : ''}`,
+    ...(details.length === 0 ? [] : [`           ${details.join(', ')}`]),
+  ]
+}
+
+/**
+ * Formats the invitation to this peer's swarm. It lists the addresses of this peer and of the members that are directly
+ * connected to it.
+ */
+function invitationText({ swarm, addresses, members }: DaemonStatus): string[] {
+  const others = members.filter(({ connected, route }) => connected && route === 'direct')
+  const invitation = formatInvitation(swarm.id, [
+    addresses,
+    ...others.map((member) => member.addresses ?? []),
+  ])
+  return invitation === undefined ? [] : [`invitation ${invitation}`]
+}
+
+/** Says how a member is reached, for example `; relayed by 4kT9xw, round trip 31 ms, 0 % of probes lost`. */
+function linkText({
+  route,
+  relay,
+  transport,
+  roundTripMs,
+  loss = 0,
+}: Partial<DaemonStatus['members'][number]>): string {
+  if (route === undefined) return ''
+  const by = relay === undefined ? '' : ` by ${shortPeer(relay)}`
+  const over = transport === 'websocket' ? ' over WebSocket' : ''
+  const roundTrip = roundTripMs === undefined ? '' : `, round trip ${roundTripMs} ms`
+  return `; ${route}${by}${over}${roundTrip}, ${Math.round(100 * loss)} % of probes lost`
+}
+
+/** Formats how far apart the members' vectors were in the first round and, if there were several, in the last. */
+function spreadText({ before, after, unproven, exchanges }: NonNullable<DaemonStatus['model']>): string {
+  const spreads = [before, ...(after === undefined ? [] : [after])].map((spread) => spread.toPrecision(3))
+  const label = unproven === 0 ? [] : [`beyond the proof in ${unproven} of ${exchanges.length} rounds`]
+  return [spreads.join(' -> '), ...label].join(', ')
+}
+
+/** Returns lines that say how often the proven guarantee was lost because members or vectors were missing. */
+function quorumText({ quorum, unprovenRounds, outsideProof }: DaemonStatus): string[] {
+  if (outsideProof) return []
+  return [
+    ...(quorum === undefined || quorum.lapses === 0
+      ? []
+      : [
+          `           ${quorum.met ? 'holds again' : 'does not hold now'}: too few members were connected ${quorum.lapses} times`,
+        ]),
+    ...(unprovenRounds === 0
+      ? []
+      : [`           did not hold in ${unprovenRounds} rounds, which missed too many vectors`]),
+  ]
+}
+
+/**
+ * Returns a line that says how often repeated rounds of aggregation failed to bring the members' vectors closer
+ * together. Returns no line if this was never measured.
+ */
+function shrinkingLines({ measuredAgreements, unshrunkAgreements }: DaemonStatus): string[] {
+  if (measuredAgreements === 0) return []
+  return [
+    `shrinking  ${unshrunkAgreements} of ${measuredAgreements} agreements of several rounds did not shrink the spread`,
+  ]
+}

@@ -1,0 +1,155 @@
+/** Starts the training script of `medoid up --trainer`, and completes a founder's settings with the script's model. */
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
+import { memberNumber } from '../../daemon/membership/member-number.ts'
+import type { DaemonOptions } from '../../daemon/start/options.ts'
+import {
+  keyPath,
+  makeStateDirectory,
+  readMembership,
+  type StoredMembership,
+} from '../../daemon/state/state-directory.ts'
+import { type ResolvedSwarm, resolveSwarm } from '../../daemon/swarm/resolve-swarm.ts'
+import { formatSwarmDescription, parseSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
+import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
+import type { ExternalLearner } from '../../model/learner.ts'
+import { startTrainer, type Trainer, type TrainerOptions } from '../../model/trainer/trainer.ts'
+import { readOrCreateIdentity } from '../../peer/identity.ts'
+import { withTrainerDefaults } from '../../protocols/protocol-table.ts'
+import { chooseStateDirectory, readFoundedRuns } from './choose-state-directory.ts'
+
+export interface TrainerFlags extends Pick<TrainerOptions, 'command' | 'timeoutMs' | 'log' | 'signal'> {
+  /** The state directory. @default a free directory under `.medoid` */
+  readonly data: string | undefined
+  readonly dataset: string | undefined
+  /** Called with each script that has started. The caller must end the last one. */
+  readonly onStart: (trainer: Trainer) => void
+}
+
+type ScriptRun = Pick<DaemonOptions, 'data' | 'origin' | 'learner' | 'learnerFor'>
+
+/**
+ * Returns the options with which the daemon trains by the script. A founder starts its script now, because it signs the
+ * script's model. Any other peer starts it once it knows the swarm's settings.
+ *
+ * @throws MODEL_TRAINER_*
+ */
+export async function prepareScript(origin: SwarmOrigin, options: TrainerFlags): Promise<ScriptRun> {
+  if (origin.kind === 'found') return found(origin.swarm, options)
+  const data = options.data ?? (await chooseStateDirectory(origin))
+  return {
+    data,
+    origin,
+    learnerFor: ({ settings, membership }) =>
+      start({ ...options, data }, { settings, isPlain: settings.scriptModel === undefined, membership }),
+  }
+}
+
+async function found(given: ResolvedSwarm, options: TrainerFlags): Promise<ScriptRun> {
+  const data = options.data ?? (await chooseDirectory(given, options))
+  const { settings } = given
+  const membership = await readMembership(data)
+  const stored = membership && storedSettings(membership)
+  const startAs = (isPlain: boolean) => start({ ...options, data }, { settings, isPlain, member: 1 })
+  let learner = await startAs(isPlainSwarm(stored ?? settings))
+  // A swarm file without `scriptModel` may count tied weights and constant buffers.
+  const hasOtherSize = typeof settings.model === 'number' && settings.model !== learner.dimension
+  if (hasOtherSize && learner.script !== undefined && settings.scriptModel === undefined) {
+    await learner.abort()
+    learner = await startAs(true)
+  }
+  return { data, origin: { kind: 'found', swarm: withModelOf(learner, given) }, learner }
+}
+
+/**
+ * Returns the directory of the run that has this swarm file and this script's model, or else a free one. Only the
+ * script knows its model. So if a stored run may fit, the script first starts in a temporary directory, where it cannot
+ * touch the files of another run.
+ */
+async function chooseDirectory(given: ResolvedSwarm, options: TrainerFlags): Promise<string> {
+  const runs = (await readFoundedRuns()).flatMap((membership) => {
+    const stored = storedSettings(membership)
+    if (typeof stored?.model !== 'number') return []
+    const model = { dimension: stored.model, firstModel: stored.firstModel, script: stored.scriptModel }
+    return isRunOf(withModelOf(model, given), stored) ? [stored] : []
+  })
+  for (const isPlain of new Set(runs.map(isPlainSwarm))) {
+    const data = await mkdtemp(join(tmpdir(), 'medoid-probe-'))
+    try {
+      options.log.info('the trainer starts once to show its model, and which stored run it belongs to')
+      const probe = await start({ ...options, data }, { settings: given.settings, isPlain, member: 1 })
+      await probe.abort()
+      const swarm = withModelOf(probe, given)
+      if (runs.some((stored) => isRunOf(swarm, stored)))
+        return await chooseStateDirectory({ kind: 'found', swarm })
+    } finally {
+      await rm(data, { recursive: true, force: true })
+    }
+  }
+  return chooseStateDirectory({ kind: 'found', swarm: given }, () => false)
+}
+
+/** Whether the settings name a first model whose buffers count as parameters. */
+function isPlainSwarm({ firstModel, scriptModel }: SwarmSettings): boolean {
+  return firstModel !== 'any' && scriptModel === undefined
+}
+
+/** Returns undefined if the settings are damaged. The daemon reports that. */
+function storedSettings({ document }: StoredMembership): SwarmSettings | undefined {
+  try {
+    return parseSwarmDescription(document.description).settings
+  } catch {
+    return undefined
+  }
+}
+
+function isRunOf({ settings }: ResolvedSwarm, stored: SwarmSettings): boolean {
+  return formatSwarmDescription(settings) === formatSwarmDescription(stored)
+}
+
+interface KnownRun {
+  readonly settings: SwarmSettings
+  readonly isPlain: boolean
+  readonly membership?: StoredMembership | undefined
+  readonly member?: number
+}
+
+async function start(
+  { data, dataset, onStart, ...options }: TrainerFlags & { readonly data: string },
+  { settings, isPlain, membership, member }: KnownRun,
+): Promise<Trainer> {
+  await makeStateDirectory(data)
+  const { peer } = await readOrCreateIdentity(keyPath(data))
+  const trainer = await startTrainer({
+    ...options,
+    isPlain,
+    run: {
+      // Until the roster is complete, a joiner knows only that it is not the founder.
+      member: member ?? (membership === undefined ? 2 : memberNumber(membership, peer)),
+      name: peer,
+      steps: settings.training.steps,
+      state: resolve(data),
+      dataset: dataset && resolve(dataset),
+    },
+  })
+  onStart(trainer)
+  return trainer
+}
+
+/**
+ * Fills in the settings that a founder with a training script may leave out of the swarm file:
+ * - `model` (the number of parameters), `firstModel` and `scriptModel` come from the script.
+ * - The protocol gets defaults that suit a script, such as one local step per round.
+ */
+function withModelOf(
+  { dimension, firstModel: found, script }: Pick<ExternalLearner, 'dimension' | 'firstModel' | 'script'>,
+  { settings }: ResolvedSwarm,
+): ResolvedSwarm {
+  const model = typeof settings.model === 'number' ? settings.model : dimension
+  const firstModel = settings.firstModel === 'any' ? found : settings.firstModel
+  const scriptModel = script && { ...script, buffers: Math.min(script.buffers, model) }
+  const agreement = { ...settings.agreement, protocol: withTrainerDefaults(settings.agreement.protocol) }
+  return resolveSwarm({ ...settings, model, firstModel, scriptModel, agreement })
+}

@@ -1,0 +1,283 @@
+/** `medoid up`: runs one peer until its model is trained, and shows its progress. */
+import { spawn } from 'node:child_process'
+import { parseAttack } from '../../attack/parse-attack.ts'
+import { runDaemon } from '../../daemon/daemon.ts'
+import type { AttackChoice } from '../../daemon/learner/attacker.ts'
+import { makeStateDirectory } from '../../daemon/state/state-directory.ts'
+import type { DaemonReport, DaemonStatus } from '../../daemon/status/status.ts'
+import type { Kernels } from '../../gar/kernels/kernels.ts'
+import { isScriptPath, readScriptFile } from '../../lab/scenario/script-file.ts'
+import type { BackendChoice } from '../../model/learner-options.ts'
+import type { Trainer } from '../../model/trainer/trainer.ts'
+import { SwarmSource } from '../../page/swarm-source.ts'
+import { formatAddresses } from '../../peer/network/invitation.ts'
+import { reasonOf } from '../../util/coded-error.ts'
+import { createLog, type Log, type LogFormat, type LogLevel } from '../../util/log.ts'
+import { medoidCommand } from '../../util/shell-command.ts'
+import { commandError } from '../shared/errors.ts'
+import { type OriginFlags, readOrigin } from '../shared/options.ts'
+import { checkOutputFile, writeOutputFile } from '../shared/output-file.ts'
+import { readOwnRule } from '../shared/own-rule-file.ts'
+import { type WatchedRun, watchRun } from '../shared/page.ts'
+import { evaluationText, progressLine, swarmLine } from '../shared/progress-line.ts'
+import { LossyOutput, type LossyStream, Screen } from '../shared/terminal.ts'
+import { findOwnVerdict } from '../verdict/own-verdict.ts'
+import { showVerdict, verdictLines } from '../verdict/verdict.ts'
+import { chooseStateDirectory, rejectDatasetAsStateDirectory } from './choose-state-directory.ts'
+import { type NetworkFlags, readNetwork } from './network-options.ts'
+import { recallFlags, rememberFlags } from './remembered-flags.ts'
+import { prepareScript } from './up-trainer.ts'
+
+/** The options of the command line, unparsed. */
+export interface UpFlags extends OriginFlags, NetworkFlags {
+  /** The state directory. @default a free directory under `.medoid` */
+  readonly data?: string
+  readonly dataset?: string
+  readonly commonTest?: string
+  readonly calibration?: boolean
+  /** Whether to train alone after the run, for comparison. @default if that takes under a minute */
+  readonly baseline?: boolean
+  readonly backend: BackendChoice
+  /** The command that starts the user's own training script. */
+  readonly trainer?: string
+  /** How long to wait for an answer of the trainer, in seconds. */
+  readonly trainerTimeout?: number
+  /** The number of threads that compute the rules. @default a thread for each processor */
+  readonly threads?: number
+  /** The implementation of the rules' arithmetic: `simd` or `reference`. @default the fastest that works here */
+  readonly kernels?: Kernels['name']
+  readonly stream?: boolean
+  /** The file with the user's own rule for gradients. */
+  readonly rule?: string
+  readonly attack?: string
+  readonly colluders: readonly string[]
+  readonly outsideProof: boolean
+  /** The JSON file for the report. */
+  readonly report?: string
+  /** Whether to serve the page of the run on this machine. */
+  readonly page: boolean
+  /** Whether to tell the other members how good the model is on this peer's test data. */
+  readonly publishMetrics?: boolean
+  /** Whether to print the status as lines of JSON. */
+  readonly json: boolean
+  readonly logLevel: LogLevel
+  readonly log: LogFormat
+}
+
+export interface UpContext {
+  /** Receives the status and the result. */
+  readonly stdout: LossyStream
+  /** Receives the log. */
+  readonly stderr: LossyStream
+  /** When this signal aborts, the peer leaves the swarm. */
+  readonly signal: AbortSignal
+}
+
+/** How often the status line is redrawn on a terminal. */
+const liveMs = 200
+/** How often a new status line is printed when it cannot be redrawn in place, as in a pipe or with `--json`. */
+const plainMs = 5_000
+/** The label of this peer on the page in the browser. */
+const ownName = 'this peer'
+
+export async function up(typed: UpFlags, { stdout, stderr, signal }: UpContext): Promise<DaemonReport> {
+  const isResumed = typed.swarm === undefined && typed.join === undefined && typed.swarmId === undefined
+  const flags = isResumed && typed.data !== undefined ? await recallFlags(typed.data, typed) : typed
+  const screen = new Screen(new LossyOutput(stdout))
+  const log = openLog(flags, screen, stderr)
+  if (flags.trainer !== undefined && flags.commonTest !== undefined)
+    throw commandError({ code: 'COMMAND_CONFLICT', options: '--trainer and --common-test' })
+  if (flags.trainer !== undefined && flags.baseline)
+    throw commandError({ code: 'COMMAND_CONFLICT', options: '--trainer and --baseline' })
+  if (flags.trainer !== undefined && flags.backend !== 'auto')
+    throw commandError({ code: 'COMMAND_CONFLICT', options: '--trainer and --backend' })
+  if (flags.data !== undefined && flags.dataset === undefined && flags.trainer === undefined)
+    await rejectDatasetAsStateDirectory(flags.data)
+  const network = await readNetwork(flags)
+  const ownRule = flags.rule === undefined ? undefined : await readOwnRule(flags.rule)
+  const origin = await readOrigin(typed)
+  const attack = flags.attack === undefined ? undefined : await attackOf(flags.attack, flags.colluders)
+  const show = (status: DaemonStatus) => {
+    if (flags.json) screen.print(JSON.stringify(status))
+    else if (screen.isLive) screen.show([progressLine(status)])
+    else screen.print(progressLine(status))
+  }
+  const { trainer: command, trainerTimeout } = flags
+  const timeoutMs = trainerTimeout === undefined ? undefined : trainerTimeout * 1000
+  let trainer: Trainer | undefined
+  let readStatus: (() => DaemonStatus) | undefined
+  let timer: NodeJS.Timeout | undefined
+  let page: Promise<WatchedRun> | undefined
+  let remembered: Promise<void> | undefined
+  let source: SwarmSource | undefined
+  try {
+    const onStart = (started: Trainer) => (trainer = started)
+    const script = { timeoutMs, log, signal, data: flags.data, dataset: flags.dataset, onStart }
+    const run =
+      command === undefined
+        ? { origin, data: flags.data ?? (await chooseStateDirectory(origin)) }
+        : await prepareScript(origin, { ...script, command })
+    const { data } = run
+    // The file of `--report` can be in the state directory, so this directory must exist before the file is checked.
+    await makeStateDirectory(data)
+    await checkOutputFile(flags.report)
+    const outcome = await runDaemon({
+      ...run,
+      ...network,
+      mdns: flags.mdns,
+      backend: flags.backend,
+      rules: {
+        ...(flags.threads === undefined ? {} : { threads: flags.threads }),
+        ...(flags.kernels === undefined ? {} : { kernels: flags.kernels }),
+      },
+      stream: flags.stream,
+      dataset: flags.dataset,
+      commonTest: flags.commonTest,
+      calibration: flags.calibration,
+      ownRule,
+      attack,
+      outsideProof: flags.outsideProof,
+      publishMetrics: flags.publishMetrics,
+      log,
+      onEvaluation: (evaluation) => source?.addMeasurement(ownName, evaluation),
+      onRunning(status) {
+        readStatus = status
+        remembered = rememberFlags(data, flags).catch((error: Error) =>
+          log.warn('the options could not be saved; repeat them at the next start', {
+            reason: error.message,
+          }),
+        )
+        if (!flags.json)
+          for (const line of startupLines(data, status(), [...sourceWords(flags), ...ruleWords(flags)]))
+            screen.print(line)
+        source = new SwarmSource(() => [{ name: ownName, status: status() }], swarmLine)
+        page = watchRun(source, { directory: data, page: flags.page, warn: log.warn })
+        void page.then(({ url }) => url !== undefined && !flags.json && screen.print(`page    ${url}`))
+        notifyReady(startupLines(data, status())[0] ?? '')
+        show(status())
+        timer = setInterval(() => show(status()), screen.isLive && !flags.json ? liveMs : plainMs)
+      },
+      signal,
+    })
+    // The script saves its own files now, and can still fail at that.
+    if (outcome.failure === undefined) await trainer?.close()
+    const ofScript = trainer?.warnings.all.map(({ code, message }) => ({ code, message })) ?? []
+    const warnings = [...(outcome.warnings ?? []), ...ofScript]
+    const report = { ...outcome, ...(warnings.length > 0 && { warnings }) }
+    clearInterval(timer)
+    screen.settle()
+    if (!flags.json) for (const line of conclusion(report)) screen.print(line)
+    const { dataset, backend, calibration } = flags
+    const baseline = command === undefined ? flags.baseline : false
+    const verdict = await findOwnVerdict(report, {
+      data,
+      dataset,
+      backend,
+      calibration,
+      baseline,
+      log,
+      signal,
+    })
+    if (verdict !== undefined) source?.setVerdict(ownName, showVerdict(ownName, verdict))
+    if (flags.json) screen.print(JSON.stringify({ ...report, verdict }))
+    else if (verdict !== undefined)
+      for (const line of verdictLines(new Map([[ownName, verdict]]))) screen.print(line)
+    if (flags.report !== undefined)
+      await writeOutputFile(flags.report, JSON.stringify({ ...report, verdict }, undefined, 2))
+    if (report.failure !== undefined) throw new Error(report.failure.message)
+    return report
+  } catch (error) {
+    // After Ctrl-C in a run that has begun, the script may save the swarm's last model.
+    const hasModel = signal.aborted && (readStatus?.().step ?? 0) > 0
+    if (!hasModel) await trainer?.abort(reasonOf(error))
+    throw error
+  } finally {
+    clearInterval(timer)
+    await remembered
+    screen.settle()
+    await (await page)?.[Symbol.asyncDispose]()
+    await trainer?.close()
+  }
+}
+
+/** Opens the log. On a terminal, log lines are printed above the status line, which is redrawn in place. */
+function openLog({ logLevel, log: format }: UpFlags, screen: Screen, stderr: LossyStream): Log {
+  const output = new LossyOutput(stderr, (lines) =>
+    log.warn('part of the log could not be written', { lines }),
+  )
+  const log = createLog({
+    level: logLevel,
+    format,
+    write: (line) => (screen.isLive && output.isTTY ? screen.print(line) : output.write(`${line}\n`)),
+  })
+  return log
+}
+
+/** Returns the `--rule` option for the join command that is printed for other peers. */
+function ruleWords({ rule }: UpFlags): string[] {
+  return rule === undefined ? [] : ['--rule', rule]
+}
+
+/** Loads the attack that `--attack` names: a built-in attack or a script file. @throws ATTACK_* */
+async function attackOf(text: string, colluders: readonly string[]): Promise<AttackChoice> {
+  const kind = isScriptPath(text) ? (await readScriptFile(text)).attack : parseAttack(text)
+  return { kind, colluders }
+}
+
+/** Returns the `--trainer` and `--dataset` options for the join command that is printed for other peers. */
+function sourceWords({ dataset, trainer }: UpFlags): string[] {
+  return [
+    ...(trainer === undefined ? [] : ['--trainer', trainer]),
+    ...(dataset === undefined ? [] : ['--dataset', 'PATH']),
+  ]
+}
+
+/**
+ * Returns the lines that are printed at the start. If this peer accepts connections, they end with the command that
+ * others run to join.
+ *
+ * @param source options to append to that command, such as `--dataset PATH`
+ */
+export function startupLines(
+  data: string,
+  status: Pick<DaemonStatus, 'peer' | 'swarm' | 'addresses' | 'standing' | 'outsideProof' | 'attack'>,
+  source: readonly string[] = [],
+): string[] {
+  const { peer, swarm, addresses, standing, outsideProof, attack } = status
+  const join = ['--join', formatAddresses([addresses]), '--swarm-id', swarm.id]
+  return [
+    `swarm   ${swarm.name}: ${swarmLine(swarm)}`,
+    `id      ${swarm.id}`,
+    `peer    ${peer} in ${data}${attack === undefined ? '' : `, attacking: ${attack}`}`,
+    ...addresses.map((address) => `listen  ${address}`),
+    `proof   ${standing}`,
+    addresses.length === 0
+      ? 'listen  nowhere: this peer only dials out'
+      : `join    ${medoidCommand('up', ...join, ...(outsideProof ? ['--outside-proof'] : []), ...source)}`,
+  ]
+}
+
+function conclusion({ evaluation, modelPath, step, seconds, warnings = [] }: DaemonReport): string[] {
+  const took = `${step} steps, ${seconds.toFixed(0)} s after the start`
+  const warningLines = warnings.map(({ message }) => `warning ${message}`)
+  if (modelPath === undefined || evaluation === undefined) return [`done    ${took}`, ...warningLines]
+  const { samples, common, fromScript } = evaluation
+  // A peer may have no test samples, and a trainer's script need not count them.
+  const figures = samples === 0 && fromScript === undefined ? '' : `, ${evaluationText(evaluation)}`
+  return [
+    `done    ${took}${figures}${samples === 0 ? '' : ` on ${samples} test samples`}`,
+    ...(common === undefined ? [] : [`common  ${evaluationText(common)} on ${common.samples} test samples`]),
+    `model   ${modelPath}`,
+    ...warningLines,
+  ]
+}
+
+/**
+ * Tells systemd that the peer is ready, if systemd started it as a service with `Type=notify`. `systemctl status` shows
+ * the text `status`.
+ */
+function notifyReady(status: string): void {
+  if (process.env.NOTIFY_SOCKET === undefined) return
+  // Node cannot send to systemd's datagram socket itself. Without systemd-notify the service stays "activating".
+  spawn('systemd-notify', ['--ready', `--status=${status}`], { stdio: 'ignore' }).on('error', () => {})
+}

@@ -1,0 +1,55 @@
+import assert from 'node:assert/strict'
+import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { test } from 'node:test'
+
+const { npm_command: _, ...environment } = process.env
+const url = new URL('../../../src/commands/shared/stop-requests.ts', import.meta.url).href
+
+/** Prints its process id, runs until it is asked to stop, and then prints `stopped`. */
+const program = `
+  import { onStopRequest } from '${url}'
+  const timer = setInterval(() => {}, 1000)
+  onStopRequest(() => { console.log('stopped'); clearInterval(timer); process.exit() })
+  process.on('SIGHUP', () => console.log('still here'))
+  console.log(process.pid)`
+const words = ['--input-type=module', '-e', program]
+
+function linesOf({ stdout }: ChildProcess): AsyncIterator<string> {
+  assert.ok(stdout)
+  return stdout.setEncoding('utf8')[Symbol.asyncIterator]()
+}
+
+test('a process without a terminal survives SIGHUP, as nohup promises, and ends at SIGTERM', async () => {
+  const child = spawn(process.execPath, words, { stdio: ['ignore', 'pipe', 'ignore'], env: environment })
+  const lines = linesOf(child)
+  await lines.next()
+  child.kill('SIGHUP')
+  assert.equal((await lines.next()).value, 'still here\n')
+  child.kill('SIGTERM')
+  assert.equal((await lines.next()).value, 'stopped\n')
+  await once(child, 'exit')
+})
+
+test('a process that was started with an IPC channel ends with its parent', async () => {
+  const child = spawn(process.execPath, words, {
+    stdio: ['ignore', 'pipe', 'ignore', 'ipc'],
+    env: environment,
+  })
+  const lines = linesOf(child)
+  await lines.next()
+  // The end of the parent closes the channel.
+  child.disconnect()
+  assert.equal((await lines.next()).value, 'stopped\n')
+})
+
+test('a process that npm started ends with the shell in which npm ran it', async () => {
+  const shell = spawn('sh', ['-c', '"$@" & wait', 'sh', process.execPath, ...words], {
+    stdio: ['ignore', 'pipe', 'ignore'],
+    env: { ...environment, npm_command: 'exec' },
+  })
+  const lines = linesOf(shell)
+  await lines.next()
+  shell.kill('SIGTERM')
+  assert.equal((await lines.next()).value, 'stopped\n')
+})

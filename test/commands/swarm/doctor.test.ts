@@ -1,0 +1,97 @@
+import assert from 'node:assert/strict'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { exitCodes } from '../../../src/commands/shared/exit-codes.ts'
+import { type CheckResult, doctor } from '../../../src/commands/swarm/doctor.ts'
+import {
+  describeEngines,
+  describeReach,
+  type ReportFinding,
+} from '../../../src/commands/swarm/doctor-checks.ts'
+import { requireDisk, requireMemory } from '../../../src/daemon/start/machine.ts'
+import { reachOf } from '../../../src/peer/network/address-scope.ts'
+
+/** Returns what a check says, as `verdict: text`. */
+function said(check: (say: ReportFinding) => void): string[] {
+  const lines: string[] = []
+  check((verdict, text) => lines.push(`${verdict}: ${text}`))
+  return lines
+}
+
+test('an error of one check does not stop the others, and makes the exit code 1', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'medoid-doctor-test-'))
+  try {
+    const swarm = join(directory, 'swarm.yaml')
+    const settings = {
+      n: 4,
+      f: 2,
+      model: 'table',
+      task: { data: 'own' },
+      data: { kind: 'table', target: 'y' },
+    }
+    await writeFile(swarm, JSON.stringify(settings))
+    const lines: string[] = []
+    const code = await doctor(
+      {
+        ...{ swarm, data: join(directory, 'new', 'peer'), listen: ['/ip4/127.0.0.1/tcp/0'], announce: [] },
+        ...{ backend: 'cpu', outsideProof: false, json: true },
+      },
+      { print: (line) => lines.push(line), signal: new AbortController().signal },
+    )
+    assert.equal(code, exitCodes.failed)
+    const report = JSON.parse(lines.join('\n')) as { ready: boolean; checks: CheckResult[] }
+    assert.equal(report.ready, false)
+    assert.deepEqual(
+      report.checks.filter(({ verdict }) => verdict === 'error').map(({ check, code }) => [check, code]),
+      [
+        ['proof', 'AGREEMENT_IMPOSSIBLE'],
+        ['data', 'DAEMON_NO_DATASET'],
+      ],
+    )
+    assert.ok(report.checks.some(({ check, verdict }) => check === 'engine' && verdict === 'ok'))
+  } finally {
+    await rm(directory, { recursive: true })
+  }
+})
+
+test('a model that cannot fit into memory or onto the disk is refused', () => {
+  const machine = { memory: 1e9, freeMemory: 1e3, freeDisk: 1e9 }
+  requireMemory(machine, 6e7)
+  requireDisk(machine, 6e7, 'state')
+  assert.throws(() => requireMemory(machine, 7e7), { code: 'DAEMON_TOO_LITTLE_MEMORY' })
+  assert.throws(() => requireDisk(machine, 7e7, 'state'), { code: 'DAEMON_TOO_LITTLE_DISK' })
+})
+
+test('the range of an address follows from its network', () => {
+  const address = { netmask: '', mac: '', internal: false, cidr: null } as const
+  const interfaces = { wg0: [{ ...address, family: 'IPv4' as const, address: '10.8.0.2' }] }
+  const rangesOf = (texts: readonly string[]) =>
+    reachOf(texts, interfaces).map(({ range, interface: name }) => (name ? `${range} by ${name}` : range))
+  assert.deepEqual(
+    rangesOf([
+      '/ip4/127.0.0.1/tcp/1/p2p/12D3KooWQ2DZBCf9esPm8wqVmHcuCzkmpwGiUPmBp8mRnGfNw2bQ',
+      '/ip4/10.8.0.2/tcp/1',
+      '/ip4/172.32.0.1/tcp/1',
+      '/ip6/fd00::1/tcp/1',
+      '/dns4/example.org/tcp/1',
+    ]),
+    ['this machine', 'private network by wg0', 'internet', 'private network', 'internet'],
+  )
+  assert.match(
+    said((say) => describeReach(reachOf(['/ip4/10.8.0.2/tcp/1'], interfaces), say))[0] ?? '',
+    /^warning: only from its own network or VPN, at .* \(wg0\)/,
+  )
+})
+
+test('a graphics card that cannot be used is a warning, and one that is only slower is not', () => {
+  const cpu = { engine: 'onnxruntime on cpu', milliseconds: 2 }
+  const cuda = { engine: 'onnxruntime on cuda', card: 'NVIDIA H200' }
+  const verdicts = (more: object) =>
+    said((say) => describeEngines('mlp', [cpu, { ...cuda, ...more }], true, say)).map(
+      (line) => line.split(':')[0],
+    )
+  assert.deepEqual(verdicts({ reason: 'cuDNN 9 is not installed' }), ['ok', 'warning'])
+  assert.deepEqual(verdicts({ milliseconds: 3, reason: 'onnxruntime on cpu is faster' }), ['ok'])
+})

@@ -1,0 +1,133 @@
+import assert from 'node:assert/strict'
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, before, test } from 'node:test'
+import { init, newSwarm } from '../../../src/commands/swarm/init.ts'
+import { readSwarmFile } from '../../../src/daemon/swarm/swarm-file.ts'
+
+let directory: string
+before(async () => {
+  directory = await mkdtemp(join(tmpdir(), 'medoid-init-'))
+})
+after(() => rm(directory, { recursive: true }))
+
+async function run(name: string, set: string[] = []): Promise<{ file: string; printed: string }> {
+  const lines: string[] = []
+  const file = join(directory, name)
+  await init({ file, data: join(directory, 'founder'), set }, (line) => lines.push(line))
+  return { file, printed: lines.join('\n') }
+}
+
+test('without options it writes the smallest swarm that tolerates an attacker, and says so', async () => {
+  const { file, printed } = await run('plain.yaml')
+  const { n, f, synchrony } = (await readSwarmFile(file)).settings
+  assert.deepEqual({ n, f, late: synchrony.late }, { n: 4, f: 1, late: 0 })
+  assert.match(printed, /^proof +n = 4, f = 1, u = 0: /m)
+  assert.match(printed, /^swarm id +[0-9a-f]{64}$/m)
+  assert.match(printed, /^next +medoid up --swarm \S*plain\.yaml --data \S+$/m)
+})
+
+test('settings are given by name at any depth, and parsed like in the file', async () => {
+  const { file } = await run('set.yaml', [
+    'n=7',
+    'f=2',
+    'training.learningRate.rate=0.05',
+    'synchrony.late=f',
+  ])
+  const { n, f, training, synchrony } = (await readSwarmFile(file)).settings
+  assert.deepEqual(
+    { n, f, rate: training.learningRate.rate, late: synchrony.late },
+    {
+      n: 7,
+      f: 2,
+      rate: 0.05,
+      late: 'f',
+    },
+  )
+})
+
+test('the same settings and key give the same swarm id', async () => {
+  const idOf = ({ printed }: { printed: string }) => /swarm id +(\w+)/.exec(printed)?.[1]
+  const [one, other, third] = [await run('a.yaml'), await run('b.yaml'), await run('c.yaml', ['seed=2'])]
+  assert.equal(idOf(one), idOf(other))
+  assert.notEqual(idOf(one), idOf(third))
+})
+
+test('a model file must exist beside the swarm file', async () => {
+  const set = ['model=beside.onnx', 'task.data=own']
+  await assert.rejects(run('model.yaml', set), { code: 'COMMAND_BAD_OPTION' })
+  await writeFile(join(directory, 'beside.onnx'), '')
+  await run('table.yaml', ['model=table', 'task.data=own', 'data.kind=table'])
+  assert.match((await run('model.yaml', set)).printed, /^next .* --dataset PATH$/m)
+})
+
+test('with an optimiser for which nothing is proven, it says so', async () => {
+  assert.doesNotMatch((await run('sgd.yaml')).printed, /^note/m)
+  const { printed } = await run('adam.yaml', ['training.optimiser.kind=adam'])
+  assert.match(printed, /^note +the proofs assume .* with adam, nothing is proven$/m)
+})
+
+test('every model gets robust local steps and a rate that fits the optimiser, unless the policy needs LEARN', async () => {
+  const chosen = async (name: string, set: string[]) => {
+    const { agreement, training } = (await readSwarmFile((await run(name, set)).file)).settings
+    return [agreement.protocol, training.learningRate.rate]
+  }
+  assert.deepEqual(await chosen('resnet.yaml', ['model=resnet', 'task.data=own']), ['local-steps', 0.2])
+  assert.deepEqual(await chosen('adamw.yaml', ['training.optimiser.kind=adamw']), ['local-steps', 0.001])
+  assert.deepEqual(await chosen('reliable.yaml', ['synchrony.policy=reliable']), ['learn', 0.5])
+})
+
+test('existing files are not overwritten', async () => {
+  const file = join(directory, 'mine.yaml')
+  await writeFile(file, 'n: 5')
+  await assert.rejects(run('mine.yaml'), { code: 'SWARM_FILE_EXISTS' })
+  assert.equal(await readFile(file, 'utf8'), 'n: 5')
+})
+
+test('unknown settings and settings without a value are rejected before anything is written', async () => {
+  await assert.rejects(run('no.yaml', ['speed=9']), { code: 'SWARM_UNKNOWN_FIELD' })
+  for (const text of ['n', '=3', ''])
+    await assert.rejects(run('no.yaml', [text]), { code: 'COMMAND_BAD_OPTION' })
+  await assert.rejects(readFile(join(directory, 'no.yaml')), { code: 'ENOENT' })
+})
+
+test('names such as __proto__ cannot change anything but the settings', async () => {
+  await assert.rejects(run('no.yaml', ['__proto__.polluted=3']))
+  await assert.rejects(run('no.yaml', ['constructor.prototype.polluted=3']))
+  assert.equal(Reflect.get({}, 'polluted'), undefined)
+})
+
+test('naming the default protocol, with or without parameters, keeps its defaults', async () => {
+  const read = async (name: string, set: string[]) =>
+    (await readSwarmFile((await run(name, set)).file)).settings
+  const plain = await read('unnamed.yaml', [])
+  for (const [i, protocol] of ['local-steps', 'local-steps:bits=8'].entries())
+    assert.deepEqual(await read(`named-${i}.yaml`, [`agreement.protocol=${protocol}`]), {
+      ...plain,
+      agreement: { ...plain.agreement, protocol },
+    })
+})
+
+test('it writes the clamp and no momentum for scripts, unless the user chooses a rule and a momentum', async () => {
+  const read = async (name: string, set: string[]) => {
+    const { agreement, training } = (await readSwarmFile((await run(name, set)).file)).settings
+    return [agreement.rule, training.momentum, training.scriptMomentum]
+  }
+  assert.deepEqual(await read('clamped.yaml', []), ['arc>caf>clamp', 0.9, 0])
+  const chosen = ['agreement.rule=arc>caf', 'training.momentum=0.5']
+  assert.deepEqual(await read('chosen.yaml', chosen), ['arc>caf', 0.5, undefined])
+})
+
+test('own data get fill, classes of tables a weight prior, and new models of pictures standardised pixels', () => {
+  const defaultsOf = (...set: string[]) => {
+    const { agreement, training, data } = newSwarm(['task.data=own', ...set]).settings
+    return [agreement.rule, training.weightPrior, data.normalise]
+  }
+  const table = ['model=table', 'data.kind=table']
+  assert.deepEqual(defaultsOf(...table), ['arc>fill>caf>clamp', 3, 'numbers'])
+  assert.equal(defaultsOf(...table, 'data.predict=number')[1], undefined)
+  assert.deepEqual(defaultsOf('model=resnet').slice(1), [undefined, 'all'])
+  for (const own of ['model=scans.onnx', 'weights=first.safetensors'])
+    assert.equal(defaultsOf(own)[2], 'numbers')
+})
