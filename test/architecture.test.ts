@@ -55,6 +55,18 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   ],
 }
 
+/** The subfolders of a folder, from top to bottom. Each imports only those that follow it. */
+const subfolders: Readonly<Record<string, readonly string[]>> = {
+  daemon: ['run', 'start', 'learner', 'membership', 'recovery', 'status', 'state', 'swarm'],
+  peer: ['messages', 'services', 'datagrams', 'membership', 'pull', 'host', 'network', 'base'],
+  protocols: ['local-steps', 'published'],
+  model: ['thread', 'use', 'training', 'files', 'trainer', 'built-in', 'engines', 'graph'],
+  data: ['kinds', 'folders', 'parts', 'tables', 'values', 'sampling', 'formats'],
+  lab: ['conformance', 'report', 'run', 'scenario'],
+  commands: ['swarm', 'rehearsal', 'models', 'research', 'verdict', 'shared'],
+  gar: ['threads', 'rules', 'kernels'],
+}
+
 /** Single files whose types another folder may know. */
 const sharedTypes: Readonly<Record<string, readonly string[]>> = {
   agreement: ['src/model/learner.ts'],
@@ -75,7 +87,7 @@ const guarded: readonly { readonly what: RegExp; readonly only: RegExp; readonly
     only: /^src\/peer\//,
     why: 'only peer knows libp2p',
   },
-  { what: /^vega/, only: /^src\/lab\/charts\.ts$/, why: 'only charts know Vega' },
+  { what: /^vega/, only: /^src\/lab\/report\/charts\.ts$/, why: 'only charts know Vega' },
   { what: /^commander$/, only: /^src\/cli\.ts$/, why: 'argv lives in cli.ts' },
   {
     what: /^node:|^[a-z@]/,
@@ -146,6 +158,31 @@ test('a folder imports only the folders that the table allows', () => {
   assert.deepEqual(
     broken.map(({ file, target }) => `${file} imports ${target}`),
     [],
+  )
+})
+
+test('a subfolder imports only the subfolders below it', () => {
+  const subfolderOf = (file: string) => /^src\/[^/]+\/([^/]+)\//.exec(file)?.[1]
+  const broken = imports.filter(isLocal).filter((item) => {
+    const order = subfolders[folderOf(item.file)]
+    const [from, to] = [subfolderOf(item.file), subfolderOf(resolved(item))]
+    if (order === undefined || from === undefined || to === undefined) return false
+    if (folderOf(resolved(item)) !== folderOf(item.file)) return false
+    return !order.includes(from) || order.indexOf(to) < order.indexOf(from)
+  })
+  assert.deepEqual(
+    broken.map(({ file, target }) => `${file} imports ${target}`),
+    [],
+    'move the file, or name its subfolder in `subfolders` in this file',
+  )
+})
+
+test('no folder of src holds more than 25 files', () => {
+  const crowded = [...Map.groupBy(files, dirname)].filter(([, held]) => held.length > 25)
+  assert.deepEqual(
+    crowded.map(([folder, held]) => `${folder}: ${held.length}`),
+    [],
+    'divide it by subject',
   )
 })
 

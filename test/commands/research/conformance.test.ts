@@ -83,7 +83,7 @@ test('a folder of ONNX models is compared with the gradients of PyTorch', async 
   const files = await mkdtemp(join(tmpdir(), 'medoid-gradients-'))
   for (const ending of ['onnx', 'json', 'bin'])
     await copyFile(
-      new URL(`../vectors/gradients/gemm-plain.${ending}`, import.meta.url),
+      new URL(`../../vectors/gradients/gemm-plain.${ending}`, import.meta.url),
       join(files, `gemm-plain.${ending}`),
     )
   await copyFile(new URL('../../vectors/gradients/tied.onnx', import.meta.url), join(files, 'tied.onnx'))

@@ -9,7 +9,7 @@ import { type ArrayFile, openArrays } from '../../../src/data/formats/array-file
 import { float32Of, textsOf } from '../../../src/data/formats/elements.ts'
 import { arrayPattern } from '../../../src/data/parts/find-files.ts'
 
-const fileOf = (name: string) => fileURLToPath(new URL(`files/${name}`, import.meta.url))
+const fileOf = (name: string) => fileURLToPath(new URL(`../files/${name}`, import.meta.url))
 const directory = await mkdtemp(join(tmpdir(), 'medoid-arrays-'))
 after(() => rm(directory, { recursive: true }))
 

@@ -50,10 +50,10 @@ test('what is written is read back to the bit, wherever it lies in memory', () =
     }),
   ))
 
-const fileAt = (name: string) => readFileSync(new URL(`files/${name}`, import.meta.url))
+const fileAt = (name: string) => readFileSync(new URL(`../files/${name}`, import.meta.url))
 
 test('numbers of every type, byte order, version and layout that NumPy writes are read', () => {
-  const names = readdirSync(new URL('files', import.meta.url)).filter((name) => name.startsWith('grid-'))
+  const names = readdirSync(new URL('../files', import.meta.url)).filter((name) => name.startsWith('grid-'))
   assert.ok(names.length >= 17, `${names}`)
   for (const name of names) {
     // A boolean is 0 or 1.

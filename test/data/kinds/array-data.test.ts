@@ -12,7 +12,7 @@ import { findInputArrays } from '../../../src/data/kinds/labelled-arrays.ts'
 import { combineSummaries } from '../../../src/data/shared-facts.ts'
 
 async function samplesOf(name: string, settings: Partial<DataSettings> = {}) {
-  const file = fileURLToPath(new URL(`files/${name}`, import.meta.url))
+  const file = fileURLToPath(new URL(`../files/${name}`, import.meta.url))
   const data = await openArrayData(dataSettings.parse({ kind: 'arrays', holdout: 0, ...settings }), file, {})
   const { train } = await data.open(combineSummaries([data.summary], 0))
   const samples = await train.read([1, 0])
@@ -35,7 +35,7 @@ test('an .npz for predictions is closed with its inputs, and also when it is ref
     readdirSync('/proc/self/fd')
       .map((name) => `/proc/self/fd/${name}`)
       .filter((link) => existsSync(link) && readlinkSync(link).startsWith(realpathSync(directory)))
-  await copyFile(new URL('files/pairs.npz', import.meta.url), join(directory, 'a.npz'))
+  await copyFile(new URL('../files/pairs.npz', import.meta.url), join(directory, 'a.npz'))
   const inputs = (await findInputArrays(directory, 'label', {})).flat()
   assert.equal(openFiles().length, 1)
   for (const array of inputs) await array.close()

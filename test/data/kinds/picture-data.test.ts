@@ -11,7 +11,7 @@ import { decodePicture, pictureMetadata } from '../../../src/data/kinds/pictures
 import type { LocalDataOptions } from '../../../src/data/local-data.ts'
 import { combineSummaries } from '../../../src/data/shared-facts.ts'
 
-const pictures = fileURLToPath(new URL('files/pictures', import.meta.url))
+const pictures = fileURLToPath(new URL('../files/pictures', import.meta.url))
 const directory = await mkdtemp(join(tmpdir(), 'medoid-pictures-'))
 after(() => rm(directory, { recursive: true }))
 

@@ -8,7 +8,7 @@ import { type DataSettings, dataSettings } from '../../../src/data/data-settings
 import { openTableData } from '../../../src/data/kinds/table-data.ts'
 import { combineSummaries } from '../../../src/data/shared-facts.ts'
 
-const fileOf = (name: string) => fileURLToPath(new URL(`files/${name}`, import.meta.url))
+const fileOf = (name: string) => fileURLToPath(new URL(`../files/${name}`, import.meta.url))
 const directory = await mkdtemp(join(tmpdir(), 'medoid-table-'))
 after(() => rm(directory, { recursive: true }))
 

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url'
 import { openTable, openTables } from '../../../src/data/tables/open-table.ts'
 import { type Cell, numberOf, type TableReader } from '../../../src/data/values/table-reader.ts'
 
-const fileOf = (name: string) => fileURLToPath(new URL(`files/${name}`, import.meta.url))
+const fileOf = (name: string) => fileURLToPath(new URL(`../files/${name}`, import.meta.url))
 const directory = await mkdtemp(join(tmpdir(), 'medoid-tables-'))
 after(() => rm(directory, { recursive: true }))
 
