@@ -50,7 +50,7 @@ export function rowsOf(schema: z.ZodObject, prefix = ''): SettingRow[] {
     const inner = unwrap(field as z.ZodType)
     if (inner instanceof z.ZodObject) return [{ path, about }, ...rowsOf(inner, `${path}.`)]
     const { allowed } = noteOf(allowedTexts, inner, path)
-    return [{ path, about, allowed, fallback: (field as z.ZodType).parse(undefined) }]
+    return [{ path, about, allowed, fallback: (field as z.ZodType).safeParse(undefined).data }]
   })
 }
 

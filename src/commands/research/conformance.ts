@@ -24,7 +24,7 @@ const quietMs = 2000
 
 /**
  * Runs the test cases in `directory`, and compares medoid's results with the expected results stored in the cases. If
- * the directory contains ONNX models, the cases test gradients. Otherwise they test rules and attacks.
+ * the directory contains ONNX models, the cases test gradients. Otherwise they test rules, attacks or the privacy accountant.
  *
  * @throws CONFORMANCE_*
  */

@@ -9,6 +9,7 @@ import { maxMembers } from '../../peer/limits.ts'
 import { rolePattern } from '../../peer/membership/roster.ts'
 import { peerIdSchema } from '../../peer/membership/swarm-document.ts'
 import { agreementSchema, synchronySchema } from '../../settings/agreement.ts'
+import { aboutPrivacy, privacySettings } from '../../settings/privacy.ts'
 import { alphaSetting, evaluationSchema, modelSetting } from '../../settings/task.ts'
 import { trainingSettings } from '../../settings/training.ts'
 import {
@@ -169,6 +170,7 @@ export const swarmSchema = z.strictObject({
     scriptModel,
   ),
   training: setting('The training.', training),
+  privacy: setting(aboutPrivacy, privacySettings.optional()),
   agreement: setting('How members agree on gradients and models.', agreementSchema.prefault({})),
   synchrony: setting(
     'How long members wait for each other.',

@@ -110,14 +110,15 @@ export async function listCaseFiles(directory: string): Promise<string[]> {
 /**
  * Reads one file, an array of cases.
  *
+ * @param contents the parsed file, if the caller has read it already
  * @throws CONFORMANCE_UNREADABLE, CONFORMANCE_BAD_CASE
  */
-export async function readCases(directory: string, file: string): Promise<Case[]> {
-  const parsed = parseWith(file, fileSchema, await readJson(directory, file))
+export async function readCases(directory: string, file: string, contents?: unknown): Promise<Case[]> {
+  const parsed = parseCaseFile(file, fileSchema, contents ?? (await readCaseFile(directory, file)))
   const inputs = new Map<string, number[][]>()
   const cases: Case[] = []
   for (const [i, raw] of parsed.entries()) {
-    const one = parseWith(file, caseSchema, raw, nameOf(raw, i))
+    const one = parseCaseFile(file, caseSchema, raw, nameOf(raw, i))
     cases.push(
       attachInput(file, one, one.input ?? (await readReferredInput(directory, one.inputRef, inputs))),
     )
@@ -133,12 +134,12 @@ async function readReferredInput(
   if (path === undefined) return []
   const known = inputs.get(path)
   if (known !== undefined) return known
-  const { input } = parseWith(path, inputSchema, await readJson(directory, path))
+  const { input } = parseCaseFile(path, inputSchema, await readCaseFile(directory, path))
   inputs.set(path, input)
   return input
 }
 
-async function readJson(directory: string, file: string): Promise<unknown> {
+export async function readCaseFile(directory: string, file: string): Promise<unknown> {
   const path = join(directory, file)
   try {
     const { size } = await stat(path)
@@ -150,13 +151,18 @@ async function readJson(directory: string, file: string): Promise<unknown> {
   }
 }
 
-function parseWith<T>(file: string, schema: z.ZodType<T>, value: unknown, id?: string): T {
+export function parseCaseFile<T>(file: string, schema: z.ZodType<T>, value: unknown, id?: string): T {
   const read = schema.safeParse(value)
   if (read.success) return read.data
   const issue = read.error.issues[0]
   const reason = issue?.message ?? 'is not what it should be'
-  if (id === undefined) throw conformanceError({ code: 'CONFORMANCE_UNREADABLE', file, reason })
   const field = issue?.path.join('.') ?? ''
+  if (id === undefined)
+    throw conformanceError({
+      code: 'CONFORMANCE_UNREADABLE',
+      file,
+      reason: field ? `${field}: ${reason}` : reason,
+    })
   throw conformanceError({ code: 'CONFORMANCE_BAD_CASE', file, id, field, reason })
 }
 

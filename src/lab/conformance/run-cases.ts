@@ -3,8 +3,9 @@
 import { parsePreAggregator, parseRule } from '../../gar/pipeline.ts'
 import { ruleTable } from '../../gar/rule-table.ts'
 import { CodedError, isCodedError } from '../../util/coded-error.ts'
+import { holdsAccountantCases, runAccountantCases } from './accountant-cases.ts'
 import { alieStrengths, isAttackCase, runAttackCase } from './attack-case.ts'
-import { type Case, listCaseFiles, readCases } from './read-cases.ts'
+import { type Case, listCaseFiles, readCaseFile, readCases } from './read-cases.ts'
 import { ruleCallOf } from './rule-case.ts'
 import type { RuleRunner } from './rule-runner.ts'
 
@@ -23,8 +24,11 @@ export async function* runConformance(
   directory: string,
   runner: RuleRunner,
 ): AsyncGenerator<CaseResult, void, undefined> {
-  for (const file of await listCaseFiles(directory))
-    for (const one of await readCases(directory, file)) yield await runCase(one, runner)
+  for (const file of await listCaseFiles(directory)) {
+    const contents = await readCaseFile(directory, file)
+    if (holdsAccountantCases(contents)) yield* runAccountantCases(file, contents)
+    else for (const one of await readCases(directory, file, contents)) yield await runCase(one, runner)
+  }
 }
 
 export function countOutcomes(results: readonly CaseResult[]): OutcomeCounts {
