@@ -75,7 +75,7 @@ const subfolders: Readonly<Record<string, readonly string[]>> = {
   daemon: ['run', 'start', 'learner', 'membership', 'recovery', 'status', 'state', 'swarm'],
   peer: ['messages', 'services', 'datagrams', 'membership', 'pull', 'host', 'network', 'base'],
   protocols: ['local-steps', 'published'],
-  model: ['thread', 'use', 'training', 'files', 'trainer', 'built-in', 'engines', 'graph'],
+  model: ['thread', 'use', 'private', 'training', 'files', 'trainer', 'built-in', 'engines', 'graph'],
   data: ['kinds', 'folders', 'parts', 'tables', 'values', 'sampling', 'formats'],
   lab: ['conformance', 'report', 'run', 'scenario'],
   commands: ['swarm', 'rehearsal', 'models', 'research', 'verdict', 'shared'],

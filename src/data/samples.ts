@@ -61,6 +61,12 @@ export interface ReadOptions {
   readonly signal?: AbortSignal
 }
 
+/**
+ * Names the unit, such as a patient or a file, from which a sample comes. Returns undefined if the sample belongs to
+ * none, and null if it mixes several, like a window of text that reaches into the next file.
+ */
+export type UnitOf = (index: number) => string | undefined | null
+
 export interface Dataset {
   /** Number of samples. */
   readonly size: number
@@ -73,6 +79,8 @@ export interface Dataset {
   read(indices: ArrayLike<number>, options?: ReadOptions): Promise<Samples>
   /** Reads only the targets, which is faster than `read`. For code that counts or divides samples by class. */
   readTargets(indices: ArrayLike<number>, options?: ReadOptions): Promise<BatchTensor | undefined>
+  /** Absent if the samples belong to no units. */
+  readUnits?(): Promise<UnitOf>
   /** Closes the files. Nothing may be read afterwards. */
   close(): Promise<void>
 }
@@ -195,6 +203,12 @@ export function subsetOf(dataset: Dataset, rows: Uint32Array): Dataset {
     ...(dataset.target && { target: dataset.target }),
     read: (indices, options) => dataset.read(placesOf(indices), options),
     readTargets: (indices, options) => dataset.readTargets(placesOf(indices), options),
+    ...(dataset.readUnits && {
+      async readUnits() {
+        const unitOf = await dataset.readUnits?.()
+        return (index: number) => unitOf?.(Number(rows[index]))
+      },
+    }),
     close: () => dataset.close(),
   }
 }

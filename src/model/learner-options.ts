@@ -11,6 +11,7 @@ import type { Loss } from './graph/losses.ts'
 import type { ParameterSelection } from './graph/parameters.ts'
 import type { Learner } from './learner.ts'
 import type { Optimiser } from './optimisers.ts'
+import type { PrivateTraining } from './private/options.ts'
 import type { LearningRateSchedule } from './schedule.ts'
 
 /**
@@ -115,6 +116,8 @@ export interface LearnerOptions {
    * @default worker
    */
   readonly momentumAt?: MomentumPlacement | undefined
+  /** Makes every gradient differentially private. `batches` then has no effect. The caller must do the accounting. */
+  readonly privacy?: PrivateTraining | undefined
 }
 
 /** Describes a learner's model, backend and data. It is plain data, so a worker thread can send it. */
@@ -138,6 +141,8 @@ export interface LearnerSummary {
    * changed labels are counted.
    */
   readonly histogram: readonly number[]
+  /** With `privacy`: the noised number of records in each class. Every process of a run must use the same ones. */
+  readonly counts?: readonly number[]
   /** Number of test samples. */
   readonly testSamples: number
 }

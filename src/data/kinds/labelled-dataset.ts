@@ -7,6 +7,8 @@ export interface LabelledInputs {
   readonly inputs: readonly TensorSpec[]
   /** The name of each sample's class. */
   readonly labels: readonly string[]
+  /** The unit of each sample, such as its patient. */
+  readonly units?: readonly string[] | undefined
   readInputs(indices: ArrayLike<number>): Promise<BatchTensor[]>
   close(): Promise<void>
 }
@@ -46,6 +48,7 @@ export function labelledDataset(data: LabelledInputs, target: string, classes: r
       target: takeRows(targets, indices),
     }),
     readTargets: async (indices) => takeRows(targets, indices),
+    ...(data.units && { readUnits: async () => (index: number) => data.units?.[index] }),
     close: () => data.close(),
   }
   const known = Uint32Array.from(numbers.keys()).filter((row) => numbers[row] !== -1)

@@ -86,12 +86,17 @@ function withClassNames(part: Part, settings: DataSettings): Part {
 const channelName = (i: number) => `channel ${i + 1}`
 
 function datasetOf(
-  { source, labels }: Part,
+  { source, labels, keys }: Part,
   settings: DataSettings,
   facts: DataSummary,
   classes: readonly string[],
 ) {
-  const inputs = { ...pictureInputs(source, settings, facts), labels, close: () => source.close() }
+  const inputs = {
+    ...pictureInputs(source, settings, facts),
+    labels,
+    units: keys,
+    close: () => source.close(),
+  }
   return labelledDataset(inputs, settings.target, classes)
 }
 

@@ -5,8 +5,9 @@ import { fingerprintOf } from '../formats/fingerprint.ts'
 import type { LocalData, LocalDataOptions, PartSurvey } from '../local-data.ts'
 import { requireTables } from '../parts/find-files.ts'
 import { holdOutSamples } from '../parts/held-out.ts'
-import { openTableParts, requireColumns } from '../parts/table-parts.ts'
+import { openTableParts, requireColumns, type TableParts } from '../parts/table-parts.ts'
 import { isFirstReading } from '../reading.ts'
+import type { Dataset } from '../samples.ts'
 import { type DataSummary, emptySummary } from '../shared-facts.ts'
 import type { TableReader } from '../values/table-reader.ts'
 import { withClassesOf } from '../values/terms.ts'
@@ -43,7 +44,8 @@ export async function openTableData(
       summary: summaryOf(trained.survey),
       async open(facts) {
         const layout = tableLayout(settings, facts)
-        const { samples, rows, warnings } = await tableDataset(train, layout, options)
+        const { samples: encoded, rows, warnings } = await tableDataset(train, layout, options)
+        const samples = withUnits(encoded, rows, parts, settings)
         if (test === undefined)
           return {
             ...holdOutSamples(
@@ -62,6 +64,21 @@ export async function openTableData(
     await close()
     throw error
   }
+}
+
+/** @param rows the row of the table from which each sample comes */
+function withUnits(
+  samples: Dataset,
+  rows: readonly number[],
+  parts: TableParts,
+  { group }: DataSettings,
+): Dataset {
+  if (group === undefined) return samples
+  const readUnits = async () => {
+    const keys = await parts.readKeys(group)
+    return (index: number) => keys[Number(rows[index])]
+  }
+  return { ...samples, readUnits }
 }
 
 /** Returns the inputs and the target. Unless `inputs` lists it, the index of a table is no input. */

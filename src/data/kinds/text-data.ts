@@ -1,10 +1,11 @@
 /** Data of kind `text`: a sample is a window of tokens, and the target of each token is the next token. */
 
+import { relative } from 'node:path'
 import type { DataSettings } from '../data-settings.ts'
 import { ByteStore, chunksOf, openUnpacked, type StoreOptions } from '../formats/byte-source.ts'
 import type { LocalData, LocalDataOptions, PartSurvey, TrainAndTest } from '../local-data.ts'
 import { requireFiles, textPattern } from '../parts/find-files.ts'
-import type { BatchTensor, Dataset } from '../samples.ts'
+import type { BatchTensor, Dataset, UnitOf } from '../samples.ts'
 import { emptySummary } from '../shared-facts.ts'
 import { splitIntoWords, type Tokenizer, tokenizerOf } from './tokenizer.ts'
 
@@ -37,10 +38,12 @@ export async function openTextData(
     summary: { ...emptySummary, words: train.words },
     async open(facts) {
       const tokenizer = tokenizerOf(settings, facts)
-      const tokens = await tokenize(train.files, tokenizer, options)
-      if (test !== undefined)
-        return divided(tokens, await tokenize(test.files, tokenizer, options), settings, tokenizer)
-      return divided(tokens, undefined, settings, tokenizer)
+      const { store, ends } = await tokenize(train.files, tokenizer, options)
+      const tested = test && (await tokenize(test.files, tokenizer, options))
+      const parts = divided(store, tested?.store, settings, tokenizer)
+      const names = train.files.map((file) => relative(path, file))
+      const readUnits = async () => fileOfWindow(names, ends, settings.window)
+      return { ...parts, train: { ...parts.train, readUnits } }
     },
     close: async () => {},
   }
@@ -121,19 +124,35 @@ async function* textOf(file: string, options: StoreOptions): AsyncGenerator<stri
   }
 }
 
-/** Stores the tokens of all `files`, with 16 bits for each token. */
+/** Stores the tokens of all `files`, with 16 bits for each token. `ends` counts the tokens up to the end of each file. */
 async function tokenize(
   files: readonly string[],
   tokenizer: Tokenizer,
   options: StoreOptions,
-): Promise<ByteStore> {
+): Promise<{ readonly store: ByteStore; readonly ends: readonly number[] }> {
   const store = new ByteStore(files[0] ?? '', options)
-  for (const file of files)
+  const ends: number[] = []
+  for (const file of files) {
     for await (const text of textOf(file, options)) {
       const tokens = Uint16Array.from(tokenizer.encode(text))
       await store.append(new Uint8Array(tokens.buffer))
     }
-  return store
+    ends.push(store.size / 2)
+  }
+  return { store, ends }
+}
+
+/** Finds the file that contains a training sample: its `window` tokens, and the target of the last one. */
+function fileOfWindow(names: readonly string[], ends: readonly number[], window: number): UnitOf {
+  return (start) => {
+    let [low, high] = [0, ends.length - 1]
+    while (low < high) {
+      const middle = (low + high) >> 1
+      if (start < Number(ends[middle])) high = middle
+      else low = middle + 1
+    }
+    return start + window < Number(ends[low]) ? names[low] : null
+  }
 }
 
 /**

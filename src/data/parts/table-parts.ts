@@ -20,6 +20,8 @@ export interface TableParts {
   readonly findings: readonly Finding[]
   /** Returns 1 for each row of `train` that is held out if there is no `test`. Call it after `train` has been read. */
   heldOutRows(): Promise<Uint8Array>
+  /** Returns the value of the column `group` in each row of `train`. */
+  readKeys(group: string): Promise<(string | undefined)[]>
   close(): Promise<void>
 }
 
@@ -69,6 +71,12 @@ export async function openTableParts(
         ...shared,
       ],
       heldOutRows,
+      async readKeys(column) {
+        requireColumns(table, [column])
+        const keys = []
+        for await (const key of keysOf(table, column)) keys.push(key)
+        return keys
+      },
       close,
     }
   } catch (error) {

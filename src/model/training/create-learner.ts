@@ -9,6 +9,7 @@ import { type Dataset, readClasses, subsetOf } from '../../data/samples.ts'
 import { isBalanced } from '../../data/sampling/batches.ts'
 import { partitionDataset } from '../../data/sampling/partition.ts'
 import { poisoned } from '../../data/sampling/poison.ts'
+import { privacyError } from '../../privacy/errors.ts'
 import { type Calibration, calibrationOf, writeCalibration } from '../calibration.ts'
 import { lossNotes, writeTrainedModel } from '../files/trained-model.ts'
 import type { Loss } from '../graph/losses.ts'
@@ -27,6 +28,8 @@ import { type OpenedSamples, openNetworkFor, openSamples } from './open-training
  * @throws MODEL_*, DATA_*
  */
 export async function createLearner(options: LearnerOptions, parsed?: DataSettings): Promise<LocalLearner> {
+  if (options.privacy)
+    throw privacyError({ code: 'PRIVACY_UNSUPPORTED', subject: 'this learner', remedy: 'Remove privacy' })
   const samples = await openSamples(options.data, parsed)
   try {
     return await learnerOn(samples, options)

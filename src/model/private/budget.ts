@@ -1,0 +1,34 @@
+import { type Learner, wrapLearner } from '../learner.ts'
+
+export interface Budget {
+  /** The number of gradients that one charge pays for: those of a round. */
+  readonly steps: number
+  /** Records the cost of `steps` more gradients. Returns false, and records nothing, if the run has no steps left. */
+  charge(): boolean | Promise<boolean>
+}
+
+/**
+ * Returns a learner that computes only gradients that have been paid for. Once `charge` has refused, gradients are 0 and
+ * `apply` does nothing, so that neither momentum nor weight decay moves the model. `load` still works.
+ */
+export function withBudget(learner: Learner, budget: Budget): Learner {
+  let paid = 0
+  let isSpent = false
+  let lastPayment = Promise.resolve(true)
+  const pay = async () => {
+    if (paid === 0 && !isSpent) {
+      isSpent = !(await budget.charge())
+      paid = budget.steps
+    }
+    paid -= 1
+    return !isSpent
+  }
+  return wrapLearner(learner, {
+    async gradient(options) {
+      // A cancelled round can still be waiting for its charge when the next one begins.
+      lastPayment = lastPayment.then(pay, pay)
+      return (await lastPayment) ? learner.gradient(options) : new Float32Array(learner.dimension)
+    },
+    apply: async (direction, step) => (isSpent ? undefined : learner.apply(direction, step)),
+  })
+}
