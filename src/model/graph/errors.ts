@@ -30,6 +30,11 @@ export type GraphProblem =
   | { readonly code: 'MODEL_INPUT_MISSING'; readonly input: string; readonly known: string }
   | { readonly code: 'MODEL_OPEN_SIZE'; readonly input: string; readonly size: string }
   | { readonly code: 'MODEL_NO_PARAMETERS' }
+  | {
+      readonly code: 'MODEL_NOT_PRIVATE'
+      readonly cause: 'batch normalisation' | 'other records' | 'random numbers'
+      readonly layer: string
+    }
   | { readonly code: 'MODEL_WEIGHTS_MISSING'; readonly file: string; readonly reason: string }
 
 const waysOut =
@@ -63,6 +68,11 @@ export const graphSentences: Sentences<GraphProblem> = {
   MODEL_NO_PARAMETERS: () =>
     'The model has no parameter to train. Compare --train and --freeze with the names in the file, or export the model ' +
     'with training=torch.onnx.TrainingMode.TRAINING and do_constant_folding=False.',
+  MODEL_NOT_PRIVATE: ({ cause, layer }) =>
+    `The model's output for a record depends on ${place({ operation: cause, layer })}, so it cannot be trained privately. ` +
+    (cause === 'random numbers'
+      ? 'Export it without that layer.'
+      : 'Use group normalisation in place of batch normalisation, or freeze the layers with their stored statistics.'),
   MODEL_WEIGHTS_MISSING: ({ file, reason }) =>
     `The weights in ${printable(file)} cannot be used (${printable(reason)}). ` +
     'Put that file beside the model, or export with external_data=False.',

@@ -204,6 +204,27 @@ export class GraphNetwork {
     return { graph, feeds }
   }
 
+  /** Returns the graph that `gradient` runs for batches like `samples`, for callers that rewrite it. */
+  gradientGraph(samples: Samples, hasOffsets: boolean): Graph {
+    const task = this.#taskFor('gradient', shapesOf(this.#inputsOf(samples)))
+    return trainingGraph(this.#computed, { ...task, hasOffsets })
+  }
+
+  /** Returns the inputs for a graph from `gradientGraph`. */
+  gradientFeeds(
+    graph: Signatures,
+    samples: Samples,
+    parameters: Float32Array,
+    offsets?: Float32Array,
+  ): NamedTensors {
+    return this.#feedsOf(graph, samples, parameters, { statistics: this.storedStatistics, offsets })
+  }
+
+  /** Returns views of `gradient`, into which a graph from `gradientGraph` can write its outputs. */
+  gradientTensors(gradient: Float32Array): NamedTensors {
+    return this.#named('gradient', gradient)
+  }
+
   /** Returns the shape of the model's first output for these samples, without running the model. */
   outputShape(samples: Samples): number[] {
     const task = this.#taskFor('predictions', shapesOf(this.#inputsOf(samples)))
