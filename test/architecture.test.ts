@@ -103,7 +103,11 @@ const guarded: readonly { readonly what: RegExp; readonly only: RegExp; readonly
     why: 'only peer knows libp2p',
   },
   { what: /^vega/, only: /^src\/lab\/report\/charts\.ts$/, why: 'only charts know Vega' },
-  { what: /^commander$/, only: /^src\/cli\.ts$/, why: 'argv lives in cli.ts' },
+  {
+    what: /^commander$/,
+    only: /^src\/(?:cli|commands\/\w+\/declare|commands\/shared\/declaration)\.ts$/,
+    why: 'argv lives in cli.ts and the declarations',
+  },
   {
     what: /^node:|^[a-z@]/,
     only: /^src\/(?!(?:agreement|gar(?!\/threads)|mesh|attack|protocols|sim)\/)/,

@@ -5,8 +5,7 @@ import type { Scenario } from '../../lab/scenario/scenario.ts'
 import { exitCodeOf, exitCodes } from '../shared/exit-codes.ts'
 import { onStopRequest } from '../shared/stop-requests.ts'
 import { onOutputFailure, Screen } from '../shared/terminal.ts'
-import { comparisonPresentation } from './compare.ts'
-import { type Presentation, simulateScenario } from './simulate.ts'
+import type { Presentation } from './simulate.ts'
 
 /**
  * Runs `scenario` as `medoid simulate` does, if the user started its file directly: `node my-scenario.ts [DIR]`. Writes
@@ -22,10 +21,15 @@ export function runScenario(scenario: Scenario, url: string): Promise<void> {
 
 /** Like `runScenario`, but with the output of `medoid compare`. */
 export function runComparison(scenario: Scenario, url: string): Promise<void> {
-  return runAs(scenario, url, comparisonPresentation)
+  return runAs(scenario, url, async () => (await import('./compare.ts')).comparisonPresentation)
 }
 
-async function runAs(scenario: Scenario, url: string, presentation?: Presentation): Promise<void> {
+/** Loads the commands only if the file runs as a program, so that importing `medoid/lab` stays quick. */
+async function runAs(
+  scenario: Scenario,
+  url: string,
+  loadPresentation?: () => Promise<Presentation>,
+): Promise<void> {
   const path = fileURLToPath(url)
   const [, program, out] = process.argv
   if (program !== path) return
@@ -41,13 +45,14 @@ async function runAs(scenario: Scenario, url: string, presentation?: Presentatio
     leave()
   })
   try {
+    const { simulateScenario } = await import('./simulate.ts')
     const file = { path, source: await readFile(path, 'utf8'), scenario }
     const screen = new Screen(process.stdout)
     await simulateScenario(
       file,
       out === undefined ? {} : { out },
       { screen, signal: leaving.signal },
-      presentation,
+      await loadPresentation?.(),
     )
   } catch (error) {
     if (!hasOutput) return

@@ -1,5 +1,5 @@
 /**
- * Choices and defaults that appear in the help texts. `cli.ts` loads this file for every command, so it must not import
+ * Choices and defaults that appear in the help texts. Every command loads this file, so it must not import
  * anything that is slow to load.
  */
 import { join } from 'node:path'

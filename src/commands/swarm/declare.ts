@@ -1,0 +1,375 @@
+/** The arguments, options and help texts of the commands that run a swarm. An action loads its code only when it runs. */
+
+import { type Command, Option } from 'commander'
+import { logFormats, logLevels } from '../../util/log.ts'
+import { attackChoices, founderDirectory, modelChoices } from '../shared/choices.ts'
+import {
+  backendOption,
+  type CommandContext,
+  collectValues,
+  examples,
+  kernelsOption,
+  list,
+  wholeNumber,
+} from '../shared/declaration.ts'
+import type { OpenFlags } from '../shared/page.ts'
+import type { CheckFlags } from './check.ts'
+import type { DemoFlags } from './demo.ts'
+import type { DoctorFlags } from './doctor.ts'
+import type { InitFlags } from './init.ts'
+import type { MembersFlags } from './members.ts'
+import type { RehearseFlags } from './rehearse.ts'
+import type { StatusFlags } from './status.ts'
+import type { UpFlags } from './up.ts'
+
+/** The options that `up` and `doctor` share. */
+const peerOptions = {
+  announce: new Option(
+    '--announce <multiaddr>',
+    'public address that other peers connect to, if it differs from --listen; repeatable',
+  )
+    .argParser(collectValues)
+    .default([]),
+  dialOnly: new Option(
+    '--dial-only',
+    'make only outgoing connections; other members relay messages to this peer',
+  ),
+  upnp: new Option('--upnp', 'ask the router, by UPnP, to forward the port of --listen'),
+  certificate: new Option(
+    '--certificate <file>',
+    'PEM file with a certificate and its key, for a --listen address with /tls/ws (default: self-signed)',
+  ),
+  dataset: new Option(
+    '--dataset <path>',
+    "file or directory with this peer's training data; medoid data --help lists the formats",
+  ),
+}
+
+/** The options that `up` and `rehearse` share. */
+const trainingOptions = {
+  trainer: new Option('--trainer <command>', "train with your own script, such as 'python train.py'"),
+  trainerTimeout: new Option(
+    '--trainer-timeout <s>',
+    'restart the script of --trainer if it does not answer within this many seconds (default: 3600)',
+  ).argParser(wholeNumber),
+  rule: new Option(
+    '--rule <file>',
+    "your copy of the swarm's own rule, if the swarm was created with init --rule",
+  ),
+  outsideProof: new Option(
+    '--outside-proof',
+    'start even if no proof shows that the swarm withstands its f attackers',
+  ).default(false),
+}
+
+export function declareInit(program: Command, { print }: CommandContext): void {
+  program
+    .command('init')
+    .description("create a commented swarm file and the founder's key")
+    .argument('<file>', 'the swarm file to create, such as swarm.yaml')
+    .option(
+      '--data <dir>',
+      `state directory, for the founder's key (default: ${founderDirectory}, or the next free one)`,
+    )
+    .option(
+      '--set <setting=value>',
+      'change a setting from its default, such as n=7; repeatable',
+      collectValues,
+      [],
+    )
+    .option('--rule <file>', 'let the swarm aggregate gradients by your own rule, such as ./rule.ts')
+    .addHelpText('after', examples('medoid init swarm.yaml', 'medoid init swarm.yaml --set n=7 --set f=2'))
+    .action(async (file: string, flags: Omit<InitFlags, 'file'>) => {
+      const { init } = await import('./init.ts')
+      await init({ ...flags, file }, print)
+    })
+}
+
+export function declareCheck(program: Command, { print }: CommandContext): void {
+  program
+    .command('check')
+    .description('check a swarm file, and show whether it provably withstands its f attackers')
+    .argument('<file>', 'a swarm file')
+    .option('--outside-proof', 'succeed even if no proof covers the settings', false)
+    .option('--json', 'print JSON', false)
+    .addHelpText('after', examples('medoid check swarm.yaml', 'medoid check swarm.yaml --json'))
+    .action(async (file: string, flags: Omit<CheckFlags, 'file'>) => {
+      const { check } = await import('./check.ts')
+      await check({ ...flags, file }, print)
+    })
+}
+
+export function declareDoctor(program: Command, { print, signal, setExitCode }: CommandContext): void {
+  program
+    .command('doctor')
+    .description('check whether this machine can run a peer, and say what to change')
+    .option('--swarm <file>', 'also check this swarm file, its model, and whether your data fit it')
+    .option(
+      '--join <invitation>',
+      'also check the swarm of this invitation or address, and whether its members and this machine reach each other',
+    )
+    .option('--swarm-id <id>', 'accept only the swarm with this id')
+    .option(
+      '--data <dir>',
+      "state directory, for the peer's key and model; not the training data",
+      founderDirectory,
+    )
+    .option(
+      '--listen <multiaddr>',
+      'address to listen on, such as /ip4/0.0.0.0/tcp/4001; repeatable',
+      collectValues,
+      [],
+    )
+    .addOption(peerOptions.announce)
+    .addOption(peerOptions.dialOnly)
+    .addOption(peerOptions.upnp)
+    .addOption(peerOptions.certificate)
+    .addOption(peerOptions.dataset)
+    .addOption(backendOption())
+    .option('--outside-proof', 'accept a swarm even if no proof covers its settings', false)
+    .option('--json', 'print one line of JSON', false)
+    .addHelpText(
+      'after',
+      `${examples(
+        'medoid doctor',
+        'medoid doctor --swarm swarm.yaml --dataset scans',
+        'medoid doctor --join /ip4/192.0.2.1/tcp/4001/p2p/12D3KooW... --dataset my-scans --json',
+      )}
+
+The exit code is 1 if there is an error. Then medoid up would refuse to start, or would not reach the swarm.`,
+    )
+    .action(async (flags: DoctorFlags) => {
+      const { doctor } = await import('./doctor.ts')
+      setExitCode(await doctor(flags, { print, signal }))
+    })
+}
+
+export function declareUp(program: Command, { signal, setGraceMs, outliveOutput }: CommandContext): void {
+  program
+    .command('up')
+    .description('run a peer until the model is trained')
+    .option('--swarm <file>', 'start a new swarm from this swarm file, as its founder')
+    .option(
+      '--join <invitation>',
+      'join a swarm by an invitation from medoid status, or by the addresses of members',
+    )
+    .option(
+      '--mdns',
+      'use multicast DNS in the local network to find the swarm of --swarm-id, and to be found',
+    )
+    .option('--swarm-id <id>', 'join only the swarm with this id, which the founder prints')
+    .option(
+      '--data <dir>',
+      `state directory, for the peer's key, membership and model; not the training data (default: ${founderDirectory}, or .medoid/peer-1, ...)`,
+    )
+    .option(
+      '--listen <multiaddr>',
+      'address to listen on; repeatable (default: /ip4/0.0.0.0/tcp/0, a free port)',
+      collectValues,
+      [],
+    )
+    .addOption(peerOptions.announce)
+    .addOption(peerOptions.dialOnly)
+    .addOption(peerOptions.upnp)
+    .addOption(peerOptions.certificate)
+    .addOption(peerOptions.dataset)
+    .option('--common-test <path>', 'test data that all members have; the model is measured on them too')
+    .option(
+      '--no-calibration',
+      "do not add this member's log class frequencies to the outputs on its test data",
+    )
+    .option(
+      '--baseline',
+      'afterwards train alone, to show whether the swarm helped (default: with --dataset, if it takes under a minute)',
+    )
+    .option('--no-baseline', 'do not train alone afterwards')
+    .addOption(trainingOptions.trainer)
+    .addOption(trainingOptions.trainerTimeout)
+    .addOption(trainingOptions.rule)
+    .addOption(backendOption())
+    .option('--threads <n>', 'threads that aggregate vectors (default: one for each processor)', wholeNumber)
+    .addOption(kernelsOption())
+    .option(
+      '--stream',
+      "keep the members' gradients and models on disk, not in memory (default: only for large models)",
+    )
+    .option('--no-stream', "keep the members' gradients and models in memory, even for a large model")
+    .option(
+      '--attack <attack>',
+      `attack the swarm, to test it: ${attackChoices.join(', ')}, with parameters as in ipm:tau=0.5, or a script such as ./script.ts`,
+    )
+    .option(
+      '--colluders <peers>',
+      'peers that attack together with this one: peer ids, separated by commas',
+      list,
+      [],
+    )
+    .addOption(trainingOptions.outsideProof)
+    .option('--no-page', 'do not serve the web page that shows this run')
+    .option(
+      '--publish-metrics',
+      "tell the other members the model's loss and metrics on this peer's test data",
+    )
+    .option('--report <file>', 'write a JSON report to this file at the end')
+    .option('--json', 'print the status as lines of JSON', false)
+    .addOption(
+      new Option('--log-level <level>', 'the least important messages to log')
+        .choices(logLevels)
+        .default('info'),
+    )
+    .addOption(
+      new Option('--log <format>', 'format of the log, which goes to stderr')
+        .choices(logFormats)
+        .default('text'),
+    )
+    .addHelpText(
+      'after',
+      examples(
+        'medoid up --swarm swarm.yaml',
+        'medoid up --join /ip4/192.0.2.1/tcp/4001/p2p/12D3KooW...',
+        'medoid up --swarm swarm.yaml --listen /ip4/0.0.0.0/tcp/4001 --announce /dns4/example.org/tcp/4001',
+        "medoid up --swarm swarm.yaml --trainer 'python train.py'",
+      ),
+    )
+    .action(async (flags: UpFlags) => {
+      const { up } = await import('./up.ts')
+      outliveOutput()
+      setGraceMs(30_000)
+      await up(flags, { stdout: process.stdout, stderr: process.stderr, signal })
+    })
+}
+
+export function declareStatus(program: Command, { print }: CommandContext): void {
+  program
+    .command('status')
+    .description('show the status of the peers that run on this machine')
+    .option('--data <dir>', 'show only the peer with this state directory (default: all under .medoid)')
+    .option('--json', 'print one line of JSON for each peer', false)
+    .addHelpText('after', examples('medoid status', 'medoid status --data /var/lib/medoid --json'))
+    .action(async (flags: StatusFlags) => {
+      const { status } = await import('./status.ts')
+      await status(flags, print)
+    })
+}
+
+export function declareMembers(program: Command, { print }: CommandContext): void {
+  program
+    .command('members')
+    .description('list the members of a running swarm, or vote to add, remove or replace one')
+    .argument(
+      '[change...]',
+      'add NEW, remove OLD, or replace OLD NEW, where OLD and NEW are peer ids; withdraw ID takes back a vote',
+    )
+    .option('--data <dir>', 'state directory of your peer (default: the only one that runs under .medoid)')
+    .option(
+      '--outside-proof',
+      'vote even if the changed swarm tolerates fewer attackers, or no proof covers it',
+      false,
+    )
+    .option('--json', 'print one line of JSON', false)
+    .addHelpText('after', examples('medoid members', 'medoid members replace OLD NEW --data /var/lib/medoid'))
+    .action(async (words: string[], flags: MembersFlags) => {
+      const { members } = await import('./members.ts')
+      await members(words, flags, print)
+    })
+}
+
+export function declareOpen(program: Command, { print, signal }: CommandContext): void {
+  program
+    .command('open')
+    .description("show a peer's current and earlier runs in the browser")
+    .option('--data <dir>', 'state directory of the peer (default: that of the latest run under .medoid)')
+    .option('--no-browser', 'only print the address')
+    .addHelpText('after', examples('medoid open', 'medoid open --data .medoid/peer-1 --no-browser'))
+    .action(async (flags: OpenFlags) => {
+      const { open } = await import('../shared/page.ts')
+      await open(flags, print, signal)
+    })
+}
+
+/** Adds the options that `demo` and `rehearse` share. */
+const withRehearsalOptions = (command: Command) =>
+  command
+    .addOption(backendOption())
+    .option('--no-page', 'do not serve the web page that shows this run')
+    .option('--report <file>', 'write a JSON report to this file')
+    .option('--keep', 'keep the temporary directory with keys, logs and models', false)
+
+export function declareRehearse(program: Command, { screen, signal, setGraceMs }: CommandContext): void {
+  withRehearsalOptions(
+    program
+      .command('rehearse')
+      .description('run the whole swarm of a swarm file on this machine, with your own data or script')
+      .requiredOption('--swarm <file>', 'the swarm file')
+      .option(
+        '--dataset <path>',
+        "a member's data; repeat it for each member, the founder first",
+        collectValues,
+        [],
+      )
+      .addOption(trainingOptions.trainer)
+      .addOption(trainingOptions.trainerTimeout)
+      .option(
+        '--attack <attacks>',
+        'an attack or a script for each attacker, separated by commas; the last members attack',
+      )
+      .option('--byzantine <b>', 'number of members that attack (default: one for each attack)', wholeNumber)
+      .addOption(trainingOptions.rule)
+      .addOption(trainingOptions.outsideProof)
+      .option('--threads <n>', 'threads of each member (default: its share of the processors)', wholeNumber)
+      .option(
+        '--no-baseline',
+        'do not train each member alone afterwards, to show whether the swarm helped it',
+      )
+      .option('--out <dir>', 'new directory for the trained models (default: .medoid/rehearsal/run-1, ...)'),
+  )
+    .addHelpText(
+      'after',
+      examples(
+        "medoid rehearse --swarm swarm.yaml --trainer 'python train.py' --attack sign-flip",
+        'medoid rehearse --swarm swarm.yaml --dataset a.csv --dataset b.csv --dataset c.csv --dataset d.csv',
+      ),
+    )
+    .action(async (flags: RehearseFlags) => {
+      const { rehearse } = await import('./rehearse.ts')
+      setGraceMs(60_000)
+      await rehearse(flags, { screen, signal })
+    })
+}
+
+export function declareDemo(program: Command, { screen, signal }: CommandContext): void {
+  withRehearsalOptions(
+    program
+      .command('demo')
+      .description('train a model in a swarm on this machine, with attackers in it, and show the result')
+      .option('--peers <n>', 'number of peers; each runs in its own process', wholeNumber, 7)
+      .option('--byzantine <b>', 'number of peers that attack', wholeNumber, 2)
+      .option(
+        '--attack <attacks>',
+        'an attack or a script for each attacker, separated by commas; the last one applies to the remaining attackers',
+        'ipm,equivocate',
+      )
+      .option('--rule <rule>', 'rule that aggregates gradients, or a file that exports one', 'arc>caf>clamp')
+      .option('--model-rule <rule>', 'rule that aggregates models', 'trmean')
+      .option('--steps <steps>', 'training steps', wholeNumber, 28)
+      .addOption(new Option('--model <model>', 'model to train').choices(modelChoices).default('mlp'))
+      .option(
+        '--seed <seed>',
+        'random seed for the split of the data, the initial model and the batches',
+        wholeNumber,
+        1,
+      ),
+  )
+    .addHelpText(
+      'after',
+      examples(
+        'medoid demo',
+        'medoid demo --attack alie',
+        'medoid demo --rule average --model-rule average --attack sign-flip:scale=10',
+      ),
+    )
+    .action(async (flags: DemoFlags) => {
+      const { demo } = await import('./demo.ts')
+      await demo(flags, { screen, signal })
+    })
+}
