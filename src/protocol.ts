@@ -75,6 +75,7 @@ export {
   type ProtocolPlan,
   type ProtocolRow,
   protocolRow,
+  type RecoveryMethod,
   type RunOptions as ProtocolRunOptions,
   type Traffic,
 } from './protocols/protocol.ts'

@@ -118,11 +118,14 @@ async function admitMembers(
   swarm: KnownSwarm,
   tracker: StatusTracker,
 ): Promise<GatheredSwarm> {
-  const { options, log, faults, cleanup } = peer
+  const { options, data, identity, log, faults, cleanup, signal } = peer
   const { origin } = options
   const gathered = await gatherMembers({
-    ...peer,
     swarm,
+    data,
+    identity,
+    log,
+    signal,
     host: await peer.openHost(),
     ...(origin.kind === 'join' ? { address: origin.address } : {}),
     onPresent: (present) => tracker.setGathered(present),

@@ -27,7 +27,6 @@ export const learnRow = protocolRow(
     sendsToAll: true,
     toleratesAnyOrder: true,
     canStream: true,
-    canRejoin: true,
     keepsSentVectors: true,
     assess: assessLearn,
     describe: ({ dimension, policy }, members) => describeLearn(dimension, broadcastOrigins(policy, members)),
@@ -37,10 +36,14 @@ export const learnRow = protocolRow(
       const links = plan.n * (plan.n - 1)
       return { messages: messages * links, bytes: bytes * links }
     },
-    models: (plan) => {
-      const { model } = roundsPerStep(plan, plan.rule, plan.modelRule, plan)
-      if (model === 0) return undefined
-      return (step) => ({ step, phase: 'model', kind: 'value', round: model - 1 })
+    recovery: {
+      kind: 'exchange',
+      canRejoin: true,
+      models: (plan) => {
+        const { model } = roundsPerStep(plan, plan.rule, plan.modelRule, plan)
+        if (model === 0) return undefined
+        return (step) => ({ step, phase: 'model', kind: 'value', round: model - 1 })
+      },
     },
     run: learn,
   }),

@@ -18,6 +18,7 @@ import { liubeiRow } from './published/liubei/liubei-row.ts'
 import { monnaRow } from './published/monna/monna-row.ts'
 import { rpelRow } from './published/rpel/rpel-row.ts'
 import { twoServerRow } from './published/two-server/two-server-row.ts'
+import { withRecoveryFields } from './recovery-method.ts'
 
 export const protocolTable: Readonly<Record<string, ProtocolRow>> = {
   learn: learnRow,
@@ -51,7 +52,10 @@ export function parseProtocol(text: string): Protocol {
   const parameters = Object.entries(row.parameters).map(
     ([parameter, { default: defaultValue }]) => `${parameter}=${given.get(parameter) ?? defaultValue}`,
   )
-  return { text: [name, parameters.join(',')].filter(Boolean).join(':'), ...row.make(values) }
+  return withRecoveryFields({
+    text: [name, parameters.join(',')].filter(Boolean).join(':'),
+    ...row.make(values),
+  })
 }
 
 /**

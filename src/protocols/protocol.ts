@@ -25,7 +25,7 @@ export type RunOptions = ProtocolPlan & LearnOptions & ReturnOptions
 
 /**
  * Options for a member that returns after an absence. Used only by protocols that fetch the current model themselves
- * (`Protocol.catchUp`).
+ * (the recovery method `catch-up`).
  */
 export interface ReturnOptions {
   /** The model with which all members started the run. @default the learner's model */
@@ -58,6 +58,30 @@ export interface CatchUp {
   readonly blockSteps: number
   /** Wraps `mesh` so that the models that members exchange arrive as plain float32 vectors, however they were sent. */
   readonly decodeModels: (mesh: Mesh) => Mesh
+}
+
+/**
+ * Says under which tags members publish their models. A returning member aggregates n - f such models, and resumes
+ * from the result.
+ *
+ * @returns a function that gives the tag of the models at the end of a step. Undefined if members publish no models
+ */
+type ModelTags = (plan: ProtocolPlan) => ((step: Step) => Tag) | undefined
+
+/**
+ * How a member that returns after an absence gets the current model:
+ * - `exchange`: it waits until the others publish their models;
+ * - `catch-up`: the protocol fetches the model itself;
+ * - `handover`: it downloads the model, from the servers or, if there are none, from the other peers. Choose this only
+ *   if a member needs nothing but the model to resume.
+ */
+export type RecoveryMethod = (
+  | { readonly kind: 'exchange'; readonly models: ModelTags }
+  | ({ readonly kind: 'catch-up'; readonly models: ModelTags } & CatchUp)
+  | { readonly kind: 'handover' }
+) & {
+  /** Whether a crashed member can rejoin in the simulator too, which runs the protocol without the daemon. */
+  readonly canRejoin?: boolean
 }
 
 /** Traffic in one step. A message to k members counts as k messages. `bytes` is the total length of the payloads. */
@@ -141,8 +165,6 @@ export interface Protocol {
   readonly window?: (plan: ProtocolPlan) => number
   /** Whether the protocol can be simulated with messages in any order, without deadlines. */
   readonly toleratesAnyOrder?: boolean
-  /** Whether a crashed member can rejoin in the simulator. For real daemons, see `canReturn`. */
-  readonly canRejoin?: boolean
   /** Whether the protocol can read a payload block by block from a file (`Delivery.stored`). */
   readonly canStream?: boolean
   /** True if members leave every vector unchanged after sending it, so that the simulator need not copy it. */
@@ -162,33 +184,18 @@ export interface Protocol {
   maxTraffic(plan: ProtocolPlan, lastStep: Step): Traffic
   /** Returns the total traffic of all members in `step`, if nobody attacks or is missing. */
   cost(plan: ProtocolPlan, step: Step): Traffic
-  /**
-   * Says under which tags members publish their models. A returning member aggregates n - f such models, and resumes
-   * from the result.
-   *
-   * @returns a function that gives the tag of the models at the end of a step. Undefined if members publish no models
-   */
-  readonly models?: (plan: ProtocolPlan) => ((step: Step) => Tag) | undefined
-  readonly catchUp?: CatchUp
-  /**
-   * True if a returning member can download the current model: from the servers, or from the other peers if there are
-   * no servers. Without this flag, the member must wait until the others publish their models.
-   *
-   * Set this flag only if a member needs nothing but the model to resume.
-   */
-  readonly handsOver?: boolean
+  /** Without a method, a member that was away cannot take part again. */
+  readonly recovery?: RecoveryMethod | undefined
   run(mesh: Mesh, learner: Learner, options: RunOptions): AsyncGenerator<StepReport, void, undefined>
-}
 
-/** Whether a member that was away can take part again. */
-export function canReturn({
-  protocol,
-  plan,
-}: {
-  readonly protocol: Protocol
-  readonly plan: ProtocolPlan
-}): boolean {
-  return protocol.handsOver === true || protocol.models?.(plan) !== undefined
+  /** @deprecated Use `recovery: { kind: 'exchange', models }`. */
+  readonly models?: ModelTags
+  /** @deprecated Use `recovery: { kind: 'catch-up', models, update, blockSteps, decodeModels }`. */
+  readonly catchUp?: CatchUp
+  /** @deprecated Use `recovery: { kind: 'handover' }`. */
+  readonly handsOver?: boolean
+  /** @deprecated Use `recovery.canRejoin`. */
+  readonly canRejoin?: boolean
 }
 
 /** A protocol that users can select by name in `protocolTable`. `make` creates it from its parameters' values. */

@@ -18,3 +18,9 @@ export class Cleanup {
     if (failures.length > 0) throw failures[0]
   }
 }
+
+/** How long some resources live: `signal` aborts when their work must stop, and `cleanup` then releases them. */
+export interface Lifetime {
+  readonly cleanup: Cleanup
+  readonly signal: AbortSignal
+}

@@ -82,7 +82,7 @@ const variants: Readonly<Record<string, readonly string[]>> = {
 }
 
 const protocols = Object.keys(protocolTable)
-  .filter((name) => parseProtocol(name).handsOver)
+  .filter((name) => parseProtocol(name).recovery?.kind === 'handover')
   .flatMap((name) => variants[name] ?? [name])
 
 for (const protocol of protocols)

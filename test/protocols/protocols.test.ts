@@ -5,8 +5,8 @@ import { test } from 'node:test'
 import { resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
 import { settingRows } from '../../src/daemon/swarm/swarm-schema.ts'
 import { scenarioRows } from '../../src/lab/scenario/scenario-schema.ts'
-import { canReturn } from '../../src/protocols/protocol.ts'
 import { parseProtocol, protocolTable, withTrainerDefaults } from '../../src/protocols/protocol-table.ts'
+import { canReturn } from '../../src/protocols/recovery-method.ts'
 import { listRoles } from '../../src/protocols/roles.ts'
 import { constant } from '../../src/sim/links.ts'
 import { isCodedError } from '../../src/util/coded-error.ts'
@@ -119,7 +119,7 @@ test('the documents say correctly under which protocols a member can return', ()
     )
     assert.equal(
       mentions(crashes, name),
-      swarm.protocol.canRejoin === true,
+      swarm.protocol.recovery?.canRejoin === true,
       `crashes in src/lab/scenario/scenario-schema.ts must name ${name} exactly if its row has canRejoin`,
     )
   }

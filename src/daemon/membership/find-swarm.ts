@@ -15,7 +15,7 @@ import {
   swarmIdOf,
   verifyDocument,
 } from '../../peer/membership/swarm-document.ts'
-import { canReturn } from '../../protocols/protocol.ts'
+import { canReturn } from '../../protocols/recovery-method.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 import { readMembership, type StoredMembership } from '../state/state-directory.ts'

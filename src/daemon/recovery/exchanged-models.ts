@@ -33,7 +33,7 @@ type Arrivals = Map<Step, Set<PeerId>>
  * Gives a current model to a member that was away. The class collects the models that n - f other members broadcast,
  * and aggregates them.
  *
- * Some protocols update a returning member themselves (`Protocol.catchUp`). Under those, this class is needed only by a
+ * Some protocols update a returning member themselves (`CatchUp`). Under those, this class is needed only by a
  * member that returns after the run has ended.
  */
 export class ExchangedModels implements ModelSource {

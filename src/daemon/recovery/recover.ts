@@ -22,7 +22,7 @@ export interface RecoveryOptions {
   readonly greeter: Pick<Greeter, 'states' | 'onChange' | 'greetAll' | 'completed'>
   readonly rules: RecoveryRules
   readonly source: ModelSource
-  /** Whether a member that returns after an absence requests the current model from others (`Protocol.handsOver`). */
+  /** Whether a member that returns after an absence requests the current model from others (recovery by `handover`). */
   readonly handsOver: boolean
   readonly role: 'peer' | 'server' | 'worker'
   /** The step at which the checkpoint was saved. `learner` must already hold the checkpoint's model. */
@@ -225,7 +225,7 @@ class Recovery {
   /**
    * Records the model of a completed step.
    *
-   * Under some protocols, a returning member must download a model (`Protocol.handsOver`). So this method also
+   * Under some protocols, a returning member must download a model (recovery by `handover`). So this method also
    * announces that the new model is available:
    * - every `blockSteps` steps, and after the last step;
    * - when another member waits to rejoin at the next step.

@@ -8,8 +8,9 @@ import { modelShape, readModel, writeModel } from '../../model/files/model-file.
 import type { Learner } from '../../model/learner.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
-import { canReturn } from '../../protocols/protocol.ts'
+import { canReturn } from '../../protocols/recovery-method.ts'
 import { maxAttackersByRole, peersWithRole } from '../../protocols/roles.ts'
+import type { Lifetime } from '../../util/cleanup.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
@@ -47,7 +48,7 @@ export interface Recovery {
   readonly result: StepModel | undefined
   /**
    * The model with which all members started the run. The protocol `local-steps` sends changes of this model, so a
-   * returning member needs it to decode them. Undefined for protocols without `Protocol.catchUp`.
+   * returning member needs it to decode them. Undefined for other recovery methods than `catch-up`.
    */
   readonly firstModel: Float32Array | undefined
   /** The step after which the loaded model was saved; 0 for the initial model. */
@@ -86,20 +87,21 @@ export interface OpenRecoveryOptions {
  * return.
  */
 export async function openRecovery(
-  { data, log, fail, cleanup, signal }: PeerContext,
+  { data, log, fail }: Pick<PeerContext, 'data' | 'log' | 'fail'>,
   options: OpenRecoveryOptions,
+  { cleanup, signal }: Lifetime,
 ): Promise<Recovery | undefined> {
   const { swarm, membership, mesh, greeter, learner, tracker, kept, fetchFile, changes } = options
   if (!canReturn(swarm)) return undefined
   const { settings } = swarm
   const { run } = membership.signed.roster
   const shape = modelShape(swarm.plan.dimension)
-  const { catchUp, handsOver } = swarm.protocol
-  if (catchUp) kept.firstModel ??= await learner.parameters()
+  const kind = swarm.protocol.recovery?.kind
+  if (kind === 'catch-up') kept.firstModel ??= await learner.parameters()
   const { firstModel } = kept
   const checkpoint = kept.latest === undefined ? await readCheckpoint(data, shape, run) : undefined
   let saved = kept.latest ?? checkpoint
-  const isNew = saved === undefined && membership.changes !== undefined && !handsOver
+  const isNew = saved === undefined && membership.changes !== undefined && kind !== 'handover'
   // The swarm may need a new member at once, and the first model would set the others back.
   if (isNew) {
     tracker.enterPhase('loading', 'receiving the latest model')
@@ -117,9 +119,11 @@ export async function openRecovery(
   let reserved =
     (await readReservation(data, run)) ?? (membership.hasBegun ? undefined : { floor: 0, changes: 0 })
   if (reserved === undefined) log.warn(...logLineOf(daemonError({ code: 'DAEMON_LOST_FLOOR', data })))
-  // A new member only listens in its first block, to take over a current model. With `catchUp`, the protocol gets it.
+  // A new member only listens in its first block, to take over a current model. With `catch-up`, the protocol gets it.
   const listensUntil =
-    isNew && !catchUp && result === undefined ? blockSteps * Math.ceil((modelStep + 1) / blockSteps) : 0
+    isNew && kind !== 'catch-up' && result === undefined
+      ? blockSteps * Math.ceil((modelStep + 1) / blockSteps)
+      : 0
   const rules = createRules(options, {
     floor: reserved && Math.max(stepToResumeAfter(reserved, changes, modelStep), listensUntil),
     modelStep,
@@ -143,7 +147,12 @@ export async function openRecovery(
   cleanup.add(() => recording.catch(() => {}))
   return {
     mesh: publishReserved(mesh, rules, (floor) => (recording = record(floor))),
-    ...{ greeter, rules, source: createSource(options, log), result, firstModel, savedStep: latest.step },
+    greeter,
+    rules,
+    source: createSource(options, log),
+    result,
+    firstModel,
+    savedStep: latest.step,
     onModel(model) {
       latest = model
       kept.latest = model
@@ -154,6 +163,7 @@ export async function openRecovery(
 
 function createRules({ swarm, mesh }: OpenRecoveryOptions, saved: SavedState): RecoveryRules {
   const { settings, window, protocol } = swarm
+  const { recovery } = protocol
   const { f, training, saveEverySteps, synchrony } = settings
   const servers = { members: peersWithRole(mesh.members, 'server'), f: protocol.serverF }
   const deadlineMs = fixedDeadlineMs(synchrony.deadlineMs)
@@ -163,11 +173,11 @@ function createRules({ swarm, mesh }: OpenRecoveryOptions, saved: SavedState): R
     {
       ...{ self: mesh.self, members: mesh.members.map(({ peer }) => peer), servers, f, window, deadlineMs },
       ...{ quorum, steps: training.steps },
-      hasClosingStep: protocol.catchUp !== undefined || servers.members.length > 0,
+      hasClosingStep: recovery?.kind === 'catch-up' || servers.members.length > 0,
       readyTimeoutMs: startTimeoutMs(settings, mesh.members.length),
-      // With `handsOver`, a member gets the newest model before it takes part, and never needs to sit out.
-      saveEverySteps: protocol.handsOver ? Number.POSITIVE_INFINITY : saveEverySteps,
-      ...(protocol.catchUp && { blockSteps: protocol.catchUp.blockSteps }),
+      // With `handover`, a member gets the newest model before it takes part, and never needs to sit out.
+      saveEverySteps: recovery?.kind === 'handover' ? Number.POSITIVE_INFINITY : saveEverySteps,
+      ...(recovery?.kind === 'catch-up' && { blockSteps: recovery.blockSteps }),
     },
     saved,
   )
@@ -178,9 +188,10 @@ function createSource(
   log: Log,
 ): ModelSource {
   const { protocol, plan, settings } = swarm
-  const { resultRole, catchUp } = protocol
+  const { resultRole, recovery } = protocol
+  const catchUp = recovery?.kind === 'catch-up' ? recovery : undefined
   const common = { mesh, steps: settings.training.steps, f: maxAttackersByRole(protocol, plan.f)(resultRole) }
-  const models = protocol.models?.(plan)
+  const models = recovery?.kind === 'handover' ? undefined : recovery?.models(plan)
   if (models === undefined)
     return new RequestedModels({
       ...{ ...common, greeter, fetchFile, holders: peersWithRole(mesh.members, resultRole) },

@@ -9,10 +9,10 @@ import { isExternal } from '../../model/learner.ts'
 import type { Libp2pMesh } from '../../peer/libp2p-mesh.ts'
 import type { ChangedRoster } from '../../peer/membership/roster-history.ts'
 import { type FetchFile, fileFetcher, serveFiles } from '../../peer/services/member-files.ts'
-import { canReturn } from '../../protocols/protocol.ts'
+import { canReturn } from '../../protocols/recovery-method.ts'
 import { maxAttackersByRole } from '../../protocols/roles.ts'
-import { Cleanup } from '../../util/cleanup.ts'
-import { silentLog } from '../../util/log.ts'
+import { Cleanup, type Lifetime } from '../../util/cleanup.ts'
+import { type Log, silentLog } from '../../util/log.ts'
 import type { ScratchSpace } from '../../util/stored-data.ts'
 import { daemonError } from '../errors.ts'
 import { wrapForAttack } from '../learner/attacker.ts'
@@ -65,9 +65,8 @@ interface Term {
   /** The swarm's settings, with n and f adjusted to the number of members in `roster`. */
   readonly swarm: KnownSwarm
   readonly mesh: Libp2pMesh
-  readonly cleanup: Cleanup
-  /** Aborts when the roster changes or the run ends. */
-  readonly signal: AbortSignal
+  /** Ends when the roster changes or the run ends. */
+  readonly lifetime: Lifetime
 }
 
 type Outcome = Pick<DaemonReport, 'stepMs' | 'modelPath' | 'failure'>
@@ -129,24 +128,31 @@ async function openTerm(run: Run, cleanup: Cleanup): Promise<Term> {
   // The majority has decided on this roster, so this peer's own `outsideProof` does not count.
   if (swarm.settings.n !== tracker.status().swarm.n)
     tracker.setFacts(checkBeforeStart(swarm, peer.identity.peer, { ...peer.options, outsideProof: true }))
-  const mesh = await openMesh({
-    ...peer,
-    host: await peer.openHost(),
-    ...{ roster, swarm, memory, scratch, cleanup },
-    addresses: run.addresses(),
-    ...(peer.options.attack !== undefined && { attacker: peer.identity.peer }),
-    onTooFarBehind(theirStep) {
-      // If the protocol lets members return, `learnWithRecovery` brings this peer back. Otherwise the run
-      // fails.
-      if (canReturn(swarm)) return
-      const { window } = swarm
-      peer.fail(daemonError({ code: 'DAEMON_TOO_FAR_BEHIND', step: tracker.step + 1, window, theirStep }))
+  const mesh = await openMesh(
+    {
+      host: await peer.openHost(),
+      roster,
+      swarm,
+      memory,
+      scratch,
+      faults: peer.faults,
+      drops: peer.drops,
+      addresses: run.addresses(),
+      ...(peer.options.attack !== undefined && { attacker: peer.identity.peer }),
+      onTooFarBehind(theirStep) {
+        // If the protocol lets members return, `learnWithRecovery` brings this peer back. Otherwise the run
+        // fails.
+        if (canReturn(swarm)) return
+        const { window } = swarm
+        peer.fail(daemonError({ code: 'DAEMON_TOO_FAR_BEHIND', step: tracker.step + 1, window, theirStep }))
+      },
     },
-  })
+    cleanup,
+  )
   tracker.setDatagramSource(() => mesh.datagrams())
   rosters.setEvidenceSource(roster, () => mesh.evidence())
-  watchPresence({ ...peer, cleanup }, swarm, tracker, mesh)
-  return { roster, swarm, mesh, cleanup, signal: AbortSignal.any([peer.signal, outdated]) }
+  watchPresence(peer.log, swarm, tracker, mesh, cleanup)
+  return { roster, swarm, mesh, lifetime: { cleanup, signal: AbortSignal.any([peer.signal, outdated]) } }
 }
 
 /**
@@ -166,10 +172,11 @@ function recordStart({ data, fail }: PeerContext, membership: StoredMembership, 
 
 /** Tells the status tracker which members are connected, until the roster changes or the run ends. */
 function watchPresence(
-  { log, cleanup }: PeerContext,
+  log: Log,
   { protocol, settings }: KnownSwarm,
   tracker: StatusTracker,
   mesh: Mesh,
+  cleanup: Cleanup,
 ): void {
   const { standing, outsideProof, quorum } = tracker.status()
   tracker.setQuorumMonitor(
@@ -201,7 +208,8 @@ function currentMesh(run: Run, first: Term): Pick<Mesh, 'self' | 'listen'> {
   return {
     self: first.mesh.self,
     async *listen(pattern, options) {
-      const { mesh, signal } = run.term ?? first
+      const { mesh, lifetime } = run.term ?? first
+      const { signal } = lifetime
       yield* mesh.listen(pattern, { signal: AbortSignal.any([options.signal, signal]) })
       signal.throwIfAborted()
     },
@@ -244,7 +252,7 @@ async function loadLearner(run: Run, term: Term): Promise<OpenedLearner> {
           onWaiting: (missing) => tracker.setWaitingFor(missing),
           onDifference: (sentence) => log.warn(sentence),
           fetchFile,
-          signal: term.signal,
+          signal: term.lifetime.signal,
         })
   tracker.enterPhase('loading', 'loading data and model')
   const opened = await openLearner(
@@ -273,14 +281,15 @@ async function loadLearner(run: Run, term: Term): Promise<OpenedLearner> {
 
 async function trainAndSave(
   { peer, tracker, combine, membership, kept, durations, fetchFile }: Run,
-  { swarm, mesh, cleanup, roster: { changes }, signal: outdated }: Term,
+  { swarm, mesh, roster: { changes }, lifetime }: Term,
   { learner, save }: OpenedLearner,
 ): Promise<Outcome> {
   const { options, data, log, fail, signal } = peer
   const { attack } = options
   const recovery = await openRecovery(
-    { ...peer, cleanup, signal: outdated },
+    peer,
     { swarm, membership, mesh, greeter: mesh.greeter, learner, tracker, kept, fetchFile, combine, changes },
+    lifetime,
   )
   const honest = { mesh: recovery?.mesh ?? recordStart(peer, membership, mesh), learner }
   const path = modelPath(data)
@@ -291,28 +300,31 @@ async function trainAndSave(
     isSaved = true
     log.info('model written', { step, path })
   }
-  const failure = await train({
-    ...(attack === undefined ? honest : wrapForAttack(attack, honest, { swarm, cleanup, fail })),
-    recovery,
-    data,
-    swarm,
-    tracker,
-    log,
-    transferMs: () => mesh.traffic().transferMs,
-    outdated,
-    combine,
-    role: tracker.role,
-    isHonest: attack === undefined,
-    save: tolerateFullDisk(write, log),
-    saveInterrupted: logFailedSave(async (step) => {
-      // Within a step, the learner may hold this member's private model.
-      const { latest } = kept
-      if (latest !== undefined) await learner.load(latest.parameters)
-      await write(Math.min(step, latest?.step ?? step))
-    }, log),
-    onStep: durations.add,
-    signal,
-  })
+  const failure = await train(
+    {
+      ...(attack === undefined
+        ? honest
+        : wrapForAttack(attack, honest, { swarm, cleanup: lifetime.cleanup, fail })),
+      recovery,
+      data,
+      swarm,
+      tracker,
+      log,
+      transferMs: () => mesh.traffic().transferMs,
+      combine,
+      role: tracker.role,
+      isHonest: attack === undefined,
+      save: tolerateFullDisk(write, log),
+      saveInterrupted: logFailedSave(async (step) => {
+        // Within a step, the learner may hold this member's private model.
+        const { latest } = kept
+        if (latest !== undefined) await learner.load(latest.parameters)
+        await write(Math.min(step, latest?.step ?? step))
+      }, log),
+      onStep: durations.add,
+    },
+    { signal, outdated: lifetime.signal },
+  )
   const stepMs = durations.values()
   if (failure !== undefined) return { stepMs, failure: { code: failure.code, message: failure.message } }
   return isSaved ? { stepMs, modelPath: path } : { stepMs }

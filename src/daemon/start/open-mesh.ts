@@ -38,11 +38,10 @@ export interface MeshOptions {
   readonly drops: FaultCounter
   /** Called with the step of the other members when this peer is too far behind to catch up. */
   readonly onTooFarBehind: (step: Step) => void
-  readonly cleanup: Cleanup
 }
 
-export async function openMesh(options: MeshOptions): Promise<Libp2pMesh> {
-  const { host, roster, swarm, memory, faults, drops, onTooFarBehind, cleanup, attacker } = options
+export async function openMesh(options: MeshOptions, cleanup: Cleanup): Promise<Libp2pMesh> {
+  const { host, roster, swarm, memory, faults, drops, onTooFarBehind, attacker } = options
   const { settings, protocol } = swarm
   const { members } = roster
   const mesh = await createLibp2pMesh({

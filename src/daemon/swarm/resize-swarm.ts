@@ -6,7 +6,7 @@ import type { CompleteSwarm } from '../../peer/membership/admission-frames.ts'
 import type { Roster } from '../../peer/membership/roster.ts'
 import type { ProvenChange } from '../../peer/membership/roster-change.ts'
 import { hasMember, RosterHistory } from '../../peer/membership/roster-history.ts'
-import { canReturn } from '../../protocols/protocol.ts'
+import { canReturn } from '../../protocols/recovery-method.ts'
 import { resolvePlan } from '../../settings/agreement.ts'
 import type { ResolvedSwarm } from './resolve-swarm.ts'
 

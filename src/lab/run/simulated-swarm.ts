@@ -14,8 +14,9 @@ import { synchronousWait } from '../../mesh/exchange.ts'
 import type { Milliseconds } from '../../mesh/mesh.ts'
 import { defaultWindow, type Step } from '../../mesh/mesh.ts'
 import type { Learner } from '../../model/learner.ts'
-import { canReturn, type Protocol, type ProtocolPlan, type RunOptions } from '../../protocols/protocol.ts'
+import type { Protocol, ProtocolPlan, RunOptions } from '../../protocols/protocol.ts'
 import { parseProtocol } from '../../protocols/protocol-table.ts'
+import { canReturn } from '../../protocols/recovery-method.ts'
 import { listRoles, resultHolders } from '../../protocols/roles.ts'
 import {
   memberName,
@@ -61,7 +62,7 @@ export interface SimulatedSwarmOptions extends WorldOptions, Partial<ProfileOpti
   readonly attacks?: ReadonlyMap<number, Attack>
   /** A group of attackers that one script controls. They collude with the attackers in `attacks`. */
   readonly adversary?: Adversary
-  /** Crashes of honest members. A new process can replace a crashed one only if the protocol has `canRejoin`. */
+  /** Crashes of honest members. A new process can replace a crashed one only if the protocol has `recovery.canRejoin`. */
   readonly crashes?: readonly Crash[]
   /**
    * Creates the learner for a member that restarts after a crash. The new learner starts from the initial model.

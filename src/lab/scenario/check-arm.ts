@@ -82,7 +82,7 @@ function checkCrashes({ settings, protocol, honest, measured }: ResolvedArm): vo
   const wrong = findInvalidCrash(settings.crashes, {
     honest,
     measured,
-    mayComeBack: protocol.canRejoin ?? false,
+    mayComeBack: protocol.recovery?.canRejoin ?? false,
   })
   if (wrong !== undefined) throw scenarioError({ code: 'SCENARIO_BAD_VALUE', field: 'crashes', ...wrong })
 }

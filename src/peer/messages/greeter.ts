@@ -28,7 +28,7 @@ export const helloSchema = z.strictObject({
   from: z.int().min(1).max(1_000_000_000),
   /**
    * The sender's last completed step. A returning member can catch up by requesting the model of this step. Absent if
-   * the protocol does not support such requests (`Protocol.handsOver`).
+   * the protocol does not support such requests (recovery by `handover`).
    */
   completed: z.int().min(0).max(1_000_000_000).optional(),
   /**

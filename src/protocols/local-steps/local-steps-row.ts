@@ -10,10 +10,11 @@ import { describeRendezvous } from '../rendezvous.ts'
 import { serverless } from '../serverless.ts'
 import { modelTag } from '../tags.ts'
 import { AttackedDifferences } from './attacked-differences.ts'
-import { type LocalStepsOptions, localSteps } from './local-steps.ts'
+import { localSteps } from './local-steps.ts'
 import { positionTags, updateTags, updateWindow } from './positions.ts'
 import type { Bits } from './quantisation.ts'
 import { omitRepeatedModels } from './repeated-models.ts'
+import type { LocalStepsOptions } from './round.ts'
 import { updateBytes } from './updates.ts'
 
 export const localStepsRow = protocolRow(
@@ -32,11 +33,12 @@ export const localStepsRow = protocolRow(
       rules: ['rule', 'modelRule'],
       recommendsClamp: true,
       canStream: true,
-      canRejoin: true,
-      models: (plan) => (step) => ({ ...modelTag(step + 1), round: exchangesOf(plan) - 1 }),
-      // A round has many local steps, so a returning member should miss few rounds.
-      catchUp: {
+      recovery: {
+        kind: 'catch-up',
+        canRejoin: true,
+        models: (plan) => (step) => ({ ...modelTag(step + 1), round: exchangesOf(plan) - 1 }),
         update: (step) => ({ ...updateTags, step }),
+        // A round has many local steps, so a returning member should miss few rounds.
         blockSteps: 2,
         decodeModels: omitRepeatedModels,
       },

@@ -46,7 +46,7 @@ export const aggregathorRow = protocolRow(
       servers: ['server'],
       serverF: 0,
       resultRole: 'server',
-      handsOver: true,
+      recovery: { kind: 'handover' },
       rules: ['rule'],
       data: 'own',
       forgesAtLearner: lossy !== undefined,

@@ -45,7 +45,7 @@ export const gossipAverageRow = protocolRow(
   { graph: oneOf(...graphKinds), degree: whole(2, 1000, 4), seed: whole(1, 1_000_000, 1) },
   (gossip) => ({
     ...serverless,
-    handsOver: true,
+    recovery: { kind: 'handover' },
     assess: (plan) =>
       assessAveraging(plan, {
         phase: 'model',

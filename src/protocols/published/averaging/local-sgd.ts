@@ -49,7 +49,7 @@ export const localSgdRow = protocolRow(
   { local: whole(1, maxLocalSteps, 8) },
   ({ local }) => ({
     ...serverless,
-    handsOver: true,
+    recovery: { kind: 'handover' },
     // The mesh must keep the messages of two averagings, because a peer may be one averaging ahead.
     window: () => Math.max(defaultWindow, 2 * local),
     assess: (plan) =>

@@ -34,7 +34,7 @@ export const psAverageRow = protocolRow(
     servers: ['server'],
     serverF: 0,
     resultRole: 'server',
-    handsOver: true,
+    recovery: { kind: 'handover' },
     rules: [],
     data: 'own',
     assess: (plan) =>

@@ -58,7 +58,7 @@ function byzsgdProtocol({ servers, gather, paper, ...settings }: ByzsgdSettings)
     servers: Array.from({ length: servers }, () => roles[0]),
     serverF,
     resultRole: roles[0],
-    handsOver: true,
+    recovery: { kind: 'handover' },
     rules: ['rule'],
     data: 'own',
     assess: (plan) =>

@@ -58,7 +58,7 @@ function gossipRow(about: string, variant: GossipVariant) {
     },
     (parameters) => ({
       ...serverless,
-      handsOver: true,
+      recovery: { kind: 'handover' },
       assess: (plan) =>
         assessUnlessReliable(plan, (allowed) =>
           assessGossip(allowed, resolveParameters(allowed, parameters), variant),

@@ -14,7 +14,7 @@ export const dracoRow = protocolRow(
     servers: ['server'],
     serverF: 0,
     resultRole: 'server',
-    handsOver: true,
+    recovery: { kind: 'handover' },
     rules: [],
     data: 'shared',
     // Several workers must compute identical gradients, so gradients cannot contain momentum.

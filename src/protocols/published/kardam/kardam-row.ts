@@ -23,7 +23,7 @@ export const kardamRow = protocolRow(
     servers: ['server'],
     serverF: 0,
     resultRole: 'server',
-    handsOver: true,
+    recovery: { kind: 'handover' },
     rules: [],
     data: 'own',
     // The Lipschitz filter compares gradients at two models. Momentum in the gradients would hide how fast they change.

@@ -22,7 +22,7 @@ export const monnaRow = protocolRow(
     const averaging = parseAgreementRule(pre === 'none' ? 'monna' : `${pre}>monna`)
     return {
       ...serverless,
-      models: () => (step) => modelTag(step),
+      recovery: { kind: 'exchange', models: () => (step) => modelTag(step) },
       assess: (plan) => assessUnlessReliable(plan, (allowed) => assessMonna(allowed, pre)),
       describe: ({ dimension }) => describeModels(dimension, 'all'),
       maxTraffic: ({ dimension }) => ({ messages: 1, bytes: 4 * dimension }),

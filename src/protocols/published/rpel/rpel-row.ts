@@ -27,7 +27,7 @@ export const rpelRow = protocolRow(
   },
   (parameters) => ({
     ...serverless,
-    handsOver: true,
+    recovery: { kind: 'handover' },
     rules: ['modelRule'],
     assess: (plan) => assessIfSynchronous(plan, (synchronous) => assessRpel(synchronous, parameters)),
     describe: ({ dimension }) => describeModels(dimension, 'recipients'),

@@ -1,0 +1,123 @@
+/** Starts the protocol with the swarm's settings, and under recovery if the protocol lets members return. */
+import type { AgreementWait } from '../../agreement/averaging-agreement.ts'
+import type { StepReport } from '../../agreement/step-report.ts'
+import { synchronousWait } from '../../mesh/exchange.ts'
+import type { PeerId, Step } from '../../mesh/mesh.ts'
+import { type Learner, wrapLearner } from '../../model/learner.ts'
+import { memberCount } from '../../peer/membership/roster.ts'
+import { canReturn } from '../../protocols/recovery-method.ts'
+import { logLineOf } from '../../util/log.ts'
+import { daemonError } from '../errors.ts'
+import { learnWithRecovery, type RecoveryOptions } from '../recovery/recover.ts'
+import type { WaitReason } from '../recovery/recovery-rules.ts'
+import { stallLogger } from '../status/stall-log.ts'
+import type { SwarmSettings } from '../swarm/swarm-schema.ts'
+import type { TrainOptions } from './train-options.ts'
+
+export function startProtocol(options: TrainOptions, signal: AbortSignal): AsyncIterable<StepReport> {
+  const { mesh, learner, swarm, recovery } = options
+  const { protocol, settings, window } = swarm
+  const { steps } = settings.training
+  const wait = waitOptions(settings, canReturn(swarm))
+  const run = protocolRunner(options, wait)
+  if (recovery === undefined)
+    return run(mesh, { firstStep: 1, isBehind: false, lastStep: steps, onProgress: () => {}, signal })
+  const { greeter, rules, source, savedStep, onModel } = recovery
+  return learnWithRecovery({
+    mesh,
+    learner,
+    greeter,
+    rules,
+    source,
+    savedStep,
+    onModel,
+    run,
+    window,
+    steps,
+    handsOver: protocol.recovery?.kind === 'handover',
+    role: options.role === protocol.trainer ? protocol.trainer : 'server',
+    ...recoveryReports(options, wait),
+    signal,
+  })
+}
+
+/** Returns a function that runs the protocol from a given step. Recovery calls it again after each interruption. */
+function protocolRunner(
+  { learner, swarm, tracker, log, combine, recovery }: TrainOptions,
+  wait: AgreementWait,
+): RecoveryOptions['run'] {
+  const { protocol, settings, plan, window } = swarm
+  const logStall = stallLogger(log, settings.n - settings.f)
+  const adaptive = wait.policy === 'synchronous' ? wait.adaptive : undefined
+  return (mesh, { firstStep, lastStep, isBehind, onProgress, signal }) =>
+    protocol.run(mesh, isBehind ? withoutOldMomentum(learner) : learner, {
+      ...plan,
+      firstStep,
+      isBehind,
+      firstModel: recovery?.firstModel,
+      steps: lastStep,
+      batch: growingBatch(settings),
+      window,
+      wait,
+      combine,
+      onProgress(progress) {
+        if (adaptive !== undefined) recovery?.rules.setRoundMs(adaptive.stallMs)
+        onProgress(progress)
+        tracker.updateProgress(progress)
+        logStall(progress)
+      },
+      signal,
+    })
+}
+
+/**
+ * Wraps the learner of a returning member so that its first gradient ignores the stored momentum. That momentum is
+ * outdated, because the model has changed during the member's absence.
+ */
+function withoutOldMomentum(learner: Learner): Learner {
+  let gradients = 0
+  return wrapLearner(learner, {
+    gradient: (options) => learner.gradient({ ...options, isReturning: gradients++ === 0 }),
+  })
+}
+
+/** Returns callbacks that update the log and the status while this peer waits for others or rejoins the run. */
+function recoveryReports({ mesh, tracker, log, swarm, data }: TrainOptions, wait: AgreementWait) {
+  const logStall = stallLogger(log, memberCount(swarm.roles) - swarm.settings.f - swarm.protocol.serverF)
+  let from: Step = 1
+  return {
+    onReturn: (peer: PeerId) => 'attendance' in wait && wait.attendance.forgive(peer),
+    onAdopt: (step: Step) => tracker.setStep(step),
+    onWait(next: Step, why: WaitReason) {
+      from = next
+      const step = tracker.step + 1
+      if ((why === 'joined' || why === 'stalled') && from > step)
+        log.warn(...logLineOf(daemonError({ code: 'DAEMON_SKIPPED', step, from })))
+      if (why === 'old-state') log.warn(...logLineOf(daemonError({ code: 'DAEMON_OLD_STATE', data, from })))
+      tracker.enterPhase('ready', from === 1 ? 'waiting for all to be ready' : `waiting for step ${from}`)
+    },
+    onLearn(step: Step, catchUps: number) {
+      if (wait.policy === 'synchronous') wait.adaptive?.resume(mesh.clock.now())
+      if (from > 1) log.info(...logLineOf(daemonError({ code: 'DAEMON_RETURNED', step, missed: catchUps })))
+      tracker.enterPhase('learning', 'starting')
+    },
+    onMissing(waitingFor: readonly PeerId[], stalled: boolean) {
+      tracker.setWaitingFor(waitingFor, stalled)
+      logStall({ step: Math.max(from, tracker.step + 1), waitingFor, stalled })
+    },
+  }
+}
+
+/**
+ * Returns the batch size schedule for the setting `growingBatch`: t samples in step t, up to `training.batch`. Returns
+ * undefined if the setting is off; the learner then uses its own batch size.
+ */
+function growingBatch({ agreement, training }: SwarmSettings): ((step: Step) => number) | undefined {
+  return agreement.growingBatch ? (step) => Math.min(step, training.batch) : undefined
+}
+
+function waitOptions({ synchrony, f }: SwarmSettings, canAdapt: boolean): AgreementWait {
+  const { policy } = synchrony
+  if (policy !== 'synchronous') return { policy }
+  return synchronousWait(synchrony, { f, canAdapt })
+}

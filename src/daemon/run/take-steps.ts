@@ -1,0 +1,91 @@
+/** Follows the protocol step by step: records each report, and evaluates and saves the model at intervals. */
+import type { StepReport } from '../../agreement/step-report.ts'
+import type { Step } from '../../mesh/mesh.ts'
+import type { CodedError } from '../../util/coded-error.ts'
+import { type Log, logLineOf } from '../../util/log.ts'
+import { withChildSignal } from '../../util/signal.ts'
+import { UnprovenRoundLog } from '../status/throttled-warnings.ts'
+import { startProtocol } from './start-protocol.ts'
+import type { TrainOptions } from './train-options.ts'
+
+/**
+ * Runs the training steps.
+ *
+ * After a roster change, a finished peer may train again, to help slower members reach their quorum. The peer stops if
+ * training stalls, and in any case restores its finished model afterwards.
+ */
+export async function takeStepsIfNeeded(options: TrainOptions, signal: AbortSignal): Promise<undefined> {
+  const { mesh, learner, tracker, swarm, recovery } = options
+  const result = recovery?.result
+  if (result === undefined) return takeSteps(options, signal)
+  const unneeded = new AbortController()
+  const giveUp = async (signal: AbortSignal) => {
+    do await mesh.clock.sleep(swarm.settings.limits.lingerMs, { signal })
+    while (!signal.aborted && recovery?.rules.mode === 'LEARN' && !tracker.status().stalled)
+    if (!signal.aborted) unneeded.abort()
+  }
+  try {
+    await withChildSignal(signal, (watching) => {
+      void giveUp(watching)
+      return takeSteps(options, AbortSignal.any([signal, unneeded.signal]))
+    })
+  } catch (error) {
+    if (!unneeded.signal.aborted) throw error
+  } finally {
+    recovery?.onModel(result)
+    await learner.load(result.parameters)
+  }
+}
+
+/**
+ * The model is saved after this time even if `saveEverySteps` steps have not passed yet. Otherwise, with slow steps, a
+ * power cut could cost hours of training.
+ */
+const maxUnsavedMs = 10 * 60_000
+
+async function takeSteps(options: TrainOptions, signal: AbortSignal): Promise<undefined> {
+  const { mesh, learner, swarm, tracker, log, save, transferMs, onStep } = options
+  const { protocol, settings } = swarm
+  const { training, evaluation, saveEverySteps } = settings
+  const holdsResult = options.isHonest && options.role === protocol.resultRole
+  const isDue = (every: number, step: Step) => every > 0 && step % every === 0 && step < training.steps
+  const measure = async (step: Step) =>
+    tracker.recordEvaluation(step, await learner.evaluate({ samples: evaluation.samples }))
+  // Evaluate before the first step, so that even a run that ends early has an evaluation.
+  if (holdsResult && evaluation.everySteps > 0) await measure(options.recovery?.savedStep ?? 0)
+
+  const unprovenRounds = new UnprovenRoundLog(log)
+  let startedAt = performance.now()
+  let savedAt = mesh.clock.now()
+  let transferredMs = transferMs()
+  let isWarned = false
+  for await (const report of startProtocol(options, signal)) {
+    const { step } = report
+    tracker.recordStep(report, transferMs() - transferredMs)
+    onStep(performance.now() - startedAt)
+    logStep(log, report, unprovenRounds)
+    const warning: CodedError | undefined = isWarned ? undefined : tracker.ignoredWarning
+    if (warning !== undefined) log.warn(...logLineOf(warning))
+    isWarned ||= warning !== undefined
+    if (holdsResult && isDue(evaluation.everySteps, step)) await measure(step)
+    const isOverdue = saveEverySteps > 0 && mesh.clock.now() - savedAt >= maxUnsavedMs
+    if (holdsResult && isDue(isOverdue ? 1 : saveEverySteps, step)) {
+      await save(step)
+      savedAt = mesh.clock.now()
+    }
+    startedAt = performance.now()
+    transferredMs = transferMs()
+  }
+}
+
+function logStep(
+  log: Log,
+  { step, model, gradient, missing, refusal }: StepReport,
+  unprovenRounds: UnprovenRoundLog,
+): void {
+  if (gradient !== undefined) unprovenRounds.add(step, 'gradient', gradient)
+  if (model !== undefined) unprovenRounds.add(step, 'model', model)
+  const absent = model?.missing ?? gradient?.missing ?? missing
+  log.debug('step complete', { step, missing: absent?.join(',') || undefined })
+  if (refusal !== undefined) log.warn(`step ${step} left the model unchanged: ${refusal}`)
+}

@@ -1,0 +1,37 @@
+/** The parts of a member that take part in training under one roster. */
+import type { Combine } from '../../agreement/rule.ts'
+import type { Mesh, Step } from '../../mesh/mesh.ts'
+import type { Learner } from '../../model/learner.ts'
+import type { Log } from '../../util/log.ts'
+import type { TrySave } from '../state/save-model.ts'
+import type { StatusTracker } from '../status/status-tracker.ts'
+import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
+import type { Recovery } from './open-recovery.ts'
+
+export interface TrainOptions {
+  /** The mesh and the learner for the protocol. For an attacker, they come from `wrapForAttack`. */
+  readonly mesh: Mesh
+  readonly learner: Learner
+  /**
+   * The components that let this member return after an interruption. Undefined if the protocol does not let members
+   * return.
+   */
+  readonly recovery: Recovery | undefined
+  readonly swarm: ResolvedSwarm
+  readonly tracker: StatusTracker
+  readonly log: Log
+  /** The path of the state directory, for log lines. */
+  readonly data: string
+  /** Returns the time spent transferring payloads since the mesh was opened, in milliseconds. */
+  readonly transferMs: () => number
+  /** Applies a rule to the members' vectors. */
+  readonly combine: Combine
+  /** This peer's role in the roster. */
+  readonly role: string
+  /** Whether this member is honest. An attacker neither evaluates nor saves its model. */
+  readonly isHonest: boolean
+  readonly save: TrySave
+  /** Saves the swarm's last model when the run is interrupted. `step` is the last completed step. Never rejects. */
+  readonly saveInterrupted: (step: Step) => Promise<void>
+  readonly onStep: (stepMs: number) => void
+}

@@ -1,0 +1,209 @@
+/** The parts of one round of robust local steps. The header of local-steps.ts explains them and their order. */
+import { averagingAgreement } from '../../agreement/averaging-agreement.ts'
+import { combineGathered, reportExchange } from '../../agreement/combine-gathered.ts'
+import { agreementError } from '../../agreement/errors.ts'
+import { type AgreementReport, reportWork, waitingCallback } from '../../agreement/step-report.ts'
+import type { StepTimer } from '../../agreement/step-timer.ts'
+import { collect } from '../../mesh/exchange.ts'
+import type { Mesh, Milliseconds, Step } from '../../mesh/mesh.ts'
+import type { Learner } from '../../model/learner.ts'
+import { withChildSignal } from '../../util/signal.ts'
+import { averagingWait } from '../averaging-guard.ts'
+import type { RunOptions } from '../protocol.ts'
+import { difference, subtract } from '../vectors.ts'
+import { chooseModelAfterRestarts } from './coarse-positions.ts'
+import { type PublishedPositions, updateTags } from './positions.ts'
+import type { Bits } from './quantisation.ts'
+import { omitRepeatedModels } from './repeated-models.ts'
+
+export interface LocalStepsOptions {
+  readonly local: number
+  readonly bits: Bits
+  /** How many times in a row members exchange and aggregate their models to reach one agreement. */
+  readonly exchanges: number
+  /** Number of steps from one agreement on models to the next. With 0, members agree only after the last step. */
+  readonly every: number
+}
+
+/** What a member keeps from round to round, apart from its model. */
+export interface LocalStepsRun {
+  readonly mesh: Mesh
+  readonly learner: Learner
+  readonly positions: PublishedPositions
+  readonly timer: StepTimer
+  /** The model with which all members started the run. */
+  readonly first: Float32Array
+  readonly options: RunOptions & LocalStepsOptions
+}
+
+export const catchUpMs: Milliseconds = 60_000
+
+/**
+ * Trains on `local` batches without communication, and returns the resulting model. All these batches use the same
+ * learning rate. The learner itself applies momentum.
+ */
+export async function takeLocalSteps(
+  { learner, timer, options }: LocalStepsRun,
+  step: Step,
+): Promise<Float32Array> {
+  const { local, batch, onProgress, signal } = options
+  reportWork(onProgress, { step, phase: updateTags.phase, doing: 'compute' })
+  return timer.compute(async () => {
+    for (let i = 1; i <= local; i++) {
+      signal.throwIfAborted()
+      const batchStep = (step - 1) * local + i
+      const m = await learner.gradient({ step: batchStep, round: step, ...(batch && { batch: batch(step) }) })
+      await learner.apply(m, step)
+    }
+    return learner.parameters()
+  })
+}
+
+/**
+ * Publishes the move of this member's position towards its trained model `u`, and applies the moves of the others.
+ * Returns false if this member is left behind.
+ *
+ * @throws AGREEMENT_DIVERGED
+ */
+export async function exchangePositions(run: LocalStepsRun, step: Step, u: Float32Array): Promise<boolean> {
+  const { positions, timer } = run
+  const update = positions.encodeMove(u)
+  if (update === undefined) throw agreementError({ code: 'AGREEMENT_DIVERGED', step, phase: 'model' })
+  return (
+    (await timer.exchange(() => exchangeUpdates(run, step, update))) &&
+    timer.exchange(() => waitUntilApplicable(run, step))
+  )
+}
+
+/**
+ * Publishes this member's `update`, and collects the other members' updates. After the deadline, waits only for as many
+ * updates as the rule needs.
+ * Returns true on success, and false if this member is left behind: more than f members have reached `step + 2`.
+ */
+async function exchangeUpdates(
+  { mesh, positions, options }: LocalStepsRun,
+  step: Step,
+  update: Uint8Array,
+): Promise<boolean> {
+  const { f, rule, wait, onProgress, signal } = options
+  const tag = { ...updateTags, step }
+  const from = mesh.members.map(({ peer }) => peer)
+  await mesh.publish(tag, update)
+  return withChildSignal(signal, async (signal) => {
+    const gathered = collect(mesh, tag, {
+      ...averagingWait(wait, { expected: from.length, f, minimum: rule.minimum(f) }),
+      ...{ from, codec: positions.decoder, maySkip: true, ...waitingCallback(onProgress, tag), signal },
+    })
+    const result = await Promise.race([gathered, positions.waitForStep(step + 2, f + 1, signal)])
+    for (const { peer, value } of result?.received ?? []) positions.take(peer, step, value)
+    return result !== undefined
+  })
+}
+
+/**
+ * Waits until this member has received enough of the others' models to run the rule for `step`. Returns false if it
+ * gives up.
+ *
+ * These models may never arrive: members may have skipped the step, or an attacker may have sent an unusable update. So
+ * a timeout of `catchUpMs` starts once more than f members have reached a later step.
+ */
+function waitUntilApplicable(run: LocalStepsRun, step: Step): Promise<boolean> {
+  const { positions } = run
+  const { f, rule, signal } = run.options
+  return withChildSignal(signal, (waiting) =>
+    Promise.race([
+      positions.after(step, rule.minimum(f), signal).then(() => true),
+      waitUntilLeftBehind(run, step, waiting).then(() => false),
+    ]),
+  )
+}
+
+/** Waits until more than f members have moved past `step`. Then waits another `catchUpMs` as a grace period. */
+async function waitUntilLeftBehind(
+  { mesh, positions, options }: LocalStepsRun,
+  step: Step,
+  signal: AbortSignal,
+): Promise<undefined> {
+  await positions.waitForStep(step + 1, options.f + 1, signal)
+  await mesh.clock.sleep(catchUpMs, { signal })
+  signal.throwIfAborted()
+}
+
+/**
+ * Moves this peer's model `w` towards the positions that members have published as of `step`. Aggregates the
+ * differences `w - position` with the rule, and subtracts the aggregate from `w`. Returns a report whose `after` field
+ * is the new model.
+ */
+export async function approachOthers(
+  { mesh, positions, timer, options }: LocalStepsRun,
+  step: Step,
+  w: Float32Array,
+): Promise<AgreementReport> {
+  const { f, rule, combine, buffers = 0, onProgress, signal } = options
+  const moved = await timer.exchange(() => positions.after(step, rule.minimum(f), signal))
+  const present = new Set(moved.map(({ peer }) => peer))
+  const gathered = {
+    received: moved.map(({ peer, vector }) => ({ peer, value: vector })),
+    missing: mesh.members.map(({ peer }) => peer).filter((peer) => !present.has(peer)),
+    invalid: [],
+  }
+  // Buffers are measured from 0, because `w - (w - position)` would round them.
+  const origin = buffers === 0 ? w : w.slice().fill(0, -buffers)
+  const differences = {
+    ...gathered,
+    received: moved.map(({ peer, vector }) => ({ peer, value: difference(origin, vector) })),
+  }
+  reportWork(onProgress, { step, phase: updateTags.phase, doing: 'rule' })
+  const change = await timer.rule(() => combineGathered(mesh, differences, { rule, f, own: w, combine }))
+  const report = reportExchange(
+    gathered,
+    { ...change, vector: subtract(origin, change.vector) },
+    { before: w, f },
+  )
+  // A copy of the report would compute its spread.
+  return Object.assign(report, { aggregate: change.vector })
+}
+
+/** Returns the model with which this member continues after `approachOthers`: the result, or its `own` model. */
+export function chooseModel(
+  { positions, first, options }: LocalStepsRun,
+  step: Step,
+  own: Float32Array,
+  { after }: AgreementReport,
+): Float32Array {
+  // After a restart, a member's position has a large rounding error. The rule withstands f such positions, and f
+  // attackers could fake a restart. So the member considers keeping its own model only if there are more than f.
+  return positions.countCoarse(step) > options.f
+    ? chooseModelAfterRestarts(own, after, first, options.bits)
+    : after
+}
+
+/**
+ * Runs an agreement on models, if one is due after `step`. In an agreement, members exchange and aggregate their whole
+ * models to bring them closer together.
+ *
+ * The agreement counts as the beginning of the next step, so its messages are tagged with `step + 1`.
+ *
+ * Returns undefined if no agreement is due. Also gives up and returns undefined if the other members have moved on
+ * without this member. After the last step, the function never gives up.
+ */
+export async function agreeIfDue(
+  run: LocalStepsRun,
+  step: Step,
+  w: Float32Array,
+): Promise<AgreementReport | undefined> {
+  const { mesh, timer, options } = run
+  const { steps, every, exchanges, f, modelRule, wait, combine, onProgress } = options
+  const agree = (signal: AbortSignal) => {
+    mesh.advance(step + 1)
+    return averagingAgreement(omitRepeatedModels(mesh), w, {
+      ...{ step: step + 1, phase: 'model', rounds: exchanges, rule: modelRule, f },
+      ...{ wait, combine, timer, onProgress, signal },
+    })
+  }
+  if (step === steps) return agree(options.signal)
+  if (every === 0 || step % every !== 0) return undefined
+  return withChildSignal(options.signal, (signal) =>
+    Promise.race([agree(signal), waitUntilLeftBehind(run, step, signal)]),
+  )
+}
