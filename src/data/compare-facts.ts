@@ -48,7 +48,10 @@ function differenceOfColumn(
     const unknown = (own.terms.get(column) ?? []).filter((term) => find(term) === undefined)
     if (unknown.length === 0) return undefined
     const known = terms.filter((term) => !term.startsWith('\0'))
-    return `The swarm does not know the categories ${listSome(unknown.map(inQuotes))} of ${name}: at most f members have them, or the model has no room for them. They count as unknown. Rename them if they mean one of: ${listSome(known.map(inQuotes)) || 'none'}.`
+    const cause = settings.levels
+      ? 'data.levels does not list them'
+      : 'at most f members have them, or the model has no room for them'
+    return `The swarm does not know the categories ${listSome(unknown.map(inQuotes))} of ${name}: ${cause}. They count as unknown. Rename them if they mean one of: ${listSome(known.map(inQuotes)) || 'none'}.`
   }
   const mine = own.numbers.get(column)
   if (moments === undefined) return undefined

@@ -17,6 +17,7 @@ const name = describeAllowed(
   z.union([z.string().regex(/^\P{C}{1,256}$/u), z.number().transform(String)]),
 )
 const names = describeAllowed('a list of names', z.array(name).max(100_000))
+const column = z.string().regex(/^\P{C}{1,256}$/u)
 
 function isCharset(label: string): boolean {
   try {
@@ -58,6 +59,17 @@ export const dataSettings = z
     categories: setting(
       'For tables: columns that hold categories although they look like numbers, such as postcodes.',
       names.default([]),
+    ),
+    scales: setting(
+      "For tables: each numeric column with its rough centre and spread, such as {age: [60, 15]}. With scales or levels, only their columns are inputs, members exchange no statistics, and scaled inputs are kept between -5 and 5. 'medoid data --draft' drafts both.",
+      describeAllowed(
+        'a mapping from columns to a centre and a spread above 0',
+        z.record(column, z.tuple([z.number().min(-1e30).max(1e30), z.number().min(1e-30).max(1e30)])),
+      ).optional(),
+    ),
+    levels: setting(
+      'For tables: each column of categories with its categories, such as {sex: [f, m]}. Other values count as unknown.',
+      describeAllowed('a mapping from columns to lists of categories', z.record(column, names)).optional(),
     ),
     encoding: setting(
       'For tables: the encoding of categories. index: whole numbers in a second input, for embeddings. one-hot: columns of 0 and 1 beside the numeric columns.',

@@ -21,6 +21,7 @@ export type DataProblem =
       readonly value: string
     }
   | { readonly code: 'DATA_BAD_TARGET'; readonly target: string; readonly reason: string }
+  | { readonly code: 'DATA_BAD_FACTS'; readonly reason: string }
   | { readonly code: 'DATA_BAD_ARRAYS'; readonly path: string; readonly reason: string }
   | { readonly code: 'DATA_BAD_PICTURES'; readonly path: string; readonly reason: string }
   | { readonly code: 'DATA_NO_INPUTS'; readonly target: string }
@@ -89,6 +90,8 @@ export const dataSentences: Sentences<DataProblem> = {
   DATA_AMBIGUOUS_NUMBER: ({ file, column, value }) =>
     `${printable(value, 80)} in the column "${printable(column, 80)}" of ${file} can have a decimal mark or a thousands mark, and the file does not show which. Set data.decimal to point or comma, or save the file without thousands marks and with another number of decimals.`,
   DATA_BAD_TARGET: ({ target, reason }) => `"${printable(target, 80)}" cannot be predicted: ${reason}.`,
+  DATA_BAD_FACTS: ({ reason }) =>
+    `The settings data.scales and data.levels cannot be used: ${printable(reason, 400)}. Correct the swarm file.`,
   DATA_BAD_ARRAYS: ({ path, reason }) =>
     `The arrays in ${printable(path)} cannot be used as samples: ${printable(reason, 400)}.`,
   DATA_BAD_PICTURES: ({ path, reason }) =>

@@ -7,6 +7,7 @@
 
 import { readFile, rm } from 'node:fs/promises'
 import { type DataSettings, predictsClass } from '../../data/data-settings.ts'
+import { declaredFacts } from '../../data/declared-facts.ts'
 import { decodeSampleFormat } from '../../data/decode-facts.ts'
 import { isFirstReading } from '../../data/reading.ts'
 import {
@@ -28,7 +29,18 @@ import { daemonError } from '../errors.ts'
 import { fetchConfirmed, startTimeoutMs } from '../recovery/handover.ts'
 import { repeatPublished } from '../recovery/repeat-published.ts'
 import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
+import type { SwarmSettings } from '../swarm/swarm-schema.ts'
 import { agreeOnData, waitUntilDataAreRead } from './agree-on-data.ts'
+
+/**
+ * Returns the facts of a swarm whose members tell each other nothing about their data; undefined if they agree on
+ * facts.
+ *
+ * @throws DATA_BAD_FACTS
+ */
+export function publicFacts({ privacy }: SwarmSettings, samples: DataSettings): DataSummary | undefined {
+  return declaredFacts(samples) ?? (privacy && emptySummary)
+}
 
 /**
  * Fills in the data settings that depend on the founder's data:
@@ -153,8 +165,10 @@ function agreeOrFetch(mesh: Mesh, options: StatisticsOptions): Promise<DataSumma
  */
 export async function agreeOnStatistics(mesh: Mesh, options: StatisticsOptions): Promise<DataSummary> {
   const { swarm, samples, source, path, signal } = options
-  if (!needsFacts(samples)) return emptySummary
   const { settings } = swarm
+  const declared = publicFacts(settings, samples)
+  if (declared !== undefined) return declared
+  if (!needsFacts(samples)) return emptySummary
   const known = decodeSampleFormat(await readFile(path, 'utf8').catch(() => ''))?.facts
   const facts = known ?? (await agreeOrFetch(mesh, options))
   const isMissing = (column: string) =>

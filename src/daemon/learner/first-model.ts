@@ -9,6 +9,7 @@ import { readFile } from 'node:fs/promises'
 import { basename } from 'node:path'
 import { differencesFromFacts } from '../../data/compare-facts.ts'
 import type { DataSettings } from '../../data/data-settings.ts'
+import { declaredFacts } from '../../data/declared-facts.ts'
 import type { LocalData } from '../../data/local-data.ts'
 import { openLocalData } from '../../data/open-data.ts'
 import type { Dataset } from '../../data/samples.ts'
@@ -36,7 +37,13 @@ import { type ResolvedSwarm, resolveSwarm } from '../swarm/resolve-swarm.ts'
 import { withReadingOf } from '../swarm/signed-reading.ts'
 import { decodeSwarmDescription } from '../swarm/swarm-file.ts'
 import { maxModelBytes, type SwarmSettings } from '../swarm/swarm-schema.ts'
-import { agreeOnStatistics, categoryCounts, completeDataSettings, fitCategoryLists } from './data-facts.ts'
+import {
+  agreeOnStatistics,
+  categoryCounts,
+  completeDataSettings,
+  fitCategoryLists,
+  publicFacts,
+} from './data-facts.ts'
 import { completeDataSource, type FileModel, requiredBackend, trainingOptions } from './open-learner.ts'
 
 export interface FirstModelOptions {
@@ -73,11 +80,12 @@ export async function makeFirstModel(
   const given = completeDataSource(swarm, dataset)
   const own = await openLocalData(given.samples, given.source)
   try {
-    const { summary } = own
+    const declared = publicFacts(settings, given.samples)
+    const summary = declared ?? own.summary
     const samples = completeDataSettings(given.samples, summary)
     const model = `${settings.model}`
-    const categories = categoryCounts(samples, summary, !isModelFile(model))
-    const facts = fitCategoryLists(combineSummaries([summary], 0), samples, categories)
+    const categories = categoryCounts(samples, summary, !isModelFile(model) && declared === undefined)
+    const facts = declared ?? fitCategoryLists(combineSummaries([summary], 0), samples, categories)
     const task = isModelFile(model) ? undefined : taskOf(samples, (await own.open(facts)).train)
     const path = firstModelPath(directory)
     const signed = stored && valueAt(decodeSwarmDescription(stored), ['modelFile', 'sha256'])
@@ -200,6 +208,8 @@ export async function receiveFirstModel(
     ...{ swarm, samples, source, summarise, fetchFile, onWaiting, signal },
     path: dataFactsPath(data),
   })
+  // Declared facts can be wrong for all members, so each compares them with its data.
+  if (declaredFacts(samples) !== undefined) await summarise()
   for (const sentence of opened ? differencesFromFacts(await opened, facts, samples) : [])
     onDifference?.(sentence)
   return { path, source, samples, facts }

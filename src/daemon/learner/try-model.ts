@@ -5,7 +5,7 @@ import type { BackendChoice, LearnerData, LearnerSummary } from '../../model/lea
 import { startLearner } from '../../model/thread/worker-learner.ts'
 import { firstModelPath } from '../state/state-directory.ts'
 import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
-import { fitCategoryLists } from './data-facts.ts'
+import { fitCategoryLists, publicFacts } from './data-facts.ts'
 import { makeFirstModel } from './first-model.ts'
 import { completeDataSource, dataSource, requiredBackend, trainingOptions } from './open-learner.ts'
 
@@ -53,6 +53,8 @@ async function dataWithFacts(swarm: ResolvedSwarm, dataset: string | undefined):
   return {
     source,
     samples,
-    facts: fitCategoryLists(combineSummaries([data.summary], 0), samples, categories),
+    facts:
+      publicFacts(swarm.settings, samples) ??
+      fitCategoryLists(combineSummaries([data.summary], 0), samples, categories),
   }
 }

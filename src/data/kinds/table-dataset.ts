@@ -5,6 +5,7 @@
  */
 
 import type { DataSettings } from '../data-settings.ts'
+import { inputBound } from '../declared-facts.ts'
 import { dataError } from '../errors.ts'
 import { ByteStore, readRows, type StoreOptions } from '../formats/byte-source.ts'
 import { requireColumns } from '../parts/table-parts.ts'
@@ -90,6 +91,7 @@ export async function tableDataset(
     ...numbers.map((scale) => numberEncoder(scale.column, scale, settings)),
     ...categories.map(({ column, terms }) => categoryEncoder(column, terms, settings)),
   ]
+  const bound = inputBound(settings)
   const targetOf = target && targetReader(target, settings)
   const store = new ByteStore(table.file, options)
   const targets: number[] = []
@@ -104,7 +106,10 @@ export async function tableDataset(
       if (value !== undefined) targets.push(value)
       else if (targetOf) continue
       rows.push(position)
-      for (const [i, { encode }] of encoders.entries()) packed[length++] = encode(row[i])
+      for (const [i, { encode }] of encoders.entries()) {
+        const input = encode(row[i])
+        packed[length++] = i < numbers.length ? Math.max(-bound, Math.min(bound, input)) : input
+      }
     }
     await store.append(new Uint8Array(packed.buffer, 0, 4 * length))
   }

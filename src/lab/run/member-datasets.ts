@@ -1,5 +1,6 @@
 /** Prepares the data of an arm in which each member has a data set of its own (`task.datasets`). */
 import { predictsClass } from '../../data/data-settings.ts'
+import { declaredFacts } from '../../data/declared-facts.ts'
 import { openLocalData } from '../../data/open-data.ts'
 import { combineSummaries, type DataSummary, sortTerms } from '../../data/shared-facts.ts'
 import { nameMatcher } from '../../data/values/spelling.ts'
@@ -22,7 +23,7 @@ export async function memberData({ task, data: samples, f }: ArmSettings): Promi
     await local.close()
     summaries.push(local.summary)
   }
-  const combined = combineSummaries(summaries, f, samples)
+  const combined = declaredFacts(samples) ?? combineSummaries(summaries, f, samples)
   const terms = new Map(combined.terms)
   if (predictsClass(samples)) {
     const [first = [], common = []] = [summaries[0], combined].map((one) => one?.terms.get(samples.target))

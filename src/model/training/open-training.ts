@@ -1,5 +1,6 @@
 /** Prepares training: opens the data sets, and loads the model into an engine such as ONNX Runtime. */
 import type { DataSettings } from '../../data/data-settings.ts'
+import { declaredFacts } from '../../data/declared-facts.ts'
 import type { LogitLayout } from '../../data/logit-layout.ts'
 import { openLocalData } from '../../data/open-data.ts'
 import type { Dataset, Samples } from '../../data/samples.ts'
@@ -45,7 +46,7 @@ export async function openSamples(
 ): Promise<OpenedSamples> {
   const settings = parsed ?? (await import('../../data/data-settings.ts')).parseDataSettings(samples)
   const data = await openLocalData(settings, source)
-  const facts = shared ?? combineSummaries([data.summary], 0)
+  const facts = shared ?? declaredFacts(settings) ?? combineSummaries([data.summary], 0)
   const { train, test } = await data.open(facts)
   const classes = [...(train.target?.classes ?? (train.target?.range ? settings.classes : []))]
   const format = encodeSampleFormat({ settings: { ...settings, classes }, facts })
