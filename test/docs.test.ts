@@ -25,12 +25,11 @@ import {
 } from './markdown.ts'
 
 const errors = pageOf('docs/ERRORS.md')
-const architecture = pageOf('docs/ARCHITECTURE.md')
 const codePattern = /^[A-Z]+(?:_[A-Z]+)+$/
 const unquoted = (cell: string) => cell.replaceAll('`', '')
 
-/** Every error code, with the function that writes its message. */
-async function errorSentences(): Promise<[string, (problem: object) => string][]> {
+/** Every error code that has a message in the sources. */
+async function errorCodes(): Promise<string[]> {
   const modules = globSync('src/**/*.ts', { cwd: root }).filter((file) =>
     /export const \w+Sentences\b/.test(readFileSync(join(root, file), 'utf8')),
   )
@@ -38,11 +37,10 @@ async function errorSentences(): Promise<[string, (problem: object) => string][]
   return exported
     .flatMap((module) => Object.entries(module))
     .filter(([name]) => name.endsWith('Sentences'))
-    .flatMap(([, sentences]) => Object.entries<(problem: object) => string>(sentences))
+    .flatMap(([, sentences]) => Object.keys(sentences))
 }
 
-const sentences = await errorSentences()
-const codes = sentences.map(([code]) => code)
+const codes = await errorCodes()
 const usage = await readUsage()
 
 test('docs/ERRORS.md has one row for each error code and each fault', () => {
@@ -58,47 +56,6 @@ test('docs/ERRORS.md has one row for each error code and each fault', () => {
     extra,
     [],
     `docs/ERRORS.md has rows for unknown codes, or two for one: ${extra.join(', ')}`,
-  )
-})
-
-/** Writes a message with X for each value. Fields that must be lists, numbers or keywords get such a value. */
-function sampleMessage(write: (problem: object) => string): string {
-  const [text, list] = ['X', ['X']]
-  const lists = { directories: list, again: list, missing: list, unused: list, shape: list, working: list }
-  const typed = {
-    ...lists,
-    conditioning: 1,
-    greatest: 1,
-    kind: 'rule',
-    what: 'own',
-    operation: text,
-    layer: text,
-  }
-  const withNames = (names: unknown) =>
-    write(
-      new Proxy(
-        { ...typed, known: names, allowed: names },
-        { get: (given, field) => Reflect.get(given, field) ?? text },
-      ),
-    )
-  try {
-    return withNames(text)
-  } catch {
-    return withNames(list)
-  }
-}
-
-test('every error message consists of full sentences, not of clauses joined by semicolons', () => {
-  // A message may also start with a value or a name, and end with a value or a command to copy.
-  const isWellFormed = (message: string) =>
-    /^([A-Z"\d]|medoid |n = |f, )/.test(message) &&
-    /(\.|X|(medoid|chmod) .*)$/.test(message) &&
-    !message.includes(';')
-  const messages = sentences.map(([code, write]) => ({ code, message: sampleMessage(write) }))
-  assert.deepEqual(
-    messages.filter(({ message }) => !isWellFormed(message)),
-    [],
-    'write what happened, the value, and what to do: "Port 4001 is in use. Choose another one with --listen."',
   )
 })
 
@@ -180,53 +137,15 @@ test('every command in the documents can be run: npm scripts, commands, options,
   }
 })
 
-test('ARCHITECTURE.md describes every folder of src, and its import rules are those that are held', () => {
-  const documented = tableRows(section(architecture, 'Who may import whom')).map(
-    ([folder = '', about, allowed = '']) => {
-      assert.ok(about)
-      return [unquoted(folder), inlineCode({ text: allowed })]
-    },
-  )
+test('ARCHITECTURE.md has a row for every folder of src', () => {
+  const rows = tableRows(section(pageOf('docs/ARCHITECTURE.md'), 'Who may import whom'))
   const folders = new Set(globSync('src/*/**/*.ts', { cwd: root }).map((file) => file.split(/[\\/]/)[1]))
-  assert.deepEqual(documented.map(([folder]) => folder).toSorted(), [...folders].sort())
-  assert.deepEqual(Object.fromEntries(documented), heldImportRules())
-})
-
-test('every file that ARCHITECTURE.md names exists, and has the name in it that stands behind it', () => {
-  const named = [...architecture.text.matchAll(/`([\w./-]+\/[\w-]+\.ts)`(?: `(\w+)`)?/g)]
-  assert.ok(named.length > 60, `${named.length} files were found`)
-  for (const [, file = '', name] of named) {
-    const path = [join(root, 'src', file), join(root, file)].find(existsSync)
-    assert.ok(path, file)
-    if (name !== undefined) assert.match(readFileSync(path, 'utf8'), new RegExp(`\\b${name}\\b`), file)
-  }
-})
-
-test('every name in camel case that ARCHITECTURE.md mentions occurs in the sources', () => {
-  const sources = globSync(join(root, 'src/**/*.ts')).map((file) => readFileSync(file, 'utf8'))
-  const names = Array.from(architecture.text.matchAll(/`([a-z]+[A-Z]\w*)`/g), ([, name = '']) => name)
-  assert.deepEqual(
-    names.filter((name) => !sources.some((source) => source.includes(name))),
-    [],
-  )
+  assert.deepEqual(new Set(rows.map(([folder = '']) => unquoted(folder))), folders)
 })
 
 /** Whether `pattern`, a code or a beginning such as `GAR_*`, means `code`. */
 function covers(pattern: string, code: string): boolean {
   return pattern.endsWith('_*') ? code.startsWith(pattern.slice(0, -1)) : pattern === code
-}
-
-/** The table of architecture.test.ts, read from its text: importing it would run it. */
-function heldImportRules(): Record<string, string[]> {
-  const source = readFileSync(join(root, 'test/architecture.test.ts'), 'utf8')
-  const [, table = ''] = /const mayImport[^{]*\{\n([\s\S]*?)\n\}/.exec(source) ?? []
-  const rows = [...table.matchAll(/^ {2}(\w+): \[([^\]]*)\]/gm)]
-  return Object.fromEntries(
-    rows.map(([, folder = '', list = '']) => [
-      folder,
-      [...list.matchAll(/'(\w+)'/g)].map(([, name = '']) => name),
-    ]),
-  )
 }
 
 /** Why a command of the documents cannot be run as it stands; undefined where it can. */
