@@ -1,4 +1,4 @@
-/** What absences do to learning. The numbers are those of docs/RECOVERY-TESTS.md. */
+/** What absences do to learning. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { runWithAbsences, type StepRecord } from './absences.ts'
@@ -26,7 +26,7 @@ function meanSpreads(records: readonly StepRecord[]) {
 }
 
 for (const attack of [undefined, 'alie'])
-  test(`24: eight members that are away in turn learn like seven that stay (${attack ?? 'no attacker'})`, async (t) => {
+  test(`eight members that are away in turn learn like seven that stay (${attack ?? 'no attacker'})`, async (t) => {
     // In the short form, absences are so frequent that momentum would never settle.
     const common = { steps, attack, momentum: shortOrFull(0, 0.9) }
     const disturbed = await runWithAbsences({ ...common, n: 8, period })
@@ -41,7 +41,7 @@ for (const attack of [undefined, 'alie'])
     assert.ok(Math.abs(disturbed.accuracy - calm.accuracy) <= 0.01)
   })
 
-test('25: with momentum 0.9, the tenth gradient after a return is on average within the range of the others', async (t) => {
+test('with momentum 0.9, the tenth gradient after a return is on average within the range of the others', async (t) => {
   const { records, returns } = await runWithAbsences({
     n: 8,
     steps: shortOrFull(250, 2_000),

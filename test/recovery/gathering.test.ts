@@ -1,4 +1,4 @@
-/** Failures before the swarm is complete. The numbers are those of docs/RECOVERY-TESTS.md. */
+/** Failures before the swarm is complete. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
@@ -13,7 +13,7 @@ async function startJoiners(swarm: VirtualSwarm, count: number) {
   return founder
 }
 
-test('18: joiners wait for a founder that starts a minute late, and is killed while two of them are seated', () =>
+test('joiners wait for a founder that starts a minute late, and is killed while two of them are seated', () =>
   simulateDaemons(18, async (swarm) => {
     const origin = founding({ training: { steps: 2 } })
     const founder = await startJoiners(swarm, 3)
@@ -27,7 +27,7 @@ test('18: joiners wait for a founder that starts a minute late, and is killed wh
     await swarm.finish()
   }))
 
-test('19: a founder signs one roster, even if it is killed before it hands it out, and later loses all but its key', () =>
+test('a founder signs one roster, even if it is killed before it hands it out, and later loses all but its key', () =>
   simulateDaemons(19, async (swarm) => {
     const origin = founding({ training: { steps: 64 } })
     const founder = await startJoiners(swarm, 3)
@@ -62,7 +62,7 @@ test('19: a founder signs one roster, even if it is killed before it hands it ou
     await finishIfFull(swarm)
   }))
 
-test('20: a second process with the key of a joiner is refused, unless the first one has lost its power', () =>
+test('a second process with the key of a joiner is refused, unless the first one has lost its power', () =>
   simulateDaemons(20, async (swarm) => {
     const founder = await startJoiners(swarm, 1)
     const [first, second] = [swarm.at(1), await swarm.add()]

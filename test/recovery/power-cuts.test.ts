@@ -1,4 +1,4 @@
-/** All members stop at once. The numbers are those of docs/RECOVERY-TESTS.md. */
+/** All members stop at once. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
@@ -29,7 +29,7 @@ async function finalAccuracy(swarm: VirtualSwarm): Promise<number> {
 }
 
 for (const attack of [undefined, 'sign-flip', 'equivocate', 'silent'])
-  test(`${attack ? 6 : 3}: all members go on in the next block with their saved models (${attack ?? 'no attacker'})`, async (t) => {
+  test(`all members go on in the next block with their saved models (${attack ?? 'no attacker'})`, async (t) => {
     let accuracy = 0
     await simulateDaemons(3, async (swarm) => {
       await gather(swarm, steps, attack)
@@ -53,7 +53,7 @@ for (const attack of [undefined, 'sign-flip', 'equivocate', 'silent'])
     })
   })
 
-test('4, 5: two members wait and skip nothing, three go on, and the fourth returns later', () =>
+test('two members wait and skip nothing, three go on, and the fourth returns later', () =>
   simulateDaemons(4, async (swarm) => {
     await gather(swarm, 390)
     await killAll(swarm)
@@ -75,7 +75,7 @@ test('4, 5: two members wait and skip nothing, three go on, and the fourth retur
     await finishIfFull(swarm)
   }))
 
-test('6, 23: with a silent attacker and floors in two blocks, the honest members meet within three deadlines', () =>
+test('with a silent attacker and floors in two blocks, the honest members meet within three deadlines', () =>
   simulateDaemons(23, async (swarm) => {
     await swarm.gather({ training: { steps: 24 } }, 'silent')
     await swarm.until(() => swarm.at(0).step === 8)
@@ -121,10 +121,10 @@ async function cutPowerOften(swarm: VirtualSwarm, cuts: number, syncsDirectory: 
   }
 }
 
-test('17: nobody equivocates after power cuts in the middle of writes', () =>
+test('nobody equivocates after power cuts in the middle of writes', () =>
   simulateDaemons(17, (swarm) => cutPowerOften(swarm, shortOrFull(10, 200), true)))
 
-test('17: the same power cuts cause equivocation on disks that ignore the sync of a directory', () =>
+test('the same power cuts cause equivocation on disks that ignore the sync of a directory', () =>
   assert.rejects(
     simulateDaemons(17, (swarm) => cutPowerOften(swarm, 200, false)),
     /signed two messages/,

@@ -1,4 +1,4 @@
-/** The long tests of docs/RECOVERY-TESTS.md with real processes, signals, sockets and files. Times are only reported. */
+/** The long tests of recovery with real processes, signals, sockets and files. Times are only reported. */
 import assert from 'node:assert/strict'
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
@@ -93,7 +93,7 @@ async function startSwarm(t: TestContext, n: number, gradientMs: number, steps =
 
 // The processes are idle most of the time.
 suite('real processes', { concurrency: true }, () => {
-  test('1: one of five processes gets SIGKILL 50 times', async (t) => {
+  test('one of five processes gets SIGKILL 50 times', async (t) => {
     const { first, last, untilReturned } = await startSwarm(t, 5, 800)
     const delays: number[] = []
     while (delays.length < 50) {
@@ -107,7 +107,7 @@ suite('real processes', { concurrency: true }, () => {
     )
   })
 
-  test('2: one of four processes gets SIGSTOP for 60 s', async (t) => {
+  test('one of four processes gets SIGSTOP for 60 s', async (t) => {
     const { first, last, untilReturned } = await startSwarm(t, 4, 60)
     last.child?.kill('SIGSTOP')
     await setTimeout(60_000)
@@ -116,7 +116,7 @@ suite('real processes', { concurrency: true }, () => {
     t.diagnostic(`missed ${missed} steps; heard ${await untilReturned()} steps after its return`)
   })
 
-  test('3, 4, 5: all get SIGKILL at step 250; two start, a third after 5 minutes, the fourth 100 steps later', async (t) => {
+  test('all get SIGKILL at step 250; two start, a third after 5 minutes, the fourth 100 steps later', async (t) => {
     const { members, first, last, until, untilReturned } = await startSwarm(t, 4, 300, 450)
     await until(() => first.step >= 250)
     await Promise.all(members.map((member) => member.kill()))

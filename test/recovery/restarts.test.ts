@@ -1,4 +1,4 @@
-/** One member is away while the others train. The numbers are those of docs/RECOVERY-TESTS.md. */
+/** One member is away while the others train. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
@@ -30,7 +30,7 @@ function slowSteps({ life: { gradients } }: Machine): number[] {
   )
 }
 
-test('1: a member that is killed again and again returns each time, and nobody waits for a deadline', () =>
+test('a member that is killed again and again returns each time, and nobody waits for a deadline', () =>
   simulateDaemons(1, async (swarm) => {
     await swarm.learnTogether(await swarm.gather({ n: 5, training: { steps: 850 } }))
     for (const machine of swarm.machines) machine.gradientMs = 300
@@ -44,7 +44,7 @@ test('1: a member that is killed again and again returns each time, and nobody w
     await finishIfFull(swarm)
   }))
 
-test('2, 25: a member that has slept returns, and starts its momentum anew', () =>
+test('a member that has slept returns, and starts its momentum anew', () =>
   simulateDaemons(2, async (swarm) => {
     await swarm.learnTogether(await swarm.gather({ n: 5, training: { momentum: 0.9, steps: 700 } }))
     const { life } = swarm.at(3)
@@ -67,7 +67,7 @@ test('2, 25: a member that has slept returns, and starts its momentum anew', () 
     await finishIfFull(swarm)
   }))
 
-test('13: a member whose directory was put back from a copy notices this, and takes part again', () =>
+test('a member whose directory was put back from a copy notices this, and takes part again', () =>
   simulateDaemons(13, async (swarm) => {
     await swarm.gather({ training: { steps: 340 } })
     const machine = swarm.at(3)
@@ -82,7 +82,7 @@ test('13: a member whose directory was put back from a copy notices this, and ta
     await finishIfFull(swarm)
   }))
 
-test('14: a second process on a copy of a directory ends within two blocks, and the members go on', () =>
+test('a second process on a copy of a directory ends within two blocks, and the members go on', () =>
   simulateDaemons(14, async (swarm) => {
     const members = await swarm.gather({ training: { steps: 32 } })
     await swarm.learnTogether(members)
@@ -108,7 +108,7 @@ const damages: Record<string, (content: Buffer) => Buffer | undefined> = {
   deleted: () => undefined,
 }
 
-test('15: each damaged file is made up for, or named together with a command', () =>
+test('each damaged file is made up for, or named together with a command', () =>
   simulateDaemons(15, async (swarm) => {
     await swarm.gather({
       agreement: { protocol: 'local-steps:local=1' },
@@ -147,7 +147,7 @@ test('15: each damaged file is made up for, or named together with a command', (
     await finishIfFull(swarm)
   }))
 
-test('16: a member that cannot reserve a block publishes nothing of it, and returns when there is room', () =>
+test('a member that cannot reserve a block publishes nothing of it, and returns when there is room', () =>
   simulateDaemons(16, async (swarm) => {
     await swarm.learnTogether(await swarm.gather({ training: { steps: 48 } }))
     const machine = swarm.at(3)
@@ -162,7 +162,7 @@ test('16: a member that cannot reserve a block publishes nothing of it, and retu
     await finishIfFull(swarm)
   }))
 
-test('22: an attacker that claims a far step moves nobody, and a restart skips at most two blocks', (t) =>
+test('an attacker that claims a far step moves nobody, and a restart skips at most two blocks', (t) =>
   simulateDaemons(22, async (swarm) => {
     const { publish } = Libp2pMesh.prototype
     const claims = t.mock.fn(({ greeter }: Libp2pMesh) => greeter.greetAll(1_000_001))
@@ -187,7 +187,7 @@ test('22: an attacker that claims a far step moves nobody, and a restart skips a
     await finishIfFull(swarm)
   }))
 
-test('26: under btard, a restarted member is refused before it listens or dials', () =>
+test('under btard, a restarted member is refused before it listens or dials', () =>
   simulateDaemons(26, async (swarm) => {
     swarm.noise = 0
     await swarm.learnTogether(await swarm.gather({ n: 3, f: 0, agreement: { protocol: 'btard' } }))

@@ -1,4 +1,4 @@
-/** Changes of the roster. The numbers are those of docs/RECOVERY-TESTS.md. */
+/** Changes of the roster. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
@@ -32,7 +32,7 @@ async function startCandidate(swarm: VirtualSwarm, through: Machine): Promise<Ma
   return candidate
 }
 
-test('7, 21: eight members lose their founder and another member, stall, and replace both', () =>
+test('eight members lose their founder and another member, stall, and replace both', () =>
   simulateDaemons(7, async (swarm) => {
     const members = await gatherSlow(swarm, 8)
     await swarm.learnTogether(members)
@@ -56,7 +56,7 @@ test('7, 21: eight members lose their founder and another member, stall, and rep
     await finishIfFull(swarm, members)
   }))
 
-test('8: neither half of a severed swarm learns, and afterwards both have the change that one of them decided', () =>
+test('neither half of a severed swarm learns, and afterwards both have the change that one of them decided', () =>
   simulateDaemons(8, async (swarm) => {
     const members = await gatherSlow(swarm, 8)
     const staying = members.slice(0, 7)
@@ -75,7 +75,7 @@ test('8: neither half of a severed swarm learns, and afterwards both have the ch
     await finishIfFull(swarm, staying)
   }))
 
-test('9: two replacements of one member that are decided at once let both successors in', () =>
+test('two replacements of one member that are decided at once let both successors in', () =>
   simulateDaemons(9, async (swarm) => {
     const members = (await gatherSlow(swarm, 4)).slice(0, 3)
     const successors = [await startCandidate(swarm, swarm.at(0)), await startCandidate(swarm, swarm.at(1))]
@@ -87,7 +87,7 @@ test('9: two replacements of one member that are decided at once let both succes
     await finishIfFull(swarm, [...members, ...successors])
   }))
 
-test('10, 11: among eight, one operator removes an equivocator and f stays, but cannot remove an honest member', () =>
+test('among eight, one operator removes an equivocator and f stays, but cannot remove an honest member', () =>
   simulateDaemons(10, async (swarm) => {
     await swarm.gather({ n: 8, training: { steps: 16 } }, 'equivocate')
     for (const machine of swarm.machines) machine.gradientMs = 1_000
