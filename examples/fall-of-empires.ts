@@ -1,6 +1,6 @@
 /**
  * Fall of Empires (Xie, Koyejo, Gupta, "Fall of Empires: Breaking Byzantine-tolerant SGD by Inner Product Manipulation", UAI
- * 2019): first its two toy examples on single numbers (toy-examples.ts), then MNIST. docs/examples/fall-of-empires.md says what to expect.
+ * 2019): first its two toy examples on single numbers (toy-examples.ts), then MNIST. docs/RESULTS.md says what to expect.
  *
  *     npx node examples/fall-of-empires.ts [directory for results]
  */

@@ -1,6 +1,6 @@
 /**
  * Robust local steps under ten attacks, on uneven data, with and without the clamp, beside the plain average of all
- * members without an attack. docs/protocols/local-steps.md has the results.
+ * members without an attack. docs/RESULTS.md has the results.
  *
  *     npx medoid simulate examples/robust-local-steps.ts --out results
  */

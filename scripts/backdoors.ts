@@ -1,6 +1,6 @@
 /**
  * Measures backdoors on Fashion-MNIST, with and without the clamp. Seven members train `mlp` with the defaults for own
- * data, and two of them attack. docs/protocols/local-steps.md has the results.
+ * data, and two of them attack. docs/RESULTS.md has the results.
  *
  *     npx node scripts/backdoors.ts [--data DIRECTORY] [--rounds N] [--seed N]... [--trigger corner|centre]...
  *       [--rule RULE]... [--attack ATTACK]...

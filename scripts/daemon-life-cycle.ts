@@ -1,5 +1,5 @@
 /**
- * Plays schedules of failures with whole daemons in virtual time (docs/RECOVERY-TESTS.md). Exits with 1 if a schedule
+ * Plays schedules of failures with whole daemons in virtual time (docs/TESTING.md). Exits with 1 if a schedule
  * violates an invariant. Without `--protocol`, the seed chooses one. With `LOG=1`, prints the logs of all daemons.
  *
  *     npm run life-cycle:daemons -- [--schedules 17] [--seed 1] [--protocol NAME] [--jobs CORES] [--real-crypto]

@@ -18,7 +18,7 @@ import { protocolTable } from '../src/protocols/protocol-table.ts'
 
 const example = fileURLToPath(new URL('../examples/simulated-attackers.ts', import.meta.url))
 
-test('examples/simulated-liars shows averaging harmed and the default rules near the truth, the same for the same seed', () => {
+test('examples/simulated-attackers shows averaging harmed and the default rules near the truth, the same for the same seed', () => {
   const run = () => execFileSync(process.execPath, [example, '3'], { encoding: 'utf8' })
   const output = run()
   assert.equal(run(), output)

@@ -1,4 +1,4 @@
-/** The task of the LoRA benchmarks: to train the 2.1 million adapter weights of a GPT with 101 million parameters. */
+/** The task of the LoRA benchmark: to train the 2.1 million adapter weights of a GPT with 101 million parameters. */
 import { execFileSync } from 'node:child_process'
 import { symlinkSync } from 'node:fs'
 import { join, resolve } from 'node:path'
@@ -19,8 +19,8 @@ const { values } = parseArgs({
 export const members = Number(values.members)
 /** The speed of each member's line in each direction. Undefined if it has no limit. */
 export const mbit = values.mbit === undefined ? undefined : Number(values.mbit)
-export const rounds = 6
-export const localSteps = 2
+const rounds = 6
+const localSteps = 2
 
 /** All deadlines and time limits have their defaults. */
 const settings = [

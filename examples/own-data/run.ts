@@ -1,7 +1,7 @@
 /**
  * Runs the examples of this folder: four `medoid up` processes on this machine, the last of which attacks. Then each honest
  * member trains alone, with the same settings. All models are measured on the same test data.
- * docs/examples/own-data.md has the results.
+ * docs/RESULTS.md has the results.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'

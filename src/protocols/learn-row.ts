@@ -13,7 +13,7 @@ import { type ProtocolPlan, protocolRow, type Traffic } from './protocol.ts'
 import { describeRendezvous } from './rendezvous.ts'
 
 export const learnRow = protocolRow(
-  'LEARN, the default: peers without a server exchange gradients and models with all others. The other settings of `agreement` configure it.',
+  'LEARN, which runs if a swarm file names no protocol: peers without a server exchange gradients and models with all others. The other settings of `agreement` configure it.',
   {},
   () => ({
     trainer: 'peer',

@@ -1,4 +1,4 @@
-/** `npm run chaos`: eight daemons under real faults. docs/CHAOS.md explains it. Exits with 1 if an invariant is violated. */
+/** `npm run chaos`: eight daemons under real faults. docs/TESTING.md explains it. Exits with 1 if an invariant is violated. */
 import { glob, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

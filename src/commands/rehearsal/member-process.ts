@@ -19,7 +19,7 @@ export interface MemberProcess extends RehearsalMember {
   readonly ended: Promise<number | string>
 }
 
-/** Settings of V8 and glibc that trade speed for memory, because all peers share one machine (docs/BENCHMARKS.md). */
+/** Settings of V8 and glibc that trade speed for memory, because all peers share one machine (docs/LARGE-MODELS.md). */
 const lessMemory = {
   options: ['--optimize-for-size', '--no-sparkplug'],
   environment: { MALLOC_ARENA_MAX: '1', MALLOC_MMAP_THRESHOLD_: '131072' },

@@ -71,7 +71,7 @@ function pandasIndex({ key_value_metadata: notes }: FileMetaData): string[] {
 
 /**
  * Whether the row group has exactly the columns of `schema`. Check this before reading: a damaged column outside the
- * schema makes the library hyparquet crash the process (docs/upstream/hyparquet-unhandled.md).
+ * schema makes the library hyparquet crash the process, with a rejection that no caller can catch.
  */
 function matchesSchema({ columns }: RowGroup, schema: SchemaTree): boolean {
   const leavesOf = ({ children, path }: SchemaTree): string[] =>

@@ -3,7 +3,7 @@
  *
  * In each step the script receives the model, trains it, and returns the trained model. The gradient is the
  * model before the training minus the model after it. `apply` subtracts the aggregate from the model, without a
- * learning rate. So a swarm of one peer trains exactly like the script alone.
+ * learning rate. So without momentum, a swarm of one peer trains exactly like the script alone.
  *
  * If the script fails, it is started again after a pause. The pause doubles with each failure. `gradient` does
  * not reject in this case, but waits for the new script.

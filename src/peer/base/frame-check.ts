@@ -1,7 +1,7 @@
 /**
  * Checks bytes before they reach the decoders of libp2p. Each frame starts with its length, as a varint. Without a
  * check, a peer could waste processor time with an endless varint: the decoders accept any number of bytes, and spend
- * about 10 us on each (docs/upstream/libp2p-endless-length.md).
+ * about 10 us on each.
  */
 
 import { maxLengthBytes, maxProposals } from '../limits.ts'

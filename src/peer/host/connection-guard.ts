@@ -245,7 +245,7 @@ function checkFrames(stream: MuxedStream): void {
 
 /**
  * Patches `muxer` so that a failed write aborts its streams instead of throwing. An exception would end the process,
- * because yamux writes from microtasks, where no caller can catch it (docs/upstream/yamux-write-after-close.md).
+ * because yamux writes from microtasks, where no caller can catch it.
  */
 function abortOnFailedWrite(muxer: Muxer): void {
   const { send } = muxer

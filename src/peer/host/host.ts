@@ -224,7 +224,7 @@ async function identifyMembers(node: Libp2p<Services>, gater: Gater, peer?: Libp
 }
 
 /**
- * Works around a defect of libp2p that closes all connections: docs/upstream/libp2p-clock-set-back.md.
+ * Works around a defect of libp2p that closes all connections after the system time is set back.
  *
  * libp2p derives its ping timeout from a moving average. This function makes that average use the monotonic clock, so
  * that setting the system time back cannot distort the timeout.

@@ -1,4 +1,4 @@
-/** Removes work that libp2p repeats for every message or stream. `bench/mesh.ts` measures the effect. */
+/** Removes work that libp2p repeats for every message or stream. */
 import { createSecretKey, type KeyObject } from 'node:crypto'
 import type { ComponentLogger, Connection, ConnectionEncrypter, Libp2p, Logger } from '@libp2p/interface'
 import type { SendResult } from '@libp2p/utils'

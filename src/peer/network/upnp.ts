@@ -1,7 +1,7 @@
 /**
  * Asks a router to forward ports (UPnP IGD 2). The router is found by a multicast search, which anybody in the local
  * network can answer. So all answers are limited in size, and requests go only to the IP address that answered.
- * docs/upstream/ssdp-uncaught.md says why no library is used.
+ * `@achingbrain/nat-port-mapper` is not used, because a malformed packet makes it end the process.
  */
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'

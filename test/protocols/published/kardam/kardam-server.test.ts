@@ -225,7 +225,6 @@ test('f costs about a share f/n of the updates, and more of the gradients', asyn
     cost.judged += reportsOf(run).flatMap(({ judged }) => judged).length
     cost.msWithout += (await runProtocol({ ...alike, seed, f: 0 })).world.clock.now()
   }
-  // docs/protocols/kardam.md has figures for more seeds.
   const lost = 1 - cost.msWithout / cost.ms
   const dropped = 1 - (seeds.length * base.steps) / cost.judged
   assert.ok(Math.abs(lost - f / n) < 0.1, `${lost} of updates are lost`)

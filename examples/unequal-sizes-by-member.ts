@@ -1,14 +1,15 @@
 /**
- * Runs examples/unequal-sizes.ts, and prints the table of docs/examples/unequal-sizes.md. A member's accuracy is that
+ * Runs examples/unequal-sizes.ts, and prints the table of docs/RESULTS.md. A member's accuracy is that
  * of its own model on the test set, with each class weighted by its share of the member's training samples.
  *
- *     npx node scripts/accuracy-by-member.ts
+ *     npx node examples/unequal-sizes-by-member.ts
  */
-import { scenario } from '../examples/unequal-sizes.ts'
+
 import { readClasses } from '../src/data/samples.ts'
 import { partition } from '../src/data/sampling/partition.ts'
 import { type Arm, runArm } from '../src/lab.ts'
 import { openSamples } from '../src/model/training/open-training.ts'
+import { scenario } from './unequal-sizes.ts'
 
 const { train, test } = await openSamples({ source: 'mnist' })
 const labels = await readClasses(train)
