@@ -40,7 +40,7 @@ const rankCutoff = 1e-9
 
 /**
  * The check for wrong gradients tolerates deviations of up to this many times the rounding error. In measurements,
- * correct gradients deviated by at most 18 times that error (docs/protocols/draco.md).
+ * correct gradients deviated by at most 18 times that error.
  */
 const toleratedRoundings = 256
 
