@@ -1,9 +1,12 @@
 /** Masks, several labels, and models that end in Sigmoid or Softmax: each trains, is measured and predicts. */
 import assert from 'node:assert/strict'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { openArrays } from '../../src/data/formats/array-file.ts'
+import { ModelWriter } from '../../src/model/built-in/model-writer.ts'
 import { readGraphFile } from '../../src/model/graph/read-file.ts'
+import { writeGraph } from '../../src/model/graph/write.ts'
 import { normals } from '../model/helpers.ts'
 import { arrayFolder, evaluated, layerFile, newFolder, predictions, trained } from './trained-models.ts'
 
@@ -128,6 +131,46 @@ for (const [activation, outputs] of [
     const { nodes } = await readGraphFile(join(ending.directory, 'model.onnx'))
     assert.ok(nodes.some(({ operation }) => operation === activation))
   })
+
+/** Writes a linear model that returns `softmax(x)[:, 1]`, with the logits multiplied by `factor`. */
+async function oneClassFile(classes: number, factor: number) {
+  const writer = new ModelWriter(1)
+  const logits = writer.linear('layer', writer.input({ name: 'x', type: 'float32', shape: [3] }), 3, classes)
+  const scaled = writer.node('Mul', [
+    logits,
+    writer.node('Cast', [writer.integers(factor)], { to: { int: 1 } }),
+  ])
+  const shares = writer.node('Softmax', [scaled], { axis: { int: -1 } })
+  const file = join(await newFolder(), 'one-class.onnx')
+  const output = writer.node('Gather', [shares, writer.integers(1)], { axis: { int: 1 } })
+  await writeFile(file, writeGraph(writer.toGraph(output, [1])))
+  return file
+}
+
+test('one class of a softmax is predicted with its own probability', async () => {
+  const [model, data] = [await oneClassFile(3, 1), await arrayFolder({ x })]
+  const own = (await predictions(model, data, { set: ['predict=number'] })).rows
+  const { rows } = await predictions(model, data)
+  assert.equal(new Set(rows.map((row) => row.class)).size, 2)
+  for (const [i, { value }] of own.entries()) assert.ok(Math.abs(rows[i].probabilities[1] - value) < 1e-5)
+})
+
+test('one of two classes of a softmax has the gradient of cross-entropy, also where it is saturated', async () => {
+  const data = await arrayFolder({ x, label: [[n], firstLabel] })
+  const model = await oneClassFile(2, 20)
+  const graph = await readGraphFile(model)
+  const logits = { name: graph.nodes.at(-2)?.inputs[0] ?? '', shape: ['batch', 2] }
+  const plain = join(await newFolder(), 'plain.onnx')
+  await writeFile(
+    plain,
+    writeGraph({ ...graph, nodes: graph.nodes.slice(0, -2), outputs: [{ ...graph.outputs[0], ...logits }] }),
+  )
+  const expected = await trained(plain, data, { steps: 0 })
+  const { gradient, evaluation } = await trained(model, data, { steps: 0 })
+  assert.ok(expected.evaluation.loss > 5 && Math.abs(evaluation.loss - expected.evaluation.loss) < 1e-3)
+  for (const [i, value] of expected.gradient.entries())
+    assert.ok(Math.abs(Number(gradient[i]) - value) < 1e-3)
+})
 
 test('a file from another program is read by its Sigmoid and by its shape', async () => {
   const { rows } = await predictions(await layerFile([3], 3, 'Sigmoid'), await arrayFolder({ x }))

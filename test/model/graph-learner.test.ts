@@ -148,12 +148,14 @@ test("batch normalisation is evaluated with statistics of the member's own data,
   await network.close()
 })
 
-test('data that do not match the model are rejected with a code', async () => {
+test('data that do not match the model are rejected with a code, and only targets are blamed on targets', async () => {
   const network = networkOf('file-dynamic-batch')
   const { inputs } = await samplesOf(8, [3, 4]).read([0, 1])
   const refusal = (samples: Parameters<GraphNetwork['gradient']>[1], code: string) =>
-    assert.rejects(network.gradient(network.initialParameters(), samples), (error) =>
-      isCodedError(error, code),
+    assert.rejects(
+      network.gradient(network.initialParameters(), samples),
+      (error) =>
+        isCodedError(error, code) && /target/.test(error.message) === (code === 'MODEL_LOSS_MISMATCH'),
     )
   await refusal({ size: 2, inputs }, 'MODEL_LOSS_MISMATCH')
   await refusal({ size: 2, inputs: [] }, 'MODEL_INPUT_MISSING')
