@@ -45,25 +45,35 @@ export async function* openNewData(
   onUnreadable: (file: string, reason: string) => void,
   options: NewDataOptions = {},
 ): AsyncGenerator<UnlabelledSamples, void, undefined> {
-  const { settings, facts } = format
+  const { settings } = format
   const source = path === 'mnist' ? mnistDirectory() : path
   if (settings.kind === 'table') yield* tables(format, source, options)
   else if (settings.kind === 'images' && (await findFiles(source, arrayPattern, settings)).train.length === 0)
     yield await pictureFiles(format, source, onUnreadable)
-  else
-    for (const arrays of await findInputArrays(source, settings.target, { ...options, ...settings })) {
-      const pictures = settings.kind === 'images' ? storedPictures(arrays, settings, source) : undefined
-      const inputs = pictures ? pictureInputs(pictures, settings, facts) : arrayInputs(arrays, settings)
-      const close = async () => {
-        for (const array of arrays) await array.close()
-      }
-      const [first] = arrays
-      const part = first && first.file !== source ? `${relative(source, first.file)}:` : ''
-      yield {
-        samples: unlabelled(inputs, first?.shape[0] ?? 0, close),
-        nameOf: (index) => `${part}${index + 1}`,
-      }
+  else yield* arrayParts(format, source, options)
+}
+
+async function* arrayParts(
+  { settings, facts }: SampleFormat,
+  path: string,
+  options: NewDataOptions,
+): AsyncGenerator<UnlabelledSamples, void, undefined> {
+  const parts = await findInputArrays(path, settings.target, { ...options, ...settings })
+  for (const arrays of parts) {
+    const pictures = settings.kind === 'images' ? storedPictures(arrays, settings, path) : undefined
+    const inputs = pictures ? pictureInputs(pictures, settings, facts) : arrayInputs(arrays, settings)
+    const close = async () => {
+      for (const array of arrays) await array.close()
     }
+    const { file = path, name = '', shape = [] } = arrays[0] ?? {}
+    // Each part counts its rows from 1, so its name must tell it from the others, as in `all.npz:x_test:1`.
+    const sharesFile = parts.some((other) => other !== arrays && other[0]?.file === file)
+    const prefix = [...(file === path ? [] : [relative(path, file)]), ...(sharesFile ? [name] : [])]
+    yield {
+      samples: unlabelled(inputs, shape[0] ?? 0, close),
+      nameOf: (index) => [...prefix, index + 1].join(':'),
+    }
+  }
 }
 
 const unlabelled = (

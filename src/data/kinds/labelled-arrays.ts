@@ -3,7 +3,9 @@
  * of their own.
  */
 
+import { dirname } from 'node:path'
 import { dataError } from '../errors.ts'
+import { listSome } from '../findings.ts'
 import { type ArrayFile, joinRows, openArrays } from '../formats/array-file.ts'
 import type { StoreOptions } from '../formats/byte-source.ts'
 import { arrayPattern, requireFiles } from '../parts/find-files.ts'
@@ -46,7 +48,7 @@ export async function findArrays(
         opened.push(...arrays)
         for (const array of arrays) parts[isTestName(array.name, options) ? 'test' : part].push(array)
       }
-    const train = matched(parts.train, target, path, options)
+    const train = matched(joinFiles(parts.train, options), target, path, options)
     return {
       train,
       ...(parts.test.length > 0 && { test: matched(joinParts(parts.test, options), target, path, options) }),
@@ -64,7 +66,7 @@ export async function findArrays(
  * - arrays of N x 1 with a name such as `y` or `train_labels`;
  * - one-dimensional arrays, unless there are no others.
  *
- * Returns training and test data as separate lists. All arrays of a list have the same number of rows.
+ * Returns training and test data, and files with arrays of the same name, as separate lists. All arrays of a list have the same number of rows.
  *
  * @throws DATA_MISSING, DATA_BAD_ARRAYS, and what `openArrays` throws
  */
@@ -101,11 +103,13 @@ function groupInputs(
   )
   const rows = others.filter(({ shape }) => shape.length > 1)
   const inputs = rows.length > 0 ? rows : others
+  // Archives or folders with arrays of the same name have different samples.
+  const areShards = new Set(inputs.map(({ name }) => name)).size < inputs.length
   const parts = [
-    ...Map.groupBy(
-      inputs,
-      ({ name, file }) => testWords(name, reading) || isTestName(name, reading) || testFiles.includes(file),
-    ).values(),
+    ...Map.groupBy(inputs, ({ name, file }) => {
+      const part = testWords(name, reading) || isTestName(name, reading) || testFiles.includes(file)
+      return areShards ? `${/\.npz$/i.test(file) ? file : dirname(file)} ${part}` : part
+    }).values(),
   ]
   for (const part of parts)
     if (part.some(({ shape }) => shape[0] !== part[0]?.shape[0])) {
@@ -127,15 +131,31 @@ export function inputName(array: string, settings: Reading): string {
 const testWords = (array: string, reading: Reading) =>
   `${array.split('_').filter((word) => isTestName(word, reading))}`
 
+/** Joins the arrays that have the same name in several files, such as one `.npz` file for each year. */
+function joinFiles(arrays: readonly ArrayFile[], reading: Reading): ArrayFile[] {
+  return isFirstReading(reading) ? [...arrays] : joinGroups(Map.groupBy(arrays, ({ name }) => name))
+}
+
+/** @throws DATA_BAD_ARRAYS */
+function joinGroups(groups: ReadonlyMap<string, readonly ArrayFile[]>): ArrayFile[] {
+  return [...groups].map(([name, group]) => {
+    const joined = joinRows(group)
+    if (joined !== undefined) return joined
+    const found = group.map(
+      ({ file, shape, format }) => `${format.kind}${8 * format.bytes} (${shape.join(', ')}) in ${file}`,
+    )
+    const reason = `the parts of "${name}" differ in their type or shape: ${listSome(found)}; save them alike, or as one array`
+    throw dataError({ code: 'DATA_BAD_ARRAYS', path: group[0]?.file ?? '', reason })
+  })
+}
+
 /** Joins the arrays of several test sets, such as MedMNIST's `val_images` and `test_images`. */
 function joinParts(arrays: readonly ArrayFile[], reading: Reading): ArrayFile[] {
   if (isFirstReading(reading)) return [...arrays]
   const sorted = arrays.toSorted((a, b) =>
     testWords(a.name, reading).localeCompare(testWords(b.name, reading), 'en'),
   )
-  return [...Map.groupBy(sorted, ({ name }) => inputName(name, reading)).values()].flatMap(
-    (group) => joinRows(group) ?? group,
-  )
+  return joinGroups(Map.groupBy(sorted, ({ name }) => inputName(name, reading)))
 }
 
 const labelName = /(?:^|_)(?:y|labels?|targets?)(?:_|$)/i

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { existsSync, readdirSync, readlinkSync, realpathSync } from 'node:fs'
-import { copyFile, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { copyFile, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -9,7 +9,9 @@ import { type DataSettings, dataSettings } from '../../../src/data/data-settings
 import { encodeNpy } from '../../../src/data/formats/npy.ts'
 import { openArrayData } from '../../../src/data/kinds/array-data.ts'
 import { findInputArrays } from '../../../src/data/kinds/labelled-arrays.ts'
-import { combineSummaries } from '../../../src/data/shared-facts.ts'
+import { combineSummaries, emptySummary } from '../../../src/data/shared-facts.ts'
+import { openNewData } from '../../../src/data/unlabelled-data.ts'
+import { type Files, readSaved, rowsIn, save, tableSettings } from '../saved-files.ts'
 
 async function samplesOf(name: string, settings: Partial<DataSettings> = {}) {
   const file = fileURLToPath(new URL(`../files/${name}`, import.meta.url))
@@ -72,4 +74,32 @@ test('an input that is chosen by the name of its training array is found in the 
   await data.close()
   for (const { inputs } of [parts.train, parts.test])
     assert.deepEqual(inputs, [{ name: 'x', type: 'float32', shape: [] }])
+})
+
+const fixture = (name: string) => readFile(new URL(`../files/${name}`, import.meta.url))
+
+/** Returns the name and the first input of each sample that `predict` reads. */
+async function namedSamples(files: Files, file = '') {
+  const format = { settings: tableSettings({ kind: 'arrays', target: 'label' }), facts: emptySummary }
+  const named: string[] = []
+  for await (const { samples, nameOf } of openNewData(format, join(await save(files), file), assert.fail)) {
+    named.push(...(await rowsIn(samples)).map((row, i) => `${nameOf(i)}=${row[0]}`))
+    await samples.close()
+  }
+  return named.join(' ')
+}
+
+test('archives with the same arrays are one data set, and predict names each sample once', async () => {
+  const files = { 'a.npz': await fixture('pairs.npz'), 'b.npz': await fixture('pairs.npz') }
+  const settings = { kind: 'arrays', target: 'label' } as const
+  const { train } = await readSaved({ 'a.npz': files['a.npz'] }, settings)
+  assert.deepEqual((await readSaved(files, settings)).train, [...train, ...train])
+  assert.equal(await namedSamples(files), 'a.npz:1=0 a.npz:2=3 b.npz:1=0 b.npz:2=3')
+  await assert.rejects(readSaved({ ...files, 'x.npy': encodeNpy(Float32Array.of(0, 1)) }, settings), {
+    code: 'DATA_BAD_ARRAYS',
+    message: /parts of "x" differ.*x\.npy/,
+  })
+  const parts = { 'all.npz': await fixture('parts.npz') }
+  assert.equal(await namedSamples(parts, 'all.npz'), 'x_train:1=0 x_train:2=3 x_test:1=6')
+  assert.match(await namedSamples(parts), /^all\.npz:x_train:1=0 .* all\.npz:x_test:1=6$/)
 })
