@@ -54,7 +54,7 @@ export async function reportData(
   path: string,
 ): Promise<DataReport> {
   const findings = [
-    ...(await findingsOfIgnored(path, settings)),
+    ...(await findingsOfIgnored(path, train, settings)),
     ...findingsOfPart(train, 'training', settings),
     ...(test ? findingsOfPart(test, 'test', settings) : []),
     ...findingsOfClasses(train, test, settings),
@@ -169,8 +169,13 @@ function* findingsOfClasses(
     )
 }
 
-async function findingsOfIgnored(path: string, settings: DataSettings): Promise<Finding[]> {
-  const ignored = path === 'mnist' ? [] : await findIgnoredFiles(path, settings)
+async function findingsOfIgnored(
+  path: string,
+  { tables = [] }: PartSurvey,
+  settings: DataSettings,
+): Promise<Finding[]> {
+  const others = path === 'mnist' ? [] : await findIgnoredFiles(path, settings)
+  const ignored = others.filter((file) => !tables.includes(file))
   if (ignored.length === 0) return []
   const remedy = (await medicalRemedy(ignored)) ?? 'Convert them if they contain samples'
   return [

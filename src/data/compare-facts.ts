@@ -3,7 +3,7 @@ import type { DataSettings } from './data-settings.ts'
 import { inQuotes, listSome } from './findings.ts'
 import type { LocalData } from './local-data.ts'
 import type { DataSummary } from './shared-facts.ts'
-import { nameMatcher } from './values/spelling.ts'
+import { nameMatcher, spellingOf } from './values/spelling.ts'
 
 /** A member whose mean lies further than this many deviations from the agreed mean probably has another unit. */
 const maxDeviations = 3
@@ -27,7 +27,7 @@ export function differencesFromFacts(
 
 function unlistedClasses(facts: DataSummary, settings: DataSettings): string[] {
   const { target, classes } = settings
-  const findClass = nameMatcher(classes, settings)
+  const findClass = nameMatcher(classes, spellingOf(settings, target))
   const unlisted = (facts.terms.get(target) ?? []).filter((name) => findClass(name) === undefined)
   if (classes.length === 0 || unlisted.length === 0) return []
   return [
@@ -44,7 +44,7 @@ function differenceOfColumn(
   const name = inQuotes(column)
   const [terms, moments] = [facts.terms.get(column), facts.numbers.get(column)]
   if (terms !== undefined) {
-    const find = nameMatcher(terms, settings)
+    const find = nameMatcher(terms, spellingOf(settings, column))
     const unknown = (own.terms.get(column) ?? []).filter((term) => find(term) === undefined)
     if (unknown.length === 0) return undefined
     const known = terms.filter((term) => !term.startsWith('\0'))

@@ -71,6 +71,10 @@ export const dataSettings = z
       'For tables: each column of categories with its categories, such as {sex: [f, m]}. Other values count as unknown.',
       describeAllowed('a mapping from columns to lists of categories', z.record(column, names)).optional(),
     ),
+    exact: setting(
+      'Columns of categories or classes in which every spelling is a value of its own, such as the genotypes AA, Aa and aa.',
+      names.optional(),
+    ),
     encoding: setting(
       'For tables: the encoding of categories. index: whole numbers in a second input, for embeddings. one-hot: columns of 0 and 1 beside the numeric columns.',
       choiceSetting('index', 'one-hot').default('index'),

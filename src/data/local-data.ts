@@ -24,6 +24,8 @@ export interface PartSurvey {
   readonly heldOut?: number
   /** The columns of a table that `data.inputs` does not list. */
   readonly unusedColumns?: readonly string[]
+  /** For pictures: the files of the tables that list them. */
+  readonly tables?: readonly string[]
   /** Problems that the reader of this kind of data has found. */
   readonly findings?: readonly Finding[]
 }

@@ -5,8 +5,8 @@
  */
 import { aggregate } from '../gar/aggregate.ts'
 import type { DataSettings } from './data-settings.ts'
-import { isFirstReading, newestReading, type Reading } from './reading.ts'
-import { spellingKey } from './values/spelling.ts'
+import { isFirstReading, newestReading } from './reading.ts'
+import { type SpellingSettings, spellingKey, spellingOf } from './values/spelling.ts'
 
 export interface Moments {
   readonly mean: number
@@ -34,7 +34,7 @@ export const emptySummary: DataSummary = { numbers: new Map(), terms: new Map(),
  * - A category is kept if more than f members list it, because at least one of these members is honest.
  * - For text, each word gets the (f+1)-th largest frequency that members report, so attackers cannot inflate it.
  *
- * With `reading` above 1, the spellings of a category count together. A column that is empty or constant at a member
+ * With `reading` above 1, the spellings of a category count together, except in `exact`. A column that is empty or constant at a member
  * does not count for the medians, if it varies at 2f+1 others.
  *
  * The same summaries in the same order give the same result at every member, bit for bit.
@@ -42,13 +42,14 @@ export const emptySummary: DataSummary = { numbers: new Map(), terms: new Map(),
 export function combineSummaries(
   summaries: readonly DataSummary[],
   f: number,
-  reading: Reading = { reading: 1 },
+  reading: SpellingSettings = { reading: 1 },
 ): DataSummary {
   const isFirst = isFirstReading(reading)
   const isMajority = (count: number) => 2 * count > summaries.length
   const terms = new Map<string, readonly string[]>()
   for (const [name, lists] of grouped(summaries.map((summary) => summary.terms)))
-    if (isMajority(lists.length)) terms.set(name, commonTerms(lists, f, isFirst ? String : spellingKey))
+    if (isMajority(lists.length))
+      terms.set(name, commonTerms(lists, f, isFirstReading(spellingOf(reading, name)) ? String : spellingKey))
   const numbers = new Map<string, Moments>()
   for (const [name, moments] of grouped(summaries.map((summary) => summary.numbers)))
     if (isMajority(moments.length) && !terms.has(name)) {

@@ -16,13 +16,13 @@
  * Members skip the agreement if their data need no shared facts, such as text that is read as bytes (`needsFacts`).
  */
 import { decodeSummary } from '../../data/decode-facts.ts'
-import type { Reading } from '../../data/reading.ts'
 import {
   combineSummaries,
   type DataSummary,
   encodeSummary,
   maxSummaryBytes,
 } from '../../data/shared-facts.ts'
+import type { SpellingSettings } from '../../data/values/spelling.ts'
 import { bytes, fixedBytes } from '../../mesh/codec.ts'
 import { exchange } from '../../mesh/exchange.ts'
 import type { DescribeTag, Mesh, Milliseconds, PeerId, Tag, TagDescription } from '../../mesh/mesh.ts'
@@ -81,7 +81,7 @@ async function waitForSummaries(mesh: Mesh, f: number, signal: AbortSignal): Pro
   throw signal.reason
 }
 
-export interface DataAgreementOptions extends Reading {
+export interface DataAgreementOptions extends SpellingSettings {
   /** The members that have data, in the order in which the mesh lists them. */
   readonly trainers: readonly PeerId[]
   readonly f: number
@@ -99,7 +99,7 @@ export interface DataAgreementOptions extends Reading {
 export async function agreeOnData(
   mesh: Mesh,
   summary: DataSummary | undefined,
-  { trainers, f, deadlineMs, onWaiting, signal, reading }: DataAgreementOptions,
+  { trainers, f, deadlineMs, onWaiting, signal, reading, exact }: DataAgreementOptions,
 ): Promise<DataSummary> {
   const { payloads } = await agreedBroadcast(mesh, summary && encodeSummary(summary), {
     step: 0,
@@ -118,7 +118,7 @@ export async function agreeOnData(
     if (payload && decoded === undefined) mesh.blame({ peer, kind: 'AGREEMENT_BAD_SUMMARY' })
     return decoded ?? []
   })
-  return combineSummaries(summaries, f, { reading })
+  return combineSummaries(summaries, f, { reading, exact })
 }
 
 /** Describes the messages of `waitUntilDataAreRead` and `agreeOnData`, so that the mesh accepts them. */

@@ -213,6 +213,7 @@ async function agree(
   const repeating = await repeatPublished(mesh, sentPath(path, mesh))
   return agreeOnData(repeating, trainers.includes(mesh.self) ? own : undefined, {
     ...{ trainers, f, onWaiting, signal, reading: samples.reading },
+    exact: samples.exact,
     deadlineMs: fixedDeadlineMs(settings.synchrony.deadlineMs),
   })
 }

@@ -7,7 +7,7 @@ import type { PartSurvey } from '../local-data.ts'
 import { picturePattern } from '../parts/find-files.ts'
 import { requireColumns } from '../parts/table-parts.ts'
 import { isFirstReading, type Reading } from '../reading.ts'
-import { findSplitColumn } from '../tables/split-column.ts'
+import { findSplitColumn, splitWarnings } from '../tables/split-column.ts'
 import { nameMatcher, spellingKey } from '../values/spelling.ts'
 import { type Cell, type TableReader, textOf } from '../values/table-reader.ts'
 import type { LabelledPicture, LabelledPictures } from './class-folders.ts'
@@ -126,6 +126,10 @@ export async function labelByTable(
       }
     }
   const missing = `${inQuotes(target)} is missing in ${unlabelled.length} rows of ${table.file}, which are left out. Fill it in if you can.`
-  const warnings = [...(table.warnings?.() ?? []), ...(unlabelled.length > 0 ? [missing] : [])]
+  const warnings = [
+    ...(table.warnings?.() ?? []),
+    ...splitWarnings(table, split, settings),
+    ...(unlabelled.length > 0 ? [missing] : []),
+  ]
   return { pictures, unreadable, unlabelled, findings: warnings.map(warningFinding) }
 }

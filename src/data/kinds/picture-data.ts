@@ -133,7 +133,11 @@ async function openParts(
   const part = await partOfFiles(found.train, settings, options)
   const train = {
     ...part,
-    survey: { ...part.survey, findings: [...found.findings, ...(part.survey.findings ?? [])] },
+    survey: {
+      ...part.survey,
+      tables: found.tables,
+      findings: [...found.findings, ...(part.survey.findings ?? [])],
+    },
   }
   return { train, ...(found.test && { test: await partOfFiles(found.test, settings, options) }) }
 }

@@ -19,10 +19,12 @@ import {
 import type { StoreOptions } from '../formats/byte-source.ts'
 import type { PartSurvey } from '../local-data.ts'
 import {
+  divideFiles,
   type FoundFiles,
   findFiles,
   findingsOfTestWords,
   listFiles,
+  listTables,
   missingData,
   picturePattern,
 } from '../parts/find-files.ts'
@@ -45,6 +47,8 @@ export interface FoundPictures {
   readonly train: PictureFiles
   readonly test?: PictureFiles
   readonly findings: readonly Finding[]
+  /** The files of the tables that list the pictures. */
+  readonly tables: readonly string[]
 }
 
 interface Found extends LabelledPictures {
@@ -68,13 +72,15 @@ export async function findPictures(
   options: StoreOptions,
 ): Promise<FoundPictures> {
   const isPlainTable = !isFirstReading(settings) && plainTablePattern.test(path)
-  const found = await findFiles(path, isPlainTable ? plainTablePattern : tablePatternOf(settings), settings)
-  const root = found.train[0] === path ? dirname(path) : path
+  const usual = await findFiles(path, isPlainTable ? plainTablePattern : tablePatternOf(settings), settings)
+  const root = usual.train[0] === path ? dirname(path) : path
   const files = await listFiles(root, picturePattern, settings)
   if (files.length === 0) {
     const remedy = 'put .png or .jpg files there, in a folder for each class'
     throw await missingData(root, remedy)
   }
+  const found =
+    usual.train.length > 0 || isFirstReading(settings) ? usual : await plainTables(root, settings, options)
   const unrelated =
     root === path && !isFirstReading(settings)
       ? await unrelatedTables({ root, files, tables: found }, settings, options)
@@ -99,12 +105,13 @@ export async function findPictures(
   )
   const absent = [...(unreadable?.train ?? []), ...(unreadable?.test ?? [])]
   // If all pictures look like test data, they are the training data.
+  const used = [...tables.train, ...tables.test]
   if (tables.test.length === 0 ? train.length === 0 || test.length === 0 : pictures.length === 0)
-    return { train: filesOf(pictures, absent), findings }
+    return { train: filesOf(pictures, absent), findings, tables: used }
   const parts = { train: filesOf(train, unreadable?.train), test: filesOf(test, unreadable?.test) }
   const { group } = settings
   const shared = group === undefined ? [] : sharedGroupFindings(group, parts.train.keys, parts.test.keys)
-  return { ...parts, findings: [...findings, ...shared] }
+  return { ...parts, findings: [...findings, ...shared], tables: used }
 }
 
 function filesOf(
@@ -126,6 +133,22 @@ interface TabledFolder {
   readonly tables: FoundFiles
   /** Whether the user named the table itself, and not its folder. */
   readonly isTableGiven: boolean
+}
+
+/** A folder with more text files than this has one for each picture, such as a report. */
+const maxPlainTables = 10
+
+/** Returns the files such as `labels.txt` that are tables with the column of classes. */
+async function plainTables(root: string, settings: DataSettings, options: StoreOptions): Promise<FoundFiles> {
+  const files = await listTables(root)
+  const tables: string[] = []
+  for (const file of files.length > maxPlainTables ? [] : files) {
+    // The check names the files that are not read.
+    const table = await openTables([file], { ...options, ...settings, root }).catch(() => undefined)
+    if (table?.columns.includes(settings.target) && table.columns.length > 1) tables.push(file)
+    await table?.close()
+  }
+  return divideFiles(root, tables, settings)
 }
 
 /** Returns the tables that label no pictures, such as a list of scanners. */

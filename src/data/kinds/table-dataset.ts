@@ -13,6 +13,7 @@ import { type BatchTensor, type Dataset, type Samples, type TensorSpec, takeRows
 import type { DataSummary, Moments } from '../shared-facts.ts'
 import { categoryEncoder, numberEncoder } from '../tables/cell-encoders.ts'
 import { numberReader } from '../values/numbers.ts'
+import { spellingOf } from '../values/spelling.ts'
 import { type Cell, type TableReader, textOf } from '../values/table-reader.ts'
 import { classMatcher } from '../values/terms.ts'
 import { textColumns } from './table-survey.ts'
@@ -89,7 +90,7 @@ export async function tableDataset(
   // Positions of categories below 2^24 are exact in float32.
   const encoders = [
     ...numbers.map((scale) => numberEncoder(scale.column, scale, settings)),
-    ...categories.map(({ column, terms }) => categoryEncoder(column, terms, settings)),
+    ...categories.map(({ column, terms }) => categoryEncoder(column, terms, spellingOf(settings, column))),
   ]
   const bound = inputBound(settings)
   const targetOf = target && targetReader(target, settings)

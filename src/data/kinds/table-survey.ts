@@ -17,8 +17,8 @@ export interface SurveyOptions {
 }
 
 /** Returns the columns whose cells are names, even if they look like numbers. */
-export function textColumns({ categories, target, predict }: DataSettings): string[] {
-  return predict === 'class' ? [...categories, target] : categories
+export function textColumns({ categories, exact = [], target, predict }: DataSettings): string[] {
+  return [...categories, ...exact, ...(predict === 'class' ? [target] : [])]
 }
 
 /**
@@ -34,7 +34,7 @@ export async function surveyTable(
   const kinds = new Map(like?.columns.map(({ name, kind }) => [name, kind]))
   const roleOf = (name: string): ColumnRole => {
     if (name === settings.target && settings.predict === 'class') return 'classes'
-    if (settings.categories.includes(name) || kinds.get(name) === 'category') return 'categories'
+    if (textColumns(settings).includes(name) || kinds.get(name) === 'category') return 'categories'
     return kinds.get(name) === 'number' ? 'numbers' : 'open'
   }
   const counters = columns.map((name) => new ColumnCounter(name, roleOf(name), settings))

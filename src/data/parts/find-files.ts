@@ -79,7 +79,7 @@ function partOfFolderOrFile(name: string): DataPart | undefined {
 }
 
 /** Divides `files` by the outermost name on their path that marks a part. */
-function divideFiles(root: string, files: readonly string[], reading: Reading): FoundFiles {
+export function divideFiles(root: string, files: readonly string[], reading: Reading): FoundFiles {
   const areTest = isFirstReading(reading)
     ? files.map((file) => isTestName(relative(root, file).split(sep)[0] ?? '', reading))
     : namesBelow(root, files).map((names) => names.map(partOfFolderOrFile).find(Boolean) === 'test')

@@ -6,8 +6,7 @@ import { type Finding, inQuotes, listSome, warningFinding } from '../findings.ts
 import type { StoreOptions } from '../formats/byte-source.ts'
 import { isFirstReading } from '../reading.ts'
 import { joinTables, openEachTable } from '../tables/open-table.ts'
-import { findSplitColumn, hasRows, rowsOfPart } from '../tables/split-column.ts'
-import { isSplitName } from '../values/part-names.ts'
+import { findSplitColumn, hasRows, rowsOfPart, splitWarnings } from '../tables/split-column.ts'
 import { spellingKey } from '../values/spelling.ts'
 import { type TableReader, textOf } from '../values/table-reader.ts'
 import { type FoundFiles, findingsOfTestWords } from './find-files.ts'
@@ -131,20 +130,14 @@ function chooseFiles(files: readonly TableReader[], found: FoundFiles, settings:
 
 async function divideRows(files: ChosenFiles, settings: DataSettings): Promise<ChosenFiles> {
   const [train, test]: [TableReader[], TableReader[]] = [[], [...files.test]]
-  const [used, unused, unnamed] = [new Set<string>(), new Set<string>(), new Set<string>()]
+  const warnings = new Set<string>()
   for (const file of files.train) {
     const split = isFirstReading(settings) ? undefined : await findSplitColumn(file, settings)
+    for (const warning of splitWarnings(file, split, settings)) warnings.add(warning)
     if (split === undefined) {
       train.push(file)
-      for (const column of file.columns)
-        if (isSplitName(column) || /^(?:is[-_ ]?valid|test)$/i.test(column)) unused.add(column)
       continue
     }
-    if (!isSplitName(split.column)) used.add(split.column)
-    if (split.others.length > 0)
-      unnamed.add(
-        `In ${inQuotes(split.column)}, ${listSome(split.others.map(inQuotes))} names neither training nor test data, so these rows are trained on. Rename the value to test, or remove the rows, if they must not be.`,
-      )
     for (const [part, tables] of [
       ['train', train],
       ['test', test],
@@ -153,20 +146,7 @@ async function divideRows(files: ChosenFiles, settings: DataSettings): Promise<C
       if (await hasRows(rows)) tables.push(rows)
     }
   }
-  const isInput = (column: string) => settings.inputs.length === 0 && column !== settings.target
-  const findings = [
-    ...unnamed,
-    ...[...used].map(
-      (column) =>
-        `${inQuotes(column)} says which rows are for testing, and is no input. List it under data.inputs to learn from it.`,
-    ),
-    ...[...unused]
-      .filter(isInput)
-      .map(
-        (column) =>
-          `${inQuotes(column)} is an input. If it says which rows are for testing, give it the values train and test.`,
-      ),
-  ].map(warningFinding)
+  const findings = [...warnings].map(warningFinding)
   // If all rows look like test data, they are the training data.
   return train.length === 0 && test.length > 0
     ? { train: test, test: [], findings }

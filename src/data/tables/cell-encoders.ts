@@ -3,7 +3,7 @@ import { Examples, inQuotes } from '../findings.ts'
 import type { Reading } from '../reading.ts'
 import type { Moments } from '../shared-facts.ts'
 import { isDash, isPlaceholder } from '../values/missing.ts'
-import { isDecorated, numberReader } from '../values/numbers.ts'
+import { isDecorated, numberReader, UnitsSeen } from '../values/numbers.ts'
 import { nameMatcher } from '../values/spelling.ts'
 import { type Cell, textOf } from '../values/table-reader.ts'
 
@@ -24,11 +24,15 @@ export function numberEncoder(column: string, { mean, deviation }: Moments, read
   const [odd, decorated, far] = [new Examples(), new Examples(), new Examples()]
   // These moments stand for numbers that are not scaled.
   const limit = mean === 0 && deviation === 1 ? Number.POSITIVE_INFINITY : farDeviations * deviation
+  const units = new UnitsSeen()
   let missing = 0
   return {
     encode(cell) {
       const number = numberIn(cell)
-      if (number !== undefined && isDecorated(cell)) decorated.add(cell)
+      if (number !== undefined && isDecorated(cell)) {
+        decorated.add(cell)
+        units.add(cell)
+      }
       if (number !== undefined && Math.abs(number - mean) > limit) far.add(textOf(cell))
       if (number !== undefined) return (number - mean) / deviation
       if (cell === undefined || isPlaceholder(textOf(cell))) missing += 1
@@ -42,6 +46,8 @@ export function numberEncoder(column: string, { mean, deviation }: Moments, read
           `is not a number in ${countOf(odd.count)} of ${file} (${odd.text}), and replaced by the mean.`,
         decorated.count > 0 &&
           `has a bound or a unit in ${countOf(decorated.count)} of ${file} (${decorated.text}), and counts as the bare number.`,
+        units.areMixed &&
+          `has different units in ${file} (${units.text}), which are not converted. Convert them to the unit of the training data.`,
         far.count > 0 &&
           `is far from its mean of ${Number(mean.toPrecision(4))} in ${countOf(far.count)} of ${file} (read as ${far.text}). Check its unit, and set data.decimal if a comma is its decimal mark.`,
       ].flatMap((text) => (text ? [`${inQuotes(column)} ${text}`] : [])),

@@ -1,13 +1,15 @@
-/** Decides from its cells whether a column has numbers, categories, or nothing to learn from. */
+/** Collects the statistics of a column: its mean or its categories, and the values that cannot be used. */
 import type { DataSettings } from '../data-settings.ts'
 import { Examples, type Finding, inQuotes, warningFinding } from '../findings.ts'
 import type { ColumnNote } from '../local-data.ts'
 import { isFirstReading } from '../reading.ts'
 import { type Moments, maxTermLength } from '../shared-facts.ts'
-import { isDash, isPlaceholder } from '../values/missing.ts'
-import { isBound, isDecorated, numberReader } from '../values/numbers.ts'
+import { isPlaceholder } from '../values/missing.ts'
+import { isBound, isDecorated, numberReader, UnitsSeen } from '../values/numbers.ts'
+import { spellingOf } from '../values/spelling.ts'
 import { type Cell, textOf } from '../values/table-reader.ts'
 import { nameTerms } from '../values/terms.ts'
+import { type ColumnKind, kindOfColumn, manyValues } from './column-kind.ts'
 
 /**
  * Maximum number of categories in a column. A column with more distinct values is assumed to contain free text or ids.
@@ -20,16 +22,7 @@ const maxCategories = 1000
 const maxClasses = 65_536
 /** In reading 1, a column is numeric if at least this fraction of its values are numbers. */
 const firstNumericShare = 0.95
-/**
- * A column needs at least this many distinct values before it can be taken for a column of ids. Ids are recognised by
- * being mostly distinct, but in a tiny table ordinary categories are mostly distinct too.
- */
-const minIdentifiers = 11
-/** Many different numbers and at most this many different texts, such as "not measured", are a column of numbers. */
-const maxRemarks = 3
 
-const datePattern =
-  /^(?:\d{4}[-/.]\d\d?[-/.]\d\d?|\d\d?[-/.]\d\d?[-/.](?:\d\d){1,2}|\d\d?[-. ]{0,2}\p{L}{3,9}[-. ]{0,2}\d{4}|\p{L}{3,9}\.? \d\d?, \d{4})(?:[T ]\d.*)?$/u
 const counterName = /^(?:index|level_0|id|row|row[_ ]?(?:id|no|num|number)|#|nr\.?)$/i
 const personName = /patient|subject|participant|person|^mrn$|^(?:p|case[_ ]?)id$/i
 
@@ -55,6 +48,7 @@ export class ColumnCounter {
   readonly #odd = new Examples()
   /** The numbers with a bound or a unit. */
   readonly #decorated = new Examples()
+  readonly #units = new UnitsSeen()
   #missing = 0
   #placeholders = 0
   #bounds = 0
@@ -96,43 +90,41 @@ export class ColumnCounter {
     this.#last = number
     if (!isDecorated(cell)) return
     this.#decorated.add(cell)
+    this.#units.add(cell)
     if (isBound(cell)) this.#bounds += 1
   }
 
   get result(): ColumnSurvey {
     const base = {
-      ...{
-        name: this.#name,
-        missing: this.#missing,
-        odd: 0,
-        counts: new Map(),
-        findings: [],
-        mean: this.#mean,
-      },
+      name: this.#name,
+      missing: this.#missing,
+      odd: 0,
+      counts: new Map(),
+      mean: this.#mean,
       deviation: this.#numbers === 0 ? 0 : Math.sqrt(this.#squares / this.#numbers),
     }
-    const reason = this.#reasonToLeaveOut()
-    if (reason !== undefined) return { ...base, kind: 'prose', reason }
-    if (this.#isNumeric())
+    const decided = this.#kind()
+    if (decided.kind === 'prose') return { ...base, ...decided, findings: [] }
+    const findings = [...(decided.finding ? [decided.finding] : []), ...this.#findingsOfPersons()]
+    if (decided.kind === 'number')
       return {
         ...base,
         kind: 'number',
         missing: this.#missing + this.#placeholders,
         odd: this.#odd.count,
         oddValues: this.#odd.text,
-        findings: [...this.#findingsOfNumbers(), ...this.#findingsOfPersons()],
+        findings: [...this.#findingsOfNumbers(), ...findings],
       }
-    const { reading } = this.#settings
-    const terms = nameTerms(this.#name, this.#counts, this.#role === 'classes' ? this.#settings : { reading })
+    const spelling = this.#role === 'classes' ? this.#settings : spellingOf(this.#settings, this.#name)
+    const terms = nameTerms(this.#name, this.#counts, spelling)
     if (this.#isProse(terms.counts.size))
       return { ...base, kind: 'prose', findings: this.#findingsOfPersons() }
-    const findings = [...terms.findings, ...this.#findingsOfPersons()]
     return {
       ...base,
       kind: 'category',
       missing: this.#missing + terms.missing,
       counts: terms.counts,
-      findings,
+      findings: [...terms.findings, ...findings],
     }
   }
 
@@ -140,19 +132,34 @@ export class ColumnCounter {
     return this.#numbers + this.#odd.count + this.#placeholders
   }
 
-  #isNumeric(): boolean {
-    if (this.#role !== 'open') return this.#role === 'numbers'
-    if (isFirstReading(this.#settings)) return this.#numbers >= firstNumericShare * this.#present
-    // Bounds alone, such as <30 and >60, are categories.
-    if (this.#numbers - this.#bounds > this.#odd.count) return true
-    const texts = [...this.#counts.keys()]
-    const remarks = texts.filter((text) => this.#numberIn(text) === undefined).length
-    return texts.every(isDash) || (remarks <= maxRemarks && texts.length - remarks >= minIdentifiers)
+  #kind(): ColumnKind {
+    if (this.#role !== 'open') return { kind: this.#role === 'numbers' ? 'number' : 'category' }
+    if (isFirstReading(this.#settings))
+      return { kind: this.#numbers >= firstNumericShare * this.#present ? 'number' : 'category' }
+    const { inputs, target } = this.#settings
+    const isTarget = this.#name === target
+    const isListed = isTarget || inputs.includes(this.#name)
+    const isCounter = this.#isRising && this.#numbers >= manyValues && this.#numbers === this.#present
+    if (isCounter && counterName.test(this.#name) && !isListed)
+      return { kind: 'prose', reason: 'it only numbers the rows. List it under data.inputs to learn from it' }
+    const exact = this.#numbers - this.#bounds
+    const odd = this.#odd.count
+    const decided = kindOfColumn({
+      name: this.#name,
+      counts: this.#counts,
+      exact,
+      odd,
+      units: this.#units,
+      isListed,
+    })
+    if (!isTarget || decided.kind === 'number') return decided
+    // The settings ask for a number, so the target's other values are left out with their rows.
+    return { kind: exact > odd ? 'number' : 'category' }
   }
 
   #isProse(distinct: number): boolean {
     // Members send each other their categories. Names and patient ids must never be among them.
-    const isIdentifier = this.#role === 'open' && distinct >= minIdentifiers && distinct > this.#present / 2
+    const isIdentifier = this.#role === 'open' && distinct >= manyValues && distinct > this.#present / 2
     return (
       isIdentifier ||
       this.#counts.size > this.#maxTexts ||
@@ -160,25 +167,17 @@ export class ColumnCounter {
     )
   }
 
-  #reasonToLeaveOut(): string | undefined {
-    const { inputs, target } = this.#settings
-    if (this.#role !== 'open' || this.#name === target || isFirstReading(this.#settings)) return undefined
-    const dates = [...this.#counts.keys()].filter((text) => text.length < 40 && datePattern.test(text))
-    if (2 * dates.length > this.#counts.size)
-      return 'it has dates. Turn them into numbers, such as an age, or list the column under data.categories'
-    const isCounter = this.#isRising && this.#numbers >= minIdentifiers && this.#numbers === this.#present
-    return isCounter && counterName.test(this.#name) && !inputs.includes(this.#name)
-      ? 'it only numbers the rows. List it under data.inputs to learn from it'
-      : undefined
-  }
-
   *#findingsOfNumbers(): Generator<Finding> {
     const column = inQuotes(this.#name)
     if (this.#decorated.count > 0)
       yield warningFinding(
-        `${column} has ${this.#decorated.count} values with a bound or a unit (${this.#decorated.text}), which count as the bare number. Correct them, or list the column under data.categories.`,
+        `${column} has ${this.#decorated.count} values with a bound or a unit (${this.#decorated.text}), which count as the bare number. All rows and all members must have the same unit. For grades, list the column under data.categories.`,
       )
-    if (this.#role === 'open' && this.#numbers >= minIdentifiers && this.#squares === 0)
+    if (this.#role === 'numbers' && this.#units.areMixed)
+      yield warningFinding(
+        `${column} has numbers in different units in the test data (${this.#units.text}). Convert them to the unit of the training data.`,
+      )
+    if (this.#role === 'open' && this.#numbers >= manyValues && this.#squares === 0)
       yield warningFinding(
         `${column} is ${this.#mean} in every row that has it. If that stands for a missing value, leave the cells empty.`,
       )
@@ -190,7 +189,7 @@ export class ColumnCounter {
     const repeats = [...this.#counts.values()].some((count) => count > 1)
     const isId = personName.test(this.#name) && /^[a-z]+$|id|n[or]\b|num|code|name/i.test(this.#name)
     if (group !== undefined || holdout === 0 || this.#name === target) return []
-    if (!isId || !repeats || distinct < minIdentifiers) return []
+    if (!isId || !repeats || distinct < manyValues) return []
     return [
       warningFinding(
         `${inQuotes(this.#name)} repeats its values. If it names patients, set data.group to it: otherwise a patient's rows are both trained and tested on, and results look better than they are.`,

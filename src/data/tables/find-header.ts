@@ -17,6 +17,8 @@ export interface TableStart {
   readonly names: readonly (string | undefined)[]
   /** The row with the names. Absent if the table has no header. */
   readonly header?: GridRow
+  /** Whether most names recur as values of their columns, so that the header may be a sample. */
+  readonly isDoubtful?: boolean
   /** The rows before the data that are not the header, such as titles and units. */
   readonly skipped: readonly GridRow[]
   /** The number of rows before the data. */
@@ -61,7 +63,8 @@ export function findHeader(rows: readonly GridRow[], expected: readonly string[]
     rows.findIndex((row) => isFull(row) && row.cells.length >= length - 1),
   )
   // A small number is the name of a column in a table without a header.
-  const findColumn = nameMatcher(expected.filter((name) => !(/^\d+$/.test(name) && Number(name) <= length)))
+  const isPosition = (name: string) => /^\d+$/.test(name) && Number(name) <= length
+  const findColumn = nameMatcher(expected.filter((name) => !isPosition(name)))
   const hits = rows.slice(0, maxTitleRows).map((row, at) => {
     const names = row.cells.flatMap((cell) => (cell === undefined ? [] : (findColumn(`${cell}`) ?? [])))
     const isCandidate = names.length > 0 && (at === fullAt || (isFull(row) && !looksLikeData(rows, at)))
@@ -77,7 +80,8 @@ export function findHeader(rows: readonly GridRow[], expected: readonly string[]
     cells.length > 2 &&
     cells.filter(isNumberCell).length > 2 &&
     cells.slice(cells[0] === undefined ? 1 : 0).every((cell, i) => `${cell}` === `${i}`)
-  if (isPandasDefault || !looksLikeData(rows, fullAt)) return startAt(rows, fullAt)
+  const hasSampleFirst = expected.some(isPosition) && recurringWords(rows, fullAt) > 0
+  if (isPandasDefault || !(hasSampleFirst || looksLikeData(rows, fullAt))) return startAt(rows, fullAt)
   const dataAt = Math.max(
     0,
     rows.findIndex((row) => row.cells.length === cells.length),
@@ -96,6 +100,13 @@ function looksLikeData(rows: readonly GridRow[], at: number): boolean {
   return !(aboveNumbers.some(isWord) && hasOnlyNewWords)
 }
 
+/** Counts the words of the row `at` that recur in their columns. A repetition of the whole row may be a second header. */
+function recurringWords(rows: readonly GridRow[], at: number): number {
+  const cells = rows[at]?.cells ?? []
+  const below = rows.slice(at + 1).filter((row) => row.cells.some((cell, place) => cell !== cells[place]))
+  return cells.filter((cell, place) => isWord(cell) && below.some((row) => row.cells[place] === cell)).length
+}
+
 function startAt(rows: readonly GridRow[], at: number): TableStart {
   const [above, header = { line: 0, cells: [] }, next] = [rows[at - 1], rows[at], rows[at + 1]]
   const units = next && isUnitsRow(next, rows.slice(at + 2)) ? next : undefined
@@ -110,6 +121,7 @@ function startAt(rows: readonly GridRow[], at: number): TableStart {
   return {
     names: hasRowNames(names.length, data) ? [undefined, ...names] : names,
     header,
+    isDoubtful: 2 * recurringWords(rows, at) > filledCells(header).length,
     skipped: [...rows.slice(0, at), ...(units ? [units] : [])],
     dataAt: rows.length - data.length,
   }

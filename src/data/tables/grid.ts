@@ -50,6 +50,7 @@ export async function openGrid(grid: Grid, options: TableOptions): Promise<Table
   const columns = places.map((place) => names[place] ?? `${place + 1}`)
   const placeOf = new Map(columns.map((column, i) => [column, places[i] ?? 0]))
   const [firstPlace = 0] = places
+  const doubt = `Line ${header?.line} of ${file} is taken for the header, but looks like a sample. If the table has no header, set data.target to the number of its column, counted from 1.`
   let skipped = new Examples()
   return {
     file,
@@ -63,6 +64,7 @@ export async function openGrid(grid: Grid, options: TableOptions): Promise<Table
     },
     warnings: () => [
       ...grid.warnings,
+      ...(start.isDoubtful ? [doubt] : []),
       ...(skipped.count === 0
         ? []
         : [

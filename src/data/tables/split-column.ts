@@ -1,5 +1,6 @@
 /** Divides the rows of a table by a column that says which of them are for testing. */
-
+import { inQuotes, listSome } from '../findings.ts'
+import { isFirstReading } from '../reading.ts'
 import { type DataPart, isSplitName, partInName, partNamed } from '../values/part-names.ts'
 import { spellingKey } from '../values/spelling.ts'
 import { type Cell, expectedColumns, type TableOptions, type TableReader } from '../values/table-reader.ts'
@@ -7,7 +8,7 @@ import { type Cell, expectedColumns, type TableOptions, type TableReader } from 
 export interface SplitColumn {
   readonly column: string
   isTest(cell: Cell): boolean
-  /** The values that name no part. Their rows are trained on. */
+  /** The values that name no part, with '' for an empty cell. Their rows are trained on. */
   readonly others: readonly string[]
 }
 
@@ -32,7 +33,7 @@ export async function findSplitColumn(
     // Files are often sorted by this column, so its first rows say little.
     const values = new Set<string>()
     for await (const block of table.blocks([column], [column])) {
-      for (const [cell] of block) if (cell !== undefined) values.add(`${cell}`)
+      for (const [cell] of block) values.add(`${cell ?? ''}`)
       if (values.size > maxValues) break
     }
     const split = values.size > maxValues ? undefined : splitBy(column, [...values])
@@ -40,6 +41,44 @@ export async function findSplitColumn(
   }
   return undefined
 }
+
+/**
+ * Returns what the user must know of the column that divides the rows of `table`, or of one that seems to but does not.
+ *
+ * @param split the result of `findSplitColumn`
+ */
+export function splitWarnings(
+  table: TableReader,
+  split: SplitColumn | undefined,
+  options: TableOptions,
+): string[] {
+  if (isFirstReading(options)) return []
+  const { kind, inputs = [] } = options
+  const isTable = kind === 'table'
+  if (split === undefined) {
+    const effect = isTable && inputs.length === 0 ? 'is an input' : 'is not used'
+    const expected = new Set(expectedColumns(options))
+    return table.columns
+      .filter((column) => !expected.has(column) && mayMarkRows(column))
+      .map(
+        (column) =>
+          `${inQuotes(column)} ${effect}. If it says which rows are for testing, give it the values train and test.`,
+      )
+  }
+  const column = inQuotes(split.column)
+  const others = split.others.map((value) => (value === '' ? 'an empty cell' : inQuotes(value)))
+  const remedy = isTable ? ', and is no input. List it under data.inputs to learn from it' : ''
+  return [
+    others.length > 0 &&
+      `In ${column}, ${listSome(others)} names neither training nor test data, so these rows are trained on. Rename the value to test, or remove the rows, if they must not be.`,
+    !isSplitName(split.column) && `${column} says which rows are for testing${remedy}.`,
+  ].filter((text) => text !== false)
+}
+
+/** Whether the name of a column is one such as `split`, `is_valid`, `holdout` or `train`. */
+const mayMarkRows = (column: string) =>
+  isSplitName(column) ||
+  (!/^valid$/i.test(column) && partNamed(column.replace(/^i[sn][-_ ]?/i, '')) !== undefined)
 
 /** Returns the columns whose name, or one of whose first values, speaks of training or testing. */
 async function candidates(table: TableReader, columns: readonly string[]): Promise<string[]> {
@@ -64,14 +103,16 @@ function splitBy(column: string, values: readonly string[]): SplitColumn | undef
   const flag = flagOf(column)
   if (flag !== undefined) {
     const others = values.filter((value) => !yes.has(spellingKey(value)) && !no.has(spellingKey(value)))
-    return { column, others, isTest: (cell) => yes.has(spellingKey(`${cell}`)) === (flag === 'test') }
+    return { column, others, isTest: (cell) => (flag === 'test' ? yes : no).has(spellingKey(`${cell}`)) }
   }
   // Only a column with a telling name may have values such as PublicTest.
   const named = isSplitName(column) ? partInName : partNamed
   const partOf = (value: string): DataPart | undefined => (/^dev$/i.test(value) ? 'test' : named(value))
   const { train = [], test = [], others = [] } = Object.groupBy(values, (value) => partOf(value) ?? 'others')
   const isSplit =
-    test.length > 0 ? train.length > 0 || isSplitName(column) : train.length > 0 && others.length === 0
+    test.length > 0
+      ? train.length > 0 || isSplitName(column)
+      : train.length > 0 && others.every((value) => value === '')
   return isSplit ? { column, others, isTest: (cell) => test.includes(`${cell}`) } : undefined
 }
 

@@ -1,6 +1,8 @@
 /** Reads numbers as people write them: with either decimal mark, thousands marks, a bound such as `<5`, or a unit. */
+import { inQuotes, listSome } from '../findings.ts'
 import { isFirstReading, type Reading } from '../reading.ts'
 import { type Cell, numberOf } from './table-reader.ts'
+import { isUnit, unitKey } from './units.ts'
 
 export type DecimalMark = 'point' | 'comma'
 
@@ -14,8 +16,11 @@ export interface WrittenNumber {
 /** Longer texts are no numbers. The limit also bounds the time that the patterns take. */
 const maxLength = 64
 
+/** No more different units of a column are remembered. */
+const maxUnits = 100
+
 const parts =
-  /^(?<bound>[<>]=?|[≤≥])? ?(?<sign>[+-])?(?<before>[$€£¥] ?)?(?<digits>[.,]?\d[\d.,' ]*?)(?<exponent>e[+-]?\d+)? ?(?<after>[%$€£¥+])?$/i
+  /^(?<bound>[<>]=?|[≤≥])? ?(?<sign>[+-])?(?<before>[$€£¥] ?)?(?<digits>[.,]?\d[\d.,' ]*?)(?<exponent>e[+-]?\d+)?(?<after> ?[^\d.,' ].*)?$/i
 
 /** The forms of a number's digits, each with the decimal mark that it proves. The first match counts. */
 const forms: readonly (readonly [RegExp, WrittenNumber['mark']])[] = [
@@ -50,7 +55,7 @@ export function parseWrittenNumber(text: string): WrittenNumber | undefined {
     after,
   } = parts.exec(inAscii(text))?.groups ?? {}
   const form = forms.find(([pattern]) => pattern.test(digits))
-  if (form === undefined) return undefined
+  if (form === undefined || (after !== undefined && after.trim() !== '+' && !isUnit(after))) return undefined
   const [, found] = form
   const mark = found === 'either' && exponent !== '' ? (digits.includes(',') ? 'comma' : 'point') : found
   return {
@@ -58,7 +63,7 @@ export function parseWrittenNumber(text: string): WrittenNumber | undefined {
     rewrite(given) {
       const isComma = (mark === 'either' ? given : mark) === 'comma'
       const plain = digits.replaceAll(isComma ? /[.' ]/g : /[,' ]/g, '').replace(',', '.')
-      return `${bound ?? ''}${sign}${plain}${exponent}${after ?? before?.trim() ?? ''}`
+      return `${bound ?? ''}${sign}${plain}${exponent}${after?.replace(/^ (?=\P{L})/u, '') ?? before?.trim() ?? ''}`
     },
   }
 }
@@ -66,12 +71,17 @@ export function parseWrittenNumber(text: string): WrittenNumber | undefined {
 /** Whether a rewritten number is a bound, such as `<5` or `90+`. */
 export const isBound = (text: string): boolean => /^[<>≤≥]|\+$/.test(text)
 
+export const isTruthValue = (text: string): boolean => /^(?:true|false)$/i.test(text)
+
+const rewritten = /^(?:[<>]=?|[≤≥])?([+-]?[\d.]+(?:e[+-]?\d+)?)(?:\+|(.*))$/i
+
 /** Returns the value of a cell that a `TableReader` has yielded. A bound or unit is dropped, and true is 1. */
-function valueOfCell(cell: Cell): number | undefined {
+export function valueOfCell(cell: Cell): number | undefined {
   let value = numberOf(cell)
   if (value === undefined && typeof cell === 'string' && cell.length <= maxLength) {
-    if (/^(?:true|false)$/i.test(cell)) return Number(/^t/i.test(cell))
-    value = numberOf(cell.replace(/^(?:[<>]=?|[≤≥])/, '').replace(/[%$€£¥+]$/, ''))
+    if (isTruthValue(cell)) return Number(/^t/i.test(cell))
+    const [, digits, unit] = rewritten.exec(cell) ?? []
+    if (!unit || isUnit(unit)) value = numberOf(digits)
   }
   return Number.isFinite(value) ? value : undefined
 }
@@ -80,6 +90,26 @@ function valueOfCell(cell: Cell): number | undefined {
 export const numberReader = (reading: Reading): ((cell: Cell) => number | undefined) =>
   isFirstReading(reading) ? numberOf : valueOfCell
 
-/** Whether `cell` is a number only without its bound or unit. */
+/** Whether `cell`, which has a number, is one only without its bound or unit. */
 export const isDecorated = (cell: Cell): cell is string =>
-  typeof cell === 'string' && /^[<>≤≥]|[%$€£¥+]$/.test(cell)
+  typeof cell === 'string' && numberOf(cell) === undefined && !isTruthValue(cell)
+
+/** Collects the units of a column's numbers. */
+export class UnitsSeen {
+  /** The first cell with each unit. */
+  readonly #examples = new Map<string, string>()
+
+  add(cell: string): void {
+    const unit = rewritten.exec(cell)?.[2]
+    if (unit && this.#examples.size < maxUnits && !this.#examples.has(unitKey(unit)))
+      this.#examples.set(unitKey(unit), cell)
+  }
+
+  get areMixed(): boolean {
+    return this.#examples.size > 1
+  }
+
+  get text(): string {
+    return listSome([...this.#examples.values()].map(inQuotes))
+  }
+}

@@ -43,6 +43,16 @@ export function spellingKey(text: string): string {
   return truthValues.get(key) ?? key
 }
 
+/** The settings that decide which texts are spellings of one value. */
+export interface SpellingSettings extends Reading {
+  readonly exact?: readonly string[] | undefined
+}
+
+/** Returns the rules for the values of `column`. One in `data.exact` has those of reading 1, which joins no spellings. */
+export const spellingOf = ({ reading, exact }: SpellingSettings, column: string | undefined): Reading => ({
+  reading: column !== undefined && exact?.includes(column) ? 1 : reading,
+})
+
 /** The matcher forgets its results beyond this number of different texts, so a column of ids cannot fill the memory. */
 const maxRemembered = 100_000
 

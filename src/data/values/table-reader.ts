@@ -36,8 +36,16 @@ export type TableOptions = StoreOptions & Partial<DataSettings>
 export const blockRows = 1024
 
 /** Returns the names of the columns that the settings mention. */
-export function expectedColumns({ target, inputs = [], categories = [], group }: TableOptions): string[] {
-  return [...new Set([target, ...inputs, ...categories, group])].filter((name) => name !== undefined)
+export function expectedColumns({
+  target,
+  inputs = [],
+  categories = [],
+  exact = [],
+  group,
+}: TableOptions): string[] {
+  return [...new Set([target, ...inputs, ...categories, ...exact, group])].filter(
+    (name) => name !== undefined,
+  )
 }
 
 /** Converts text to a cell as reading 1 does: trimmed, or undefined if it stands for a missing value. */

@@ -3,11 +3,11 @@ import type { DataSettings } from '../data-settings.ts'
 import { type Finding, inQuotes, listSome, warningFinding } from '../findings.ts'
 import { isFirstReading, type Reading } from '../reading.ts'
 import { isDash, isPlaceholder } from './missing.ts'
-import { cleanText, commonSpellings, nameMatcher, usualSpelling } from './spelling.ts'
+import { cleanText, commonSpellings, nameMatcher, spellingOf, usualSpelling } from './spelling.ts'
 import { numberOf } from './table-reader.ts'
 
 /** The settings that decide which text is which term. For a column of categories, only `reading` is set. */
-export type TermSettings = Reading & Partial<Pick<DataSettings, 'classes' | 'merge'>>
+export type TermSettings = Reading & Partial<Pick<DataSettings, 'classes' | 'merge' | 'target' | 'exact'>>
 
 /** Returns a function that finds the class of a text: the one that `merge` gives it, or the one that it spells. */
 export function classMatcher(settings: TermSettings): (text: string) => string | undefined {
@@ -16,8 +16,9 @@ export function classMatcher(settings: TermSettings): (text: string) => string |
     ...Object.keys(merge).map((name) => [name, name] as const),
     ...Object.entries(merge).flatMap(([name, values]) => values.map((value) => [value, name] as const)),
   ])
-  const findValue = nameMatcher([...merged.keys()], settings)
-  const findClass = nameMatcher(classes, settings)
+  const spelling = spellingOf(settings, settings.target)
+  const findValue = nameMatcher([...merged.keys()], spelling)
+  const findClass = nameMatcher(classes, spelling)
   return (text) => {
     const value = findValue(text)
     const name = value === undefined ? undefined : merged.get(value)
@@ -46,7 +47,7 @@ export function nameTerms(
   settings: TermSettings,
 ): NamedTerms {
   const listed = classMatcher(settings)
-  const isFirst = isFirstReading(settings)
+  const isFirst = isFirstReading(spellingOf(settings, column))
   const values = [...texts.keys()].filter((text) => !isPlaceholder(text))
   const hasPlus = values.some((text) => text.includes('+'))
   const areNumbers = values.length > 1 && values.every((text) => numberOf(usualSpelling(text)) !== undefined)
@@ -93,7 +94,7 @@ function findingsOfSpellings(
   if (joined.length === 0) return []
   return [
     warningFinding(
-      `${inQuotes(column)} has several spellings that count as one value: ${listSome(joined)}. If they are different values, rename them.`,
+      `${inQuotes(column)} has several spellings that count as one value: ${listSome(joined)}. If they are different values, list the column under data.exact.`,
     ),
   ]
 }

@@ -3,7 +3,7 @@ import { predictsClass } from '../../data/data-settings.ts'
 import { declaredFacts } from '../../data/declared-facts.ts'
 import { openLocalData } from '../../data/open-data.ts'
 import { combineSummaries, type DataSummary, sortTerms } from '../../data/shared-facts.ts'
-import { nameMatcher } from '../../data/values/spelling.ts'
+import { nameMatcher, spellingOf } from '../../data/values/spelling.ts'
 import type { LearnerData } from '../../model/learner-options.ts'
 import type { ArmSettings } from '../scenario/scenario-schema.ts'
 
@@ -27,7 +27,7 @@ export async function memberData({ task, data: samples, f }: ArmSettings): Promi
   const terms = new Map(combined.terms)
   if (predictsClass(samples)) {
     const [first = [], common = []] = [summaries[0], combined].map((one) => one?.terms.get(samples.target))
-    const findInFirst = nameMatcher(first, samples)
+    const findInFirst = nameMatcher(first, spellingOf(samples, samples.target))
     terms.set(
       samples.target,
       sortTerms([...first, ...common.filter((name) => findInFirst(name) === undefined)]),

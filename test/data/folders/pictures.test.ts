@@ -102,6 +102,13 @@ test('a table about something else does not keep the folders from being the clas
   assert.match(said, /tables are left out.*scanners\.csv/)
 })
 
+test('a text file lists pictures if it has the column of classes, and is named otherwise', async () => {
+  const files = { ...pictures('1 2'), 'labels.txt': 'file label\n1.png a\n2.png b\n', 'notes.txt': 'Scans' }
+  const { classes, said } = await readSaved(files, small)
+  assert.deepEqual(classes, { a: 1, b: 1 })
+  assert.match(said, /other extensions: notes\.txt\. /)
+})
+
 test('the folder of a class may be a symbolic link', async () => {
   const root = await save(pictures('a/1'))
   await symlink(await save(pictures('2')), join(root, 'b'))
@@ -135,22 +142,21 @@ test('a column of row numbers is not taken for the names of 0.png and 1.png', as
   assert.deepEqual(parts[0]?.split(' ').sort(), ['0:a', '1:b'])
 })
 
-test('a table of pictures is read in the forms in which people save it', async () => {
-  const clean = 'file,age,label\n1.png,61,Grün\n2.png,47,normal_test\n'
-  const forms = {
-    'Windows-1252': Buffer.from(clean, 'latin1'),
-    'UTF-16': Buffer.from(`\ufeff${clean.replaceAll(',', '\t')}`, 'utf16le'),
-    'sep=': `sep=;\n${clean.replaceAll(',', ';')}`,
-    'mixed line ends': clean.replace('\n', '\r\n').replace('n\n', 'n\r'),
-    'a title and blank lines': `Study 7\n\n${clean}\n,,\n`,
-    'a row of units': clean.replace('\n', '\n,years,\n'),
+test('a table of pictures reports the columns and values that may mark test data, as other tables do', async () => {
+  const marked = (column: string, [a, b, c]: readonly string[]) =>
+    found({ ...pictures('1 2 3'), 'a.csv': `file,label,${column}\n1.png,a,${a}\n2.png,b,${b}\n3.png,a,${c}` })
+  for (const [column, values, tested, warning] of [
+    ['split', ['train', 'test', 'excluded'], '2:b', /^In "split", "excluded" names neither/],
+    ['split', ['train', 'test', ''], '2:b', /^In "split", an empty cell names neither/],
+    ['is_train', ['1', '0', 'later'], '2:b', /"later" names neither.*\n"is_train" says which rows/],
+    ['is_valid', ['False', 'True', 'False'], undefined, /^"is_valid" is not used.*train and test/],
+    ['test', ['0', '1', '0'], undefined, /^"test" is not used/],
+    ['holdout', ['no', 'yes', 'no'], undefined, /^"holdout" is not used/],
+  ] as const) {
+    const { parts, said } = await marked(column, values)
+    assert.equal(parts[1], tested, column)
+    assert.match(said, warning)
   }
-  for (const [name, table] of Object.entries(forms))
-    assert.deepEqual(
-      (await found({ ...pictures('1 2'), 'a.csv': table })).parts,
-      ['1:Grün 2:normal_test', undefined],
-      name,
-    )
 })
 
 test('a training picture whose name speaks of testing is named', async () => {

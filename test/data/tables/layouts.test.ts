@@ -1,102 +1,15 @@
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
+import { basename } from 'node:path'
 import { test } from 'node:test'
+import { findPictures } from '../../../src/data/kinds/picture-files.ts'
 import { guessKind } from '../../../src/data/open-data.ts'
 import { openNewData } from '../../../src/data/unlabelled-data.ts'
-import { type Files, readSaved, rowsIn, save, tableSettings } from '../saved-files.ts'
+import { nameLabels } from '../../../src/data/values/terms.ts'
+import { readSaved, rowsIn, save, tableSettings } from '../saved-files.ts'
+import { clean, csv, forms, header, lines, right, rows, tabbed } from './table-forms.ts'
 
-const header = 'age,crp,ward,outcome'
-const rows = ['61,3.5,east,Grün', '47,12,west,Grän', '55,0.25,east,Grün', '70,8,west,Grän']
-const right = [
-  [61, 3.5, 1, 'Grün'],
-  [47, 12, 2, 'Grän'],
-  [55, 0.25, 1, 'Grün'],
-  [70, 8, 2, 'Grän'],
-]
-const lines = (...parts: (string | string[])[]) => `${parts.flat().join('\n')}\n`
-const clean = lines(header, rows)
-const tabbed = clean.replaceAll(',', '\t')
-const csv = (content: string | Uint8Array): Files => ({ 'a.csv': content })
 const fixture = (name: string) => readFile(new URL(`../files/${name}`, import.meta.url))
-
-/** Each form, and what the check must say about it. */
-const forms: Record<string, readonly [Files, RegExp?]> = {
-  'a byte order mark': [csv(`\ufeff${clean}`)],
-  'Windows-1252': [csv(Buffer.from(clean, 'latin1')), /Windows-1252\. If "Grün".*data\.charset/],
-  'UTF-8 and Windows-1252 in one file': [
-    csv(
-      Buffer.concat([
-        Buffer.from(lines(header, rows.slice(0, 2))),
-        Buffer.from(lines(rows.slice(2)), 'latin1'),
-      ]),
-    ),
-    /Windows-1252/,
-  ],
-  "Excel's Unicode text": [{ 'a.txt': Buffer.from(`\ufeff${tabbed}`, 'utf16le') }],
-  'UTF-16 without a mark, high byte first': [csv(Buffer.from(clean, 'utf16le').swap16())],
-  'mixed line ends': [csv(`${header}\r\n${rows[0]}\n${rows[1]}\r${rows[2]}\r\n${rows[3]}`)],
-  'blank lines': [csv(lines('', header, rows.slice(0, 2), '   ', ',,,', rows.slice(2), ',,,', ''))],
-  'a rule below the header': [csv(lines(header, '---,---,---,---', rows))],
-  'a repeated header': [csv(lines(header, rows.slice(0, 2), header, rows.slice(2)))],
-  'a title': [csv(lines('Study 7, autumn', '', header, rows)), /left out: "line 1: Study 7 autumn"/],
-  'a padded title': [csv(lines('Study 7,,,', ',,,', header, rows)), /"line 1: Study 7"/],
-  'details of the export': [csv(lines('Site,Bonn', 'Target,outcome', header, rows)), /2 in all/],
-  'groups above the header': [csv(lines('Patient,Lab,Stay,Result', header, rows)), /line 1: Patient/],
-  'a row of units': [csv(lines(header, 'years,mg/l,,', rows)), /line 2: years mg\/l/],
-  'dashes for units': [csv(lines(header, '-,-,,', rows)), /line 2/],
-  'a total and a note': [csv(lines(header, rows, 'Total,23.75,,', 'Source: registry')), /2 in all/],
-  'sep=': [csv(`sep=;\n${clean.replaceAll(',', ';')}`)],
-  'semicolons and decimal commas': [csv(clean.replaceAll(',', ';').replaceAll('.', ','))],
-  'tabs and decimal commas': [{ 'a.tsv': tabbed.replaceAll('.', ',') }],
-  'quoted decimal commas': [csv(clean.replace('3.5', '"3,5"').replace('0.25', '"2,5e-01"'))],
-  'a space before a quote': [csv(clean.replaceAll(',east', ', "east"'))],
-  'a separator at the end of each row': [
-    csv(
-      lines(
-        header,
-        rows.map((row) => `${row},`),
-      ),
-    ),
-  ],
-  'empty columns around the table': [csv(lines([header, ...rows].map((row) => `,${row},,`)))],
-  'capitals in the header': [csv(lines('age,crp,ward, OUTCOME ', rows))],
-  'runs of spaces in a .dat file': [{ 'a.dat': clean.replaceAll(',', '   ') }],
-  "Excel's lock file beside it": [{ 'a.csv': clean, '~$a.csv': 'locked', 'Thumbs.db': '' }],
-  'a code book beside it': [
-    { 'a.csv': clean, 'codes.csv': 'name,unit\nage,years\n' },
-    /left out: codes\.csv/,
-  ],
-  "pandas' index": [
-    csv(
-      lines(
-        `,${header}`,
-        rows.map((row, i) => `${i},${row}`),
-      ),
-    ),
-    /row index/,
-  ],
-  "pandas' index, saved twice": [
-    csv(
-      lines(
-        `Unnamed: 0,${header}`,
-        rows.map((row, i) => `${i},${row}`),
-      ),
-    ),
-    /row index/,
-  ],
-  "R's row names": [
-    csv(
-      lines(
-        header,
-        rows.map((row, i) => `"${i + 1}",${row}`),
-      ),
-    ),
-    /row index/,
-  ],
-  'two files whose headers differ in case': [
-    { 'a.csv': lines(header, rows.slice(0, 2)), 'b.csv': lines(header.toUpperCase(), rows.slice(2)) },
-  ],
-}
 
 for (const [name, [files, expected = /^$/]] of Object.entries(forms))
   test(`a table with ${name} has the same samples as a clean one`, async () => {
@@ -122,6 +35,29 @@ for (const [name, [files]] of Object.entries(forms))
       right.map((row) => row.slice(0, -1)),
     )
   })
+
+const png = await fixture('pictures/red/a.png')
+
+for (const [name, [files]] of Object.entries(forms))
+  test(`pictures get the same classes from a table with ${name}`, async () => {
+    // The ages are the names of the pictures.
+    const folder = await save({ ...files, ...Object.fromEntries(right.map(([age]) => [`${age}.png`, png])) })
+    const settings = tableSettings({ kind: 'images' })
+    const { train } = await findPictures(folder, settings, {})
+    const { labels } = nameLabels(train.labels, settings)
+    assert.deepEqual(
+      train.files.map((file, i) => [basename(file), labels[i]]),
+      right.map(([age, , , outcome]) => [`${age}.png`, outcome]),
+    )
+  })
+
+test('a table of only words keeps its first row if its target is a position', async () => {
+  const files = csv('p,x,n\ne,b,y\ne,x,w\np,b,n\n')
+  assert.deepEqual((await readSaved(files, { target: 1 })).classes, { p: 2, e: 2 })
+  assert.match((await readSaved(files, { target: 'p' })).said, /Line 1 .* looks like a sample.*data\.target/)
+  const { said } = await readSaved(csv('smoker,outcome\nsmoker,ill\nnever,well\n'))
+  assert.equal(said, '')
+})
 
 test('a row of plus and minus signs is a sample, and no rule', async () => {
   assert.deepEqual((await readSaved(csv('protein,outcome\n+++,+\n-,-\n'))).classes, { '+': 1, '-': 1 })
