@@ -145,6 +145,8 @@ export interface LearnerSummary {
   readonly counts?: readonly number[]
   /** Number of test samples. */
   readonly testSamples: number
+  /** Present if the learner has the method `takeSteps`. */
+  readonly takesSteps?: true
 }
 
 export interface LocalLearner extends Learner {

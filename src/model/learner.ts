@@ -15,6 +15,15 @@ export interface GradientOptions {
   readonly isReturning?: boolean
 }
 
+export interface StepsOptions {
+  /** The batch of each local step. */
+  readonly batches: readonly GradientOptions[]
+  /** The step whose learning rate all local steps use. */
+  readonly step: number
+  /** Once it is aborted, the call leaves out the remaining batches and resolves. */
+  readonly signal?: AbortSignal | undefined
+}
+
 export interface Evaluation {
   /** The mean loss over the samples. For a classifier it is the cross-entropy, in nats. NaN if it is unknown. */
   readonly loss: number
@@ -48,6 +57,11 @@ export interface Learner {
    * formula.
    */
   apply(direction: Float32Array, step: number): Promise<void>
+  /**
+   * Does `apply(await gradient(batch), step)` for each batch, while the parameters stay on a GPU. Only a learner on a
+   * GPU has this method. A learner that changes another learner's `gradient` or `apply` must not pass it on.
+   */
+  readonly takeSteps?: ((options: StepsOptions) => Promise<void>) | undefined
   /** Returns a copy of the parameters, as one flat vector. */
   parameters(): Promise<Float32Array>
   /** Replaces the parameters. */
@@ -87,7 +101,10 @@ export function isExternal(learner: Learner): learner is ExternalLearner {
   return 'firstModel' in learner
 }
 
-/** Returns a learner with the methods in `changes`. All other methods are those of `learner`. */
+/**
+ * Returns a learner with the methods in `changes`. All other methods are those of `learner`. If `gradient` or `apply`
+ * changes, the result lacks `learner.takeSteps`, which would bypass the change.
+ */
 export function wrapLearner(learner: Learner, changes: Partial<Omit<Learner, 'dimension'>>): Learner {
   return {
     dimension: learner.dimension,
@@ -97,6 +114,7 @@ export function wrapLearner(learner: Learner, changes: Partial<Omit<Learner, 'di
     load: (parameters) => learner.load(parameters),
     evaluate: (options) => learner.evaluate(options),
     close: () => learner.close(),
+    takeSteps: changes.gradient || changes.apply ? undefined : learner.takeSteps?.bind(learner),
     ...changes,
   }
 }

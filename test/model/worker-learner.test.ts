@@ -7,6 +7,7 @@ import type { LearnerOptions } from '../../src/model/learner-options.ts'
 import { startLearner, WorkerConnection } from '../../src/model/thread/worker-learner.ts'
 import { createLearner } from '../../src/model/training/create-learner.ts'
 import { isCodedError } from '../../src/util/coded-error.ts'
+import { relativeDistance } from './helpers.ts'
 
 const options: LearnerOptions = {
   model: 'mlp',
@@ -210,4 +211,23 @@ test('each answer goes to the call that it belongs to', async () => {
   const answers = await Promise.all(steps.map((step) => line.call({ method: 'gradient', options: { step } })))
   assert.deepEqual(answers, [Float32Array.of(5), Float32Array.of(6), Float32Array.of(7)])
   await line.close()
+})
+
+test('local steps on a device run in the thread, and an abort ends them early', async () => {
+  const small: LearnerOptions = { ...options, model: 'mlp:hidden=2', batch: 2, data: { source: 'mnist' } }
+  const here = await openLearner({ ...small, backend: 'cpu' })
+  const there = await startLearner({ ...small, backend: 'tfjs' })
+  try {
+    const batches = Array.from({ length: 200_000 }, (_, i) => ({ step: i + 1 }))
+    await there.takeSteps?.({ batches: batches.slice(0, 3), step: 1 })
+    for (const batch of batches.slice(0, 3)) await here.apply(await here.gradient(batch), 1)
+    assert.ok(relativeDistance(await there.parameters(), await here.parameters()) < 1e-6)
+    // These steps would take minutes.
+    const stop = new AbortController()
+    const steps = there.takeSteps?.({ batches, step: 1, signal: stop.signal })
+    stop.abort()
+    await steps
+  } finally {
+    await there.close()
+  }
 })

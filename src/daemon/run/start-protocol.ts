@@ -3,7 +3,7 @@ import type { AgreementWait } from '../../agreement/averaging-agreement.ts'
 import type { StepReport } from '../../agreement/step-report.ts'
 import { synchronousWait } from '../../mesh/exchange.ts'
 import type { PeerId, Step } from '../../mesh/mesh.ts'
-import { type Learner, wrapLearner } from '../../model/learner.ts'
+import { type GradientOptions, type Learner, wrapLearner } from '../../model/learner.ts'
 import { memberCount } from '../../peer/membership/roster.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
 import { logLineOf } from '../../util/log.ts'
@@ -76,8 +76,12 @@ function protocolRunner(
  */
 function withoutOldMomentum(learner: Learner): Learner {
   let gradients = 0
+  const mark = (options: GradientOptions) => ({ ...options, isReturning: gradients++ === 0 })
+  const { takeSteps } = learner
   return wrapLearner(learner, {
-    gradient: (options) => learner.gradient({ ...options, isReturning: gradients++ === 0 }),
+    gradient: (options) => learner.gradient(mark(options)),
+    takeSteps:
+      takeSteps && ((options) => takeSteps.call(learner, { ...options, batches: options.batches.map(mark) })),
   })
 }
 

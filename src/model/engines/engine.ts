@@ -16,6 +16,8 @@ export type NamedTensors = ReadonlyMap<string, Tensor>
 export interface Engine {
   /** The name of the engine with its device, such as `onnxruntime on cpu`. */
   readonly name: string
+  /** Whether the engine's programs have `runSeries`. Engines for a GPU do. */
+  readonly keepsTensors?: boolean
   /**
    * Prepares a graph for running. This is slow for large graphs, so reuse the returned program.
    *
@@ -30,6 +32,8 @@ export interface CompileOptions {
    * save.
    */
   readonly once?: boolean
+  /** Inputs that are the same in every run. The engine may keep them on its device. Runs must still pass them. */
+  readonly frozen?: NamedTensors
 }
 
 /** A graph that is ready to run. Wait for each run to end before you start the next one. */
@@ -37,15 +41,39 @@ export interface CompiledGraph {
   /**
    * Runs the graph and returns its outputs.
    *
-   * @param feeds a tensor for every input of the graph. The engine does not change these tensors
+   * @param feeds a tensor for every input of the graph. The engine does not change them, and ignores other names
    * @param into float32 tensors that the engine overwrites with outputs and returns, instead of allocating new
    *   tensors. The keys are names of outputs, and the shapes must match
    * @throws MODEL_ENGINE_FAILED
    */
   run(feeds: NamedTensors, into?: NamedTensors): Promise<NamedTensors>
+  /**
+   * Runs the graph once for each batch, and keeps the shared inputs on the device meanwhile. All series of a program
+   * must share the same inputs.
+   *
+   * @throws MODEL_ENGINE_FAILED
+   */
+  runSeries?(series: RunSeries): Promise<void>
   /** Frees the memory of the program. */
   close(): Promise<void>
 }
+
+/** Several runs of one graph. */
+export interface RunSeries {
+  /**
+   * The inputs that all runs share. If the graph has an output `next/NAME`, the input NAME is carried: each run gets
+   * that output of the run before, and the engine overwrites the tensor here with the last one.
+   */
+  readonly shared: NamedTensors
+  /** The other inputs of each run. The engine may read several batches before it runs the first. */
+  readonly batches: AsyncIterable<NamedTensors> | Iterable<NamedTensors>
+  /** Gets the outputs of each run in order, without those that are carried. */
+  readonly onOutputs: (outputs: NamedTensors) => void
+}
+
+/** Returns NAME for the output `next/NAME`, and undefined for other outputs. */
+export const carriedInput = (output: string): string | undefined =>
+  output.startsWith('next/') ? output.slice('next/'.length) : undefined
 
 /** The graph and the inputs for one gradient. Engines are compared on this task. */
 export interface GradientTask {

@@ -24,3 +24,13 @@ export const engineSentences: Sentences<EngineProblem> = {
 }
 
 export const engineError = createErrorFactory(engineSentences)
+
+/** Runs `action`, and turns each of its errors into MODEL_ENGINE_FAILED. */
+export async function attempt<Result>(engine: string, action: () => Promise<Result>): Promise<Result> {
+  try {
+    return await action()
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error)
+    throw engineError({ code: 'MODEL_ENGINE_FAILED', engine, reason }, { cause: error })
+  }
+}

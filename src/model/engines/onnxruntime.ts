@@ -3,11 +3,19 @@
  *
  * The runtime blocks the event loop while it compiles or runs a graph, so use it in a worker thread.
  */
-import type * as ort from 'onnxruntime-node'
-import type { Graph, Tensor } from '../graph/graph.ts'
+import type { Graph } from '../graph/graph.ts'
 import { writeGraph } from '../graph/write.ts'
-import type { CompiledGraph, CompileOptions, Engine, NamedTensors } from './engine.ts'
-import { engineError } from './errors.ts'
+import {
+  type CompiledGraph,
+  type CompileOptions,
+  carriedInput,
+  type Engine,
+  type NamedTensors,
+} from './engine.ts'
+import { attempt } from './errors.ts'
+import { loopingEngine } from './loop.ts'
+import { programOf, type Runtime, type Session } from './onnxruntime-session.ts'
+import { webgpuEngine } from './webgpu.ts'
 import { widenConvolutions } from './wide-convolutions.ts'
 
 /**
@@ -33,8 +41,6 @@ const providers = {
   wasm: 'wasm',
 } as const
 
-type Runtime = Pick<typeof ort, 'InferenceSession' | 'Tensor'>
-
 /** Loads the native runtime or the WebAssembly runtime. Each thread loads only the runtime that it uses. */
 async function loadRuntime(device: Device): Promise<Runtime> {
   if (device !== 'wasm') return (await import('onnxruntime-node')).default
@@ -45,20 +51,34 @@ async function loadRuntime(device: Device): Promise<Runtime> {
 
 export function onnxruntimeEngine({ device = 'cpu', threads = 1 }: OnnxruntimeOptions = {}): Engine {
   const name = `onnxruntime on ${device}`
-  const compile = (graph: Graph, { once = false }: CompileOptions = {}) =>
-    attempt(name, async () => {
+  const open = (graph: Graph, { once = false }: CompileOptions = {}) =>
+    attempt(name, async (): Promise<Session> => {
       const runtime = await loadRuntime(device)
       const bytes = writeGraph(device === 'cpu' ? widenConvolutions(graph) : graph)
+      const kept = device === 'webgpu' ? graph.outputs.filter((output) => carriedInput(output.name)) : []
       const session = await runtime.InferenceSession.create(bytes, {
         executionProviders: [providers[device]],
         graphOptimizationLevel: once ? 'disabled' : 'all',
         intraOpNumThreads: threads,
         interOpNumThreads: 1,
         logSeverityLevel: 3,
+        ...(kept.length > 0 && {
+          preferredOutputLocation: Object.fromEntries(kept.map((output) => [output.name, 'gpu-buffer'])),
+        }),
       })
-      return device === 'wasm' ? copyingProgram(name, runtime, session) : programOf(name, runtime, session)
+      return { name, runtime, session }
     })
-  return { name, compile: device === 'wasm' ? (...call) => oneAtATime(() => compile(...call)) : compile }
+  const compile = async (graph: Graph, options?: CompileOptions) => programOf(await open(graph, options))
+  switch (device) {
+    case 'cpu':
+      return { name, compile }
+    case 'wasm':
+      return { name, compile: (...call) => oneAtATime(async () => copyingProgram(await compile(...call))) }
+    case 'cuda':
+      return loopingEngine({ name, compile })
+    case 'webgpu':
+      return webgpuEngine(name, open)
+  }
 }
 
 /** The last queued call to the WebAssembly runtime. The next call waits for it, so that calls never overlap. */
@@ -77,26 +97,11 @@ function oneAtATime<Result>(call: () => Promise<Result>): Promise<Result> {
   return result
 }
 
-const programOf = (name: string, runtime: Runtime, session: ort.InferenceSession): CompiledGraph => ({
-  run: (feeds, into) =>
-    attempt(name, async () => {
-      const places = Object.fromEntries(
-        session.outputNames.map((output) => [output, placeOf(runtime, into?.get(output))]),
-      )
-      const outputs = await session.run(toRuntime(runtime, feeds), places)
-      return new Map(
-        session.outputNames.map((output) => [output, into?.get(output) ?? fromRuntime(outputs[output])]),
-      )
-    }),
-  close: () => session.release(),
-})
-
 /**
- * Wraps a session of the WebAssembly runtime as a `CompiledGraph`. This runtime can only write to its own memory, so
- * outputs are copied into the caller's tensors.
+ * Wraps a program of the WebAssembly runtime. This runtime can only write to its own memory, so outputs are copied into
+ * the caller's tensors.
  */
-const copyingProgram = (name: string, runtime: Runtime, session: ort.InferenceSession): CompiledGraph => {
-  const program = programOf(name, runtime, session)
+const copyingProgram = (program: CompiledGraph): CompiledGraph => {
   const run = async (feeds: NamedTensors, into?: NamedTensors) => {
     const outputs = new Map(await oneAtATime(() => program.run(feeds)))
     for (const [output, place] of into ?? []) {
@@ -108,35 +113,4 @@ const copyingProgram = (name: string, runtime: Runtime, session: ort.InferenceSe
     return outputs
   }
   return { run, close: () => oneAtATime(program.close) }
-}
-
-/** Returns a tensor into which the runtime writes an output; null if the runtime must allocate the output. */
-const placeOf = (runtime: Runtime, tensor: Tensor | undefined) =>
-  tensor === undefined ? null : tensorToRuntime(runtime, tensor)
-
-const toRuntime = (runtime: Runtime, values: NamedTensors) =>
-  Object.fromEntries(Array.from(values, ([name, tensor]) => [name, tensorToRuntime(runtime, tensor)]))
-
-function tensorToRuntime(runtime: Runtime, { type, shape, data }: Tensor): ort.Tensor {
-  if (type === 'bfloat16') throw new Error('bfloat16 cannot be fed; cast it within the graph')
-  // `new ort.Tensor` would create a Float16Array, which the native part of the runtime cannot read.
-  if (type === 'float16') return { type, dims: shape, data, location: 'cpu' } as unknown as ort.Tensor
-  return new runtime.Tensor(type, data as Float32Array, shape)
-}
-
-function fromRuntime(tensor: ort.Tensor | undefined): Tensor {
-  if (tensor === undefined) throw new Error('an output is missing')
-  const { type, dims: shape, data } = tensor
-  if (type !== 'float16') return { type, shape, data } as Tensor
-  const { buffer, byteOffset, length } = data as Uint16Array
-  return { type, shape, data: new Uint16Array(buffer, byteOffset, length) }
-}
-
-async function attempt<Result>(engine: string, action: () => Promise<Result>): Promise<Result> {
-  try {
-    return await action()
-  } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error)
-    throw engineError({ code: 'MODEL_ENGINE_FAILED', engine, reason }, { cause: error })
-  }
 }

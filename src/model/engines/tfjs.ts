@@ -7,8 +7,9 @@
 import * as tf from '@tensorflow/tfjs-core'
 import { elementTypes, type Graph, type Node, type Tensor } from '../graph/graph.ts'
 import type { OperationCall, Value } from '../graph/shapes.ts'
-import type { CompiledGraph, Engine, NamedTensors } from './engine.ts'
-import { engineError } from './errors.ts'
+import { type CompiledGraph, carriedInput, type Engine, type NamedTensors } from './engine.ts'
+import { attempt, engineError } from './errors.ts'
+import { type DeviceProgram, ResidentTensors } from './resident.ts'
 import { registerTfjsGradients } from './tfjs-gradients.ts'
 import { dataTypeOf, operations } from './tfjs-operations.ts'
 
@@ -21,10 +22,19 @@ export async function openTfjs(backend: string): Promise<void> {
 
 export function tfjsEngine(): Engine {
   const name = `tfjs on ${tf.getBackend()}`
-  return { name, compile: async (graph) => programOf(name, graph) }
+  const resident = new ResidentTensors<tf.Tensor>({
+    upload: (tensor) => attempt(name, async () => load(tensor)),
+    download: async (held, into) => (into.data as Float32Array).set(await held.data()),
+    free: (held) => held.dispose(),
+  })
+  return {
+    name,
+    keepsTensors: true,
+    compile: async (graph, options) => resident.attach(programOf(name, graph), options?.frozen),
+  }
 }
 
-function programOf(name: string, graph: Graph): CompiledGraph {
+function programOf(name: string, graph: Graph): DeviceProgram<tf.Tensor> {
   const unknown = graph.nodes.find(({ operation }) => !Object.hasOwn(operations, operation))
   if (unknown !== undefined)
     throw engineError({
@@ -34,22 +44,28 @@ function programOf(name: string, graph: Graph): CompiledGraph {
     })
   const constants = new Map(Array.from(graph.initializers, ([key, tensor]) => [key, load(tensor)]))
   const lastUses = lastUsesOf(graph)
-  const run = async (feeds: NamedTensors, into?: NamedTensors) => {
-    const results = tf.tidy(() => interpret(graph, lastUses, constants, feeds))
+  const run: DeviceProgram<tf.Tensor>['run'] = async (feeds, held, into) => {
+    const results = tf.tidy(() => interpret(graph, lastUses, new Map([...constants, ...held]), feeds))
     const outputs = new Map<string, Tensor>()
+    const next = new Map<string, tf.Tensor>()
     for (const [index, { name: output, type = 'float32' }] of graph.outputs.entries()) {
       const result = results[index]
       if (result === undefined) continue
+      const carried = carriedInput(output)
+      if (carried !== undefined) {
+        next.set(carried, result)
+        continue
+      }
       const place = into?.get(output)
       const tensor = { type, shape: result.shape, data: convert(await result.data(), type) } as Tensor
       if (place !== undefined) (place.data as Float32Array).set(tensor.data as Float32Array)
       outputs.set(output, place ?? tensor)
+      result.dispose()
     }
-    tf.dispose(results)
-    return outputs
+    return { outputs, next }
   }
   return {
-    run: (feeds, into) => attempt(name, () => run(feeds, into)),
+    run: (...call) => attempt(name, () => run(...call)),
     close: async () => tf.dispose([...constants.values()]),
   }
 }
@@ -68,7 +84,10 @@ export function tfjsDifferentiator(): Engine {
       output.name.startsWith('gradient/') ? output.name.slice('gradient/'.length) : [],
     )
     const run = async (feeds: NamedTensors) =>
-      new Map([...(await program.run(feeds)), ...(await gradientsOf(forward, feeds, parameters))])
+      new Map([
+        ...(await program.run(feeds, new Map())).outputs,
+        ...(await gradientsOf(forward, feeds, parameters)),
+      ])
     return { run: (feeds) => attempt(name, () => run(feeds)), close: program.close }
   }
   return { name, compile }
@@ -114,15 +133,6 @@ async function gradientsOf(
     return new Map(await Promise.all(read))
   } finally {
     tf.dispose([...constants.values(), ...start])
-  }
-}
-
-async function attempt<Result>(engine: string, action: () => Promise<Result>): Promise<Result> {
-  try {
-    return await action()
-  } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error)
-    throw engineError({ code: 'MODEL_ENGINE_FAILED', engine, reason }, { cause: error })
   }
 }
 

@@ -56,6 +56,8 @@ export type Attribute =
   | { readonly floats: readonly number[] }
   | { readonly strings: readonly string[] }
   | { readonly tensor: Tensor }
+  /** The body of a loop. Only engines write this kind; a model file with it is refused. */
+  | { readonly graph: Graph }
 
 export type Attributes = Readonly<Record<string, Attribute>>
 

@@ -13,7 +13,7 @@
  */
 import type { Builder } from './builder.ts'
 import { differentiate } from './differentiate.ts'
-import { type ForwardTask, forwardPass } from './forward.ts'
+import { type ForwardPass, type ForwardTask, forwardPass } from './forward.ts'
 import type { Graph, Node } from './graph.ts'
 import { type Loss, lossOf } from './losses.ts'
 import type { Value } from './shapes.ts'
@@ -38,28 +38,39 @@ export interface TrainingGraph extends Graph {
   readonly bytes: number
 }
 
+export interface BackwardPass extends ForwardPass {
+  readonly loss: Value
+  /** The gradient of the loss for each trained tensor, by name. */
+  readonly gradients: ReadonlyMap<string, Value>
+}
+
 /**
- * Returns the graph that computes the loss and its gradient.
+ * Returns a new graph with the forward pass, the loss and the backward pass.
  *
  * @throws MODEL_* if the model cannot be trained. The message names the operation, its layer and a remedy
  */
-export function trainingGraph(model: Graph, task: TrainingTask): TrainingGraph {
-  const { b, output, parameters, statistics } = forwardPass(model, task)
+export function backwardPass(model: Graph, task: TrainingTask): BackwardPass {
+  const forward = forwardPass(model, task)
+  const { b, output, parameters } = forward
   const classes = output.shape.at(-1)
   const scores =
     task.hasOffsets && classes !== undefined
       ? b.add(output, b.input('offsets', output.type, [classes]))
       : output
   const loss = addLoss(b, task.loss, scores)
-  const gradients = differentiate(b, loss, [...parameters.values()])
+  const found = differentiate(b, loss, [...parameters.values()])
+  const gradients = new Map(Array.from(parameters.keys(), (name, index) => [name, found[index] as Value]))
+  return { ...forward, loss, gradients }
+}
+
+/** Returns the graph that computes the loss and its gradient. Throws the errors of `backwardPass`. */
+export function trainingGraph(model: Graph, task: TrainingTask): TrainingGraph {
+  const { b, output, loss, gradients, statistics } = backwardPass(model, task)
   const graph = b.toGraph(
     new Map([
       ['loss', loss],
       ['output', output],
-      ...Array.from(
-        parameters.keys(),
-        (name, index) => [`gradient/${name}`, gradients[index]] as [string, Value],
-      ),
+      ...Array.from(gradients, ([name, gradient]) => [`gradient/${name}`, gradient] as const),
       ...(task.updatesStatistics ? namedStatistics(statistics) : []),
     ]),
   )

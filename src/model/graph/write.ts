@@ -35,16 +35,22 @@ export const writeGraph = (graph: Graph): Uint8Array => Buffer.concat(graphParts
  * Encodes a graph as an ONNX file. Returns byte arrays that the caller writes one after another. Large tensors are not
  * copied: their arrays share memory with the graph.
  */
-export function graphParts({
-  opset,
-  nodes,
-  initializers,
-  inputs,
-  outputs,
-  notes,
-  roles,
-}: Graph): Uint8Array[] {
-  const graph = [
+export function graphParts(graph: Graph): Uint8Array[] {
+  const { opset, notes } = graph
+  const operations = bytesField(8, textField(1, ''), varintField(2, opset))
+  return joinSmallParts([
+    varintField(1, fileVersion(opset)),
+    textField(2, producer),
+    operations,
+    ...fieldParts(7, writeBody(graph)),
+    ...Array.from(notes ?? [], ([key, text]) =>
+      bytesField(14, textField(1, `${notePrefix}${key}`), textField(2, text)),
+    ),
+  ])
+}
+
+function writeBody({ nodes, initializers, inputs, outputs, roles }: Graph): Uint8Array[] {
+  return [
     ...nodes.map((node, index) => bytesField(1, ...writeNode(node, index))),
     textField(2, 'model'),
     ...[...initializers].flatMap(([name, tensor]) =>
@@ -53,16 +59,6 @@ export function graphParts({
     ...inputs.map((input) => bytesField(11, ...writeSignature(input))),
     ...outputs.map((output) => bytesField(12, ...writeSignature(output))),
   ]
-  const operations = bytesField(8, textField(1, ''), varintField(2, opset))
-  return joinSmallParts([
-    varintField(1, fileVersion(opset)),
-    textField(2, producer),
-    operations,
-    ...fieldParts(7, graph),
-    ...Array.from(notes ?? [], ([key, text]) =>
-      bytesField(14, textField(1, `${notePrefix}${key}`), textField(2, text)),
-    ),
-  ])
 }
 
 /** Concatenates neighbouring short byte arrays, so that writing them to a file takes few system calls. */
@@ -95,6 +91,7 @@ function writeAttribute(value: Attribute): Uint8Array[] {
   if ('int' in value) return [varintField(3, value.int), varintField(20, 2)]
   if ('string' in value) return [textField(4, value.string), varintField(20, 3)]
   if ('tensor' in value) return [bytesField(5, ...writeTensor(value.tensor)), varintField(20, 4)]
+  if ('graph' in value) return [bytesField(6, Buffer.concat(writeBody(value.graph))), varintField(20, 5)]
   if ('floats' in value) return [...value.floats.map((number) => floatField(7, number)), varintField(20, 6)]
   if ('ints' in value) return [...value.ints.map((number) => varintField(8, number)), varintField(20, 7)]
   return [...value.strings.map((text) => textField(9, text)), varintField(20, 8)]

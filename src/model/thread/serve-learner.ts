@@ -1,5 +1,5 @@
 /** The worker thread's side of a learner: creates the learner, and answers the parent thread's calls in order. */
-import { parentPort, type Transferable } from 'node:worker_threads'
+import { type MessagePort, parentPort, type Transferable } from 'node:worker_threads'
 import { freeArray } from '../../util/typed-array.ts'
 import type { LocalLearner } from '../learner-options.ts'
 import { encodeError, type LearnerAnswers, type LearnerRequest, type WorkerReply } from './worker-protocol.ts'
@@ -30,6 +30,9 @@ async function call(
       await learner.apply(request.direction, request.step)
       freeArray(request.direction)
       return undefined
+    case 'takeSteps':
+      await learner.takeSteps?.({ ...request.options, signal: signalOf(request.stop) })
+      return undefined
     case 'parameters':
       return learner.parameters()
     case 'load':
@@ -44,6 +47,15 @@ async function call(
     default:
       return request satisfies never
   }
+}
+
+/** Returns a signal that is aborted when the other end of `port` is closed. */
+function signalOf(port: MessagePort): AbortSignal {
+  const controller = new AbortController()
+  port.once('close', () => controller.abort())
+  // Only a port that receives messages notices the closing.
+  port.on('message', () => {})
+  return controller.signal
 }
 
 /** Creates a learner in this thread, and answers the calls that `WorkerConnection` sends from the parent thread. */

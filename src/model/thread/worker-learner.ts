@@ -1,11 +1,11 @@
 /** Trains the model in a worker thread, so that the main thread stays free for networking. */
 
-import { Worker } from 'node:worker_threads'
+import { MessageChannel, SHARE_ENV, type Transferable, Worker } from 'node:worker_threads'
 import { parseDataSettings } from '../../data/data-settings.ts'
 import { siblingModule } from '../../util/module-file.ts'
 import { abortable } from '../../util/signal.ts'
 import { modelError } from '../errors.ts'
-import type { Evaluation, GradientOptions } from '../learner.ts'
+import type { Evaluation, GradientOptions, StepsOptions } from '../learner.ts'
 import type { LearnerOptions, LearnerSummary, LocalLearner } from '../learner-options.ts'
 import {
   decodeError,
@@ -36,7 +36,8 @@ export async function startLearner(
 ): Promise<LocalLearner> {
   signal?.throwIfAborted()
   const workerData = [options, parseDataSettings(options.data.samples)]
-  const worker = new Worker(siblingModule(import.meta.url, 'learner-worker'), { workerData })
+  // Engines set variables for their native libraries, which read the environment of the process.
+  const worker = new Worker(siblingModule(import.meta.url, 'learner-worker'), { workerData, env: SHARE_ENV })
   const line = new WorkerConnection<LearnerSummary>(worker)
   try {
     const summary = await (signal ? abortable(line.ready, signal) : line.ready)
@@ -50,12 +51,27 @@ export async function startLearner(
 class WorkerLearner implements LocalLearner {
   readonly summary: LearnerSummary
   readonly dimension: number
+  readonly takeSteps?: (options: StepsOptions) => Promise<void>
   readonly #line: WorkerConnection<LearnerSummary>
 
   constructor(line: WorkerConnection<LearnerSummary>, summary: LearnerSummary) {
     this.#line = line
     this.summary = summary
     this.dimension = summary.dimension
+    if (summary.takesSteps) this.takeSteps = (options) => this.#takeSteps(options)
+  }
+
+  async #takeSteps({ signal, ...options }: StepsOptions): Promise<void> {
+    if (signal?.aborted) return
+    const { port1: own, port2: stop } = new MessageChannel()
+    const close = () => own.close()
+    signal?.addEventListener('abort', close)
+    try {
+      await this.#line.call({ method: 'takeSteps', options, stop }, [stop])
+    } finally {
+      signal?.removeEventListener('abort', close)
+      close()
+    }
   }
 
   gradient(options: GradientOptions): Promise<Float32Array> {
@@ -121,13 +137,16 @@ export class WorkerConnection<Summary> {
   }
 
   /** Calls a method of the learner in the thread. Rejects with the error that this method throws. */
-  async call<C extends LearnerCall>(call: C): Promise<LearnerAnswers[C['method']]> {
+  async call<C extends LearnerCall>(
+    call: C,
+    transfer: Transferable[] = [],
+  ): Promise<LearnerAnswers[C['method']]> {
     if (this.#ended) throw this.#ended
     const { promise, resolve, reject } = Promise.withResolvers<LearnerAnswers[keyof LearnerAnswers]>()
     const id = this.#nextId++
     // Post the message before the call is recorded as pending. If the arguments cannot be cloned, `postMessage`
     // throws.
-    this.#worker.postMessage({ ...call, id } satisfies LearnerRequest)
+    this.#worker.postMessage({ ...call, id } satisfies LearnerRequest, transfer)
     this.#pending.set(id, { resolve, reject })
     return (await promise) as LearnerAnswers[C['method']]
   }

@@ -1,12 +1,19 @@
 /** The messages between a learner's worker thread and the parent thread. All messages are plain data. */
+import type { MessagePort } from 'node:worker_threads'
 import { CodedError, isCodedError, type Problem } from '../../util/coded-error.ts'
 import { modelError } from '../errors.ts'
-import type { Evaluation, GradientOptions } from '../learner.ts'
+import type { Evaluation, GradientOptions, StepsOptions } from '../learner.ts'
 
 /** A method of `LocalLearner`, and its arguments. */
 export type LearnerCall =
   | { readonly method: 'gradient'; readonly options: GradientOptions }
   | { readonly method: 'apply'; readonly direction: Float32Array; readonly step: number }
+  | {
+      readonly method: 'takeSteps'
+      readonly options: Omit<StepsOptions, 'signal'>
+      /** The parent thread closes the other end of this port to abort the steps. */
+      readonly stop: MessagePort
+    }
   | { readonly method: 'parameters' }
   | { readonly method: 'load'; readonly parameters: Float32Array }
   | { readonly method: 'evaluate'; readonly options: { readonly samples?: number } | undefined }
@@ -20,6 +27,7 @@ export type LearnerCall =
 export interface LearnerAnswers {
   readonly gradient: Float32Array
   readonly apply: undefined
+  readonly takeSteps: undefined
   readonly parameters: Float32Array
   readonly load: undefined
   readonly evaluate: Evaluation

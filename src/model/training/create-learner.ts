@@ -81,7 +81,8 @@ async function learnerOn(samples: OpenedSamples, options: LearnerOptions): Promi
     })
   }
   const trained = withMomentumAt(momentumAt, learner, { momentum, isServer })
-  return Object.assign(wrapLearner(isServer ? withoutData(trained) : trained, { close }), { summary, save })
+  const result = wrapLearner(isServer ? withoutData(trained) : trained, { close })
+  return { ...result, summary: { ...summary, ...(result.takeSteps && { takesSteps: true }) }, save }
 }
 
 /**

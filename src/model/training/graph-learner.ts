@@ -1,5 +1,6 @@
 /** Trains a neural network, given as a graph of ONNX operations, on one member's data. */
 
+import { setImmediate } from 'node:timers/promises'
 import { logitMetrics } from '../../data/label-metrics.ts'
 import { type MetricsAccumulator, metricsFor } from '../../data/metrics.ts'
 import { type Dataset, readClasses, type Samples, subsetOf, type TargetSpec } from '../../data/samples.ts'
@@ -18,10 +19,13 @@ import type { NamedTensors } from '../engines/engine.ts'
 import { requireLength } from '../flatten.ts'
 import type { Graph, Tensor } from '../graph/graph.ts'
 import type { Loss } from '../graph/losses.ts'
-import type { Evaluation, GradientOptions, Learner } from '../learner.ts'
+import type { Evaluation, GradientOptions, StepsOptions } from '../learner.ts'
 import { initialState, type Optimiser, type OptimiserState, takeStep } from '../optimisers.ts'
 import { type LearningRateSchedule, learningRate } from '../schedule.ts'
-import { excludedLogit, type GraphNetwork } from './graph-network.ts'
+import { type Batch, excludedLogit } from './feeds.ts'
+import type { GraphNetwork } from './graph-network.ts'
+import type { LearnerWithMean, RunningMean } from './momentum.ts'
+import { stepNumbers } from './step-graph.ts'
 
 export interface GraphLearnerOptions {
   /** The neural network to train. Several learners can share it, so `GraphLearner.close` leaves it open. */
@@ -53,8 +57,10 @@ const evaluatedBatches = 4
 /** The number of batches from which the statistics of batch normalisation are estimated. */
 const statisticsBatches = 8
 
-export class GraphLearner implements Learner {
+export class GraphLearner implements LearnerWithMean {
   readonly dimension: number
+  readonly takeSteps?: (options: StepsOptions) => Promise<void>
+  readonly takeStepsAlong?: (mean: RunningMean, options: StepsOptions) => Promise<void>
   readonly #options: GraphLearnerOptions
   readonly #parameters: Float32Array
   #state: OptimiserState
@@ -67,6 +73,9 @@ export class GraphLearner implements Learner {
     this.#parameters = options.network.initialParameters()
     this.dimension = this.#parameters.length
     this.#state = initialState(options.optimiser, this.dimension)
+    if (!options.network.keepsTensors) return
+    this.takeSteps = (steps) => this.#takeSteps(steps)
+    this.takeStepsAlong = (mean, steps) => this.#takeSteps(steps, mean)
   }
 
   /**
@@ -75,20 +84,58 @@ export class GraphLearner implements Learner {
    * @throws DATA_BATCH_TOO_LARGE if `batch` exceeds both the learner's own batch and its training samples
    * @throws MODEL_* if the model cannot be trained on the samples
    */
-  async gradient({ step, batch = this.#options.batch }: GradientOptions): Promise<Float32Array> {
-    const { network, batches, train, seed, member } = this.#options
-    if (!isBalanced(batches, train)) return this.#gradientOn(await this.#draw(step, batch))
-    this.#ownClasses ??= ownClassesOf(train)
-    const { positions, offsets } = await this.#ownClasses
-    const samples = await train.read(drawBalancedBatch({ seed, member, step }, positions, batch))
-    const hasOutputsByClass = network.loss.kind === 'cross-entropy'
-    return this.#gradientOn(samples, hasOutputsByClass ? offsets : undefined)
-  }
-
-  async #gradientOn(samples: Samples, offsets?: Float32Array): Promise<Float32Array> {
+  async gradient(options: GradientOptions): Promise<Float32Array> {
+    const { samples, offsets } = await this.#batchOf(options)
     const gradient = await this.#options.network.gradient(this.#parameters, samples, offsets)
     freeInputs(samples)
     return gradient
+  }
+
+  async #batchOf({ step, batch = this.#options.batch }: GradientOptions): Promise<Batch> {
+    const { batches, train, seed, member } = this.#options
+    if (!isBalanced(batches, train)) return { samples: await this.#draw(step, batch) }
+    const samples = await train.read(
+      drawBalancedBatch({ seed, member, step }, (await this.#classes()).positions, batch),
+    )
+    return { samples, offsets: await this.#offsets() }
+  }
+
+  #classes(): Promise<LossClasses> {
+    this.#ownClasses ??= ownClassesOf(this.#options.train)
+    return this.#ownClasses
+  }
+
+  async #offsets(): Promise<Float32Array | undefined> {
+    const { network, batches, train } = this.#options
+    if (!isBalanced(batches, train)) return undefined
+    const { offsets } = await this.#classes()
+    return network.loss.kind === 'cross-entropy' ? offsets : undefined
+  }
+
+  async #takeSteps({ batches, step, signal }: StepsOptions, mean?: RunningMean): Promise<void> {
+    const { network, schedule } = this.#options
+    const hasOffsets = (await this.#offsets()) !== undefined
+    const optimiser = await this.#optimiser()
+    const { steps, momentum, squares } = this.#state
+    const rate = learningRate(schedule, step)
+    await network.takeSteps({
+      optimiser,
+      hasMean: mean !== undefined,
+      hasOffsets,
+      vectors: { parameter: this.#parameters, momentum, squares, ...(mean && { mean: mean.vector }) },
+      batches: each(batches, signal, async (options, index) => ({
+        ...(await this.#batchOf(options)),
+        numbers: stepNumbers(optimiser, {
+          rate,
+          steps: steps + index + 1,
+          beta: mean?.betaFor(options) ?? 0,
+        }),
+      })),
+      onStep: (samples) => {
+        this.#state = { ...this.#state, steps: this.#state.steps + 1 }
+        freeInputs(samples)
+      },
+    })
   }
 
   /** @throws MODEL_WRONG_LENGTH */
@@ -140,15 +187,18 @@ export class GraphLearner implements Learner {
     const metrics = network.logits ? logitMetrics(network.logits) : metricsOf(network.loss, test.target)
     let total = 0
     const chunkSize = evaluatedBatches * batch
-    for (let start = 0; start < end; start += chunkSize) {
-      const size = Math.min(chunkSize, end - start)
-      const chunk = await test.read(Uint32Array.from({ length: size }, (_, i) => start + i))
-      const { loss, outputs } = await network.evaluate(parameters, chunk, statistics)
-      total += loss * size
+    const starts = Array.from({ length: Math.ceil(end / chunkSize) }, (_, index) => index * chunkSize)
+    const chunks = each(starts, undefined, async (start) => ({
+      samples: await test.read(
+        Uint32Array.from({ length: Math.min(chunkSize, end - start) }, (_, i) => start + i),
+      ),
+    }))
+    await network.evaluateAll(parameters, chunks, statistics, (chunk, { loss, outputs }) => {
+      total += loss * chunk.size
       if (chunk.target)
-        metrics?.add(calibration ? calibrated(outputs, size, calibration) : outputs, chunk.target)
+        metrics?.add(calibration ? calibrated(outputs, chunk.size, calibration) : outputs, chunk.target)
       freeInputs(chunk)
-    }
+    })
     const figures = metrics?.figures
     return {
       loss: figures?.loss ?? total / end,
@@ -182,13 +232,27 @@ export class GraphLearner implements Learner {
   async #statistics(parameters: Float32Array): Promise<NamedTensors> {
     const { network, train, batch } = this.#options
     if (!network.estimatesStatistics || train.size === 0) return network.storedStatistics
-    const found: NamedTensors[] = []
     // Training uses the steps from 1 on. Steps up to 0 give different batches.
-    for (let step = 0; step > -statisticsBatches; step--)
-      found.push(await network.statistics(parameters, await this.#draw(step, batch)))
+    const steps = Array.from({ length: statisticsBatches }, (_, index) => 0 - index)
+    const batches = each(steps, undefined, async (step) => ({ samples: await this.#draw(step, batch) }))
+    const found = await network.statistics(parameters, batches)
     return new Map(
       Array.from(network.storedStatistics, ([name, stored]) => [name, meanOf(name, stored, found)]),
     )
+  }
+}
+
+/** Yields one batch for each item, and reads it only when it is needed. Ends early if `signal` aborts. */
+async function* each<Item>(
+  items: readonly Item[],
+  signal: StepsOptions['signal'],
+  read: (item: Item, index: number) => Promise<Batch>,
+): AsyncGenerator<Batch> {
+  for (const [index, item] of items.entries()) {
+    // An abort can come from another thread, and arrives only in a turn of the event loop.
+    if (signal) await setImmediate()
+    if (signal?.aborted) return
+    yield await read(item, index)
   }
 }
 

@@ -3,12 +3,12 @@
  * trained parameters to each call, so several learners can share a network.
  */
 import type { LogitLayout } from '../../data/logit-layout.ts'
-import { castTensor, type BatchTensor as DataTensor, type Samples } from '../../data/samples.ts'
-import type { CompiledGraph, Engine, GradientTask, NamedTensors } from '../engines/engine.ts'
+import type { Samples } from '../../data/samples.ts'
+import { groupConsecutive } from '../../util/group-consecutive.ts'
+import type { Engine, GradientTask, NamedTensors } from '../engines/engine.ts'
 import { flatten, type Layout, layoutOf, unflatten } from '../flatten.ts'
-import { graphError } from '../graph/errors.ts'
 import { freezeNormalisation } from '../graph/fixed-layers.ts'
-import { type Graph, intOf, type Signature, sizeOf, type Tensor } from '../graph/graph.ts'
+import { type Graph, intOf, type Tensor } from '../graph/graph.ts'
 import type { Loss } from '../graph/losses.ts'
 import { type ParameterSelection, parametersOf, separateMerged } from '../graph/parameters.ts'
 import {
@@ -18,7 +18,10 @@ import {
   type TrainingTask,
   trainingGraph,
 } from '../graph/training.ts'
+import { type Batch, batchFeeds, inputsOf, outputShapeOf, requireFloat32, type Signatures } from './feeds.ts'
 import { withLogits } from './final-activation.ts'
+import { type Compiled, Programs } from './programs.ts'
+import { type StepRule, stepGraph } from './step-graph.ts'
 
 export interface GraphNetworkOptions {
   readonly model: Graph
@@ -52,45 +55,40 @@ export interface GraphNetworkOptions {
  */
 const maxConstantLength = 65_536
 
-/**
- * The maximum number of compiled programs that a network keeps. Training, evaluation and statistics need six with one
- * batch size, and a growing batch needs a new program in every step.
- */
-const maxPrograms = 8
-
-/** A large negative logit. Adding it to the output of a class makes the probability of this class 0. */
-export const excludedLogit = -10_000
-
-const purposes = {
-  gradient: trainingGraph,
-  predictions: predictionGraph,
-  'offset gradient': (model: Graph, task: TrainingTask) =>
-    trainingGraph(model, { ...task, hasOffsets: true }),
-  outputs: evaluationGraph,
-  statistics: statisticsGraph,
-}
-
-type Purpose = keyof typeof purposes
-
 /** The shape of each input for a whole batch, by name. */
 type Shapes = TrainingTask['inputs']
 
-const shapesOf = (data: ReadonlyMap<string, DataTensor>): Shapes =>
-  new Map(Array.from(data, ([name, { shape }]) => [name, shape]))
-
-interface RunOptions {
-  readonly statistics: NamedTensors
-  readonly offsets?: Float32Array | undefined
-  /** Preallocated tensors for the engine to write outputs into, by output name. */
-  readonly into?: NamedTensors
+/** A kind of program, such as the gradient. Each batch size needs its own program of each kind. */
+interface Purpose {
+  readonly name: string
+  readonly build: (model: Graph, task: TrainingTask) => Graph
 }
 
-interface Compiled {
-  readonly program: CompiledGraph
-  readonly signatures: Signatures
+const purposes = {
+  gradient: { name: 'gradient', build: trainingGraph },
+  predictions: { name: 'predictions', build: predictionGraph },
+  offsetGradient: {
+    name: 'offset gradient',
+    build: (model, task) => trainingGraph(model, { ...task, hasOffsets: true }),
+  },
+  outputs: { name: 'outputs', build: evaluationGraph },
+  statistics: { name: 'statistics', build: statisticsGraph },
+} satisfies Record<string, Purpose>
+
+export interface Steps extends StepRule {
+  /** The vectors that the steps change in place, by their names in step-graph.ts: `parameter`, `mean` and so on. */
+  readonly vectors: Readonly<Record<string, Float32Array>>
+  /** Whether the batches have offsets. */
+  readonly hasOffsets: boolean
+  readonly batches: AsyncIterable<Batch>
+  readonly onStep: (samples: Samples) => void
 }
 
-type Signatures = Pick<Graph, 'inputs' | 'outputs'>
+export interface BatchEvaluation {
+  /** The mean loss over the samples. */
+  readonly loss: number
+  readonly outputs: Float32Array
+}
 
 /** The first output of a model for a batch. */
 export interface BatchOutput {
@@ -122,14 +120,9 @@ export class GraphNetwork {
   /** The model as it is computed: see `GraphNetworkOptions.loss`. */
   readonly #computed: Graph
   readonly #options: GraphNetworkOptions
-  /** The large untrained tensors, by name. Each run gets them as inputs, so all compiled programs share one copy. */
+  /** The large untrained tensors, by their names as inputs. All compiled programs share one copy. */
   readonly #frozen: NamedTensors
-  /**
-   * Compiled programs, by purpose (such as `gradient`) and input shapes. Each batch size needs its own program. The most
-   * recently used program is last.
-   */
-  readonly #programs = new Map<string, Compiled>()
-  #lastRun: Promise<unknown> = Promise.resolve()
+  readonly #programs: Programs
 
   /** @throws MODEL_NO_PARAMETERS, MODEL_ONNX_UNSUPPORTED */
   constructor(options: GraphNetworkOptions) {
@@ -148,18 +141,26 @@ export class GraphNetwork {
     const names = new Set(trained.map(({ name }) => name))
     const others = [...model.initializers].filter(([name]) => !names.has(name))
     this.storedStatistics = new Map(others.filter(([name]) => statistics.has(name)))
-    this.#frozen = new Map(
+    this.#frozen = asInputs(
       others.filter(([name, { data }]) => data.length > maxConstantLength && !statistics.has(name)),
     )
+    this.#programs = new Programs(options.engine, this.#frozen)
     this.estimatesStatistics = normalisations.some(
       (node) => options.batchStatistics ?? intOf(node, 'training_mode', 0) === 1,
     )
   }
 
+  /** Whether the engine can keep tensors on a GPU. Only then may `takeSteps` be called. */
+  get keepsTensors(): boolean {
+    return this.#options.engine.keepsTensors ?? false
+  }
+
   /** Returns the weights of the model file as a new vector of `dimension` numbers. */
   initialParameters(): Float32Array {
     return flatten(
-      this.layout.map(({ name }) => float32Of(this.#model.initializers.get(name), `the parameter ${name}`)),
+      this.layout.map(({ name }) =>
+        requireFloat32(this.#model.initializers.get(name), `the parameter ${name}`),
+      ),
       this.layout,
     )
   }
@@ -183,9 +184,22 @@ export class GraphNetwork {
   async gradient(parameters: Float32Array, samples: Samples, offsets?: Float32Array): Promise<Float32Array> {
     const gradient = new Float32Array(this.dimension)
     const into = this.#named('gradient', gradient)
-    const purpose = offsets ? 'offset gradient' : 'gradient'
-    await this.#run(purpose, samples, parameters, { statistics: this.storedStatistics, offsets, into })
+    const purpose = offsets ? purposes.offsetGradient : purposes.gradient
+    await this.#run(purpose, this.#weights(parameters), { samples, offsets }, into)
     return gradient
+  }
+
+  /** Takes one step of the optimiser for each batch, on the engine's device. */
+  takeSteps({ vectors, hasOffsets, batches, onStep, ...rule }: Steps): Promise<void> {
+    const purpose: Purpose = {
+      name: JSON.stringify([hasOffsets, rule]),
+      build: (model, task) => stepGraph(model, { ...task, hasOffsets }, rule),
+    }
+    const carried = Object.entries(vectors).flatMap(([kind, flat]) =>
+      flat.length > 0 ? [...this.#named(kind, flat)] : [],
+    )
+    const shared = new Map([...this.#frozen, ...asInputs(this.storedStatistics), ...carried])
+    return this.#runAll(purpose, shared, batches, onStep)
   }
 
   /**
@@ -193,21 +207,16 @@ export class GraphNetwork {
    * Dropout is off, so that all engines compute the same gradient.
    */
   gradientTask(samples: Samples): GradientTask {
-    const data = this.#inputsOf(samples)
     const graph = trainingGraph(this.#computed, {
-      ...this.#taskFor('gradient', shapesOf(data)),
+      ...this.#taskFor(purposes.gradient, samples),
       dropout: false,
     })
-    const feeds = this.#feedsOf(graph, samples, this.initialParameters(), {
-      statistics: this.storedStatistics,
-    })
-    return { graph, feeds }
+    return { graph, feeds: this.gradientFeeds(graph, samples, this.initialParameters()) }
   }
 
   /** Returns the graph that `gradient` runs for batches like `samples`, for callers that rewrite it. */
   gradientGraph(samples: Samples, hasOffsets: boolean): Graph {
-    const task = this.#taskFor('gradient', shapesOf(this.#inputsOf(samples)))
-    return trainingGraph(this.#computed, { ...task, hasOffsets })
+    return trainingGraph(this.#computed, { ...this.#taskFor(purposes.gradient, samples), hasOffsets })
   }
 
   /** Returns the inputs for a graph from `gradientGraph`. */
@@ -217,7 +226,8 @@ export class GraphNetwork {
     parameters: Float32Array,
     offsets?: Float32Array,
   ): NamedTensors {
-    return this.#feedsOf(graph, samples, parameters, { statistics: this.storedStatistics, offsets })
+    const weights = this.#weights(parameters)
+    return new Map([...weights, ...this.#feedsOf(graph, weights, { samples, offsets })])
   }
 
   /** Returns views of `gradient`, into which a graph from `gradientGraph` can write its outputs. */
@@ -227,8 +237,7 @@ export class GraphNetwork {
 
   /** Returns the shape of the model's first output for these samples, without running the model. */
   outputShape(samples: Samples): number[] {
-    const task = this.#taskFor('predictions', shapesOf(this.#inputsOf(samples)))
-    return outputShapeOf(predictionGraph(this.#computed, task))
+    return outputShapeOf(predictionGraph(this.#computed, this.#taskFor(purposes.predictions, samples)))
   }
 
   /** Returns the mean loss over the samples, and the outputs of the model. Dropout is off. */
@@ -236,36 +245,44 @@ export class GraphNetwork {
     parameters: Float32Array,
     samples: Samples,
     statistics: NamedTensors,
-  ): Promise<{ readonly loss: number; readonly outputs: Float32Array }> {
-    const results = await this.#run('outputs', samples, parameters, { statistics })
-    return {
-      loss: Number(results.get('loss')?.data[0]),
-      outputs: float32Of(results.get('output'), 'the output'),
-    }
+  ): Promise<BatchEvaluation> {
+    return evaluationOf(await this.#run(purposes.outputs, this.#weights(parameters, statistics), { samples }))
+  }
+
+  /** Like `evaluate`, for many batches. A GPU gets the weights once for all batches of the same size. */
+  evaluateAll(
+    parameters: Float32Array,
+    batches: AsyncIterable<Batch>,
+    statistics: NamedTensors,
+    onResult: (samples: Samples, result: BatchEvaluation) => void,
+  ): Promise<void> {
+    return this.#runAll(
+      purposes.outputs,
+      this.#weights(parameters, statistics),
+      batches,
+      (samples, results) => onResult(samples, evaluationOf(results)),
+    )
   }
 
   /** Returns the first output of the model for samples without targets. Dropout is off. */
   async predict(parameters: Float32Array, samples: Samples): Promise<BatchOutput> {
-    const results = await this.#run('predictions', samples, parameters, { statistics: this.storedStatistics })
+    const results = await this.#run(purposes.predictions, this.#weights(parameters), { samples })
     const output = results.get('output')
-    return { outputs: float32Of(output, 'the output'), shape: output?.shape ?? [] }
+    return { outputs: requireFloat32(output, 'the output'), shape: output?.shape ?? [] }
   }
 
-  /**
-   * Returns the statistics of batch normalisation for these samples. They have the same names as
-   * `storedStatistics`.
-   */
-  async statistics(parameters: Float32Array, samples: Samples): Promise<NamedTensors> {
-    const results = await this.#run('statistics', samples, parameters, { statistics: this.storedStatistics })
-    return new Map(Array.from(results, ([name, tensor]) => [name.slice('statistic/'.length), tensor]))
+  /** Returns the statistics of batch normalisation for each batch. They have the same names as `storedStatistics`. */
+  async statistics(parameters: Float32Array, batches: AsyncIterable<Batch>): Promise<NamedTensors[]> {
+    const found: NamedTensors[] = []
+    await this.#runAll(purposes.statistics, this.#weights(parameters), batches, (_, results) =>
+      found.push(new Map(Array.from(results, ([name, tensor]) => [name.slice('statistic/'.length), tensor]))),
+    )
+    return found
   }
 
   /** Waits until all runs have ended, and frees the compiled programs. The next run compiles its program again. */
-  async close(): Promise<void> {
-    await this.#lastRun
-    const programs = [...this.#programs.values()]
-    this.#programs.clear()
-    for (const { program } of programs) await program.close()
+  close(): Promise<void> {
+    return this.#programs.close()
   }
 
   #named(kind: string, flat: Float32Array): NamedTensors {
@@ -277,134 +294,91 @@ export class GraphNetwork {
     )
   }
 
-  /**
-   * Waits until all earlier runs have ended, and runs the program for `purpose`. An engine allows only one run
-   * at a time.
-   */
-  #run(
+  /** Returns all inputs `parameter/NAME`. */
+  #weights(parameters: Float32Array, statistics = this.storedStatistics): NamedTensors {
+    return new Map([...this.#named('parameter', parameters), ...this.#frozen, ...asInputs(statistics)])
+  }
+
+  #run(purpose: Purpose, weights: NamedTensors, batch: Batch, into?: NamedTensors): Promise<NamedTensors> {
+    return this.#use(purpose, batch, ({ program, signatures }) =>
+      program.run(new Map([...weights, ...this.#feedsOf(signatures, weights, batch)]), into),
+    )
+  }
+
+  /** Runs a program for each batch. On a GPU, consecutive batches of the same size form one series. */
+  async #runAll(
     purpose: Purpose,
-    samples: Samples,
-    parameters: Float32Array,
-    options: RunOptions,
-  ): Promise<NamedTensors> {
-    const run = async () => {
-      const { program, signatures } = await this.#compiled(purpose, shapesOf(this.#inputsOf(samples)))
-      return program.run(this.#feedsOf(signatures, samples, parameters, options), options.into)
+    shared: NamedTensors,
+    batches: AsyncIterable<Batch>,
+    onOutputs: (samples: Samples, outputs: NamedTensors) => void,
+  ): Promise<void> {
+    if (!this.keepsTensors) {
+      for await (const batch of batches) onOutputs(batch.samples, await this.#run(purpose, shared, batch))
+      return
     }
-    const result = this.#lastRun.then(run)
-    this.#lastRun = result.catch(() => {})
-    return result
+    for await (const { first, all } of groupConsecutive(batches, (batch) => this.#keyOf(purpose, batch)))
+      await this.#use(purpose, first, async ({ program, signatures }) => {
+        const waiting: Samples[] = []
+        const feedsOf = (batch: Batch) => this.#feedsOf(signatures, shared, batch)
+        async function* feeds() {
+          for await (const batch of all) {
+            waiting.push(batch.samples)
+            yield feedsOf(batch)
+          }
+        }
+        if (program.runSeries === undefined) throw new Error(`${this.#options.engine.name} runs no series`)
+        await program.runSeries({
+          shared,
+          batches: feeds(),
+          onOutputs: (outputs) => onOutputs(waiting.shift() as Samples, outputs),
+        })
+      })
   }
 
-  /** Returns a tensor for each input of a compiled graph. */
-  #feedsOf(
-    signatures: Signatures,
-    samples: Samples,
-    parameters: Float32Array,
-    { statistics, offsets }: RunOptions,
-  ): NamedTensors {
-    const { inputs } = signatures
-    const data = this.#inputsOf(samples)
-    const feeds = new Map(this.#named('parameter', parameters))
-    for (const [name, tensor] of [...this.#frozen, ...statistics]) feeds.set(`parameter/${name}`, tensor)
-    const offsetsInput = inputs.find(({ name }) => name === 'offsets')
-    if (offsets && offsetsInput) feeds.set('offsets', offsetsFor(offsets, Number(offsetsInput.shape?.[0])))
-    for (const input of inputs.filter(({ name }) => !feeds.has(name))) {
-      const name = input.name.slice('input/'.length)
-      const own = input.name === 'target' ? this.#targetOf(samples, input, signatures) : data.get(name)
-      if (own === undefined)
-        throw graphError({ code: 'MODEL_INPUT_MISSING', input: name, known: [...data.keys()].join(', ') })
-      feeds.set(input.name, fit(own, input))
-    }
-    return feeds
+  #use<Result>(
+    purpose: Purpose,
+    batch: Batch,
+    action: (compiled: Compiled) => Promise<Result>,
+  ): Promise<Result> {
+    const build = () => purpose.build(this.#computed, this.#taskFor(purpose, batch.samples))
+    return this.#programs.use(this.#keyOf(purpose, batch), build, action)
   }
 
-  /**
-   * Returns the samples' tensors, keyed by the model's input names. If the model and the samples each have a single
-   * input, the two are paired even if their names differ.
-   */
-  #inputsOf({ inputs, target }: Samples): ReadonlyMap<string, DataTensor> {
-    const data = new Map([...inputs, ...(target ? [target] : [])].map((tensor) => [tensor.name, tensor]))
-    const [own, ...others] = this.#model.inputs
-    const [only, ...rest] = inputs
-    if (own && only && others.length === 0 && rest.length === 0) data.set(own.name, only)
-    return data
+  #keyOf({ name }: Purpose, { samples }: Batch): string {
+    return `${name} ${JSON.stringify([...this.#shapesOf(samples)])}`
   }
 
-  async #compiled(purpose: Purpose, shapes: Shapes): Promise<Compiled> {
-    const key = `${purpose} ${JSON.stringify([...shapes])}`
-    const compiled = this.#programs.get(key) ?? (await this.#compile(purpose, shapes))
-    this.#programs.delete(key)
-    this.#programs.set(key, compiled)
-    for (const [oldKey, { program }] of [...this.#programs].slice(0, -maxPrograms)) {
-      this.#programs.delete(oldKey)
-      await program.close()
-    }
-    return compiled
+  #feedsOf(signatures: Signatures, shared: NamedTensors, batch: Batch): NamedTensors {
+    return batchFeeds(signatures, shared, {
+      ...batch,
+      data: inputsOf(this.#model, batch.samples),
+      loss: this.loss,
+    })
   }
 
-  async #compile(purpose: Purpose, shapes: Shapes): Promise<Compiled> {
-    const graph = purposes[purpose](this.#computed, this.#taskFor(purpose, shapes))
-    const { inputs, outputs } = graph
-    return { program: await this.#options.engine.compile(graph), signatures: { inputs, outputs } }
+  #shapesOf(samples: Samples): Shapes {
+    return new Map(Array.from(inputsOf(this.#model, samples), ([name, { shape }]) => [name, shape]))
   }
 
-  #taskFor(purpose: Purpose, inputs: Shapes): TrainingTask {
+  #taskFor(purpose: Purpose, samples: Samples): TrainingTask {
     const { loss, batchStatistics, dropout, seed } = this.#options
+    const frozen = Array.from(this.#frozen.keys(), (name) => name.slice('parameter/'.length))
     return {
-      inputs,
+      inputs: this.#shapesOf(samples),
       loss,
       ...(dropout === false && { dropout }),
       trained: new Set(this.layout.map(({ name }) => name)),
-      fed: new Set([...this.#frozen.keys(), ...this.storedStatistics.keys()]),
+      fed: new Set([...frozen, ...this.storedStatistics.keys()]),
       seed,
-      ...(batchStatistics === undefined || purpose === 'outputs' ? {} : { batchStatistics }),
+      ...(batchStatistics === undefined || purpose === purposes.outputs ? {} : { batchStatistics }),
     }
   }
-
-  /** Returns the targets of the samples, if there are as many as the loss needs. */
-  #targetOf({ target }: Samples, { shape = [] }: Signature, graph: Signatures): DataTensor {
-    if (target?.data.length === sizeOf(shape.map(Number))) return target
-    throw graphError({
-      code: 'MODEL_LOSS_MISMATCH',
-      loss: this.loss.kind,
-      shape: outputShapeOf(graph),
-      remedy: target
-        ? `The loss needs targets of the shape [${shape}], and the data have [${target.shape}]. Choose a loss or a model that fits them`
-        : 'The data have no targets. Add them, or choose the loss output',
-    })
-  }
 }
 
-function outputShapeOf({ outputs }: Signatures): number[] {
-  return outputs.find(({ name }) => name === 'output')?.shape?.map(Number) ?? []
-}
+const asInputs = (weights: Iterable<readonly [string, Tensor]>): NamedTensors =>
+  new Map(Array.from(weights, ([name, tensor]) => [`parameter/${name}`, tensor]))
 
-/** Converts one tensor of a batch to the type and shape that the compiled graph expects. */
-function fit(tensor: DataTensor, { type, shape = [] }: Signature): Tensor {
-  if (type !== 'float32' && type !== 'int32' && type !== 'int64')
-    throw graphError({ code: 'MODEL_ONNX_UNSUPPORTED', reason: `an input of the type ${type}` })
-  return { ...castTensor(tensor, type), shape: shape.map(Number) }
-}
-
-/**
- * Pads `offsets`, which are added to the logits, to the length `outputs`. If the model has more outputs than there are
- * classes, the padding gives the extra outputs the probability 0.
- */
-function offsetsFor(offsets: Float32Array, outputs: number): Tensor {
-  if (offsets.length > outputs)
-    throw graphError({
-      code: 'MODEL_LOSS_MISMATCH',
-      loss: 'cross-entropy',
-      shape: [outputs],
-      remedy: `The data have ${offsets.length} classes. Give the model one output for each class`,
-    })
-  const data = new Float32Array(outputs).fill(excludedLogit)
-  data.set(offsets)
-  return { type: 'float32', shape: [outputs], data }
-}
-
-function float32Of(tensor: Tensor | undefined, what: string): Float32Array {
-  if (tensor?.type === 'float32') return tensor.data
-  throw graphError({ code: 'MODEL_ONNX_UNSUPPORTED', reason: `${what} of the type ${tensor?.type}` })
-}
+const evaluationOf = (results: NamedTensors): BatchEvaluation => ({
+  loss: Number(results.get('loss')?.data[0]),
+  outputs: requireFloat32(results.get('output'), 'the output'),
+})

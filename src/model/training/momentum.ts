@@ -5,9 +5,21 @@
  * Sources of this method: Karimireddy, He and Jaggi, "Learning from history for Byzantine robust optimization", 2021;
  * Farhadkhani et al., "Byzantine machine learning made easy by resilient averaging of momentums", 2022.
  */
-import type { Learner } from '../learner.ts'
+import type { GradientOptions, Learner, StepsOptions } from '../learner.ts'
 import { wrapLearner } from '../learner.ts'
 import type { MomentumPlacement } from '../learner-options.ts'
+
+/** The running mean of a learner's gradients. */
+export interface RunningMean {
+  readonly vector: Float32Array
+  /** Counts one more gradient, and returns the weight of the old mean. The gradient has the rest of the weight. */
+  betaFor(options: GradientOptions): number
+}
+
+export interface LearnerWithMean extends Learner {
+  /** Like `takeSteps`, but updates `mean` on the GPU too, and steps along it. */
+  readonly takeStepsAlong?: (mean: RunningMean, options: StepsOptions) => Promise<void>
+}
 
 export interface MomentumOptions {
   readonly momentum: number
@@ -46,26 +58,38 @@ export function withMomentumAt(
  *
  * @param beta the momentum coefficient, 0 <= beta < 1. With 0, `gradient` returns plain gradients
  */
-export function withMomentum(learner: Learner, beta: number, buffers = 0): Learner {
+export function withMomentum(learner: LearnerWithMean, beta: number, buffers = 0): Learner {
   if (beta === 0) return learner
-  const momentum = new Float32Array(learner.dimension - buffers)
+  const vector = new Float32Array(learner.dimension - buffers)
   let hasMomentum = false
   let gradientsSinceReturn = Number.POSITIVE_INFINITY
+  const betaFor = (options: GradientOptions) => {
+    const isReturning = options.isReturning || (!hasMomentum && options.step > 1)
+    hasMomentum = true
+    gradientsSinceReturn = isReturning ? 1 : gradientsSinceReturn + 1
+    return Math.min(beta, 1 - 1 / gradientsSinceReturn)
+  }
+  const { takeStepsAlong } = learner
   return wrapLearner(learner, {
     async gradient(options) {
       const gradient = await learner.gradient(options)
-      const isReturning = options.isReturning || (!hasMomentum && options.step > 1)
-      hasMomentum = true
-      gradientsSinceReturn = isReturning ? 1 : gradientsSinceReturn + 1
-      if (isReturning) {
-        momentum.set(gradient.subarray(0, momentum.length))
+      const weight = betaFor(options)
+      if (weight === 0) {
+        vector.set(gradient.subarray(0, vector.length))
         return gradient
       }
-      updateMomentum(momentum, Math.min(beta, 1 - 1 / gradientsSinceReturn), gradient)
+      updateMomentum(vector, weight, gradient)
       // Write to the gradient's array. This avoids allocating another vector in each step.
-      gradient.set(momentum)
+      gradient.set(vector)
       return gradient
     },
+    takeSteps:
+      takeStepsAlong &&
+      ((options) => {
+        // The old mean may be infinite, and the weight 0 would not remove it.
+        if (options.batches[0]?.isReturning) vector.fill(0)
+        return takeStepsAlong({ vector, betaFor }, options)
+      }),
   })
 }
 

@@ -48,13 +48,20 @@ export async function takeLocalSteps(
 ): Promise<Float32Array> {
   const { local, batch, onProgress, signal } = options
   reportWork(onProgress, { step, phase: updateTags.phase, doing: 'compute' })
+  const batches = Array.from({ length: local }, (_, i) => ({
+    step: (step - 1) * local + i + 1,
+    round: step,
+    ...(batch && { batch: batch(step) }),
+  }))
   return timer.compute(async () => {
-    for (let i = 1; i <= local; i++) {
+    if (learner.takeSteps) {
+      await learner.takeSteps({ batches, step, signal })
       signal.throwIfAborted()
-      const batchStep = (step - 1) * local + i
-      const m = await learner.gradient({ step: batchStep, round: step, ...(batch && { batch: batch(step) }) })
-      await learner.apply(m, step)
-    }
+    } else
+      for (const next of batches) {
+        signal.throwIfAborted()
+        await learner.apply(await learner.gradient(next), step)
+      }
     return learner.parameters()
   })
 }
