@@ -15,7 +15,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   data: ['gar', 'util'],
   privacy: ['util'],
   model: ['data', 'privacy', 'util'],
-  settings: ['agreement', 'model', 'protocols', 'util'],
+  settings: ['agreement', 'attack', 'gar', 'model', 'protocols', 'util'],
   attack: ['mesh', 'util'],
   agreement: ['mesh', 'gar', 'util'],
   protocols: ['agreement', 'gar', 'mesh', 'util'],
@@ -270,4 +270,45 @@ test('no two files export the same name, so that a search for a name finds one t
     [],
     'give each meaning its own name, or keep one definition',
   )
+})
+
+/** Returns the files and packages that `file` can load, at once or later. */
+function loadedBy(file: string): ReadonlySet<string> {
+  const byFile = Map.groupBy(
+    imports.filter(({ typeOnly }) => !typeOnly),
+    (item) => item.file,
+  )
+  const loaded = new Set([file])
+  for (const next of loaded)
+    for (const item of byFile.get(next) ?? []) loaded.add(isLocal(item) ? resolved(item) : item.target)
+  return loaded
+}
+
+test('only the table of protocols imports the published protocols', () => {
+  const isPublished = (file: string) => file.startsWith('src/protocols/published/')
+  const importers = imports.filter(
+    (item) => isLocal(item) && isPublished(resolved(item)) && !isPublished(item.file),
+  )
+  assert.deepEqual([...new Set(importers.map(({ file }) => file))], ['src/protocols/protocol-table.ts'])
+})
+
+test('only the commands for scenarios and conformance load lab/', () => {
+  const fromLab = (file: string) => [...loadedBy(file)].filter((loaded) => loaded.startsWith('src/lab/'))
+  assert.notDeepEqual(fromLab('src/commands/research/simulate.ts'), [])
+  const product = files.filter((file) =>
+    /^src\/commands\/(?!research\/)|\/research\/aggregate\.ts$/.test(file),
+  )
+  assert.ok(product.includes('src/commands/swarm/up.ts'))
+  for (const file of product) assert.deepEqual(fromLab(file), [], file)
+})
+
+test("only internals.ts reaches into libp2p's private fields", () => {
+  const reaching = files.filter(
+    (file) =>
+      file.startsWith('src/peer/') &&
+      /\bReflect\.[gs]et\(|\bas unknown as\b|\bas object\b|@ts-(?:expect-error|ignore)/.test(
+        readFileSync(join(root, file), 'utf8'),
+      ),
+  )
+  assert.deepEqual(reaching, ['src/peer/base/internals.ts'])
 })

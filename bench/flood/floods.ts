@@ -9,7 +9,7 @@ import type { DaemonStatus } from '../../src/daemon/status/status.ts'
 import { hashPayload, payloadDigest } from '../../src/gossip/chunks.ts'
 import { encodeRequest } from '../../src/gossip/pull-frames.ts'
 import type { Tag } from '../../src/mesh/mesh.ts'
-import { unsentBytes } from '../../src/peer/base/stream-io.ts'
+import { unsentBytes } from '../../src/peer/base/internals.ts'
 import { type HostilePeer, openSocket, yamuxHeader } from '../../test/hostile-peer.ts'
 import type { DatagramPeer } from '../../test/peer/datagram-peer.ts'
 

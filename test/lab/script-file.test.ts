@@ -8,7 +8,7 @@ import { selectRuns } from '../../src/lab/report/runs.ts'
 import { runArm } from '../../src/lab/run/run-arm.ts'
 import { defineScenario } from '../../src/lab/scenario/scenario.ts'
 import { readScenarioFile } from '../../src/lab/scenario/scenario-file.ts'
-import { readRuleFile, readScriptFile } from '../../src/lab/scenario/script-file.ts'
+import { readRuleFile, readScriptFile } from '../../src/settings/script-file.ts'
 
 let directory = ''
 before(async () => {

@@ -5,11 +5,11 @@ import { forEachAttacker, parseAttack, splitAttacks } from '../../attack/parse-a
 import { keyPath } from '../../daemon/state/state-directory.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
-import { isScriptPath } from '../../lab/scenario/script-file.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { createIdentity } from '../../peer/identity.ts'
 import { listRosterRoles } from '../../peer/membership/roster.ts'
 import { peersWithRole } from '../../protocols/roles.ts'
+import { isScriptPath } from '../../settings/script-file.ts'
 import { commandError } from '../shared/errors.ts'
 
 export interface RehearsalMember {

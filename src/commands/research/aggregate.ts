@@ -11,7 +11,7 @@ import { type Explanation, explain, type MeasuredDistances } from '../../gar/exp
 import { defaultKernels, kernelsByName } from '../../gar/kernels/default-kernels.ts'
 import type { Kernels } from '../../gar/kernels/kernels.ts'
 import { createAggregator } from '../../gar/threads/aggregator.ts'
-import { isScriptPath, type RuleFile, readRuleFile } from '../../lab/scenario/script-file.ts'
+import { isScriptPath, type RuleFile, readRuleFile } from '../../settings/script-file.ts'
 import { commandError } from '../shared/errors.ts'
 import { checkOutputFile, writeOutputFile } from '../shared/output-file.ts'
 import { type ByteInput, fileInput, type InputVectors, readVector, readVectors } from './vector-input.ts'

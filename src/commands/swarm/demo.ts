@@ -2,7 +2,7 @@
 import { parseAgreementRule } from '../../agreement/rule.ts'
 import { type OwnRuleCopy, ownRuleSetting } from '../../daemon/swarm/own-rule-setting.ts'
 import { type ResolvedSwarm, resolveSwarm, withOwnRule } from '../../daemon/swarm/resolve-swarm.ts'
-import { isScriptPath } from '../../lab/scenario/script-file.ts'
+import { isScriptPath } from '../../settings/script-file.ts'
 import type { ModelName } from '../../settings/training.ts'
 import { attacksOfMembers } from '../rehearsal/members.ts'
 import type { RehearsalReport } from '../rehearsal/report.ts'

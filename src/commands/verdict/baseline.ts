@@ -1,11 +1,14 @@
 /** Finds out what a member would have achieved without the swarm. */
 import { parseAgreementRule } from '../../agreement/rule.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
-import { runSimulatedSwarm } from '../../lab/run/simulated-swarm.ts'
+import { synchronousWait } from '../../mesh/exchange.ts'
+import { defaultWindow, type Mesh } from '../../mesh/mesh.ts'
 import type { Learner } from '../../model/learner.ts'
 import type { BackendChoice } from '../../model/learner-options.ts'
 import { startLearner } from '../../model/thread/worker-learner.ts'
+import type { ProtocolPlan } from '../../protocols/protocol.ts'
 import { parseProtocol } from '../../protocols/protocol-table.ts'
+import { memberName, simLimits, simulate } from '../../sim/world.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { abortable } from '../../util/signal.ts'
 import { readStoredLearner, type TrainedMember } from './stored-learner.ts'
@@ -31,7 +34,7 @@ export async function measureBaseline(
   const { swarm, options } = await readStoredLearner(member, backend)
   const learner = await startLearner({ ...options, calibration }, { signal })
   try {
-    const isTrained = await abortable(trainAlone(learner, swarm), signal)
+    const isTrained = await abortable(trainAlone(learner, swarm, signal), signal)
     const { accuracy, loss, figures } = await abortable(learner.evaluate(), signal)
     const { histogram } = learner.summary
     const mostFrequent = figures?.byClass?.[histogram.indexOf(histogram.reduce((a, b) => Math.max(a, b), 0))]
@@ -47,18 +50,46 @@ export async function measureBaseline(
   }
 }
 
-/** Runs a swarm of one. Returns false if training diverges. */
-async function trainAlone(learner: Learner, { settings, protocol }: ResolvedSwarm): Promise<boolean> {
-  const { seed, training, agreement } = settings
+/** Runs a swarm of one, in virtual time. Returns false if training diverges. */
+async function trainAlone(learner: Learner, swarm: ResolvedSwarm, signal: AbortSignal): Promise<boolean> {
+  const { seed, training, agreement } = swarm.settings
   const rule = parseAgreementRule('average')
-  try {
-    await runSimulatedSwarm({
-      ...{ seed, n: 1, f: 0, steps: training.steps, rule, modelRule: rule, measure: 'nothing' },
-      // Other protocols take one gradient in a step, and some cannot run with one member.
-      protocol: protocol.text.startsWith('local-steps') ? protocol : parseProtocol('local-steps:local=1'),
-      ...(agreement.growingBatch && { batch: (step) => Math.min(step, training.batch) }),
-      learner: () => learner,
+  // Other protocols take one gradient in a step, and some cannot run with one member.
+  const protocol = swarm.protocol.text.startsWith('local-steps')
+    ? swarm.protocol
+    : parseProtocol('local-steps:local=1')
+  const { dimension } = learner
+  const plan: ProtocolPlan = {
+    n: 1,
+    f: 0,
+    late: 0,
+    policy: 'synchronous',
+    profile: 'practical',
+    rule,
+    modelRule: rule,
+    dimension,
+  }
+  const window = protocol.window?.(plan) ?? defaultWindow
+  const describe = protocol.describe(plan, [{ peer: memberName(0, 1), role: protocol.trainer }])
+  const { clock, meshes } = simulate({
+    n: 1,
+    seed,
+    limits: { ...simLimits, window },
+    describe: () => describe,
+  })
+  const train = async (mesh: Mesh) => {
+    const reports = protocol.run(mesh, learner, {
+      ...plan,
+      steps: training.steps,
+      batch: agreement.growingBatch ? (step) => Math.min(step, training.batch) : undefined,
+      wait: synchronousWait({ deadlineMs: 1000, missLimit: 2 }, { f: 0, canAdapt: true }),
+      window,
+      signal,
     })
+    for await (const _ of reports);
+  }
+  try {
+    await clock.until(Promise.all(meshes.map(train)))
     return true
   } catch (error) {
     if (isCodedError(error, 'AGREEMENT_DIVERGED')) return false

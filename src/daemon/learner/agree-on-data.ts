@@ -15,6 +15,9 @@
  *
  * Members skip the agreement if their data need no shared facts, such as text that is read as bytes (`needsFacts`).
  */
+
+import { agreedBroadcast } from '../../agreement/broadcast/agreed-broadcast.ts'
+import { describeBroadcast } from '../../agreement/broadcast/broadcast-messages.ts'
 import { decodeSummary } from '../../data/decode-facts.ts'
 import {
   combineSummaries,
@@ -28,8 +31,6 @@ import { exchange } from '../../mesh/exchange.ts'
 import type { DescribeTag, Mesh, Milliseconds, PeerId, Tag, TagDescription } from '../../mesh/mesh.ts'
 import { formatTag } from '../../mesh/tag.ts'
 import type { Traffic } from '../../protocols/protocol.ts'
-import { agreedBroadcast } from '../../protocols/published/btard/agreed-broadcast.ts'
-import { describeBroadcast } from '../../protocols/published/btard/messages.ts'
 import { sha256Bytes } from '../../util/digest.ts'
 import { withChildSignal } from '../../util/signal.ts'
 

@@ -8,10 +8,10 @@ import type { Protocol, ProtocolPlan } from '../../protocols/protocol.ts'
 import { parseProtocol } from '../../protocols/protocol-table.ts'
 import { listRoles, resultHolders } from '../../protocols/roles.ts'
 import { resolvePlan, resolveRule } from '../../settings/agreement.ts'
+import { isScriptPath } from '../../settings/script-file.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { scenarioError } from '../errors.ts'
 import type { ArmSettings } from './scenario-schema.ts'
-import { isScriptPath } from './script-file.ts'
 
 /** An arm's settings, and the facts that follow from them. */
 export interface ResolvedArm {

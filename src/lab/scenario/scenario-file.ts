@@ -4,8 +4,8 @@ import { parse } from 'yaml'
 import { importModule, isModulePath } from '../../util/module-file.ts'
 import { scenarioError } from '../errors.ts'
 import { checkScenario, type Scenario } from './scenario.ts'
-import { withScripts } from './script-file.ts'
 import { isSection } from './sweep.ts'
+import { withScripts } from './with-scripts.ts'
 
 export interface ScenarioFile {
   readonly path: string

@@ -1,6 +1,7 @@
 /** Reading and writing libp2p streams: frames, backpressure and timeouts. */
-import type { Connection, Libp2p, PeerId as Libp2pPeerId, MessageStream, Stream } from '@libp2p/interface'
+import type { Connection, Libp2p, PeerId as Libp2pPeerId, Stream } from '@libp2p/interface'
 import { decode, encode } from 'it-length-prefixed'
+import { pipe } from 'it-pipe'
 import type { Uint8ArrayList } from 'uint8arraylist'
 import type { Milliseconds } from '../../mesh/mesh.ts'
 import { maxLengthBytes } from '../limits.ts'
@@ -21,7 +22,11 @@ export function sendFrames(
   frames: Iterable<Uint8Array>,
   timeoutMs: Milliseconds,
 ): Promise<void> {
-  return writeAll(stream, encode(frames), timeoutMs)
+  return pipe(
+    frames,
+    (frames) => encode(frames),
+    (bytes) => writeAll(stream, bytes, timeoutMs),
+  )
 }
 
 /**
@@ -140,16 +145,6 @@ export class IdleTimer {
   stop(): void {
     clearTimeout(this.#timer)
   }
-}
-
-/**
- * Returns the number of bytes waiting to be sent on a connection. Counts both the plaintext buffer and the encrypted
- * buffer.
- */
-export function unsentBytes(connection: Connection): number {
-  const bufferOf = (owner: { readonly maConn?: MessageStream } | undefined) =>
-    owner?.maConn?.writeBufferLength ?? 0
-  return bufferOf(connection as object) + bufferOf(Reflect.get(connection, 'muxer'))
 }
 
 /** Returns the newest open connection to `peer`. Older connections may be dead after an address change. */

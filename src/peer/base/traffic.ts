@@ -1,17 +1,12 @@
 /** Measures this peer's traffic: the bytes on its sockets, and the time that transfers take. */
-import { Socket } from 'node:net'
-import type { MessageStream, MultiaddrConnection } from '@libp2p/interface'
+import type { Socket } from 'node:net'
+import type { MultiaddrConnection } from '@libp2p/interface'
 import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import { socketOf } from './internals.ts'
 
 export interface ByteCounts {
   readonly bytesIn: number
   readonly bytesOut: number
-}
-
-/** The socket of a connection. libp2p's TCP transport keeps the socket in the field `socket`. */
-export function socketOf(connection: MessageStream): Socket | undefined {
-  const socket: unknown = Reflect.get(connection, 'socket')
-  return socket instanceof Socket ? socket : undefined
 }
 
 /** Counts the bytes on all sockets of one host, including handshakes, framing and datagrams. */

@@ -18,11 +18,10 @@ import {
 } from '../../gossip/datagram.ts'
 import type { FaultKind } from '../../mesh/fault.ts'
 import type { Fault, Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import { socketOf, transportOf } from '../base/internals.ts'
 import { IdleTimer, isInvalidFrame, receiveFrames, sendFrame } from '../base/stream-io.ts'
-import { socketOf } from '../base/traffic.ts'
 import { transportFor } from '../network/addresses.ts'
 import { isPunched } from '../network/hole-punch.ts'
-import { transportOf } from '../network/internals.ts'
 import { endpointAt, type UdpEndpoint } from './datagram-sockets.ts'
 
 /** The key that decrypts the datagrams from one member. */

@@ -16,10 +16,10 @@ import type {
 } from '@libp2p/interface'
 import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
 import { FrameCheck } from '../base/frame-check.ts'
+import { socketOf } from '../base/internals.ts'
 import { LeakyBucket } from '../base/leaky-bucket.ts'
 import type { Bytes } from '../base/stream-io.ts'
 import { systemClock } from '../base/system.ts'
-import { socketOf } from '../base/traffic.ts'
 import type { WorkBudget } from '../base/work-budget.ts'
 import type { ConnectionRefusal } from '../errors.ts'
 import {

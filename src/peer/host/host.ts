@@ -14,6 +14,7 @@ import { tcp } from '@libp2p/tcp'
 import { createLibp2p } from 'libp2p'
 import type { Sign } from '../../gossip/announcement.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
+import { averagePingsMonotonically } from '../base/internals.ts'
 import { type ByteCounts, SocketMeter } from '../base/traffic.ts'
 import { WorkBudget } from '../base/work-budget.ts'
 import { type ConnectionRefusal, peerError } from '../errors.ts'
@@ -221,17 +222,4 @@ async function identifyMembers(node: Libp2p<Services>, gater: Gater, peer?: Libp
     .getConnections(peer)
     .filter(({ status, remotePeer }) => status === 'open' && gater.isMember(remotePeer.toString()))
   await Promise.allSettled(connections.map((connection) => node.services.identify.identify(connection)))
-}
-
-/**
- * Works around a defect of libp2p that closes all connections after the system time is set back.
- *
- * libp2p derives its ping timeout from a moving average. This function makes that average use the monotonic clock, so
- * that setting the system time back cannot distort the timeout.
- */
-function averagePingsMonotonically(node: Libp2p): void {
-  const average: { push(ms: number, atMs?: number): void } = Reflect.get(node, 'components').connectionMonitor
-    .timeout.next
-  const push = average.push.bind(average)
-  average.push = (ms) => push(ms, performance.now())
 }

@@ -4,19 +4,9 @@ import type { ComponentLogger, Connection, ConnectionEncrypter, Libp2p, Logger }
 import type { SendResult } from '@libp2p/utils'
 import type { Uint8ArrayList } from 'uint8arraylist'
 import { wireVersionOf } from '../../gossip/wire.ts'
-import type { Bytes } from '../base/stream-io.ts'
-import { socketOf } from '../base/traffic.ts'
+import { replaceSendData, skipPeerUpdates, socketOf, transportOf, wrapCiphers } from '../base/internals.ts'
 import { pieceBytes } from '../limits.ts'
 import { transportFor } from '../network/addresses.ts'
-import { transportOf } from '../network/internals.ts'
-
-type Cipher = (
-  data: Bytes,
-  nonce: Uint8Array,
-  ad: Uint8Array,
-  key: Uint8Array | KeyObject,
-  to?: Uint8Array,
-) => Bytes
 
 /** libp2p's encryption (Noise) uses `node:crypto` for messages of at least this size, otherwise WebAssembly. */
 const nodeCipherBytes = 1_200
@@ -26,18 +16,14 @@ const nodeCipherBytes = 1_200
  * plain bytes, Node.js 24 runs a slow type check for every message.
  */
 export function reuseKeyObjects(noise: ConnectionEncrypter): void {
-  const crypto: Record<'encrypt' | 'decrypt', Cipher> = Reflect.get(noise, 'crypto')
   const objects = new WeakMap<Uint8Array, KeyObject>()
-  for (const name of ['encrypt', 'decrypt'] as const) {
-    const cipher = crypto[name]
-    crypto[name] = (data, nonce, ad, key, to) => {
-      if (data.byteLength < nodeCipherBytes || !(key instanceof Uint8Array))
-        return cipher(data, nonce, ad, key, to)
-      const object = objects.get(key) ?? createSecretKey(key)
-      objects.set(key, object)
-      return cipher(data, nonce, ad, object, to)
-    }
-  }
+  wrapCiphers(noise, (cipher) => (data, nonce, ad, key, to) => {
+    if (data.byteLength < nodeCipherBytes || !(key instanceof Uint8Array))
+      return cipher(data, nonce, ad, key, to)
+    const object = objects.get(key) ?? createSecretKey(key)
+    objects.set(key, object)
+    return cipher(data, nonce, ad, object, to)
+  })
 }
 
 /** Small writes to a socket are batched. The batch is sent early once it has this many bytes. */
@@ -65,19 +51,17 @@ export function batchWrites(connection: Connection): void {
     if (socket.writableLength >= batchBytes) socket.uncork()
     return { sentBytes, canSendMore: socket.writableLength < socket.writableHighWaterMark }
   }
-  Reflect.set(transportOf(connection), 'sendData', sendData)
+  replaceSendData(connection, sendData)
 }
 
 /**
  * Keeps libp2p from updating its peer store whenever a stream of a medoid protocol opens. The update is redundant,
  * because libp2p's identify protocol has already stored the protocols that the peer supports.
  */
-export function skipProtocolRecords({ peerStore, peerId }: Libp2p): void {
-  const merge = peerStore.merge.bind(peerStore)
-  Reflect.set(peerStore, 'merge', async (...[peer, data, options]: Parameters<typeof merge>) => {
-    const isOwn = data.protocols?.every((id) => wireVersionOf(id) !== undefined)
-    const isForStream = isOwn && Object.keys(data).length === 1 && !peer.equals(peerId)
-    return isForStream ? undefined : merge(peer, data, options)
+export function skipProtocolRecords(node: Libp2p): void {
+  skipPeerUpdates(node, (peer, data) => {
+    const isOwn = data.protocols?.every((id) => wireVersionOf(id) !== undefined) ?? false
+    return isOwn && Object.keys(data).length === 1 && !peer.equals(node.peerId)
   })
 }
 

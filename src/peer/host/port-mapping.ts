@@ -2,10 +2,10 @@
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Milliseconds } from '../../mesh/mesh.ts'
 import { printable, reasonOf } from '../../util/coded-error.ts'
+import { componentsOf } from '../base/internals.ts'
 import { peerError } from '../errors.ts'
 import { reachOf } from '../network/address-scope.ts'
 import { endpointOf, withEndpoint } from '../network/addresses.ts'
-import { componentsOf } from '../network/internals.ts'
 import { addMapping, deleteMapping, findRouter, leaseMs } from '../network/upnp.ts'
 import type { Host } from './host.ts'
 

@@ -6,6 +6,7 @@ import { type SubscriptionChangeData, TopicValidatorResult } from '@chainsafe/li
 import type { ValidationEffects } from '../../gossip/validate.ts'
 import { topicOf } from '../../gossip/wire.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
+import { meshPeersOf } from '../base/internals.ts'
 import { hasGossipStream } from '../host/gossipsub.ts'
 import type { Host } from '../host/host.ts'
 
@@ -89,8 +90,6 @@ export class GossipTopic {
   }
 
   #grafted(): readonly PeerId[] {
-    // The class has this method, but its published type does not.
-    const gossip = this.#host.node.services.gossip as unknown as { getMeshPeers(topic: string): string[] }
-    return gossip.getMeshPeers(this.#topic)
+    return meshPeersOf(this.#host.node.services.gossip, this.#topic)
   }
 }

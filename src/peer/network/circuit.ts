@@ -9,9 +9,8 @@ import { AbstractMultiaddrConnection, type SendResult } from '@libp2p/utils'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { Uint8ArrayList } from 'uint8arraylist'
 import type { Milliseconds } from '../../mesh/mesh.ts'
-import { unsentBytes } from '../base/stream-io.ts'
+import { limitWindow, unsentBytes } from '../base/internals.ts'
 import { circuitWindowBytes, maxRelayBacklogBytes } from '../limits.ts'
-import { limitWindow } from './internals.ts'
 
 /** Maximum number of bytes that one read delivers. A socket has the same limit. */
 const readBytes = 64 * 1024

@@ -6,8 +6,8 @@ import type { Connection, Libp2p } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Milliseconds } from '../../mesh/mesh.ts'
 import { withChildSignal } from '../../util/signal.ts'
+import { componentsOf } from '../base/internals.ts'
 import { systemClock } from '../base/system.ts'
-import { componentsOf } from './internals.ts'
 
 /** How long an address may stay silent before the next one is dialled too. */
 const headStartMs: Milliseconds = 300

@@ -14,10 +14,10 @@ import { CODE_P2P_CIRCUIT, CODE_TCP } from '@multiformats/multiaddr'
 import { protocolId } from '../../gossip/wire.ts'
 import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
 import { GreetingCheck } from '../base/frame-check.ts'
+import { inspectFirstBytes } from '../base/internals.ts'
 import type { SocketMeter } from '../base/traffic.ts'
 import type { ConnectionRefusal } from '../errors.ts'
 import { maxConnectionsPerMember, maxPendingHandshakes, maxStrangers } from '../limits.ts'
-import { inspectFirstBytes } from './internals.ts'
 
 export interface GaterOptions {
   readonly strangerIdleMs: Milliseconds

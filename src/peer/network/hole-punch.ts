@@ -13,6 +13,7 @@ import type { Identify } from '@libp2p/identify'
 import type { Connection, Libp2p, MultiaddrConnection, Stream, Upgrader } from '@libp2p/interface'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import { componentsOf, transportOf } from '../base/internals.ts'
 import { LeakyBucket } from '../base/leaky-bucket.ts'
 import { systemClock } from '../base/system.ts'
 import { dialRequestAllowance, maxConnectionsPerMember } from '../limits.ts'
@@ -20,7 +21,6 @@ import { dialableAddresses, endpointOf, relayOf, tcpAddress, transportFor } from
 import { abortOnError, receiveMessage, requireBytesField, sendMessage } from './control-messages.ts'
 import { withTimeout } from './dial-first.ts'
 import type { Gater } from './gater.ts'
-import { componentsOf, transportOf } from './internals.ts'
 import { directConnection } from './relay.ts'
 
 type Node = Libp2p<{ identify: Identify }>

@@ -6,9 +6,9 @@ import type { Identify } from '@libp2p/identify'
 import type { Connection, IdentifyResult, Libp2p, PeerId as Libp2pPeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import { ping, socketOf, transportOf } from '../base/internals.ts'
 import { openConnection } from '../base/stream-io.ts'
 import { systemClock } from '../base/system.ts'
-import { socketOf } from '../base/traffic.ts'
 import { maxAddresses } from '../limits.ts'
 import {
   dialableAddresses,
@@ -19,7 +19,6 @@ import {
   transportFor,
 } from './addresses.ts'
 import { isPunched } from './hole-punch.ts'
-import { ping, transportOf } from './internals.ts'
 
 /** How this peer reaches a member. */
 export interface MemberRoute {

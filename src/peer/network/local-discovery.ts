@@ -6,11 +6,11 @@ import { mdns } from '@libp2p/mdns'
 import type { Milliseconds } from '../../mesh/mesh.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import { abortable } from '../../util/signal.ts'
+import { componentsOf } from '../base/internals.ts'
 import { systemClock } from '../base/system.ts'
 import { dropBeyondShare } from '../base/work-budget.ts'
 import { maxAddresses, maxInvitedAddresses, mdnsWorkPerSecondMs } from '../limits.ts'
 import { dialableAddresses } from './addresses.ts'
-import { componentsOf } from './internals.ts'
 import { formatAddresses } from './invitation.ts'
 
 /**

@@ -14,6 +14,7 @@
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { peerIdFromMultihash, peerIdFromString } from '@libp2p/peer-id'
 import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import { componentsOf } from '../base/internals.ts'
 import { LeakyBucket } from '../base/leaky-bucket.ts'
 import { systemClock } from '../base/system.ts'
 import type { WorkBudget } from '../base/work-budget.ts'
@@ -30,7 +31,6 @@ import {
   sendMessage,
 } from './control-messages.ts'
 import type { Gater } from './gater.ts'
-import { componentsOf } from './internals.ts'
 
 /**
  * Wire constants of libp2p's two relay protocols. "Hop" runs between the source and the relay, and "stop" between the

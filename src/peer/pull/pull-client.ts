@@ -4,6 +4,7 @@
  */
 
 import type { Stream } from '@libp2p/interface'
+import { pipe } from 'it-pipe'
 import type { Uint8ArrayList } from 'uint8arraylist'
 import {
   type AskRequest,
@@ -131,7 +132,7 @@ async function converse<T>(
   try {
     if (signal.aborted) return nothing
     sendFrame(stream, encodeRequest(request))
-    return await take(receiveFrames(tap(stream, onBytes), maxAnswerBytes))
+    return await pipe(tap(stream, onBytes), (bytes) => receiveFrames(bytes, maxAnswerBytes), take)
   } catch (error) {
     if (error instanceof GivenUp) return error.outcome
     return isInvalidFrame(error) ? fault('PULL_BAD_FRAME') : nothing

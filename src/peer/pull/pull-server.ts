@@ -5,6 +5,7 @@
  */
 import { setTimeout } from 'node:timers/promises'
 import type { Connection, Stream } from '@libp2p/interface'
+import { pipe } from 'it-pipe'
 import { chunkAt, chunkCount } from '../../gossip/chunks.ts'
 import {
   type AskRequest,
@@ -15,6 +16,7 @@ import {
   type RequestFrame,
 } from '../../gossip/pull-frames.ts'
 import type { Fault, Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import { unsentBytes } from '../base/internals.ts'
 import {
   closeWithin,
   endReading,
@@ -23,7 +25,6 @@ import {
   isInvalidFrame,
   receiveFrames,
   sendFrames,
-  unsentBytes,
   writeAll,
 } from '../base/stream-io.ts'
 import type { WorkBudget } from '../base/work-budget.ts'
@@ -144,8 +145,11 @@ export class PullServer {
     if (request.kind === 'ask') return this.#answerAsk(stream, request, peer)
     const payload = source.find(request, peer)
     if (payload === undefined) return this.#send(stream, [encodeAnswer('absent')])
-    const pieces = this.#paced(payload, request.firstChunk, stream, connection)
-    await time(writeAll(stream, pieces, this.#options.frameTimeoutMs))
+    await pipe(
+      answerPieces(payload, request.firstChunk),
+      (pieces) => this.#paced(pieces, payload, stream, connection),
+      (pieces) => time(writeAll(stream, pieces, this.#options.frameTimeoutMs)),
+    )
   }
 
   /**
@@ -153,11 +157,11 @@ export class PullServer {
    * control is not enough: a malicious client can grant a huge receive window, or reset the stream while pieces are
    * still queued.
    */
-  async *#paced(payload: Payload, firstChunk: number, stream: Stream, connection: Connection) {
+  async *#paced(pieces: Iterable<Uint8Array>, payload: Payload, stream: Stream, connection: Connection) {
     const peer: PeerId = connection.remotePeer.toString()
     const sent = this.#sent.get(payload) ?? new Map<PeerId, number>()
     this.#sent.set(payload, sent)
-    for (const piece of answerPieces(payload, firstChunk)) {
+    for (const piece of pieces) {
       while (stream.status === 'open' && unsentBytes(connection) > maxPayloadBacklogBytes)
         await setTimeout(backlogPauseMs)
       const before = sent.get(peer) ?? 0

@@ -1,7 +1,7 @@
 import { type PeerInfo, stop } from '@libp2p/interface'
 import { mdns } from '@libp2p/mdns'
+import { componentsOf } from '../../../src/peer/base/internals.ts'
 import { createHost } from '../../../src/peer/host/host.ts'
-import { componentsOf } from '../../../src/peer/network/internals.ts'
 import { startMdnsWithCpuLimit } from '../../../src/peer/network/local-discovery.ts'
 import { newKey } from '../loopback.ts'
 

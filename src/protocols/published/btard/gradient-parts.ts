@@ -2,6 +2,8 @@
  * Spreads the work of aggregation over several members (butterfly all-reduce). The members that compute gradients are
  * called contributors. Each cuts its gradient into parts, and contributor i gathers part i of every gradient.
  */
+
+import { receiveUntil } from '../../../agreement/broadcast/receive-until.ts'
 import type { StepTimer } from '../../../agreement/step-timer.ts'
 import { f32 } from '../../../mesh/codec.ts'
 import type { Delivery, Mesh, Milliseconds, PeerId, Step } from '../../../mesh/mesh.ts'
@@ -11,7 +13,6 @@ import { withChildSignal } from '../../../util/signal.ts'
 import type { Membership } from './membership.ts'
 import { type Commitment, partTag } from './messages.ts'
 import { drawBatchNumber, type PublicRandomness } from './public-randomness.ts'
-import { receiveUntil } from './receive-until.ts'
 
 export function partLength(dimension: number, count: number, j: number): number {
   return Math.floor(dimension / count) + (j < dimension % count ? 1 : 0)

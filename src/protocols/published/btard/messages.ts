@@ -3,16 +3,12 @@
  *
  * Members cut their gradients into parts, and send each part only to the member that aggregates it.
  *
- * Everything else goes to all members, who then agree on what each sender sent (agreed-broadcast.ts). For this they
- * exchange *views*, which list one payload digest for each sender. This procedure has five kinds of message:
- * - `said`: the payload that a member broadcasts.
- * - `view`: a member's view in one round of the agreement.
- * - `king`: the view that the leader of a round (its "king") proposes to all members.
- * - `done`: the hash of a member's final view.
- * - `copy`: a copy of another member's payload, sent only on request.
+ * Everything else goes to all members, who then agree on what each sender sent (agreed-broadcast.ts).
  */
+
+import { describeBroadcast } from '../../../agreement/broadcast/broadcast-messages.ts'
 import { decodeMemberSet, encodeMemberSet, memberSetBytes } from '../../../agreement/member-set.ts'
-import { bytes, f32, f64, fixedBytes } from '../../../mesh/codec.ts'
+import { bytes, f32, f64 } from '../../../mesh/codec.ts'
 import type { DescribeTag, PeerId, Step, Tag, TagDescription } from '../../../mesh/mesh.ts'
 import { fromHex, sha256Bytes, toHex } from '../../../util/digest.ts'
 import type { ProtocolPlan } from '../../protocol.ts'
@@ -23,17 +19,7 @@ import { type BtardRoles, nonceBytes } from './public-randomness.ts'
 export const broadcastPhases = ['commit', 'aggregate', 'reveal', 'scalars', 'accuse'] as const
 export type BroadcastPhase = (typeof broadcastPhases)[number]
 
-export interface BroadcastId {
-  readonly step: Step
-  readonly phase: string
-}
-
 export const partTag = (step: Step): Tag => ({ step, phase: 'part', kind: 'part', round: 0 })
-export const payloadTag = (id: BroadcastId): Tag => ({ ...id, kind: 'said', round: 0 })
-export const viewTag = (id: BroadcastId, round: number): Tag => ({ ...id, kind: 'view', round })
-export const kingTag = (id: BroadcastId, round: number): Tag => ({ ...id, kind: 'king', round })
-export const doneTag = (id: BroadcastId): Tag => ({ ...id, kind: 'done', round: 0 })
-export const copyTag = (id: BroadcastId, origin: PeerId): Tag => ({ ...id, kind: 'copy', round: 0, origin })
 
 /**
  * Returns a function that gives the size limit, encoding and audience of each BTARD message, by tag. Most messages have
@@ -65,36 +51,6 @@ export function describeBtard(
     const isPart =
       tag.kind === 'part' && tag.round === 0 && tag.origin === undefined && tag.part === undefined
     return isPart ? part : undefined
-  }
-}
-
-export interface BroadcastLimits {
-  readonly phase: string
-  readonly maxBytes: number
-  readonly f: number
-}
-
-export function describeBroadcast(
-  { phase, maxBytes, f }: BroadcastLimits,
-  members: readonly PeerId[],
-): DescribeTag {
-  const isMember = new Set(members)
-  const payload: TagDescription = { maxBytes, codec: bytes, audience: 'all' }
-  const view: TagDescription = { ...payload, maxBytes: sha256Bytes * members.length }
-  const done: TagDescription = { maxBytes: sha256Bytes, codec: fixedBytes(sha256Bytes), audience: 'all' }
-  return (tag) => {
-    const { kind, round, origin } = tag
-    if (tag.phase !== phase || tag.part !== undefined) return undefined
-    if (origin !== undefined)
-      return kind === 'copy' && round === 0 && isMember.has(origin)
-        ? { ...payload, audience: 'recipients' }
-        : undefined
-    if (kind === 'view' || kind === 'king') {
-      const firstRound = kind === 'king' ? 1 : 0
-      return round >= firstRound && round <= f + 1 ? view : undefined
-    }
-    if (round !== 0) return undefined
-    return kind === 'said' ? payload : kind === 'done' ? done : undefined
   }
 }
 

@@ -7,22 +7,22 @@
  * ms. Honest members start within 20 ms of each other.
  */
 import assert from 'node:assert/strict'
-import type { Mesh, PeerId, Tag } from '../../../../src/mesh/mesh.ts'
-import { agreedBroadcast } from '../../../../src/protocols/published/btard/agreed-broadcast.ts'
+import { agreedBroadcast } from '../../../../src/agreement/broadcast/agreed-broadcast.ts'
+import {
+  type BroadcastId,
+  doneTag,
+  kingTag,
+  payloadTag,
+  viewTag,
+} from '../../../../src/agreement/broadcast/broadcast-messages.ts'
 import {
   absentDigest,
   encodeView,
   hashView,
   type View,
-} from '../../../../src/protocols/published/btard/broadcast-state.ts'
-import {
-  type BroadcastId,
-  describeBtard,
-  doneTag,
-  kingTag,
-  payloadTag,
-  viewTag,
-} from '../../../../src/protocols/published/btard/messages.ts'
+} from '../../../../src/agreement/broadcast/broadcast-state.ts'
+import type { Mesh, PeerId, Tag } from '../../../../src/mesh/mesh.ts'
+import { describeBtard } from '../../../../src/protocols/published/btard/messages.ts'
 import { uniform } from '../../../../src/sim/links.ts'
 import { memberName, simulate } from '../../../../src/sim/world.ts'
 import { fromHex, sha256, toHex } from '../../../../src/util/digest.ts'

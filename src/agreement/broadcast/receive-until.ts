@@ -1,5 +1,5 @@
-import type { Delivery, Mesh, Milliseconds, TagPattern } from '../../../mesh/mesh.ts'
-import { abortable, withChildSignal } from '../../../util/signal.ts'
+import type { Delivery, Mesh, Milliseconds, TagPattern } from '../../mesh/mesh.ts'
+import { abortable, withChildSignal } from '../../util/signal.ts'
 
 export interface Receiver {
   /**

@@ -5,9 +5,9 @@
  * agreed-broadcast.ts sends the messages, and docs/protocols/btard.md explains the steps and thresholds. The mesh
  * delivers only the first message of each member under a tag, so no member can vote twice.
  */
-import type { FaultKind } from '../../../mesh/fault.ts'
-import type { Delivery, PeerId } from '../../../mesh/mesh.ts'
-import { fromHex, sha256, sha256Bytes, toHex } from '../../../util/digest.ts'
+import type { FaultKind } from '../../mesh/fault.ts'
+import type { Delivery, PeerId } from '../../mesh/mesh.ts'
+import { fromHex, sha256, sha256Bytes, toHex } from '../../util/digest.ts'
 
 export interface BroadcastGroup {
   /** The members that are not banned, in the same order at all members. */

@@ -7,9 +7,10 @@
  *   nearly the same time, at most 2f+4 rounds after the deadline for sending payloads.
  * Steps and proofs: docs/protocols/btard.md#agreed-broadcast. The code below numbers the steps in the same way.
  */
-import type { Delivery, Mesh, Milliseconds, PeerId, Tag } from '../../../mesh/mesh.ts'
-import { fromHex, sha256, toHex } from '../../../util/digest.ts'
-import { abortable, withChildSignal } from '../../../util/signal.ts'
+import type { Delivery, Mesh, Milliseconds, PeerId, Tag } from '../../mesh/mesh.ts'
+import { fromHex, sha256, toHex } from '../../util/digest.ts'
+import { abortable, withChildSignal } from '../../util/signal.ts'
+import { type BroadcastId, copyTag, doneTag, kingTag, payloadTag, viewTag } from './broadcast-messages.ts'
 import {
   absentDigest,
   type BroadcastGroup,
@@ -17,7 +18,6 @@ import {
   encodeView,
   type View,
 } from './broadcast-state.ts'
-import { type BroadcastId, copyTag, doneTag, kingTag, payloadTag, viewTag } from './messages.ts'
 import { receiveUntil } from './receive-until.ts'
 
 export interface AgreedBroadcastOptions extends BroadcastGroup, BroadcastId {

@@ -2,16 +2,15 @@
  * Loads user-written modules: TypeScript or JavaScript files that export an adversary script or an aggregation rule.
  */
 import { readFile } from 'node:fs/promises'
-import { basename, dirname, extname, resolve } from 'node:path'
-import { attackError } from '../../attack/errors.ts'
-import { ownAdversary } from '../../attack/own-attack.ts'
-import type { Attack } from '../../attack/parse-attack.ts'
-import type { Script } from '../../attack/script.ts'
-import { garError } from '../../gar/errors.ts'
-import { ownRule, type VectorFunction } from '../../gar/own-rule.ts'
-import type { ReadyRule } from '../../gar/pipeline.ts'
-import { importModule, isModulePath } from '../../util/module-file.ts'
-import { isSection, type Section } from './sweep.ts'
+import { basename, extname } from 'node:path'
+import { attackError } from '../attack/errors.ts'
+import { ownAdversary } from '../attack/own-attack.ts'
+import type { Attack } from '../attack/parse-attack.ts'
+import type { Script } from '../attack/script.ts'
+import { garError } from '../gar/errors.ts'
+import { ownRule, type VectorFunction } from '../gar/own-rule.ts'
+import type { ReadyRule } from '../gar/pipeline.ts'
+import { importModule, isModulePath } from '../util/module-file.ts'
 
 export interface ScriptFile {
   /** The attack that the script defines. Its name is the name of the file without the extension. */
@@ -96,67 +95,4 @@ function isVectorFunction(value: unknown): value is VectorFunction {
 
 function isReadyRule(value: unknown): value is ReadyRule {
   return typeof value === 'object' && value !== null && 'aggregate' in value && 'text' in value
-}
-
-export interface WithScripts {
-  readonly scenario: unknown
-  /** The source code of each attack or rule module that the scenario refers to. */
-  readonly sources: readonly string[]
-}
-
-/**
- * Loads the attacks and rules that a scenario gives as file names, such as `attack: './my-attack.ts'`. Returns a copy
- * of the scenario in which the loaded attacks and rules replace these file names.
- *
- * @param scenarioPath the path of the scenario file. The file names are relative to its directory
- * @throws ATTACK_SCRIPT_UNREADABLE, ATTACK_NO_SCRIPT, GAR_FILE_UNREADABLE, GAR_FILE_WITHOUT_RULE
- */
-export async function withScripts(scenario: unknown, scenarioPath: string): Promise<WithScripts> {
-  const sources = new Map<string, string>()
-  const loader = (read: (file: string) => Promise<{ readonly source: string; readonly value: unknown }>) => {
-    const loaded = new Map<string, unknown>()
-    const load = async (setting: unknown): Promise<unknown> => {
-      if (Array.isArray(setting)) return Promise.all(setting.map(load))
-      if (!isScriptPath(setting)) return setting
-      const file = resolve(dirname(scenarioPath), setting)
-      if (!loaded.has(file)) {
-        const { source, value } = await read(file)
-        sources.set(file, source)
-        loaded.set(file, value)
-      }
-      return loaded.get(file)
-    }
-    return load
-  }
-  const loadAttack = loader(async (file) => {
-    const { attack, source } = await readScriptFile(file)
-    return { value: attack, source }
-  })
-  const loadRule = loader(async (file) => {
-    const { rule, source } = await readRuleFile(file)
-    return { value: rule, source }
-  })
-  const loadSection = async (section: unknown): Promise<unknown> => {
-    if (!isSection(section)) return section
-    const { attack, agreement, arms } = section
-    // This keeps the order of the fields, which decides the order of a sweep.
-    return {
-      ...section,
-      ...(attack === undefined ? {} : { attack: await loadAttack(attack) }),
-      ...(isSection(agreement) ? { agreement: await withRules(agreement, loadRule) } : {}),
-      ...(Array.isArray(arms) ? { arms: await Promise.all(arms.map(loadSection)) } : {}),
-    }
-  }
-  const loaded = await loadSection(scenario)
-  // Scripts finish loading in any order, and the digests of runs must not depend on it.
-  return { scenario: loaded, sources: [...sources].sort().map(([, source]) => source) }
-}
-
-async function withRules(agreement: Section, load: (rule: unknown) => Promise<unknown>): Promise<Section> {
-  const { rule, modelRule } = agreement
-  return {
-    ...agreement,
-    ...(rule === undefined ? {} : { rule: await load(rule) }),
-    ...(modelRule === undefined ? {} : { modelRule: await load(modelRule) }),
-  }
 }

@@ -1,0 +1,67 @@
+/** Loads the attacks and rules that a scenario names by their files. */
+import { dirname, resolve } from 'node:path'
+import { isScriptPath, readRuleFile, readScriptFile } from '../../settings/script-file.ts'
+import { isSection, type Section } from './sweep.ts'
+
+export interface WithScripts {
+  readonly scenario: unknown
+  /** The source code of each attack or rule module that the scenario refers to. */
+  readonly sources: readonly string[]
+}
+
+/**
+ * Loads the attacks and rules that a scenario gives as file names, such as `attack: './my-attack.ts'`. Returns a copy
+ * of the scenario in which the loaded attacks and rules replace these file names.
+ *
+ * @param scenarioPath the path of the scenario file. The file names are relative to its directory
+ * @throws ATTACK_SCRIPT_UNREADABLE, ATTACK_NO_SCRIPT, GAR_FILE_UNREADABLE, GAR_FILE_WITHOUT_RULE
+ */
+export async function withScripts(scenario: unknown, scenarioPath: string): Promise<WithScripts> {
+  const sources = new Map<string, string>()
+  const loader = (read: (file: string) => Promise<{ readonly source: string; readonly value: unknown }>) => {
+    const loaded = new Map<string, unknown>()
+    const load = async (setting: unknown): Promise<unknown> => {
+      if (Array.isArray(setting)) return Promise.all(setting.map(load))
+      if (!isScriptPath(setting)) return setting
+      const file = resolve(dirname(scenarioPath), setting)
+      if (!loaded.has(file)) {
+        const { source, value } = await read(file)
+        sources.set(file, source)
+        loaded.set(file, value)
+      }
+      return loaded.get(file)
+    }
+    return load
+  }
+  const loadAttack = loader(async (file) => {
+    const { attack, source } = await readScriptFile(file)
+    return { value: attack, source }
+  })
+  const loadRule = loader(async (file) => {
+    const { rule, source } = await readRuleFile(file)
+    return { value: rule, source }
+  })
+  const loadSection = async (section: unknown): Promise<unknown> => {
+    if (!isSection(section)) return section
+    const { attack, agreement, arms } = section
+    // This keeps the order of the fields, which decides the order of a sweep.
+    return {
+      ...section,
+      ...(attack === undefined ? {} : { attack: await loadAttack(attack) }),
+      ...(isSection(agreement) ? { agreement: await withRules(agreement, loadRule) } : {}),
+      ...(Array.isArray(arms) ? { arms: await Promise.all(arms.map(loadSection)) } : {}),
+    }
+  }
+  const loaded = await loadSection(scenario)
+  // Scripts finish loading in any order, and the digests of runs must not depend on it.
+  return { scenario: loaded, sources: [...sources].sort().map(([, source]) => source) }
+}
+
+async function withRules(agreement: Section, load: (rule: unknown) => Promise<unknown>): Promise<Section> {
+  const { rule, modelRule } = agreement
+  return {
+    ...agreement,
+    ...(rule === undefined ? {} : { rule: await load(rule) }),
+    ...(modelRule === undefined ? {} : { modelRule: await load(modelRule) }),
+  }
+}

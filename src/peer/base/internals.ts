@@ -1,0 +1,158 @@
+/**
+ * All uses of private fields of libp2p, yamux, Noise and gossipsub. Their versions are pinned. Each function throws if
+ * its field is missing, and test/peer/base/internals.test.ts calls them all.
+ */
+
+import type { KeyObject } from 'node:crypto'
+import { Socket } from 'node:net'
+import type {
+  ComponentLogger,
+  Connection,
+  ConnectionEncrypter,
+  Libp2p,
+  MessageStream,
+  MultiaddrConnection,
+  Stream,
+  Upgrader,
+} from '@libp2p/interface'
+import type { AddressManager, TransportManager } from '@libp2p/interface-internal'
+import type { SendResult } from '@libp2p/utils'
+import type { Uint8ArrayList } from 'uint8arraylist'
+
+/** Returns the field at the end of `path`. */
+function fieldOf<T>(owner: object, ...path: readonly string[]): T {
+  let value = owner
+  for (const name of path) {
+    value = Reflect.get(value, name)
+    if (value === undefined || value === null)
+      throw new Error(
+        `libp2p has no field ${path.join('.')}. Install the versions that medoid's package.json names.`,
+      )
+  }
+  return value as T
+}
+
+/** Replaces a field that must exist. */
+function replaceField<T>(owner: object, name: string, replace: (before: T) => T): void {
+  Reflect.set(owner, name, replace(fieldOf(owner, name)))
+}
+
+/** The components that libp2p passes to its services. */
+export interface Components {
+  readonly upgrader: Upgrader
+  readonly transportManager: TransportManager
+  readonly addressManager: AddressManager
+  readonly logger: ComponentLogger
+}
+
+export function componentsOf(node: Libp2p): Components {
+  return fieldOf(node, 'components')
+}
+
+/** Returns the raw transport that carries `connection`: a TCP socket, a WebSocket or a relay circuit. */
+export function transportOf(connection: Connection): MultiaddrConnection {
+  return fieldOf(connection, 'maConn')
+}
+
+/** The socket of a connection. libp2p's TCP transport keeps the socket in the field `socket`. A circuit has none. */
+export function socketOf(connection: MessageStream): Socket | undefined {
+  const socket: unknown = Reflect.get(connection, 'socket')
+  return socket instanceof Socket ? socket : undefined
+}
+
+/**
+ * Returns the number of bytes waiting to be sent on a connection. Counts both the plaintext buffer and the encrypted
+ * buffer.
+ */
+export function unsentBytes(connection: Connection): number {
+  return (
+    fieldOf<number>(connection, 'maConn', 'writeBufferLength') +
+    fieldOf<number>(connection, 'muxer', 'maConn', 'writeBufferLength')
+  )
+}
+
+/** Sends a yamux ping, which needs no stream. Resolves when the answer arrives; there is no timeout. */
+export async function ping(connection: Connection): Promise<void> {
+  const muxer: object = fieldOf(connection, 'muxer')
+  await fieldOf<() => Promise<number>>(muxer, 'ping').call(muxer)
+}
+
+/** Limits how many bytes the other side may still send after this peer has paused `stream`. */
+export function limitWindow(stream: Stream, maxBytes: number): void {
+  replaceField(stream, 'maxStreamWindowSize', () => maxBytes)
+}
+
+/**
+ * Passes each piece of data that arrives on `connection` to `accept` before libp2p sees it, until `accept` returns
+ * `done`. If `accept` returns `refused`, the data are dropped.
+ */
+export function inspectFirstBytes(
+  connection: MultiaddrConnection,
+  accept: (piece: Uint8Array) => 'more' | 'done' | 'refused',
+): void {
+  replaceField<(data: Uint8Array | Iterable<Uint8Array>) => void>(
+    connection,
+    'onData',
+    (onData) => (data) => {
+      for (const piece of data instanceof Uint8Array ? [data] : data) {
+        const verdict = accept(piece)
+        if (verdict === 'refused') return
+        if (verdict === 'done') replaceField(connection, 'onData', () => onData)
+      }
+      onData.call(connection, data)
+    },
+  )
+}
+
+/** Replaces the function with which libp2p writes encrypted bytes to the transport of `connection`. */
+export function replaceSendData(
+  connection: Connection,
+  sendData: (data: Uint8ArrayList) => SendResult,
+): void {
+  replaceField(transportOf(connection), 'sendData', () => sendData)
+}
+
+export type NoiseCipher = (
+  data: Uint8Array | Uint8ArrayList,
+  nonce: Uint8Array,
+  ad: Uint8Array,
+  key: Uint8Array | KeyObject,
+  to?: Uint8Array,
+) => Uint8Array | Uint8ArrayList
+
+/** Wraps the functions with which Noise encrypts and decrypts. */
+export function wrapCiphers(noise: ConnectionEncrypter, wrap: (cipher: NoiseCipher) => NoiseCipher): void {
+  for (const name of ['encrypt', 'decrypt']) replaceField(fieldOf(noise, 'crypto'), name, wrap)
+}
+
+/** Makes libp2p skip the updates of its peer store for which `isRedundant` returns true. */
+export function skipPeerUpdates(
+  { peerStore }: Libp2p,
+  isRedundant: (...update: Parameters<Libp2p['peerStore']['merge']>) => boolean,
+): void {
+  replaceField<(...update: Parameters<typeof isRedundant>) => Promise<unknown>>(
+    peerStore,
+    'merge',
+    (merge) =>
+      async (...update) =>
+        isRedundant(...update) ? undefined : merge.apply(peerStore, update),
+  )
+}
+
+/**
+ * libp2p derives its ping timeout from a moving average over system time. If that time is set back, the average becomes
+ * NaN, and every later ping closes its connection. This function makes the average use the monotonic clock.
+ */
+export function averagePingsMonotonically(node: Libp2p): void {
+  const average: object = fieldOf(node, 'components', 'connectionMonitor', 'timeout', 'next')
+  replaceField<(ms: number, atMs?: number) => void>(
+    average,
+    'push',
+    (push) => (ms) => push.call(average, ms, performance.now()),
+  )
+}
+
+/** Returns the peers to which `gossip` relays whole messages of `topic`. Its published type lacks this method. */
+export function meshPeersOf(gossip: object, topic: string): readonly string[] {
+  return fieldOf<(topic: string) => string[]>(gossip, 'getMeshPeers').call(gossip, topic)
+}
