@@ -36,6 +36,7 @@ export type AgreementProblem =
       readonly needed: string
     }
   | { readonly code: 'AGREEMENT_WRONG_POLICY'; readonly policy: string; readonly allowed: string }
+  | { readonly code: 'AGREEMENT_NO_HISTORY'; readonly rule: string }
   | { readonly code: 'AGREEMENT_UNKNOWN_PROTOCOL'; readonly name: string; readonly known: readonly string[] }
   | {
       readonly code: 'AGREEMENT_BAD_PARAMETER'
@@ -78,6 +79,8 @@ export const agreementSentences: Sentences<AgreementProblem> = {
     `${found} members have the role ${role}, but the protocol needs ${needed}. Correct the roles in the roster.`,
   AGREEMENT_WRONG_POLICY: ({ policy, allowed }) =>
     `The protocol does not support the wait policy ${policy}. Set synchrony.policy to ${allowed}.`,
+  AGREEMENT_NO_HISTORY: ({ rule }) =>
+    `The rule ${rule} remembers the rounds of local steps. Use it only as agreement.rule, under the protocol local-steps.`,
   AGREEMENT_UNKNOWN_PROTOCOL: ({ name, known }) =>
     `There is no protocol "${printable(name, 40)}". Choose one of ${known.join(', ')}.`,
   AGREEMENT_BAD_PARAMETER: ({ protocol, value, allowed }) =>

@@ -2,6 +2,7 @@ import { clampedText, clampFunction, splitClamp } from '../gar/clamp.ts'
 import { garError } from '../gar/errors.ts'
 import type { AggregateFunction, ExtraInputs } from '../gar/gar.ts'
 import { type Pipeline, parseRule, type ReadyRule } from '../gar/pipeline.ts'
+import { historyName, historyRule, type RememberingRule } from '../gar/rules/history.ts'
 import type { Vector } from '../util/stored-data.ts'
 import { trimmedMidpoint } from './trimmed-midpoint.ts'
 
@@ -10,7 +11,8 @@ import { trimmedMidpoint } from './trimmed-midpoint.ts'
  * run on other threads, on vectors in files, or on secret shares.
  */
 export type AgreementRule = ReadyRule &
-  Partial<Pick<Pipeline, 'prepare' | 'prepareStored' | 'check' | 'plan'>>
+  Partial<Pick<Pipeline, 'prepare' | 'prepareStored' | 'check' | 'plan'>> &
+  Partial<Pick<RememberingRule, 'withRound'>>
 
 /** Runs a rule. */
 export interface Combine {
@@ -33,7 +35,7 @@ const clampedMidpoint: ReadyRule = {
 }
 
 /**
- * Returns the rule that `text` describes, such as `trmean`, `arc>caf>clamp` or `midpoint`.
+ * Returns the rule that `text` describes, such as `trmean`, `arc>caf>clamp`, `midpoint` or `history`.
  *
  * @throws the errors of `parseRule`
  * @throws GAR_NOT_GIVEN for rules that are made for vectors with missing coordinates, because members exchange only
@@ -42,6 +44,7 @@ const clampedMidpoint: ReadyRule = {
 export function parseAgreementRule(text: string): AgreementRule {
   const { rule: unclamped, isClamped } = splitClamp(text)
   if (unclamped.trim() === trimmedMidpoint.text) return isClamped ? clampedMidpoint : trimmedMidpoint
+  if (unclamped.trim() === historyName) return historyRule(isClamped)
   const rule = parseRule(text)
   if (rule.takes === 'holes') throw garError({ code: 'GAR_NOT_GIVEN', rule: rule.text, what: 'valid' })
   return rule

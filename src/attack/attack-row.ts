@@ -12,6 +12,8 @@ export interface AttackRow {
   /** The attack's parameters, in the order in which they are printed in a text such as `ipm:tau=0.5`. */
   readonly parameters: ParameterSet
   readonly poison?: Poison
+  /** Whether the attacker trains without noise in a private swarm. */
+  readonly skipsNoise?: true
   /** Whether the attack changes messages. Only such attacks can be limited to some steps, as in `ipm:from=10`. */
   readonly changesMessages: boolean
   /**

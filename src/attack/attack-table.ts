@@ -42,7 +42,7 @@ import {
   reverseMean,
   uniformNoise,
 } from './simple-attacks.ts'
-import { boundedDeviation, edgeOfRange, forgeCoordinates } from './targeted-attacks.ts'
+import { boundedDeviation, edgeOfRange, forgeCoordinates, inNoise } from './targeted-attacks.ts'
 
 const maxWhole = 1_000_000_000
 const ddof = whole(0, 1, 1)
@@ -214,6 +214,15 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
     () => edgeOfRange,
     'backdoor',
   ),
+  'in-noise': {
+    ...individualVector(
+      'trains on labels 9 - y without the noise of privacy, and sends the honest mean plus `z` honest radii in that direction; `chosen` finds the z that moves the rule most. In its first `wait` exchanges it sends the honest mean with noise',
+      { z: wordOr('chosen', ['chosen'], between(0, 1000, 1)), wait: whole(0, maxWhole, 0) },
+      ({ z, wait }) => inNoise(z === 'chosen' ? undefined : z, wait),
+      'label-flip',
+    ),
+    skipsNoise: true,
+  },
   silent: sendingAttack('sends nothing', {}, (mesh, _, context) => silentMesh(mesh, context)),
   withhold: sendingAttack(
     'sends its vector to the first `hearers` of the other members only',

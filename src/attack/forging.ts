@@ -8,22 +8,28 @@
  */
 import type { Mesh, PeerId } from '../mesh/mesh.ts'
 import type { Learner } from '../model/learner.ts'
+import { allFinite } from '../util/typed-array.ts'
 import { type AttackContext, rankOf } from './attack-context.ts'
 import { decodeVector, encodeVector, type InterceptedMessage, interceptMessagesLater } from './intercept.ts'
-import type { AttackView, PerRecipientAttack, VectorAttack } from './vector-attack.ts'
+import type { AttackedRule, AttackView, PerRecipientAttack, VectorAttack } from './vector-attack.ts'
 
 /**
  * Returns a mesh that sends one forged vector to all recipients. `make` is called once for each phase, so that an
  * attack keeps separate state for gradients and for models.
  */
 export function forgingMesh(mesh: Mesh, make: () => VectorAttack, context: AttackContext): Mesh {
-  const attacks = new Map<string, VectorAttack>()
+  const phases = new Map<string, { readonly attack: VectorAttack; readonly aggregate: AttackedRule }>()
   return interceptMessagesLater(mesh, async (message) => {
     const { phase } = message.tag
-    const attack = attacks.get(phase) ?? make()
-    attacks.set(phase, attack)
+    const { attack, aggregate } = phases.get(phase) ?? {
+      attack: make(),
+      aggregate: context.aggregateOf(phase),
+    }
+    phases.set(phase, { attack, aggregate })
     const { view } = await observe(mesh, message, context)
-    await message.send(encodeVector(attack(view)))
+    const forged = attack({ ...view, aggregate })
+    await message.send(encodeVector(forged))
+    if (allFinite(forged)) aggregate.remember?.([...view.honest, ...new Array(view.attackers).fill(forged)])
   })
 }
 

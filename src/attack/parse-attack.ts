@@ -24,6 +24,8 @@ export interface Attack {
   readonly text: string
   /** What the attacker does to its training data. */
   readonly poison?: Poison
+  /** Whether the attacker trains without noise in a private swarm. Its own data are then not protected. */
+  readonly skipsNoise?: true
   /**
    * Creates a function that forges one vector for all recipients. Each created function has its own state.
    *
@@ -67,6 +69,7 @@ export function parseAttack(text: string): Attack {
     text: written.length === 0 ? name : `${name}:${written.join(',')}`,
     isForgedOnce: row.isForgedOnce && schedule === undefined,
     ...(row.poison === undefined ? {} : { poison: row.poison }),
+    ...(row.skipsNoise && { skipsNoise: true }),
     ...(forge === undefined ? {} : { forge }),
     ...(forgeAtLearner === undefined ? {} : { forgeAtLearner }),
     ...(noEffectReason === undefined ? {} : { noEffectReason }),

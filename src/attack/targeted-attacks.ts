@@ -1,4 +1,4 @@
-/** Attacks that spend the distance that a rule accepts on a few coordinates, and otherwise look honest. */
+/** Attacks that spend the distance that a rule accepts on a goal of their own, and otherwise look honest. */
 import {
   type AttackView,
   meanVector,
@@ -47,6 +47,35 @@ function honestFactor(
   const squares = Float64Array.from(honest, (vector) => squaredDistance(vector, center)).sort()
   const length = norm(direction)
   return length === 0 ? 0 : Math.sqrt(squares[squares.length >> 1] ?? 0) / length
+}
+
+/** The lengths that `inNoise` tries, in honest radii. */
+const radii = [0.1, 0.2, 0.3, 0.4, 0.5, 0.6, 0.7, 0.85, 1, 1.25, 1.5, 2, 3]
+
+/**
+ * Hides in the noise of a private swarm. The noise keeps honest vectors far apart, so a rule accepts a long deviation
+ * from their mean. All attackers spend it on one direction: that of their own vectors.
+ *
+ * @param z the length of the deviation, in median distances of the honest vectors from their mean. If undefined, each
+ *   exchange takes the length that moves the rule's result furthest in that direction
+ * @param wait the number of first exchanges in which the deviation is only noise, like an honest member's
+ */
+export function inNoise(z: number | undefined, wait: number): VectorAttack {
+  let exchanges = 0
+  return (view) => {
+    const { honest, colluding, random } = view
+    const center = meanVector(honest)
+    const isWaiting = exchanges++ < wait
+    const direction = isWaiting
+      ? center.map(() => random.normal())
+      : moveAlong(meanVector(colluding), center, -1)
+    const unit = honestFactor(honest, center, direction)
+    const at = (length: number) => Float32Array.from(moveAlong(center, direction, length * unit))
+    if (isWaiting) return at(1)
+    if (z !== undefined) return at(z)
+    const gains = radii.map((length) => gainOf(at(length), view, direction))
+    return at(radii[gains.indexOf(Math.max(...gains))] ?? 1)
+  }
 }
 
 /** The lengths of the deviation that `edgeOfRange` tries, in honest distances, before it cuts off coordinates. */

@@ -30,7 +30,34 @@ export interface AttackView {
 export type FloatVector = Float32Array | Float64Array
 
 /** A rule as attacks call it: combines vectors of equal length into one. Forged vectors may be float64. */
-export type AttackedRule = (vectors: readonly FloatVector[]) => ArrayLike<number>
+export interface AttackedRule {
+  (vectors: readonly FloatVector[]): ArrayLike<number>
+  /** For a rule that remembers rounds: ends a round with these vectors. Calls of the rule itself are only trials. */
+  readonly remember?: (vectors: readonly Float32Array[]) => void
+}
+
+/** What attacks need of the swarm's rule. */
+interface SwarmRule {
+  aggregate(vectors: readonly Float32Array[], f: number): Float32Array
+  withRound?(round: ReadonlyMap<number, Float32Array>, f: number): Generator<void, SwarmRule>
+}
+
+/** Returns the attackers' copy of a rule. If the rule remembers rounds, it knows members by their place in the list. */
+export function attackedRule(first: SwarmRule, f: number): AttackedRule {
+  let rule = first
+  const after = (vectors: readonly Float32Array[]) => {
+    const work = rule.withRound?.(new Map(vectors.entries()), f)
+    for (let next = work?.next(); next !== undefined; next = work?.next()) if (next.done) return next.value
+    return rule
+  }
+  const remember = (vectors: readonly Float32Array[]) => {
+    rule = after(vectors)
+  }
+  return Object.assign(
+    roundingAggregate((vectors) => after(vectors).aggregate(vectors, f)),
+    { remember },
+  )
+}
 
 /**
  * Adapts a float32 rule so that it also accepts the float64 vectors that attacks compute. These vectors are rounded to

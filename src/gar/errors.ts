@@ -86,7 +86,9 @@ export const garSentences: Sentences<GarProblem> = {
   GAR_BAD_KEEP: ({ keep, n }) =>
     `Cannot keep ${keep} of ${n} vectors. Set keep to a whole number from 1 to ${n}.`,
   GAR_UNKNOWN_RULE: ({ name, allowed }) =>
-    `There is no rule "${printable(name, 40)}". ${/\.[cm]?[jt]s$/.test(name) ? 'Pass the file of a rule with --rule, and without ">". ' : ''}Choose from ${allowed.join(', ')}, as in nnm>trmean.`,
+    name === 'history'
+      ? 'history remembers the rounds of a swarm. Use it as agreement.rule under local-steps, as history or history>clamp.'
+      : `There is no rule "${printable(name, 40)}". ${/\.[cm]?[jt]s$/.test(name) ? 'Pass the file of a rule with --rule, and without ">". ' : ''}Choose from ${allowed.join(', ')}, as in nnm>trmean.`,
   GAR_FILE_UNREADABLE: ({ path, reason }) =>
     path.includes('>') && reason.startsWith('ENOENT')
       ? `Cannot load the rule ${printable(path)}: a file cannot be part of a pipeline with ">". Give only the file, and name the other stages in it, as in "export const rule = ownRule({ name, aggregate, after: 'nnm', clamp: true })".`

@@ -10,7 +10,7 @@ import { type AttackContext, rankOf } from '../../attack/attack-context.ts'
 import { forgingLearner } from '../../attack/forging.ts'
 import type { Attack } from '../../attack/parse-attack.ts'
 import { runScript, type Script } from '../../attack/script.ts'
-import { roundingAggregate } from '../../attack/vector-attack.ts'
+import { attackedRule } from '../../attack/vector-attack.ts'
 import { fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
 import type { Mesh, PeerId } from '../../mesh/mesh.ts'
 import { type Learner, wrapLearner } from '../../model/learner.ts'
@@ -81,10 +81,7 @@ function attackContext(
     // members' deadline.
     rushMs: Math.min(1000, fixedDeadlineMs(settings.synchrony.deadlineMs) / 4),
     ...(protocol.forgesAtLearner && { isAttacked: ({ kind }) => kind !== 'word' }),
-    aggregateOf: (phase) => {
-      const rule = phase === 'gradient' ? plan.rule : plan.modelRule
-      return roundingAggregate((vectors) => rule.aggregate(vectors, plan.f))
-    },
+    aggregateOf: (phase) => attackedRule(phase === 'gradient' ? plan.rule : plan.modelRule, plan.f),
   }
 }
 

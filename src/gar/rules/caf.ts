@@ -42,29 +42,35 @@ const maxRounds = 1000
 export function caf({ powerIters }: CafOptions): Rule {
   return function* (context) {
     const { n, f } = context
-    const isExact = powerIters === 'exact'
-    const widest = isExact ? principalDirection : powerStepFrom(context)
+    const widest = powerIters === 'exact' ? principalDirection : powerStepFrom(context)
     const distances = { n, values: yield { kind: 'squared-distances' } }
-    let weights = new Float64Array(n).fill(1)
-    let best = weights
-    let least = Number.POSITIVE_INFINITY
-    for (let round = 0; round < maxRounds && sum(weights) > n - 2 * f; round++) {
-      const gram = centeredGram(distances, weights)
-      const { coefficients, variance } = widest(gram, weights)
-      if (variance < least) {
-        least = variance
-        best = weights
-      }
-      const deviations = multiply(gram, coefficients).map((product) => product * product)
-      const considered = isExact ? deviations.filter((_, i) => weights[i] !== 0) : deviations
-      const largest = considered.reduce((max, deviation) => Math.max(max, deviation), 0)
-      // All remaining inputs are equal.
-      if (largest === 0) break
-      weights = weights.map((weight, i) => Math.max(0, weight * (1 - (deviations[i] as number) / largest)))
-    }
-    const share = 1 / sum(best)
-    return { kind: 'weighted', weights: best.map((weight) => weight * share) }
+    return { kind: 'weighted', weights: cafWeights(distances, f, widest) }
   }
+}
+
+/** Returns CAF's weights, which sum to 1, for vectors with these squared distances. */
+export function cafWeights(distances: Matrix, f: number, widest = principalDirection): Float64Array {
+  const { n } = distances
+  const isExact = widest === principalDirection
+  let weights = new Float64Array(n).fill(1)
+  let best = weights
+  let least = Number.POSITIVE_INFINITY
+  for (let round = 0; round < maxRounds && sum(weights) > n - 2 * f; round++) {
+    const gram = centeredGram(distances, weights)
+    const { coefficients, variance } = widest(gram, weights)
+    if (variance < least) {
+      least = variance
+      best = weights
+    }
+    const deviations = multiply(gram, coefficients).map((product) => product * product)
+    const considered = isExact ? deviations.filter((_, i) => weights[i] !== 0) : deviations
+    const largest = considered.reduce((max, deviation) => Math.max(max, deviation), 0)
+    // All remaining inputs are equal.
+    if (largest === 0) break
+    weights = weights.map((weight, i) => Math.max(0, weight * (1 - (deviations[i] as number) / largest)))
+  }
+  const share = 1 / sum(best)
+  return best.map((weight) => weight * share)
 }
 
 /**

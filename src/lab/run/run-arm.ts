@@ -2,7 +2,7 @@
 
 import { noEffectReason } from '../../attack/attack-conditions.ts'
 import { forgingScript } from '../../attack/forging-script.ts'
-import { roundingAggregate } from '../../attack/vector-attack.ts'
+import { attackedRule } from '../../attack/vector-attack.ts'
 import { fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
 import type { Learner } from '../../model/learner.ts'
 import { attackConditionsFor } from '../../protocols/attack-conditions.ts'
@@ -148,10 +148,7 @@ function attackerOptions({
   const script = forgingScript({
     forge,
     rushMs: fixedDeadlineMs(synchrony.deadlineMs) / 2,
-    aggregateOf: (phase) => {
-      const rule = phase === 'gradient' ? rules.rule : rules.modelRule
-      return roundingAggregate((vectors) => rule.aggregate(vectors, f))
-    },
+    aggregateOf: (phase) => attackedRule(phase === 'gradient' ? rules.rule : rules.modelRule, f),
   })
   return { adversary: { attackers: [...attacks.keys()], script, idle: true } }
 }

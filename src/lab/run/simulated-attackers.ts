@@ -7,7 +7,7 @@ import { type AttackContext, rankOf, SharedVectors } from '../../attack/attack-c
 import { forgingLearner } from '../../attack/forging.ts'
 import type { Attack, AttackingMesh } from '../../attack/parse-attack.ts'
 import { runScript, type Script } from '../../attack/script.ts'
-import { roundingAggregate } from '../../attack/vector-attack.ts'
+import { attackedRule } from '../../attack/vector-attack.ts'
 import type { Mesh, Milliseconds, PeerId } from '../../mesh/mesh.ts'
 import type { Learner } from '../../model/learner.ts'
 import { wrapLearner } from '../../model/learner.ts'
@@ -63,10 +63,7 @@ export function startAttackers(world: SimWorld, options: SimulatedAttackerOption
     sharedVectors: new SharedVectors(),
     eavesdrop: (pattern, options) => wiretap(network, pattern, options),
     ...(protocol.forgesAtLearner && { isAttacked: ({ kind }) => kind !== 'word' }),
-    aggregateOf: (phase) =>
-      roundingAggregate((vectors) =>
-        (phase === 'gradient' ? options.rule : options.modelRule).aggregate(vectors, options.f),
-      ),
+    aggregateOf: (phase) => attackedRule(phase === 'gradient' ? options.rule : options.modelRule, options.f),
   }
   const board = new GradientBoard(meshes.length)
   const plain = new Map(
