@@ -54,7 +54,7 @@ export function combineBuffersApart(
   return apart
 }
 
-function firstCoordinates(vector: Vector, length: number): Vector {
+export function firstCoordinates(vector: Vector, length: number): Vector {
   return isInMemory(vector)
     ? vector.subarray(0, length)
     : { length, read: (from, into) => vector.read(from, into) }

@@ -75,6 +75,8 @@ export interface RunResult {
    * times. Null for a refused run.
    */
   readonly traceHash: string | null
+  /** The largest epsilon that an honest member has spent. Absent without `privacy`, and for a refused run. */
+  readonly epsilon?: number
 }
 
 export interface Measurement {
@@ -157,6 +159,7 @@ const fields = z.strictObject({
     .nullable(),
   virtualMs: z.number(),
   traceHash: z.string().nullable(),
+  epsilon: z.number().exactOptional(),
 }) satisfies z.ZodType<RunResult>
 
 /** The schema of one line in the results file, for the current format version. */

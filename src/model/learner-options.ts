@@ -55,6 +55,8 @@ export interface LearnerData extends Partial<DataShare> {
    * @default this learner has all samples
    */
   readonly split?: Split
+  /** Holds out the same test samples as a private learner with this key. @default `privacy.heldOutKey`, if any */
+  readonly heldOutKey?: string | undefined
   /** The attack on the training samples, if this peer runs such an attack. Test samples are not changed. */
   readonly poison?: Poison | undefined
 }

@@ -39,6 +39,11 @@ export interface Evaluation {
     /** The script's metrics besides loss and accuracy, such as `dice`. */
     readonly metrics: Readonly<Record<string, number>>
   }
+  /**
+   * For a private learner: the share of the sampled records so far that counted as 0, because reading or the model failed.
+   * It must not leave the member.
+   */
+  readonly skippedShare?: number
   /** The result on the test set that all members share; absent if the learner has no such set. */
   readonly common?: Omit<Evaluation, 'common'>
 }

@@ -6,6 +6,7 @@ import type { AgreementWait } from '../agreement/averaging-agreement.ts'
 import { type AgreementProblem, agreementError } from '../agreement/errors.ts'
 import type { AgreementPlan, Guarantee, Phase, PhaseGuarantee } from '../agreement/guard.ts'
 import type { CodedError } from '../util/coded-error.ts'
+import type { Protocol } from './protocol.ts'
 
 export interface SizeRequirement {
   readonly phase: Phase
@@ -116,5 +117,18 @@ export function requireNotReliable(wait: AgreementWait): DirectWait {
 
 function refusePolicy(policy: string, allowed: string): Guarantee {
   const error = agreementError({ code: 'AGREEMENT_WRONG_POLICY', policy, allowed })
+  return { standing: 'impossible', sentence: error.message, error, phases: [] }
+}
+
+/** Returns a refusal if a rule remembers rounds, as `history` does, and the protocol would not keep its memory. */
+export function refuseLostMemory(
+  { rules, localSteps }: Pick<Protocol, 'rules' | 'localSteps'>,
+  plan: Pick<AgreementPlan, 'rule' | 'modelRule'>,
+): Guarantee | undefined {
+  const lost = rules.find(
+    (name) => plan[name].withRound && (name === 'modelRule' || localSteps === undefined),
+  )
+  if (lost === undefined) return undefined
+  const error = agreementError({ code: 'AGREEMENT_NO_HISTORY', rule: plan[lost].text })
   return { standing: 'impossible', sentence: error.message, error, phases: [] }
 }

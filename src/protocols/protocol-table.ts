@@ -1,6 +1,7 @@
 /** The table of protocols. CONTRIBUTING.md says how to add one. */
 import { agreementError } from '../agreement/errors.ts'
 import { readParameters, splitName } from '../util/parameter.ts'
+import { refuseLostMemory } from './guard.ts'
 import { learnRow } from './learn-row.ts'
 import { localStepsRow } from './local-steps/local-steps-row.ts'
 import type { Protocol, ProtocolRow } from './protocol.ts'
@@ -52,9 +53,11 @@ export function parseProtocol(text: string): Protocol {
   const parameters = Object.entries(row.parameters).map(
     ([parameter, { default: defaultValue }]) => `${parameter}=${given.get(parameter) ?? defaultValue}`,
   )
+  const made = row.make(values)
   return withRecoveryFields({
     text: [name, parameters.join(',')].filter(Boolean).join(':'),
-    ...row.make(values),
+    ...made,
+    assess: (plan) => refuseLostMemory(made, plan) ?? made.assess(plan),
   })
 }
 

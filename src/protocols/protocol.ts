@@ -123,6 +123,8 @@ export interface Protocol {
   readonly rules: readonly ('rule' | 'modelRule')[]
   /** Whether `medoid init` puts the clamp after `rule`. Most published systems prescribe their rule. */
   readonly recommendsClamp?: boolean
+  /** The gradients in a round of robust local steps. Only that protocol allows `privacy` and the rule `history`. */
+  readonly localSteps?: number
   /** Whether the protocol uses the setting `profile`, which selects the number of exchanges in a step. */
   readonly hasProfiles?: boolean
   /**

@@ -9,8 +9,8 @@ import { mnistDirectory } from '../../src/data/mnist.ts'
 import { backdoorTarget } from '../../src/data/sampling/poison.ts'
 import { parseRule } from '../../src/gar/pipeline.ts'
 import { runSimulatedSwarm } from '../../src/lab/run/simulated-swarm.ts'
+import { createLearner } from '../../src/model/create/create-learner.ts'
 import type { LocalLearner } from '../../src/model/learner-options.ts'
-import { createLearner } from '../../src/model/training/create-learner.ts'
 import { measureBackdoor } from '../../src/model/use/backdoor-success.ts'
 
 const n = 5

@@ -25,7 +25,7 @@ test('only attacks on data have a poison', () => {
   const poisons = Object.keys(attackTable).filter((name) => parseAttack(name).poison !== undefined)
   assert.deepEqual(
     poisons,
-    ['label-flip', 'backdoor', 'bounded-backdoor', 'edge-backdoor'],
+    ['label-flip', 'backdoor', 'bounded-backdoor', 'edge-backdoor', 'in-noise'],
     'add the new attack on data to this list, and test its poison in test/data/sampling/poison.test.ts',
   )
 })

@@ -1,7 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { parseAgreementRule } from '../../src/agreement/rule.ts'
 import { parseAttack } from '../../src/attack/parse-attack.ts'
-import { type AttackView, meanVector, roundingAggregate } from '../../src/attack/vector-attack.ts'
+import {
+  type AttackView,
+  attackedRule,
+  meanVector,
+  roundingAggregate,
+} from '../../src/attack/vector-attack.ts'
 import { parseRule } from '../../src/gar/pipeline.ts'
 import { vectorsOf } from '../gar/helpers.ts'
 import { gradients, sightOf } from './helpers.ts'
@@ -80,4 +86,37 @@ test('the clamp stops a push on coordinates that no honest member moves, and edg
   assert.ok(unclamped.still > 1, figures)
   assert.deepEqual([bounded.still, edge.still], [0, 0])
   assert.ok(edge.others > 0.1 && edge.others > 3 * bounded.others, figures)
+})
+
+test('in-noise deviates by z honest radii, after waiting behind noise of one radius', () => {
+  const honest = vectorsOf([
+    [6, 1],
+    [11, 1],
+    [-14, 1],
+  ])
+  const view = sightOf(honest, {
+    colluding: vectorsOf([
+      [301, 1],
+      [301, 801],
+    ]),
+  })
+  const forge = parseAttack('in-noise:z=0.5,wait=1').forge?.()
+  const [x = 0, y = 0] = forge?.(view) ?? []
+  assert.ok(Math.abs(Math.hypot(x - 1, y - 1) - 10) < 1e-4)
+  assert.deepEqual(forge?.(view), Float32Array.of(4, 5))
+})
+
+test('in-noise chooses its z by trials on the rule, which leave the memory of history as it is', () => {
+  const honest = gradients(5, 400)
+  const goal = new Float32Array(400).fill(100, 0, 1)
+  const aggregate = attackedRule(parseAgreementRule('history'), 2)
+  const view = sightOf(honest, { colluding: [goal], attackers: 2, aggregate })
+  const gainOf = (vector: Float32Array) => Number(aggregate([...honest, vector, vector])[0])
+  const chosen = forged('in-noise', view)
+  for (const z of [0.1, 3]) assert.ok(gainOf(chosen) > gainOf(forged(`in-noise:z=${z}`, view)))
+  assert.deepEqual(forged('in-noise', view), chosen)
+  const before = gainOf(chosen)
+  const far = forged('in-noise:z=3', view)
+  aggregate.remember?.([...honest, far, far])
+  assert.notEqual(gainOf(chosen), before)
 })

@@ -7,9 +7,9 @@ import { evaluate } from '../../src/commands/models/evaluate.ts'
 import { type PredictFlags, predict } from '../../src/commands/models/predict.ts'
 import { encodeNpyHeader } from '../../src/data/formats/npy.ts'
 import { ModelWriter } from '../../src/model/built-in/model-writer.ts'
+import { createLearner } from '../../src/model/create/create-learner.ts'
 import { writeGraph } from '../../src/model/graph/write.ts'
 import type { LearnerData, LearnerOptions } from '../../src/model/learner-options.ts'
-import { createLearner } from '../../src/model/training/create-learner.ts'
 
 const root = await mkdtemp(join(tmpdir(), 'medoid-outputs-'))
 after(() => rm(root, { recursive: true }))

@@ -4,8 +4,8 @@ import { test } from 'node:test'
 import { parseAttack } from '../../src/attack/parse-attack.ts'
 import { parseRule } from '../../src/gar/pipeline.ts'
 import { runSimulatedSwarm } from '../../src/lab/run/simulated-swarm.ts'
+import { createLearner } from '../../src/model/create/create-learner.ts'
 import type { LocalLearner } from '../../src/model/learner-options.ts'
-import { createLearner } from '../../src/model/training/create-learner.ts'
 
 const n = 5
 const average = parseRule('average')

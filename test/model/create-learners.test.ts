@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createLearner } from '../../src/model/training/create-learner.ts'
-import { createLearners } from '../../src/model/training/create-learners.ts'
+import { createLearner } from '../../src/model/create/create-learner.ts'
+import { createLearners } from '../../src/model/create/create-learners.ts'
 
 const members = 3
 const options = {

@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { Worker } from 'node:worker_threads'
+import { createLearner } from '../../src/model/create/create-learner.ts'
 import type { LearnerOptions } from '../../src/model/learner-options.ts'
 import { startLearner, WorkerConnection } from '../../src/model/thread/worker-learner.ts'
-import { createLearner } from '../../src/model/training/create-learner.ts'
 import { isCodedError } from '../../src/util/coded-error.ts'
 import { relativeDistance } from './helpers.ts'
 

@@ -29,6 +29,8 @@ export interface ArmSummary {
   readonly spread: MeanMinMax | null
   /** The success of a backdoor, over all measured members and seeds. Absent if it was not measured in every run. */
   readonly backdoorSuccess?: MeanMinMax
+  /** The largest epsilon that an honest member has spent in a run. Absent without `privacy`. */
+  readonly epsilon?: number
   /** Smallest number of steps that a run of the arm completed. */
   readonly steps: number
   readonly unprovenRounds: number
@@ -65,6 +67,7 @@ function summaryOf({ number, label }: Arm, results: readonly RunResult[]): ArmSu
   const sum = (figure: 'unprovenRounds' | 'fallbackRounds' | 'refusedSteps') =>
     results.reduce((total, result) => total + result[figure], 0)
   const backdoorSuccess = rangeOf(results.flatMap(({ final }) => final?.backdoorSuccess ?? [null]))
+  const epsilons = results.flatMap(({ epsilon }) => epsilon ?? [])
   return {
     arm: number,
     label,
@@ -76,6 +79,7 @@ function summaryOf({ number, label }: Arm, results: readonly RunResult[]): ArmSu
     loss: over('loss'),
     spread: over('spread'),
     ...(backdoorSuccess && { backdoorSuccess }),
+    ...(epsilons.length > 0 && { epsilon: Math.max(...epsilons) }),
     steps: Math.min(...results.map(({ steps }) => steps)),
     unprovenRounds: sum('unprovenRounds'),
     fallbackRounds: sum('fallbackRounds'),
@@ -126,6 +130,7 @@ const contractionFigures = ['agreements', 'unshrunk', 'factor', 'before', 'after
 export function summaryCsv(summaries: readonly ArmSummary[]): string {
   const ranged = ['accuracy', 'loss', 'spread'] as const
   const hasBackdoor = summaries.some(({ backdoorSuccess }) => backdoorSuccess !== undefined)
+  const isPrivate = summaries.some(({ epsilon }) => epsilon !== undefined)
   const head = [
     'arm',
     'label',
@@ -149,6 +154,7 @@ export function summaryCsv(summaries: readonly ArmSummary[]): string {
     'virtual_ms',
     'sentence',
     ...(hasBackdoor ? ['backdoor_success', 'backdoor_success_least', 'backdoor_success_most'] : []),
+    ...(isPrivate ? ['epsilon'] : []),
   ]
   const rows = summaries.map((row) => [
     row.arm,
@@ -172,6 +178,7 @@ export function summaryCsv(summaries: readonly ArmSummary[]): string {
     row.virtualMs,
     row.sentence,
     ...(hasBackdoor ? rangeCells(row.backdoorSuccess) : []),
+    ...(isPrivate ? [row.epsilon ?? null] : []),
   ])
   return csv([head, ...rows])
 }

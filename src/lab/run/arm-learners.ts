@@ -4,18 +4,19 @@
  * member's center.
  */
 import type { Split } from '../../data/sampling/partition.ts'
+import { createLearner } from '../../model/create/create-learner.ts'
+import { countTrained, learnerMakers } from '../../model/create/create-learners.ts'
 import type { Learner } from '../../model/learner.ts'
 import { withoutData, wrapLearner } from '../../model/learner.ts'
 import type { LearnerData, LearnerOptions } from '../../model/learner-options.ts'
 import { quadraticLearner } from '../../model/quadratic-learner.ts'
-import { createLearner } from '../../model/training/create-learner.ts'
-import { countTrained, learnerMakers } from '../../model/training/create-learners.ts'
 import { withMomentumAt } from '../../model/training/momentum.ts'
 import { measureBackdoor } from '../../model/use/backdoor-success.ts'
 import { learnerSettings, learningRateSchedule } from '../../settings/training.ts'
 import { seededRandom } from '../../util/prng.ts'
 import type { ResolvedArm } from '../scenario/resolve-arm.ts'
 import type { ArmSettings } from '../scenario/scenario-schema.ts'
+import { type ArmPrivacy, armPrivacy } from './arm-privacy.ts'
 import { memberData } from './member-datasets.ts'
 
 /** The test result of a model. */
@@ -36,6 +37,7 @@ export interface ArmLearners {
   readonly hasOwnTests?: boolean
   /** Measures the success of a backdoor in the model of `learners[position]`. Absent if no attacker plants one. */
   readonly measureBackdoor?: (position: number) => Promise<number | null>
+  readonly privacy?: ArmPrivacy | undefined
 }
 
 /**
@@ -50,8 +52,10 @@ export async function createArmLearners(arm: ResolvedArm): Promise<ArmLearners> 
   if (task.datasets !== undefined) return datasetLearners(arm)
   const { servers, data, momentum: momentumAt } = protocol
   const options = { ...modelOptions(settings), momentumAt }
+  const privacy = armPrivacy(arm)
   const makers = await learnerMakers({
     ...options,
+    privacy: privacy?.members,
     data: { ...sourceOf(settings), split: data === 'shared' ? { kind: 'whole' } : splitOf(task), members: n },
     servers: servers.length,
     poison: (position) => attacks.get(position + servers.length)?.poison,
@@ -59,6 +63,7 @@ export async function createArmLearners(arm: ResolvedArm): Promise<ArmLearners> 
   const learners = makers.map((make) => make())
   return {
     learners,
+    privacy,
     recreate: recreateIn(learners, makers),
     measure: (position, samples) => scoreOf(learners[position], samples),
     ...(hasBackdoor(arm) && {
@@ -76,9 +81,11 @@ async function datasetLearners(arm: ResolvedArm): Promise<ArmLearners> {
   const { settings, protocol, roles, attacks, honest } = arm
   const first = protocol.servers.length
   const data = await memberData(settings)
+  const privacy = armPrivacy(arm)
   const optionsOf = (position: number): LearnerOptions => ({
     ...modelOptions(settings),
     momentumAt: protocol.momentum,
+    privacy: privacy?.members[position],
     data: {
       ...(data[Math.max(0, position - first)] as LearnerData),
       ...(position < first ? { index: undefined } : { poison: attacks.get(position)?.poison }),
@@ -102,6 +109,7 @@ async function datasetLearners(arm: ResolvedArm): Promise<ArmLearners> {
   const dimension = learners[0]?.dimension ?? 0
   return {
     learners,
+    privacy,
     hasOwnTests: true,
     recreate: recreateIn(
       learners,
@@ -160,7 +168,12 @@ function hasBackdoor({ attacks }: ResolvedArm): boolean {
   return [...attacks.values()].some(({ poison }) => poison === 'backdoor')
 }
 
-function modelOptions({ model, backend, seed, training }: ArmSettings): Omit<LearnerOptions, 'data'> {
+function modelOptions({
+  model,
+  backend,
+  seed,
+  training,
+}: ArmSettings): Omit<LearnerOptions, 'data' | 'privacy'> {
   return { model, backend, seed, ...learnerSettings(training), momentum: training.momentum }
 }
 

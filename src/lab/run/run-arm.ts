@@ -68,7 +68,9 @@ export async function runArm(
   const { crashes } = settings
   const steady = excludeCrashing(measured, crashes)
   const curve = new LearningCurve({ swarm, honest: steady, steps, onStep, onPoint, ...settings.evaluation })
-  let counts: Partial<RunCounts> = {}
+  const charging = (position: number, learner: Learner) =>
+    swarm.privacy?.charging(position, learner) ?? learner
+  let counts: Partial<RunCounts> & Pick<ArmResult, 'epsilon'> = {}
   try {
     const run = await runSimulatedSwarm({
       ...plan,
@@ -80,13 +82,13 @@ export async function runArm(
       deadlineMs: synchrony.deadlineMs,
       missLimit: synchrony.missLimit,
       ...(agreement.growingBatch ? { batch: (step) => Math.min(step, training.batch) } : {}),
-      learner: (position) => learnerAt(swarm.learners, position),
-      restartedLearner: (position) => swarm.recreate(position),
+      learner: (position) => charging(position, learnerAt(swarm.learners, position)),
+      restartedLearner: (position) => charging(position, swarm.recreate(position)),
       crashes,
       measure: 'diameter',
       onStep: (position, report) => curve.afterStep(position, report.step),
       onEnd: (all) => {
-        counts = all
+        counts = { ...all, ...(swarm.privacy && { epsilon: swarm.privacy.spent() }) }
       },
       ...attackerOptions(arm),
       ...linkOptions(settings, roles, attacks),

@@ -21,6 +21,7 @@ export function checkArm(settings: ArmSettings): ArmSettings {
   const arm = resolveArm(settings)
   checkDatasets(arm)
   checkOptimiser(settings)
+  checkPrivacy(arm)
   checkPositions(settings, arm.protocol.servers.length)
   checkOrder(arm)
   checkCrashes(arm)
@@ -39,6 +40,19 @@ function checkDatasets({ settings: { n, task }, protocol }: ResolvedArm): void {
     throw bad('datasets', list, `absent under ${protocol.text}, whose members all have the same data`)
   if (data !== 'mnist') throw bad('data', `"${data}"`, 'absent where task.datasets is set')
   if (split !== 'iid') throw bad('split', `"${split}"`, 'absent where task.datasets is set')
+}
+
+function checkPrivacy({ settings: { privacy, task }, protocol }: ResolvedArm): void {
+  if (privacy === undefined) return
+  const bad = (field: string, value: string, allowed: string) =>
+    scenarioError({
+      code: 'SCENARIO_BAD_VALUE',
+      field,
+      value: `"${value}"`,
+      allowed: `${allowed} where privacy is set`,
+    })
+  if (protocol.localSteps === undefined) throw bad('agreement.protocol', protocol.text, 'local-steps')
+  if (task.data === 'quadratic') throw bad('task.data', task.data, 'mnist or a path')
 }
 
 function checkOptimiser({ task, training: { optimiser } }: ArmSettings): void {

@@ -8,6 +8,7 @@ import type { Attack } from '../../attack/parse-attack.ts'
 import { dataSettings } from '../../data/data-settings.ts'
 import { backendNames } from '../../model/learner-options.ts'
 import { agreementSchema, synchronySchema } from '../../settings/agreement.ts'
+import { aboutPrivacy, privacySettings } from '../../settings/privacy.ts'
 import { alphaSetting, evaluationSchema, modelSetting } from '../../settings/task.ts'
 import { trainingSettings } from '../../settings/training.ts'
 import {
@@ -238,6 +239,7 @@ export const armSchema = z.strictObject({
     textSetting('an ONNX file or a built-in model', modelSetting.pattern).default(modelSetting.default),
   ),
   training: setting('How to train.', trainingSettings),
+  privacy: setting(aboutPrivacy, privacySettings.optional()),
   agreement: setting('The protocol and its aggregation rules.', agreement),
   synchrony: setting('How long members wait for each other.', synchrony),
   network: setting('The simulated network. Each pair of members has one link in each direction.', network),

@@ -21,7 +21,7 @@ export const mlp = builtIn(
 
 export const table = builtIn(
   'tables: numbers as they are, a trained vector for each category, and dense layers',
-  { hidden: whole(1, 65_536, 64), layers: whole(1, 16, 2), embedding: whole(1, 1024, 8) },
+  { hidden: whole(1, 65_536, 64), layers: whole(0, 16, 2), embedding: whole(1, 1024, 8) },
   {
     inputs: [
       { name: 'numbers', type: 'float32', shape: [10] },

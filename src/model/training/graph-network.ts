@@ -155,6 +155,11 @@ export class GraphNetwork {
     return this.#options.engine.keepsTensors ?? false
   }
 
+  /** The options with which this network was made. */
+  get options(): GraphNetworkOptions {
+    return this.#options
+  }
+
   /** Returns the weights of the model file as a new vector of `dimension` numbers. */
   initialParameters(): Float32Array {
     return flatten(

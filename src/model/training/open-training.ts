@@ -3,6 +3,7 @@ import type { DataSettings } from '../../data/data-settings.ts'
 import { declaredFacts } from '../../data/declared-facts.ts'
 import type { LogitLayout } from '../../data/logit-layout.ts'
 import { openLocalData } from '../../data/open-data.ts'
+import { holdOutRecords } from '../../data/parts/held-out-records.ts'
 import type { Dataset, Samples } from '../../data/samples.ts'
 import { combineSummaries, encodeSampleFormat } from '../../data/shared-facts.ts'
 import type { EngineResult } from '../engines/choose-engine.ts'
@@ -41,13 +42,16 @@ export async function openSamples(
     commonTest,
     samples,
     facts: shared,
-  }: Pick<LearnerData, 'source' | 'commonTest' | 'samples' | 'facts'>,
+    heldOutKey,
+  }: Pick<LearnerData, 'source' | 'commonTest' | 'samples' | 'facts' | 'heldOutKey'>,
   parsed?: DataSettings,
 ): Promise<OpenedSamples> {
   const settings = parsed ?? (await import('../../data/data-settings.ts')).parseDataSettings(samples)
-  const data = await openLocalData(settings, source)
+  const data = await openLocalData(heldOutKey === undefined ? settings : { ...settings, holdout: 0 }, source)
   const facts = shared ?? declaredFacts(settings) ?? combineSummaries([data.summary], 0)
-  const { train, test } = await data.open(facts)
+  const opened = await data.open(facts)
+  const isKeyed = heldOutKey !== undefined && data.test === undefined
+  const { train, test } = isKeyed ? await holdOutRecords(opened.train, heldOutKey, settings) : opened
   const classes = [...(train.target?.classes ?? (train.target?.range ? settings.classes : []))]
   const format = encodeSampleFormat({ settings: { ...settings, classes }, facts })
   const commonData =
@@ -74,7 +78,7 @@ export function openModelFor(
   return openModel(model, { seed, task: { inputs: train.inputs, outputs: outputsFor(train.target) } })
 }
 
-type NetworkOptions = Omit<LearnerOptions, 'data'> & { readonly data: Pick<LearnerData, 'split'> }
+type NetworkOptions = Omit<LearnerOptions, 'data' | 'privacy'> & { readonly data: Pick<LearnerData, 'split'> }
 
 /**
  * Opens the model on the engine that the options choose.

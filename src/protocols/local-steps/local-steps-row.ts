@@ -32,6 +32,7 @@ export const localStepsRow = protocolRow(
       ...serverless,
       rules: ['rule', 'modelRule'],
       recommendsClamp: true,
+      localSteps: local,
       canStream: true,
       recovery: {
         kind: 'catch-up',
@@ -75,10 +76,10 @@ export const localStepsRow = protocolRow(
 
 /** Returns what is known about the training rounds. docs/PROOFS.md has the proof of the honest range. */
 function describeRounds({ rule }: ProtocolPlan): string {
-  const measured = 'is not proven, and was measured with the rule'
+  const measured = `is not proven, and was measured with the rule ${rule.withRound ? 'history' : 'arc>caf'}`
   return rule.isInHonestRange
-    ? `in every round, each coordinate of an honest model provably stays between honest members' values; that the model learns under attack ${measured} arc>caf>clamp`
-    : `that the rounds withstand attackers ${measured} arc>caf`
+    ? `in every round, each coordinate of an honest model provably stays between honest members' values; that the model learns under attack ${measured}>clamp`
+    : `that the rounds withstand attackers ${measured}`
 }
 
 /**

@@ -41,6 +41,7 @@ import {
   type LocalStepsRun,
   takeLocalSteps,
 } from './round.ts'
+import { RuleMemory } from './rule-memory.ts'
 
 export async function* localSteps(
   mesh: Mesh,
@@ -55,6 +56,7 @@ export async function* localSteps(
   const first = options.firstModel ?? w
   const positions = new PublishedPositions(mesh, first, { bits, buffers })
   const run: LocalStepsRun = { mesh, learner, positions, timer, first, options }
+  const memory = options.rule.withRound && new RuleMemory(mesh, options)
   // If `follow` fails, the mesh is closed, and the next exchange fails too.
   positions.follow(signal).catch(() => {})
 
@@ -76,7 +78,7 @@ export async function* localSteps(
       if (isBehind) continue
 
       // 4. Move towards the positions.
-      const round = await approachOthers(run, step, w)
+      const round = await approachOthers(run, step, w, memory)
       // A member that is alone has nothing to combine, so it need not accept the rounding of its update.
       w = mesh.members.length === 1 ? u : chooseModel(run, step, u, round)
 

@@ -15,6 +15,7 @@ import { chooseModelAfterRestarts } from './coarse-positions.ts'
 import { type PublishedPositions, updateTags } from './positions.ts'
 import type { Bits } from './quantisation.ts'
 import { omitRepeatedModels } from './repeated-models.ts'
+import type { RuleMemory } from './rule-memory.ts'
 
 export interface LocalStepsOptions {
   readonly local: number
@@ -140,11 +141,15 @@ async function waitUntilLeftBehind(
  * Moves this peer's model `w` towards the positions that members have published as of `step`. Aggregates the
  * differences `w - position` with the rule, and subtracts the aggregate from `w`. Returns a report whose `after` field
  * is the new model.
+ *
+ * @param memory absent while catching up. Such differences span many rounds, so they are neither judged by earlier
+ *   rounds nor remembered
  */
 export async function approachOthers(
   { mesh, positions, timer, options }: LocalStepsRun,
   step: Step,
   w: Float32Array,
+  memory?: RuleMemory,
 ): Promise<AgreementReport> {
   const { f, rule, combine, buffers = 0, onProgress, signal } = options
   const moved = await timer.exchange(() => positions.after(step, rule.minimum(f), signal))
@@ -161,7 +166,10 @@ export async function approachOthers(
     received: moved.map(({ peer, vector }) => ({ peer, value: difference(origin, vector) })),
   }
   reportWork(onProgress, { step, phase: updateTags.phase, doing: 'rule' })
-  const change = await timer.rule(() => combineGathered(mesh, differences, { rule, f, own: w, combine }))
+  const used = memory ? await timer.rule(() => memory.ruleFor(differences.received)) : rule
+  const change = await timer.rule(() =>
+    combineGathered(mesh, differences, { rule: used, f, own: w, combine }),
+  )
   const report = reportExchange(
     gathered,
     { ...change, vector: subtract(origin, change.vector) },

@@ -7,10 +7,10 @@ import { after, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { evaluate } from '../../../src/commands/models/evaluate.ts'
 import { type PredictFlags, predict } from '../../../src/commands/models/predict.ts'
+import { createLearner } from '../../../src/model/create/create-learner.ts'
 import { readGraph } from '../../../src/model/graph/read.ts'
 import { writeGraph } from '../../../src/model/graph/write.ts'
 import type { LearnerData } from '../../../src/model/learner-options.ts'
-import { createLearner } from '../../../src/model/training/create-learner.ts'
 
 const directory = await mkdtemp(join(tmpdir(), 'medoid-predict-'))
 after(() => rm(directory, { recursive: true }))

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { parseAgreementRule } from '../../../../src/agreement/rule.ts'
 import { parseAttack } from '../../../../src/attack/parse-attack.ts'
 import { runSimulatedSwarm } from '../../../../src/lab/run/simulated-swarm.ts'
-import { createLearners } from '../../../../src/model/training/create-learners.ts'
+import { createLearners } from '../../../../src/model/create/create-learners.ts'
 import { parseProtocol } from '../../../../src/protocols/protocol-table.ts'
 
 const n = 3

@@ -9,16 +9,15 @@ import { type Dataset, readClasses, subsetOf } from '../../data/samples.ts'
 import { isBalanced } from '../../data/sampling/batches.ts'
 import { partitionDataset } from '../../data/sampling/partition.ts'
 import { poisoned } from '../../data/sampling/poison.ts'
-import { privacyError } from '../../privacy/errors.ts'
 import { type Calibration, calibrationOf, writeCalibration } from '../calibration.ts'
 import { lossNotes, writeTrainedModel } from '../files/trained-model.ts'
 import type { Loss } from '../graph/losses.ts'
 import { withoutData, wrapLearner } from '../learner.ts'
 import type { LearnerOptions, LearnerSummary, LocalLearner } from '../learner-options.ts'
 import { plainSgd } from '../optimisers.ts'
-import { GraphLearner } from './graph-learner.ts'
-import { withMomentumAt } from './momentum.ts'
-import { type OpenedSamples, openNetworkFor, openSamples } from './open-training.ts'
+import { learnerWith, openPrivateGradients, openPrivateNetwork } from '../private/private-learner.ts'
+import { withMomentumAt } from '../training/momentum.ts'
+import { type OpenedSamples, openNetworkFor, openSamples } from '../training/open-training.ts'
 
 /**
  * Loads the backend, the data and the model, and returns the learner. Peers with the same seed start from the same
@@ -28,9 +27,9 @@ import { type OpenedSamples, openNetworkFor, openSamples } from './open-training
  * @throws MODEL_*, DATA_*
  */
 export async function createLearner(options: LearnerOptions, parsed?: DataSettings): Promise<LocalLearner> {
-  if (options.privacy)
-    throw privacyError({ code: 'PRIVACY_UNSUPPORTED', subject: 'this learner', remedy: 'Remove privacy' })
-  const samples = await openSamples(options.data, parsed)
+  const { data, privacy } = options
+  const heldOutKey = privacy && 'heldOutKey' in privacy ? privacy.heldOutKey : data.heldOutKey
+  const samples = await openSamples({ ...data, heldOutKey }, parsed)
   try {
     return await learnerOn(samples, options)
   } catch (error) {
@@ -41,21 +40,24 @@ export async function createLearner(options: LearnerOptions, parsed?: DataSettin
 
 async function learnerOn(samples: OpenedSamples, options: LearnerOptions): Promise<LocalLearner> {
   const { model, seed, batch, batches, schedule, optimiser = plainSgd } = options
-  const { momentum = 0, momentumAt = 'worker', data } = options
+  const { momentum = 0, momentumAt = 'worker', data, privacy } = options
   const { test, common } = samples
   const isServer = data.split !== undefined && data.index === undefined
   const train = isServer
     ? subsetOf(samples.train, new Uint32Array())
     : await ownSamples(samples.train, options)
-  const { network, engines } = await openNetworkFor(options, samples)
+  const { network, engines } = await (privacy ? openPrivateNetwork : openNetworkFor)(options, samples)
+  const gradients = privacy && (await openPrivateGradients(network, train, privacy))
   // If all members have the whole data set, they all draw batches as member 0. So they all get the same
   // batches.
   const member = data.split?.kind === 'whole' ? 0 : (data.index ?? 0)
   const classes = train.target?.classes
   const histogram = new Array<number>(classes?.length ?? 0).fill(0)
   if (classes) for (const label of await readClasses(train)) histogram[label] = (histogram[label] ?? 0) + 1
-  const calibration = ownCalibration(train, histogram, network.loss, options)
-  const learner = new GraphLearner({
+  const isEven = gradients?.hasOffsets ?? isBalanced(batches, train)
+  const frequencies = gradients?.mechanism.histogram ?? histogram
+  const calibration = isEven ? ownCalibration(train, frequencies, network.loss, options) : undefined
+  const { learner, model: held } = learnerWith(gradients, {
     ...{ network, train, test, common, seed, member, batch, batches, optimiser, schedule },
     calibration: options.calibration === false ? undefined : calibration,
   })
@@ -67,16 +69,18 @@ async function learnerOn(samples: OpenedSamples, options: LearnerOptions): Promi
     engines,
     samples: train.size,
     histogram,
+    ...(gradients && { counts: gradients.mechanism.counts }),
     testSamples: test.size,
   }
   const close = async () => {
+    await gradients?.close()
     await network.close()
     await samples.close()
   }
   const save: LocalLearner['save'] = async (directory, notes) => {
     await writeCalibration(directory, calibration)
     await writeTrainedModel(directory, {
-      ...(await learner.trainedModel()),
+      ...(await held.trainedModel()),
       notes: new Map(Object.entries({ ...notes, samples: samples.format, ...lossNotes(network.loss) })),
     })
   }
@@ -93,14 +97,12 @@ function ownCalibration(
   train: Dataset,
   histogram: readonly number[],
   { kind }: Loss,
-  { batches, data: { source, split, members = 1 } }: LearnerOptions,
+  { data: { source, split, members = 1 } }: LearnerOptions,
 ): Calibration | undefined {
   const classes = train.target?.classes
   const isOwn = source !== 'mnist' && members === 1 && split?.kind !== 'whole' && train.size > 0
   const hasLogits = kind === 'cross-entropy' || kind === 'bce-logits'
-  return classes && isOwn && hasLogits && isBalanced(batches, train)
-    ? calibrationOf(classes, histogram)
-    : undefined
+  return classes && isOwn && hasLogits ? calibrationOf(classes, histogram) : undefined
 }
 
 /** Returns this member's share of the training samples. If `data.poison` is set, the samples are poisoned. */

@@ -1,8 +1,8 @@
 /** Holds out test samples in a private swarm. No record has an influence on where another one goes. */
 import { createHmac } from 'node:crypto'
-import type { DataSettings } from '../../data/data-settings.ts'
-import type { TrainAndTest } from '../../data/local-data.ts'
-import { type Dataset, subsetOf } from '../../data/samples.ts'
+import type { DataSettings } from '../data-settings.ts'
+import type { TrainAndTest } from '../local-data.ts'
+import { type Dataset, subsetOf } from '../samples.ts'
 
 /** Divides `all` by a keyed hash of each sample's unit, or of its values if it has no unit. */
 export async function holdOutRecords(

@@ -3,7 +3,7 @@
  * data sets.
  */
 
-import { subsetOf } from '../../data/samples.ts'
+import { type Dataset, elementsPerSample, memoryDataset, subsetOf } from '../../data/samples.ts'
 import { partitionDataset } from '../../data/sampling/partition.ts'
 import { type Poison, poisoned } from '../../data/sampling/poison.ts'
 import { sizeOf } from '../graph/graph.ts'
@@ -11,13 +11,22 @@ import { parametersOf, separateMerged } from '../graph/parameters.ts'
 import { type Learner, withoutData, wrapLearner } from '../learner.ts'
 import type { LearnerData, LearnerOptions } from '../learner-options.ts'
 import { plainSgd } from '../optimisers.ts'
-import { GraphLearner, type GraphLearnerOptions } from './graph-learner.ts'
-import { withMomentumAt } from './momentum.ts'
-import { type OpenedSamples, openModelFor, openNetworkFor, openSamples } from './open-training.ts'
+import type { SimulatedPrivacy } from '../private/options.ts'
+import {
+  learnerWith,
+  openPrivateGradients,
+  openPrivateNetwork,
+  type PrivateGradients,
+} from '../private/private-learner.ts'
+import type { GraphLearnerOptions } from '../training/graph-learner.ts'
+import { withMomentumAt } from '../training/momentum.ts'
+import { type OpenedSamples, openModelFor, openNetworkFor, openSamples } from '../training/open-training.ts'
 
 type Source = Pick<LearnerData, 'source' | 'samples'>
 
-export interface SwarmLearnerOptions extends Omit<LearnerOptions, 'data'> {
+export interface SwarmLearnerOptions extends Omit<LearnerOptions, 'data' | 'privacy'> {
+  /** The privacy of each member that trains. */
+  readonly privacy?: readonly SimulatedPrivacy[] | undefined
   readonly data: Source & Required<Pick<LearnerData, 'split' | 'members'>>
   /**
    * The number of servers in the swarm. Each server gets a learner without training data.
@@ -47,34 +56,55 @@ export async function createLearners(options: SwarmLearnerOptions): Promise<Lear
  */
 export async function learnerMakers(options: SwarmLearnerOptions): Promise<(() => Learner)[]> {
   const { seed, batch, batches, schedule, optimiser = plainSgd, data, poison, servers = 0 } = options
-  const { momentum = 0, momentumAt = 'worker' } = options
+  const { momentum = 0, momentumAt = 'worker', privacy } = options
   const samples = await samplesOf(data)
   const { train: all, test } = samples
   const shares = await partitionDataset(all, data.split, { seed, members: data.members, atLeast: batch })
-  const { network } = await openNetworkFor(options, samples)
+  const { network } = await (privacy ? openPrivateNetwork : openNetworkFor)(options, samples)
   const isShared = data.split.kind === 'whole'
-  const make = (own: Pick<GraphLearnerOptions, 'train' | 'member'>, isServer: boolean) => {
-    const learner = new GraphLearner({
+  const make = (
+    own: Pick<GraphLearnerOptions, 'train' | 'member'>,
+    isServer: boolean,
+    gradients?: PrivateGradients,
+  ) => {
+    const { learner } = learnerWith(gradients, {
       ...{ network, test, seed, batch, batches, optimiser, schedule },
       ...own,
     })
     // Closing one learner closes the shared network. This is safe, because all learners are closed at the same
     // time.
     return wrapLearner(withMomentumAt(momentumAt, learner, { momentum, isServer }), {
-      close: () => network.close(),
+      async close() {
+        await gradients?.close()
+        await network.close()
+      },
     })
   }
-  const trainers = shares.map((rows, position) => {
-    const share = subsetOf(all, rows)
+  const trainers: (() => Learner)[] = []
+  for (const [position, rows] of shares.entries()) {
+    const share = privacy ? await decodedOnce(subsetOf(all, rows)) : subsetOf(all, rows)
     const kind = poison?.(position)
     const train = kind === undefined ? share : poisoned(share, kind)
-    return () => make({ train, member: isShared ? 0 : position }, false)
-  })
+    const own = privacy?.[position]
+    const gradients = own && (await openPrivateGradients(network, train, own))
+    trainers.push(() => make({ train, member: isShared ? 0 : position }, false, gradients))
+  }
   const keepers = Array.from(
     { length: servers },
     () => () => withoutData(make({ train: all, member: 0 }, true)),
   )
   return [...keepers, ...trainers]
+}
+
+/** The most input values of a member that are kept decoded. */
+const maxDecoded = 2 ** 23
+
+/** Keeps small data in memory, because a private run reads each sample dozens of times. */
+async function decodedOnce(data: Dataset): Promise<Dataset> {
+  const elements = data.inputs.reduce((sum, input) => sum + elementsPerSample(input), 0)
+  if (data.size * elements > maxDecoded) return data
+  const { read } = memoryDataset(await data.read(Uint32Array.from({ length: data.size }, (_, i) => i)))
+  return { ...data, read }
 }
 
 /**
