@@ -2,14 +2,16 @@
 import { dirname, extname, posix, relative, sep } from 'node:path'
 import type { DataSettings } from '../data-settings.ts'
 import { dataError } from '../errors.ts'
-import { inQuotes, warningFinding } from '../findings.ts'
+import { inQuotes, listSome, warningFinding } from '../findings.ts'
 import type { PartSurvey } from '../local-data.ts'
 import { picturePattern } from '../parts/find-files.ts'
 import { requireColumns } from '../parts/table-parts.ts'
 import { isFirstReading, type Reading } from '../reading.ts'
+import { findingsOfPersons, namesPersons } from '../tables/id-columns.ts'
 import { findSplitColumn, splitWarnings } from '../tables/split-column.ts'
 import { nameMatcher, spellingKey } from '../values/spelling.ts'
 import { type Cell, type TableReader, textOf } from '../values/table-reader.ts'
+import { classMatcher } from '../values/terms.ts'
 import type { LabelledPicture, LabelledPictures } from './class-folders.ts'
 
 /** Returns the picture that `name` means in the table file `table`. */
@@ -102,12 +104,19 @@ export async function labelByTable(
   const pictures: LabelledPicture[] = []
   const unreadable: { file: string; reason: string }[] = []
   const unlabelled: string[] = []
-  const others = [group, split?.column].filter((name) => name !== undefined && table.columns.includes(name))
+  const persons = new Map(table.columns.filter(namesPersons).map((name) => [name, new Map<string, number>()]))
+  const others = [group, split?.column, ...persons.keys()].filter(
+    (name) => name !== undefined && table.columns.includes(name),
+  )
   const columns = [...new Set([column, target, ...others])].filter((name) => name !== undefined)
   const cellIn = (row: readonly Cell[], name: string | undefined) => row[columns.indexOf(name ?? '')]
   for await (const block of table.blocks(columns, columns))
     for (const row of block) {
       const [name, label] = row
+      for (const [person, counts] of persons) {
+        const id = cellIn(row, person)
+        if (id !== undefined) counts.set(textOf(id), (counts.get(textOf(id)) ?? 0) + 1)
+      }
       const file = name === undefined ? undefined : find(textOf(name), table.file)
       if (label === undefined) unlabelled.push(file ?? textOf(name ?? ''))
       else if (file === undefined)
@@ -131,5 +140,32 @@ export async function labelByTable(
     ...splitWarnings(table, split, settings),
     ...(unlabelled.length > 0 ? [missing] : []),
   ]
-  return { pictures, unreadable, unlabelled, findings: warnings.map(warningFinding) }
+  const ofPersons = [...persons].flatMap(([person, counts]) => findingsOfPersons(person, counts, settings))
+  return { pictures, unreadable, unlabelled, findings: [...warnings.map(warningFinding), ...ofPersons] }
+}
+
+/**
+ * Keeps each picture once, as a table with a row for each finding lists it several times. A picture is for testing if
+ * any of its rows says so. It is left out if its rows give it different classes.
+ */
+export function withoutRepeats(listed: readonly LabelledPicture[], settings: DataSettings): LabelledPictures {
+  if (isFirstReading(settings)) return { pictures: listed, findings: [] }
+  const findClass = classMatcher(settings)
+  const pictures: LabelledPicture[] = []
+  const [repeated, conflicting]: [string[], string[]] = [[], []]
+  for (const [file, rows] of Map.groupBy(listed, ({ file }) => file)) {
+    const classes = rows.length === 1 ? [] : rows.map(({ label }) => findClass(label) ?? spellingKey(label))
+    if (new Set(classes).size > 1) conflicting.push(file)
+    else {
+      pictures.push(...rows.toSorted((a, b) => Number(b.isTest) - Number(a.isTest)).slice(0, 1))
+      if (rows.length > 1) repeated.push(file)
+    }
+  }
+  const warnings = [
+    repeated.length > 0 &&
+      `${repeated.length} pictures are listed more than once, and count once: ${listSome(repeated)}. Remove the other rows.`,
+    conflicting.length > 0 &&
+      `${conflicting.length} pictures are left out, because they are listed with different classes: ${listSome(conflicting)}. Keep one row for each, or join the classes with data.merge.`,
+  ]
+  return { pictures, findings: warnings.flatMap((text) => (text ? warningFinding(text) : [])) }
 }

@@ -15,6 +15,7 @@ import {
   type ListedPictures,
   labelByTable,
   pictureFinder,
+  withoutRepeats,
 } from '../folders/picture-table.ts'
 import type { StoreOptions } from '../formats/byte-source.ts'
 import type { PartSurvey } from '../local-data.ts'
@@ -221,9 +222,10 @@ async function byTables(
         `${leftOut.length} pictures are left out, because no table lists them: ${listSome(leftOut)}. Add them to the table if they are samples.`,
       ),
     )
+  const once = withoutRepeats(listed, settings)
   return {
-    pictures: [...(byFolder?.pictures ?? []), ...listed],
-    findings: [...findings, ...(byFolder?.findings ?? [])],
+    pictures: [...(byFolder?.pictures ?? []), ...once.pictures],
+    findings: [...findings, ...once.findings, ...(byFolder?.findings ?? [])],
     unreadable,
   }
 }

@@ -29,8 +29,6 @@ export type ColumnKind =
 
 /** A number with a letter or a word after it, such as the stage 4a. */
 const suffixed = /^([<>≤≥]? ?-?\d[\d.,]*) ?[^\d\s.,/:+\-–—]/u
-/** Two numbers in a cell, such as a blood pressure, a time or a size. */
-const paired = /^\d[\d.,]* ?[/:x×±] ?\d/
 
 const someOf = (texts: readonly string[]) => listSome(texts.map(inQuotes))
 
@@ -82,31 +80,55 @@ function withMixedUnits({ name, units, isListed }: ColumnValues): ColumnKind {
     : { kind: 'prose', reason: `it ${cause}` }
 }
 
-function kindOfNumbers({ name, isListed }: ColumnValues, values: readonly number[]): ColumnKind {
-  const asDates = isListed ? undefined : numbersAsDates(name, values)
-  if (asDates === undefined) return { kind: 'number' }
+function kindOfNumbers(column: ColumnValues, values: readonly number[]): ColumnKind {
+  const asDates = column.isListed ? undefined : numbersAsDates(column.name, values)
   const dates = `dates that are written as numbers, such as ${values[0]}`
   if (asDates === 'certain')
     return {
       kind: 'prose',
       reason: `it has ${dates}. Turn them into an age or a duration, or list the column under data.inputs`,
     }
-  const text = `${inQuotes(name)} is an input, but may have ${dates}. Name the columns to learn from under data.inputs.`
-  return { kind: 'number', finding: warningFinding(text) }
+  const doubt = asDates
+    ? `is an input, but may have ${dates}. Name the columns to learn from under data.inputs`
+    : doubtOfNumbers(column, values)
+  return { kind: 'number', ...(doubt && { finding: warningFinding(`${inQuotes(column.name)} ${doubt}.`) }) }
 }
+
+/** Returns why some numbers may be codes: for a missing value, as -999 is, or for a place, as 04103 is. */
+function doubtOfNumbers({ counts, isListed }: ColumnValues, values: readonly number[]): string | undefined {
+  const { codes = [], others = [] } = Object.groupBy(values, (value) =>
+    /^(?:-9+|99+)$/.test(`${value}`) ? 'codes' : 'others',
+  )
+  const [lowest, highest] = [Math.min(...others), Math.max(...others)]
+  const reach = 2 * (highest - lowest)
+  const far = codes.filter(
+    (code) => (code < 0 && lowest >= 0) || code < lowest - reach || code > highest + reach,
+  )
+  if (far.length > 0 && others.length > 1)
+    return `has ${far.join(' and ')}, and its other numbers lie between ${lowest} and ${highest}. If that stands for a missing value, leave the cells empty`
+  const padded = isListed ? [] : [...counts.keys()].filter((text) => /^0\d{2,}$/.test(text))
+  if (padded.length === 0) return undefined
+  return `counts as numbers, but has leading zeros (${someOf(padded)}). If these are codes, list the column under data.categories`
+}
+
+/** The forms of measurements that are no numbers, each with its remedy. The first group tells measurements apart. */
+const otherForms = [
+  [/^(\{.+)/s, 'several fields in a cell', 'Give each field a column'],
+  [/^(\d[\d.,]* ?[/:x×±] ?\d.*)/s, 'two numbers in a cell', 'Give each number a column'],
+  [suffixed, 'numbers with a text after them', 'Write them as bare numbers in one unit'],
+] as const
 
 /** Texts are categories, unless most are measurements in a form that is no number. */
 function kindOfTexts(name: string, texts: readonly string[]): ColumnKind {
-  const pairs = texts.filter((text) => paired.test(text))
-  const amounts = texts.filter((text) => suffixed.test(text) && !paired.test(text))
-  const isPairs = 2 * pairs.length > texts.length
-  if (!isPairs && 2 * amounts.length <= texts.length) return { kind: 'category' }
-  const [found, remedy] = isPairs
-    ? [`two numbers in a cell (${someOf(pairs)})`, 'Give each number a column']
-    : [`numbers with a text after them (${someOf(amounts)})`, 'Write them as bare numbers in one unit']
-  const different = new Set(isPairs ? pairs : amounts.map((text) => suffixed.exec(text)?.[1])).size
-  const advice = `${remedy}, or list the column under data.categories`
-  if (different >= manyValues) return { kind: 'prose', reason: `it has ${found}. ${advice}` }
-  const text = `${inQuotes(name)} has ${found}, which count as categories. ${advice}.`
-  return { kind: 'category', finding: warningFinding(text) }
+  for (const [pattern, form, remedy] of otherForms) {
+    const matching = texts.filter((text) => pattern.test(text))
+    if (2 * matching.length <= texts.length) continue
+    const found = `${form} (${someOf(matching)})`
+    const advice = `${remedy}, or list the column under data.categories`
+    if (new Set(matching.map((text) => pattern.exec(text)?.[1])).size >= manyValues)
+      return { kind: 'prose', reason: `it has ${found}. ${advice}` }
+    const text = `${inQuotes(name)} has ${found}, which count as categories. ${advice}.`
+    return { kind: 'category', finding: warningFinding(text) }
+  }
+  return { kind: 'category' }
 }

@@ -10,6 +10,7 @@ import { spellingOf } from '../values/spelling.ts'
 import { type Cell, textOf } from '../values/table-reader.ts'
 import { nameTerms } from '../values/terms.ts'
 import { type ColumnKind, kindOfColumn, manyValues } from './column-kind.ts'
+import { findingsOfPersons, numbersRows } from './id-columns.ts'
 
 /**
  * Maximum number of categories in a column. A column with more distinct values is assumed to contain free text or ids.
@@ -22,9 +23,6 @@ const maxCategories = 1000
 const maxClasses = 65_536
 /** In reading 1, a column is numeric if at least this fraction of its values are numbers. */
 const firstNumericShare = 0.95
-
-const counterName = /^(?:index|level_0|id|row|row[_ ]?(?:id|no|num|number)|#|nr\.?)$/i
-const personName = /patient|subject|participant|person|^mrn$|^(?:p|case[_ ]?)id$/i
 
 /** `open`: the cells decide. */
 export type ColumnRole = 'classes' | 'categories' | 'numbers' | 'open'
@@ -58,6 +56,7 @@ export class ColumnCounter {
   #squares = 0
   #last = Number.NEGATIVE_INFINITY
   #isRising = true
+  #areWhole = true
 
   constructor(name: string, role: ColumnRole, settings: DataSettings) {
     this.#name = name
@@ -86,7 +85,8 @@ export class ColumnCounter {
     const distance = number - this.#mean
     this.#mean += distance / this.#numbers
     this.#squares += distance * (number - this.#mean)
-    this.#isRising &&= Number.isInteger(number) && number > this.#last
+    this.#areWhole &&= Number.isInteger(number)
+    this.#isRising &&= number > this.#last
     this.#last = number
     if (!isDecorated(cell)) return
     this.#decorated.add(cell)
@@ -105,7 +105,8 @@ export class ColumnCounter {
     }
     const decided = this.#kind()
     if (decided.kind === 'prose') return { ...base, ...decided, findings: [] }
-    const findings = [...(decided.finding ? [decided.finding] : []), ...this.#findingsOfPersons()]
+    const ofPersons = findingsOfPersons(this.#name, this.#counts, this.#settings)
+    const findings = [...(decided.finding ? [decided.finding] : []), ...ofPersons]
     if (decided.kind === 'number')
       return {
         ...base,
@@ -117,8 +118,7 @@ export class ColumnCounter {
       }
     const spelling = this.#role === 'classes' ? this.#settings : spellingOf(this.#settings, this.#name)
     const terms = nameTerms(this.#name, this.#counts, spelling)
-    if (this.#isProse(terms.counts.size))
-      return { ...base, kind: 'prose', findings: this.#findingsOfPersons() }
+    if (this.#isProse(terms.counts.size)) return { ...base, kind: 'prose', findings: ofPersons }
     return {
       ...base,
       kind: 'category',
@@ -139,8 +139,8 @@ export class ColumnCounter {
     const { inputs, target } = this.#settings
     const isTarget = this.#name === target
     const isListed = isTarget || inputs.includes(this.#name)
-    const isCounter = this.#isRising && this.#numbers >= manyValues && this.#numbers === this.#present
-    if (isCounter && counterName.test(this.#name) && !isListed)
+    const areWhole = this.#areWhole && this.#numbers === this.#present
+    if (areWhole && !isListed && numbersRows(this.#name, this.#counts, this.#isRising))
       return { kind: 'prose', reason: 'it only numbers the rows. List it under data.inputs to learn from it' }
     const exact = this.#numbers - this.#bounds
     const odd = this.#odd.count
@@ -181,19 +181,5 @@ export class ColumnCounter {
       yield warningFinding(
         `${column} is ${this.#mean} in every row that has it. If that stands for a missing value, leave the cells empty.`,
       )
-  }
-
-  #findingsOfPersons(): Finding[] {
-    const { group, holdout, target } = this.#settings
-    const distinct = this.#counts.size
-    const repeats = [...this.#counts.values()].some((count) => count > 1)
-    const isId = personName.test(this.#name) && /^[a-z]+$|id|n[or]\b|num|code|name/i.test(this.#name)
-    if (group !== undefined || holdout === 0 || this.#name === target) return []
-    if (!isId || !repeats || distinct < manyValues) return []
-    return [
-      warningFinding(
-        `${inQuotes(this.#name)} repeats its values. If it names patients, set data.group to it: otherwise a patient's rows are both trained and tested on, and results look better than they are.`,
-      ),
-    ]
   }
 }

@@ -5,6 +5,7 @@ import { type Cell, expectedColumns, type TableFile, type TableOptions } from '.
 import {
   filledCells,
   findHeader,
+  type GridCell,
   type GridRow,
   hasNumbers,
   isNumberCell,
@@ -110,8 +111,18 @@ async function* dataRows(
   const length = (places.at(-1) ?? 0) + 1
   const isUsed = new Set(places)
   const beginsWithNumbers = hasNumbers(sample, first)
-  const isHeader = ({ cells }: GridRow) =>
-    start.header?.cells.every((cell, place) => cell === cells[place]) === true && !cells.every(isNumberCell)
+  const folded = (cell: GridCell) => `${cell ?? ''}`.toLowerCase()
+  const names = start.header?.cells.map(folded) ?? []
+  const isName = new Set(names)
+  /** Whether the row repeats the header, as files that were joined do. */
+  const isHeader = ({ line, cells }: GridRow) => {
+    if (names.length === 0 || !cells.every((cell) => isName.has(folded(cell))) || cells.every(isNumberCell))
+      return false
+    if (names.every((name, place) => name === folded(cells[place]))) return true
+    if (start.isDoubtful || new Set(cells.map(folded)).size < isName.size) return false
+    const reason = `line ${line} is a second header, with the columns in another order. Save the rows below it as a file of their own`
+    throw dataError({ code: 'DATA_TABLE_BAD_ROW', file, reason })
+  }
   const isNote = (row: GridRow) => {
     const text = row.cells[first]
     if (places.length < 2 || typeof text !== 'string' || isNumberCell(text)) return false

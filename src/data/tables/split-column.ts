@@ -78,6 +78,7 @@ export function splitWarnings(
 /** Whether the name of a column is one such as `split`, `is_valid`, `holdout` or `train`. */
 const mayMarkRows = (column: string) =>
   isSplitName(column) ||
+  /^k?fold$/i.test(column) ||
   (!/^valid$/i.test(column) && partNamed(column.replace(/^i[sn][-_ ]?/i, '')) !== undefined)
 
 /** Returns the columns whose name, or one of whose first values, speaks of training or testing. */

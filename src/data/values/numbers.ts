@@ -83,7 +83,8 @@ export function valueOfCell(cell: Cell): number | undefined {
     const [, digits, unit] = rewritten.exec(cell) ?? []
     if (!unit || isUnit(unit)) value = numberOf(digits)
   }
-  return Number.isFinite(value) ? value : undefined
+  // Models compute in float32.
+  return Number.isFinite(Math.fround(value ?? Number.NaN)) ? value : undefined
 }
 
 /** Returns the function that gives the number in a cell, or undefined if the cell has none. */
@@ -106,7 +107,9 @@ export class UnitsSeen {
   }
 
   get areMixed(): boolean {
-    return this.#examples.size > 1
+    // A laboratory marks high and low results with H and L.
+    const areFlags = this.#examples.size === 2 && this.#examples.has('h') && this.#examples.has('l')
+    return this.#examples.size > 1 && !areFlags
   }
 
   get text(): string {

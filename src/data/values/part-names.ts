@@ -5,9 +5,9 @@ export type DataPart = 'train' | 'test'
 
 const firstTestWord = /(?:^|[^a-z])(?:tests?|t10k|val|valid|validation|holdout|eval)(?:[^a-z]|$)/i
 
-const ending = '(?:[-_ ]?(?:sets?|data|split|images))?'
-const testWords = `(?:test(?:s|ing)?|t10k|val|valid|validat(?:e|ion)|h[eo]ld[-_ ]?out|eval(?:uation)?)${ending}`
-const trainWords = `train(?:ing|val)?${ending}`
+const ending = '(?:[-_ ]?(?:sets?|dat(?:a|en)|dataset|split|images|imgs|files?|samples|cases))?'
+const testWords = `(?:test(?:s|ing)?|t10k|val|valid|validat(?:e|ion)|validierungs?|h[eo]ld[-_ ]?out|eval(?:uation)?)${ending}`
+const trainWords = `train(?:ings?|val)?${ending}`
 const within = (words: string) => new RegExp(`(?:^|\\P{L})${words}(?:\\P{L}|$)`, 'iu')
 const [testWord, trainWord] = [within(testWords), within(trainWords)]
 const [onlyTest, onlyTrain] = [new RegExp(`^${testWords}\\d*$`, 'i'), new RegExp(`^${trainWords}\\d*$`, 'i')]

@@ -7,7 +7,7 @@ export function cleanText(text: string): string {
     .normalize('NFC')
     .replaceAll(/[\u00ad\u200b\u200e\u200f\u2060\ufeff]/g, '')
     .replaceAll(/\s+/g, ' ')
-    .replace(/(?<!\0)\0+$/, '')
+    .replace(/(?<!\0)\0+$|\cZ$/, '')
     .trim()
 }
 
@@ -17,6 +17,8 @@ export function cleanText(text: string): string {
  */
 export function usualSpelling(text: string): string {
   const clean = cleanText(text)
+  // NumPy's savetxt writes 1 as 1.000000000000000000e+00.
+  if (/^-?\d\.\d+e[+-]\d\d$/i.test(clean)) return `${Number(clean)}`
   const [, whole, fraction] = /^(-?\d+)(?:\.|,(?!\d{3}$))(\d{1,20})$/.exec(clean) ?? []
   if (whole === undefined || fraction === undefined) return clean
   return `${whole}.${fraction}`.replace(/\.?0*$/, '')

@@ -3,6 +3,7 @@ import type { DataSettings } from '../data-settings.ts'
 import { type Finding, inQuotes, listSome, warningFinding } from '../findings.ts'
 import { isFirstReading, type Reading } from '../reading.ts'
 import { isDash, isPlaceholder } from './missing.ts'
+import { findingsOfSimilarTerms } from './similar-terms.ts'
 import { cleanText, commonSpellings, nameMatcher, spellingOf, usualSpelling } from './spelling.ts'
 import { numberOf } from './table-reader.ts'
 
@@ -70,9 +71,13 @@ export function nameTerms(
   }
   const dropped = [...texts.keys()].filter((text) => !termOf.has(text)).map(inQuotes)
   const asMissing = `In ${inQuotes(column)}, ${listSome(dropped)} counts as a missing value. If it is a class, list it under data.classes.`
+  const { classes } = settings
+  const unlisted = [...counts.keys()].every((term) => listed(term) !== undefined) ? [] : [...counts.keys()]
+  const remedy = classes === undefined ? 'rename them' : 'join them with data.merge'
   const findings = [
     ...(spellings ? findingsOfSpellings(column, termOf, spellings) : []),
-    ...(dropped.length > 0 && settings.classes !== undefined ? [warningFinding(asMissing)] : []),
+    ...(spellings ? findingsOfSimilarTerms(column, unlisted, remedy) : []),
+    ...(dropped.length > 0 && classes !== undefined ? [warningFinding(asMissing)] : []),
   ]
   return { termOf, counts, missing, findings }
 }

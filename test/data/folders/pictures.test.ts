@@ -162,3 +162,21 @@ test('a table of pictures reports the columns and values that may mark test data
 test('a training picture whose name speaks of testing is named', async () => {
   assert.match((await found(pictures('a/1 a/test_1 b/1'))).said, /speak of testing: a\/test_1\.png\./)
 })
+
+test('a picture with several rows counts once, for testing if a row says so, and not with two classes', async () => {
+  const table = 'file,label,split\n1,a,train\n1,A,test\n2,a,train\n2,b,train\n3,b,train\n3,b,train'
+  const { parts, said } = await found({ ...pictures('1 2 3'), 'a.csv': table })
+  assert.deepEqual(parts, ['3:b', '1:A'])
+  assert.match(
+    said,
+    /^2 pictures are listed more than once.*\n1 pictures are left out.*different classes: \S*2\.png/,
+  )
+})
+
+test('a table of pictures with several for each patient asks for data.group', async () => {
+  const names = Array.from({ length: 24 }, (_, i) => `scan${i}`)
+  const table = `file,patient_id,label\n${names.map((name, i) => `${name},P${i % 12},${i % 2}`).join('\n')}`
+  const files = { ...pictures(names.join(' ')), 'a.csv': table }
+  assert.match((await found(files)).said, /"patient_id" repeats .* data\.group/)
+  assert.equal((await found(files, { group: 'patient_id' })).said, '')
+})

@@ -194,3 +194,38 @@ test('predict reads thousands marks, and warns of different units', async () => 
     await parts.return()
   }
 })
+
+test('numbers that may be codes are named, and stay numbers', async () => {
+  const ages = twelve.map(String)
+  for (const [cells, expected] of [
+    [[...ages, '-999', '999'], /^"x" has -999 and 999, and its other numbers lie between 40 and 51/],
+    [['0', '1', '2', '-9'], /^"x" has -9,/],
+    [['20', '55', '80', '99'], /^$/],
+    [['04103', '10115'], /leading zeros \("04103"\).*data\.categories/],
+  ] as const) {
+    const { values, said } = await column(cells)
+    assert.deepEqual(values, cells.map(Number))
+    assert.match(said, expected)
+  }
+  assert.deepEqual((await column([...ages, '60 H', '12 L'])).values, [...twelve, 60, 12])
+  assert.match((await column([...ages, '1e39'])).said, /not a number in 1 of 13 .*"1e39"/)
+})
+
+test('values that probably mean the same, garbled letters and nested fields are named', async () => {
+  for (const [cells, expected] of [
+    [['non-smoker', 'non smoker', 'smoker'], /similar values .*: "non-smoker" and "non smoker"\. /],
+    [['benin', 'bénin'], /"benin" and "bénin"/],
+    [['ill', "b'ill'"], /"ill" and "b'ill'"/],
+    [['yes', 'no', 'Y', 'WAHR'], /"yes" and "Y" and "WAHR"/],
+    [['bÃ©nin', 'malin'], /garbled letters.*"bÃ©nin"/],
+    [['Gr\ufffdn', 'rot'], /garbled letters/],
+    [['{crp: 1}', '{crp: 2}'], /several fields in a cell/],
+    [['A+', 'A-', 'A', 'T1', 'N1'], /^$/],
+  ] as const)
+    assert.match((await column(cells)).said, expected)
+  const { classes, said } = await readSaved(tableOf(['1', '1.000000000000000000e+00', '+1', '0']), {
+    target: 'x',
+  })
+  assert.deepEqual(classes, { 0: 1, 1: 2, '+1': 1 })
+  assert.match(said, /"1" and "\+1".*data\.merge/)
+})

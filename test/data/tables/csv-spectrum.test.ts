@@ -15,7 +15,8 @@ test('the files of csv-spectrum have the cells that it states', async () => {
   for (const file of files) {
     const expected = JSON.parse(await readFile(join(root, 'json', file.replace(/csv$/, 'json')), 'utf8'))
     const table = await openTable(join(root, 'csvs', file))
-    const blocks = await Array.fromAsync(table.blocks(table.columns, table.columns))
+    const blocks = []
+    for await (const block of table.blocks(table.columns, table.columns)) blocks.push(block)
     await table.close()
     const rows = blocks
       .flat()

@@ -12,6 +12,8 @@ const xOf = (rows: readonly (readonly unknown[])[]) => rows.map((row) => row.at(
 test('files and folders with the name of test data are never trained on', async () => {
   for (const [trained, tested] of [
     ['training.csv', 'testing.csv'],
+    ['trainingsdaten.csv', 'testdaten.csv'],
+    ['rows.csv', 'TESTFILE.csv'],
     ['trainset.csv', 'testset.csv'],
     ['visits_2023.csv', 'blood_tests_2023.csv'],
     ['heartTrain.csv', 'heartTest.csv'],
@@ -67,6 +69,18 @@ test('a column that only numbers the rows is no input', async () => {
   const files = { 'a.csv': table(0, 20, (row) => `,${row}`, ',index') }
   assert.deepEqual([...(await readSaved(files)).facts.numbers.keys()], ['x'])
   assert.deepEqual([...(await readSaved(files, { inputs: ['index'] })).facts.numbers.keys()], ['index'])
+})
+
+test('ids that are numbers are no input, in any order', async () => {
+  for (const name of ['patient_id', 'MRN', 'RecordID', 'id']) {
+    const { facts, said } = await readSaved({
+      'a.csv': table(0, 20, (row) => `,${(row * 7) % 20}`, `,${name}`),
+    })
+    assert.deepEqual([...facts.numbers.keys()], ['x'], name)
+    assert.match(said, /is left out: it only numbers the rows/)
+  }
+  const { facts } = await readSaved({ 'a.csv': table(0, 20, (row) => `,${row}`, ',uric_acid') })
+  assert.ok(facts.numbers.has('uric_acid'))
 })
 
 test('appended rows and added files move no row between training and test', async () => {

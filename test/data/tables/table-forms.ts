@@ -89,6 +89,10 @@ export const forms: Record<string, readonly [Files, RegExp?]> = {
     ),
     /row index/,
   ],
+  'a repeated header in capitals': [
+    csv(lines(header, rows.slice(0, 2), header.toUpperCase(), rows.slice(2))),
+  ],
+  "DOS's mark at the end": [csv(`${clean.trim()}\x1a`)],
   'a Markdown fence': [csv(lines('```csv', header, rows, '```')), /2 in all/],
   'a name in capitals': [{ 'A.CSV': clean }],
   gzip: [{ 'a.csv.gz': gzipSync(clean) }],
