@@ -1,7 +1,7 @@
 /**
  * The processor time of one step of a daemon, by part, under the robust rule and under plain averaging. Linux only.
  *
- *     npx node bench/step.ts [the cli.js of another version]
+ *     npx node bench/step.ts [the src/cli.ts of another version]
  *
  * Runs the demo with `--cpu-prof`. Its attackers flip labels, so they send the same messages as honest peers. The
  * difference between a long and a short run leaves out the start and the end.
@@ -14,22 +14,22 @@ import { join } from 'node:path'
 import type { RehearsalReport } from '../src/commands/rehearsal/report.ts'
 import { alignColumns } from '../src/commands/shared/terminal.ts'
 
-const cli = process.argv[2] ?? join(import.meta.dirname, '../dist/cli.js')
+const cli = process.argv[2] ?? join(import.meta.dirname, '../src/cli.ts')
 const fewSteps = 10
 const manySteps = 50
 
 /** A sample belongs to the first part that matches its innermost function. If none does, the caller decides. */
 const parts = Object.entries({
   'garbage collection': /^\(garbage collector\)/,
-  'training and measuring': /onnxruntime|tensorflow|dist\/(model|data)\//,
-  rule: /dist\/gar\//,
-  'protocol, quantisation': /dist\/(protocols|agreement)\//,
+  'training and measuring': /onnxruntime|tensorflow|src\/(model|data)\//,
+  rule: /src\/gar\//,
+  'protocol, quantisation': /src\/(protocols|agreement)\//,
   'ciphers, signatures, hashes': /node:internal\/crypto|libp2p-noise|@noble/,
   'socket writes': /^write(v|Buffer) /,
   'peer store': /peer-store/,
   'libp2p and its events': /libp2p|node:internal\/event_target/,
-  mesh: /dist\/(peer|gossip|mesh)\//,
-  'status, record, log': /dist\/(daemon|commands|page)\//,
+  mesh: /src\/(peer|gossip|mesh)\//,
+  'status, record, log': /src\/(daemon|commands|page)\//,
 })
 const names = [...parts.map(([name]) => name), 'other']
 

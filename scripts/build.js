@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
+import { bundleSources } from './bundle.ts'
 import { compileKernels, compileRing } from './compile-kernels.ts'
 import { digestFile, sourceDigest } from './source-digest.js'
 
@@ -30,15 +31,10 @@ await build({
 })
 copyFileSync(new URL('index.html', page), new URL('page/browser/index.html', dist))
 const tsc = fileURLToPath(new URL('../node_modules/typescript/bin/tsc', import.meta.url))
-// V8 keeps the text of every module in memory, so only the declarations keep their comments.
-for (const options of [
-  ['--emitDeclarationOnly'],
-  ['--noCheck', '--removeComments', '--declaration', 'false'],
-]) {
-  const { status } = spawnSync(process.execPath, [tsc, '-p', 'tsconfig.build.json', ...options], {
-    cwd: root,
-    stdio: 'inherit',
-  })
-  if (status !== 0) process.exit(status ?? 1)
-}
+const { status } = spawnSync(process.execPath, [tsc, '-p', 'tsconfig.build.json'], {
+  cwd: root,
+  stdio: 'inherit',
+})
+if (status !== 0) process.exit(status ?? 1)
+await bundleSources()
 writeFileSync(digestFile, digest)
