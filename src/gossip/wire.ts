@@ -35,9 +35,12 @@ export function wireVersionOf(id: string): number | undefined {
   return match === null ? undefined : Number(match[1])
 }
 
-/** The gossip topic for one roster: `medoid/2/<64 hex digits>`. */
+/**
+ * The gossip topic for one roster: `medoid/2/unsigned/<64 hex digits>`. Version 0.1 of medoid rejects gossip that lacks
+ * gossipsub's own signature. It has another topic, and so gets its announcements over direct streams.
+ */
 export function topicOf(rosterDigest: Uint8Array): string {
-  return `medoid/${wireVersion}/${toHex(rosterDigest)}`
+  return `medoid/${wireVersion}/unsigned/${toHex(rosterDigest)}`
 }
 
 /**

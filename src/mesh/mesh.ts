@@ -156,7 +156,7 @@ export interface TagDescription {
   readonly codec: Codec<unknown>
   /**
    * Who may read the message:
-   * - `all`: every member. Each receiver forwards the message.
+   * - `all`: every member. Receivers pass the message on to members that lack it.
    * - `recipients`: only the members to which it is addressed. Nobody forwards it.
    */
   readonly audience: 'all' | 'recipients'

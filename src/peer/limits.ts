@@ -17,8 +17,7 @@ export interface WireLimits {
   /**
    * The size of the largest payload that travels inside its announcement. Larger payloads are pulled separately.
    *
-   * Gossip delivers each announcement to a peer several times, whereas a pull transfers the payload once. So pulling
-   * large payloads saves traffic.
+   * A pull costs a stream and a round trip. But it can resume at another member, and can write to disk.
    * @default 65,536 bytes
    */
   readonly inlineLimit: number
@@ -370,6 +369,24 @@ export const maxGossipRpcBytes = 8 << 20
  * gossipsub closes the stream, and the member gets the missed messages later.
  */
 export const maxGossipQueueBytes = 16 << 20
+
+/**
+ * Once a second, this peer lists the ids of its new announcements to this many random members. They request the
+ * announcements that they lack.
+ */
+export const gossipTargets = 8
+
+/**
+ * An announcement counts as new for this many seconds. If h of n members are honest, all of them fail to list it to a
+ * given member with a probability below exp(-`gossipTargets` * `gossipHeartbeats` * (h - 1) / n).
+ */
+export const gossipHeartbeats = 3
+
+/**
+ * Maximum number of payload bytes in the announcements that gossipsub keeps for requests. Beyond it, the oldest
+ * announcements lose their payloads, and a member that requests one of them pulls the payload.
+ */
+export const maxCachedGossipBytes = 2 << 20
 
 /** The pause before this peer tries again to send a connected member the messages that it missed. */
 export const catchUpRetryMs: Milliseconds = 1_000

@@ -311,16 +311,3 @@ test('traffic counts the bytes on the sockets of both peers and the time of pull
   assert.ok(bob.mesh.traffic().bytesIn >= after.bytesIn, 'a closed connection is still counted')
   await stop(nodes)
 })
-
-test('a message that is relayed between the subscription of a member and its graft reaches this member', async () => {
-  const keys = await newKeys(3)
-  const nodes = await Promise.all(keys.map((key) => startNode(key, rosterOf(keys), { describe })))
-  const [origin, relay, far] = nodes as [Node, Node, Node]
-  // gossipsub grafts only at its next heartbeat if a subscription arrives before its own stream is open.
-  for (const { host } of nodes) Object.assign(host.node.services.gossip, { graftOnSubscribe: () => false })
-  await Promise.all([connect(origin.host, relay.host), connect(relay.host, far.host)])
-  await Promise.all([inGossip(origin.host, 1), inGossip(relay.host, 2)])
-  await origin.mesh.publish(note(1), Uint8Array.of(1))
-  assert.deepEqual(await received(far.mesh, note(1)), [Uint8Array.of(1)])
-  await stop(nodes)
-})

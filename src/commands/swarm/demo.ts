@@ -2,6 +2,7 @@
 import { parseAgreementRule } from '../../agreement/rule.ts'
 import { type OwnRuleCopy, ownRuleSetting } from '../../daemon/swarm/own-rule-setting.ts'
 import { type ResolvedSwarm, resolveSwarm, withOwnRule } from '../../daemon/swarm/resolve-swarm.ts'
+import { defaultWireLimits } from '../../peer/limits.ts'
 import { isScriptPath } from '../../settings/script-file.ts'
 import type { ModelName } from '../../settings/training.ts'
 import { attacksOfMembers } from '../rehearsal/members.ts'
@@ -54,6 +55,7 @@ function demoSwarm(flags: DemoFlags, ownRule: OwnRuleCopy | undefined): Resolved
     // Frequent, small measurements give the page a curve. The last measurement uses all test images.
     evaluation: { everySteps: 2, samples: 2_000 },
     saveEverySteps: 0,
+    limits: { inlineBytes: defaultWireLimits.inlineLimit },
   })
   return withOwnRule(swarm, ownRule)
 }

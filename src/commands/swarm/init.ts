@@ -8,6 +8,7 @@ import { checkFounder, type ResolvedSwarm, resolveUncheckedSwarm } from '../../d
 import { formatSwarmDescription, formatSwarmFile } from '../../daemon/swarm/swarm-file.ts'
 import { isModelFile } from '../../model/training/open-model.ts'
 import { readOrCreateIdentity } from '../../peer/identity.ts'
+import { defaultWireLimits } from '../../peer/limits.ts'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
 import { modelNames } from '../../settings/training.ts'
 import { splitName } from '../../util/parameter.ts'
@@ -79,7 +80,12 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
 export function newSwarm(set: readonly string[]): ResolvedSwarm {
   // The default swarm has 4 members and 1 attacker. It is the smallest swarm that withstands an attack, and does so
   // only with `late` = 0.
-  const assignments = ['synchrony.late=0', ...defaultsFor(set), ...set]
+  const assignments = [
+    'synchrony.late=0',
+    `limits.inlineBytes=${defaultWireLimits.inlineLimit}`,
+    ...defaultsFor(set),
+    ...set,
+  ]
   const { steps } = resolveUncheckedSwarm(nested(assignments)).settings.training
   return resolveUncheckedSwarm(
     nested([`evaluation.everySteps=${Math.ceil(steps / curvePoints)}`, ...assignments]),

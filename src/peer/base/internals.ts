@@ -152,7 +152,8 @@ export function averagePingsMonotonically(node: Libp2p): void {
   )
 }
 
-/** Returns the peers to which `gossip` relays whole messages of `topic`. Its published type lacks this method. */
-export function meshPeersOf(gossip: object, topic: string): readonly string[] {
-  return fieldOf<(topic: string) => string[]>(gossip, 'getMeshPeers').call(gossip, topic)
+/** Returns the messages that `gossip` keeps for requests (IWANT), oldest first. */
+export function cachedMessagesOf(gossip: object): { data: Uint8Array }[] {
+  const entries = fieldOf<Map<string, object>>(gossip, 'mcache', 'msgs')
+  return Array.from(entries.values(), (entry) => fieldOf(entry, 'message'))
 }

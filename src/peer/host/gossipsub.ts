@@ -9,7 +9,7 @@ import type { Connection, Libp2p, PeerId, Stream, Topology } from '@libp2p/inter
 import type { Milliseconds } from '../../mesh/mesh.ts'
 import { sha256 } from '../../util/digest.ts'
 import { openConnection } from '../base/stream-io.ts'
-import { maxGossipQueueBytes, maxGossipRpcBytes } from '../limits.ts'
+import { gossipHeartbeats, gossipTargets, maxGossipQueueBytes, maxGossipRpcBytes } from '../limits.ts'
 import type { Gater } from '../network/gater.ts'
 
 export interface MembersGossipsubOptions {
@@ -32,9 +32,28 @@ export function membersGossipsub({ openTopics, gater, gossipTimeoutMs }: Members
     })
 }
 
+/** The length of a message id. A collision of ids takes about 2^80 hashes. */
+const messageIdBytes = 20
+
+/**
+ * Returns gossipsub's settings. All members are connected to each other, so a sender reaches them all itself, and
+ * forwarding whole messages would only repeat them. So gossipsub keeps no mesh. A member only lists the ids of its new
+ * messages to some others (IHAVE), who request the messages that they lack (IWANT).
+ */
 export function gossipsubOptions(openTopics: ReadonlySet<string>): Partial<GossipsubOpts> {
   return {
-    globalSignaturePolicy: 'StrictSign',
+    // An announcement has its sender's signature, and the connection authenticates the relay.
+    globalSignaturePolicy: 'StrictNoSign',
+    D: 0,
+    Dlo: 0,
+    Dhi: 0,
+    Dscore: 0,
+    Dout: 0,
+    Dlazy: gossipTargets,
+    gossipFactor: 0,
+    mcacheGossip: gossipHeartbeats,
+    // A member can stall for about 25 s before its connection closes. It must still get the messages that it requests.
+    mcacheLength: 30,
     // floodsub is the older protocol. Peers that use only floodsub would receive every message and validate none.
     fallbackToFloodsub: false,
     // Publishing must not fail in two cases: no other peer is subscribed yet, or another peer has already relayed the
@@ -47,11 +66,8 @@ export function gossipsubOptions(openTopics: ReadonlySet<string>): Partial<Gossi
     emitSelf: false,
     doPX: false,
     // Identifies a message by its content, so that the same announcement from two relays is one message.
-    msgIdFn: ({ data }) => sha256(data),
-    // The same id as a string. gossipsub compares these ids before it verifies the signature that gossipsub
-    // adds to each message. So a repeated message costs only a hash. gossipsub remembers the id only if the
-    // signature was valid.
-    fastMsgIdFn: ({ data }) => (data === undefined ? '' : Buffer.from(sha256(data)).toString('latin1')),
+    msgIdFn: ({ data }) => sha256(data).slice(0, messageIdBytes),
+    msgIdToStrFn: (id) => Buffer.from(id).toString('latin1'),
     dataTransform: {
       inboundTransform(topic, data) {
         if (!openTopics.has(topic)) throw new Error('this peer is not subscribed to the topic')
@@ -63,8 +79,12 @@ export function gossipsubOptions(openTopics: ReadonlySet<string>): Partial<Gossi
     maxOutboundBufferSize: maxGossipQueueBytes,
     // Room for about 16 topics of 1 KiB each. A roster has only one topic.
     maxTopicBytesPerPeer: 16 * 1024,
-    // Many members may share an address, for example in a laboratory or on one machine.
-    scoreParams: { IPColocationFactorWeight: 0 },
+    scoreParams: {
+      // Many members may share an address, for example in a laboratory or on one machine.
+      IPColocationFactorWeight: 0,
+      // gossipsub would ignore a busy member after three late answers. work-budget.ts limits what a member can cost.
+      behaviourPenaltyWeight: 0,
+    },
   }
 }
 

@@ -11,7 +11,7 @@ import { catchUpRetryMs } from '../limits.ts'
 import { announcementOf, type Publication, type PublicationStore, type Publisher } from './publications.ts'
 
 /**
- * When an announcement is resent, a payload of up to this many bytes goes with it. Sending so few bytes is cheaper than
+ * When an announcement is resent or relayed, a payload of up to this many bytes goes with it. Sending so few bytes is cheaper than
  * making the receiver pull them.
  */
 const tinyPayloadBytes = 256
@@ -48,8 +48,8 @@ export class Broadcaster {
    * yet.
    */
   async sendToAll(publication: Publication): Promise<void> {
-    const { self, inlineLimit, presence, gossip } = this.#options
-    const reached = await gossip(announcementOf(publication, inlineLimit))
+    const { self, presence, gossip } = this.#options
+    const reached = await gossip(this.#encode(publication))
     for (const peer of presence.present)
       if (peer !== self && !reached.has(peer)) void this.#sendToOne(peer, publication)
   }
@@ -93,7 +93,7 @@ export class Broadcaster {
    * together over the next stream.
    */
   async #sendToOne(peer: PeerId, publication: Publication): Promise<void> {
-    const { streams, inlineLimit } = this.#options
+    const { streams } = this.#options
     const open = this.#queues.get(peer)
     if (open !== undefined) {
       open.push(publication)
@@ -102,8 +102,15 @@ export class Broadcaster {
     const queue = [publication]
     this.#queues.set(peer, queue)
     let isSent = true
+    // The iterator encodes each announcement only when the stream has room for it.
     while (isSent && queue.length > 0)
-      isSent = await streams.send(peer, announcementsOf(queue.splice(0), inlineLimit))
+      isSent = await streams.send(
+        peer,
+        queue
+          .splice(0)
+          .values()
+          .map((next) => this.#encode(next)),
+      )
     this.#queues.delete(peer)
     if (!isSent) await this.catchUp(peer)
   }
@@ -127,12 +134,11 @@ export class Broadcaster {
       if (publication.envelope.from !== self && publication.envelope.from !== peer) missed.push(publication)
     return missed.map((publication) => announcementOf(publication, Math.min(inlineLimit, tinyPayloadBytes)))
   }
-}
 
-/** The encoded announcements of `publications`. Each announcement is encoded only when the stream has room for it. */
-function* announcementsOf(
-  publications: readonly Publication[],
-  inlineLimit: number,
-): Generator<Uint8Array, void> {
-  for (const publication of publications) yield announcementOf(publication, inlineLimit)
+  /** Most members already have a message that this peer relays. So they get only a tiny payload unasked. */
+  #encode(publication: Publication): Uint8Array {
+    const { self, inlineLimit } = this.#options
+    const isOwn = publication.envelope.from === self
+    return announcementOf(publication, isOwn ? inlineLimit : Math.min(inlineLimit, tinyPayloadBytes))
+  }
 }

@@ -3,12 +3,15 @@
  * before gossipsub relays them.
  */
 import { type SubscriptionChangeData, TopicValidatorResult } from '@chainsafe/libp2p-gossipsub'
+import type { PeerId as Libp2pPeerId } from '@libp2p/interface'
+import { decodeAnnouncement, encodeAnnouncement, maxAnnouncementBytes } from '../../gossip/announcement.ts'
 import type { ValidationEffects } from '../../gossip/validate.ts'
 import { topicOf } from '../../gossip/wire.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
-import { meshPeersOf } from '../base/internals.ts'
+import { cachedMessagesOf } from '../base/internals.ts'
 import { hasGossipStream } from '../host/gossipsub.ts'
 import type { Host } from '../host/host.ts'
+import { maxCachedGossipBytes } from '../limits.ts'
 
 export interface GossipTopicOptions {
   readonly host: Host
@@ -18,7 +21,7 @@ export interface GossipTopicOptions {
   /**
    * Called when a new subscriber may have missed messages:
    * - when it subscribes to the topic;
-   * - again when gossipsub starts relaying to it, if that happens later.
+   * - again when gossipsub has a stream to it, if that happens later.
    */
   readonly onSubscribed: (peer: PeerId) => void
 }
@@ -34,13 +37,10 @@ export class GossipTopic {
   readonly #topic: string
   readonly #onSubscribed: (peer: PeerId) => void
   /**
-   * The subscribers to which gossipsub does not relay yet. gossipsub relays only to some subscribers, and revises its
-   * choice periodically.
-   *
-   * These subscribers can miss messages. So when gossipsub starts relaying to one of them, `onSubscribed` is called to
-   * send it the missed messages.
+   * The subscribers to which gossipsub has no stream yet. They miss the ids of new messages. So when the stream opens,
+   * `onSubscribed` is called to send them the missed messages.
    */
-  readonly #ungrafted = new Set<PeerId>()
+  readonly #unreached = new Map<PeerId, Libp2pPeerId>()
 
   constructor({ host, rosterDigest, handle, onSubscribed }: GossipTopicOptions) {
     this.#host = host
@@ -81,15 +81,25 @@ export class GossipTopic {
     )
     if (!hasSubscribed) return
     const peer = detail.peerId.toString()
-    if (!this.#grafted().includes(peer)) this.#ungrafted.add(peer)
+    if (!hasGossipStream(this.#host.node, detail.peerId)) this.#unreached.set(peer, detail.peerId)
     this.#onSubscribed(peer)
   }
 
   readonly #onHeartbeat = (): void => {
-    for (const peer of this.#grafted()) if (this.#ungrafted.delete(peer)) this.#onSubscribed(peer)
+    const { node } = this.#host
+    for (const [peer, id] of this.#unreached)
+      if (hasGossipStream(node, id) && this.#unreached.delete(peer)) this.#onSubscribed(peer)
+    dropOldPayloads(cachedMessagesOf(node.services.gossip))
   }
+}
 
-  #grafted(): readonly PeerId[] {
-    return meshPeersOf(this.#host.node.services.gossip, this.#topic)
+/** Keeps the payloads of the newest `messages`, up to `maxCachedGossipBytes`, and removes the others. */
+function dropOldPayloads(messages: readonly { data: Uint8Array }[]): void {
+  let bytes = 0
+  for (const message of messages.toReversed()) {
+    if (message.data.byteLength <= maxAnnouncementBytes(0)) continue
+    bytes += message.data.byteLength
+    const announcement = bytes > maxCachedGossipBytes ? decodeAnnouncement(message.data) : undefined
+    if (announcement !== undefined) message.data = encodeAnnouncement(announcement.signed)
   }
 }

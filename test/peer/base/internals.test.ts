@@ -24,7 +24,12 @@ test('every private field is where internals.ts expects it', async (t) => {
   const { upgrader, transportManager, addressManager, logger } = internals.componentsOf(a.node)
   assert.ok(upgrader && transportManager && addressManager && logger)
   assert.equal(internals.socketOf(internals.transportOf(connection))?.remoteAddress, '127.0.0.1')
-  assert.deepEqual(internals.meshPeersOf(a.node.services.gossip, 'unknown'), [])
+  const { gossip } = a.node.services
+  await gossip.publish('topic', Uint8Array.of(7))
+  assert.deepEqual(
+    internals.cachedMessagesOf(gossip).map(({ data }) => data),
+    [Uint8Array.of(7)],
+  )
   await internals.ping(connection)
   const stream = await connection.newStream('/test/1')
   internals.limitWindow(stream, 1 << 20)

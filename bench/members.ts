@@ -1,0 +1,176 @@
+/**
+ * What a daemon costs as the swarm grows: real daemons on loopback train the built-in MLP. Linux only.
+ *
+ *     npx node bench/members.ts [--members 8,16,32] [--rounds 8] [--windows 1] [--cli dist/cli.js] [SETTING=VALUE ...]
+ *
+ * After a warm-up, the daemons' processor time and bytes are measured over `--windows` stretches of `--rounds` rounds.
+ * Many windows show whether the cost drifts. `--cli` measures another build. The settings go to `medoid init`.
+ */
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
+import { EventEmitter, once } from 'node:events'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { createInterface } from 'node:readline'
+import { setTimeout } from 'node:timers/promises'
+import { parseArgs } from 'node:util'
+import { alignColumns } from '../src/commands/shared/terminal.ts'
+import { askStatus } from '../src/daemon/status/control-socket.ts'
+import { readSwarmFile } from '../src/daemon/swarm/swarm-file.ts'
+
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: {
+    members: { type: 'string', default: '8,16,32' },
+    rounds: { type: 'string', default: '8' },
+    windows: { type: 'string', default: '1' },
+    cli: { type: 'string', default: join(import.meta.dirname, '../dist/cli.js') },
+  },
+})
+const cli = resolve(values.cli)
+const [rounds, windows] = [Number(values.rounds), Number(values.windows)]
+const warmUp = 3
+
+/** What a daemon had used when it completed a round. */
+interface Usage {
+  readonly cpuMs: number
+  readonly rssBytes: number
+  /** The bytes that it had received. The status is read a moment later than the processor time. */
+  readonly bytesIn: Promise<number>
+}
+
+class Daemon {
+  readonly data: string
+  readonly child: ChildProcess
+  /** The usage after the warm-up, and after each window. */
+  readonly marks: Usage[] = []
+  readonly measured: Promise<unknown>
+  /** The processor time until the daemon had loaded its data and its model. */
+  startMs = Number.NaN
+
+  constructor(data: string, origin: readonly string[]) {
+    this.data = data
+    const options = ['--data', data, '--listen', '/ip4/127.0.0.1/tcp/0', '--backend', 'cpu', '--threads', '1']
+    const quiet = ['--no-page', '--no-baseline', '--log', 'json', '--log-level', 'debug']
+    const child = spawn(process.execPath, [cli, 'up', ...origin, ...options, ...quiet], {
+      stdio: ['ignore', 'ignore', 'pipe'],
+    })
+    this.child = child
+    const events = new EventEmitter()
+    this.measured = once(events, 'measured')
+    let last = ''
+    child.on('close', () => events.on('error', () => {}).emit('error', new Error(`a daemon ended: ${last}`)))
+    createInterface(child.stderr).on('line', (line) => {
+      last = line
+      const { msg, step = 0 } = (line.startsWith('{') ? JSON.parse(line) : {}) as {
+        msg?: string
+        step?: number
+      }
+      if (msg === 'ready to train') this.startMs = this.#read().cpuMs
+      if (
+        msg !== 'step complete' ||
+        step < warmUp + rounds * this.marks.length ||
+        this.marks.length > windows
+      )
+        return
+      this.marks.push({ ...this.#read(), bytesIn: this.#bytesIn() })
+      if (this.marks.length > windows) events.emit('measured')
+    })
+  }
+
+  async #bytesIn(): Promise<number> {
+    return (await askStatus(this.data))?.bytesIn ?? Number.NaN
+  }
+
+  #read(): Omit<Usage, 'bytesIn'> {
+    const fields = readFileSync(`/proc/${this.child.pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? []
+    return { cpuMs: 10 * (Number(fields[11]) + Number(fields[12])), rssBytes: 4096 * Number(fields[21]) }
+  }
+}
+
+async function addressOf({ data, child }: Daemon): Promise<string> {
+  while (child.exitCode === null) {
+    const address = (await askStatus(data).catch(() => undefined))?.addresses[0]
+    if (address !== undefined) return address
+    await setTimeout(100)
+  }
+  throw new Error('the founder ended')
+}
+
+const mean = (numbers: readonly number[]) => numbers.reduce((sum, x) => sum + x, 0) / numbers.length
+
+/** Runs a swarm of n, and returns the mean figures of its daemons for each window. */
+async function measure(n: number) {
+  const folder = mkdtempSync(join(tmpdir(), 'medoid-members-'))
+  const file = join(folder, 'swarm.yaml')
+  const settings = [
+    ...[`n=${n}`, `f=${Math.floor((n - 1) / 4)}`, `training.steps=${warmUp + rounds * windows + 1000}`],
+    ...[
+      'synchrony.deadlineMs=600000',
+      'limits.readyTimeoutMs=600000',
+      'evaluation.everySteps=0',
+      'saveEverySteps=0',
+    ],
+    ...positionals,
+  ]
+  const daemons: Daemon[] = []
+  try {
+    const set = settings.flatMap((setting) => ['--set', setting])
+    execFileSync(process.execPath, [cli, 'init', file, '--data', join(folder, '0'), ...set])
+    const founder = new Daemon(join(folder, '0'), ['--swarm', file])
+    daemons.push(founder)
+    const address = await addressOf(founder)
+    for (let i = 1; i < n; i++) daemons.push(new Daemon(join(folder, `${i}`), ['--join', address]))
+    await Promise.all(daemons.map(({ measured }) => measured))
+    const { protocol, plan } = await readSwarmFile(file)
+    const payload = protocol.cost(plan, warmUp + 1).bytes / n
+    const at = async (mark: number) => {
+      const usages = daemons.flatMap(({ marks }) => marks[mark] ?? [])
+      return {
+        cpuMs: mean(usages.map(({ cpuMs }) => cpuMs)),
+        rssBytes: mean(usages.map(({ rssBytes }) => rssBytes)),
+        bytesIn: mean(await Promise.all(usages.map(({ bytesIn }) => bytesIn))),
+      }
+    }
+    const figures = []
+    for (let i = 0; i < windows; i++) {
+      const [before, after] = [await at(i), await at(i + 1)]
+      figures.push({
+        n,
+        until: warmUp + rounds * (i + 1),
+        startMs: mean(daemons.map(({ startMs }) => startMs)),
+        roundMs: (after.cpuMs - before.cpuMs) / rounds,
+        overPayload: (after.bytesIn - before.bytesIn) / rounds / payload,
+        megabytes: after.rssBytes / 1e6,
+      })
+    }
+    return figures
+  } finally {
+    const running = daemons.filter(({ child }) => child.kill('SIGKILL'))
+    await Promise.all(running.map(({ child }) => once(child, 'close')))
+    rmSync(folder, { recursive: true })
+  }
+}
+
+const figures = []
+for (const n of values.members.split(',')) figures.push(...(await measure(Number(n))))
+const firstMs = figures[0]?.roundMs ?? Number.NaN
+const header = [
+  'members',
+  'until round',
+  'start, CPU s',
+  'round, CPU ms',
+  'over first row',
+  'bytes / payload',
+  'RSS, MB',
+]
+const rows = figures.map(({ n, until, startMs, roundMs, overPayload, megabytes }) => [
+  `${n}`,
+  `${until}`,
+  (startMs / 1000).toFixed(2),
+  roundMs.toFixed(1),
+  (roundMs / firstMs).toFixed(2),
+  overPayload.toFixed(2),
+  megabytes.toFixed(0),
+])
+console.log(alignColumns([header, ...rows]).join('\n'))
