@@ -15,6 +15,7 @@ RUN chmod +x /opt/medoid/bin/medoid.js && ln -s /opt/medoid/bin/medoid.js /usr/l
 USER node
 WORKDIR /state
 VOLUME /state
+ENV MEDOID_LEDGERS=/state/ledgers
 EXPOSE 4001
 ENTRYPOINT ["medoid"]
 # Goes on with the run in the volume. For a first start, see compose.yaml.

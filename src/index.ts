@@ -33,6 +33,7 @@ export { aggregateStream, type StreamOptions, type VectorSource } from './gar/th
 export { readModel } from './model/files/model-file.ts'
 export type { Evaluation, GradientOptions, Learner } from './model/learner.ts'
 export type { LearnerOptions, LearnerSummary, LocalLearner } from './model/learner-options.ts'
+export type { PrivateLearner } from './model/private/own-learner.ts'
 export { startLearner } from './model/thread/worker-learner.ts'
 export { CodedError, isCodedError } from './util/coded-error.ts'
 export { createLog, type Log, silentLog } from './util/log.ts'

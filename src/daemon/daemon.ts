@@ -9,12 +9,14 @@ import { openPublishedMetrics } from '../peer/services/published-metrics.ts'
 import { Cleanup } from '../util/cleanup.ts'
 import { daemonError } from './errors.ts'
 import { makeFirstModel } from './learner/first-model.ts'
+import type { MemberPrivacy } from './learner/private-run.ts'
 import { findSwarm, type KnownSwarm, type SwarmOrigin } from './membership/find-swarm.ts'
 import { type GatheredSwarm, gatherMembers } from './membership/gather-members.ts'
 import { RosterService } from './membership/roster-service.ts'
 import { trainAcrossRosters } from './run/train-across-rosters.ts'
 import { findMembersNearby, openLocalNetwork } from './start/local-network.ts'
 import { admissionFault, openPeer, type PeerContext } from './start/open-peer.ts'
+import { openPrivacy } from './start/open-privacy.ts'
 import { type CompleteOptions, completeOptions, type DaemonOptions } from './start/options.ts'
 import { checkBeforeStart, checkMachineBeforeStart } from './start/preflight.ts'
 import { writeChanges } from './state/state-directory.ts'
@@ -33,6 +35,7 @@ import { withOwnRule } from './swarm/resolve-swarm.ts'
  *   members return
  * @throws DAEMON_REMOVED if the members remove this peer, DAEMON_KEY_IN_USE if another process has its key
  * @throws DAEMON_CANNOT_RECORD if the disk is full
+ * @throws PRIVACY_* if the run could break this member's promise of privacy
  * @throws the reason of `signal`, and other PEER_*, SWARM_*, DAEMON_*, MODEL_* and DATA_* errors
  */
 export async function runDaemon(options: DaemonOptions): Promise<DaemonReport> {
@@ -52,11 +55,11 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
   const peer = { ...opened, options: { ...opened.options, learner } }
   const swarm = withOwnRule(found, options.ownRule)
   let rosters: RosterService | undefined
-  const tracker = await startStatus(peer, swarm, () => rosters)
+  const { tracker, privacy } = await startStatus(peer, swarm, () => rosters)
   const gathered = await admitMembers(peer, swarm, tracker)
   rosters = await openRosters(peer, swarm, gathered)
   tracker.setRosterSource(() => rosters.status())
-  const outcome = await trainAcrossRosters({ ...gathered, peer, swarm, tracker, rosters })
+  const outcome = await trainAcrossRosters({ ...gathered, peer, swarm, tracker, rosters, privacy })
   const warning = tracker.ignoredWarning
   const warnings = warning && { warnings: [{ code: warning.code, message: warning.message }] }
   return { ...tracker.status(), ...outcome, ...warnings, seconds: (performance.now() - startedAt) / 1000 }
@@ -85,11 +88,12 @@ async function startStatus(
   peer: PeerContext,
   swarm: KnownSwarm,
   rosters: () => RosterService | undefined,
-): Promise<StatusTracker> {
+): Promise<{ readonly tracker: StatusTracker; readonly privacy: MemberPrivacy | undefined }> {
   const { options, identity, faults, cleanup } = peer
   const facts = checkBeforeStart(swarm, identity.peer, options)
   await checkMachineBeforeStart(swarm, options)
   if (options.learner === undefined) await requireEngine(options.backend)
+  const privacy = await openPrivacy(peer, swarm)
   const host = await peer.openHost()
   const metrics = await openPublishedMetrics(host)
   await openLocalNetwork(peer, host, swarm.id)
@@ -100,6 +104,7 @@ async function startStatus(
     faults: () => faults.counts(),
     bytesByPeer: () => host.meter.bytesByPeer(),
     published: metrics.received,
+    privacy: () => privacy?.status(),
   })
   let publishing = Promise.resolve()
   cleanup.add(() => publishing)
@@ -110,7 +115,7 @@ async function startStatus(
   const control = await serveControl(peer.socket, () => tracker.status(), rosters)
   cleanup.add(() => control.close())
   options.onRunning?.(() => tracker.status())
-  return tracker
+  return { tracker, privacy }
 }
 
 async function admitMembers(

@@ -35,6 +35,8 @@ export interface ColumnNote {
   /** The type of the column's values. `prose` is text whose values are too varied or too long to be categories. */
   readonly kind: 'number' | 'category' | 'prose'
   readonly missing: number
+  /** How often each category occurs, in a column of categories. */
+  readonly counts?: ReadonlyMap<string, number>
   /** The number of invalid values in a numeric column. */
   readonly odd: number
   /** Some of the invalid values, ready to be printed. */

@@ -41,6 +41,15 @@ const metrics: readonly Metric[] = [
     values: ({ stalled }) => [[stalled ? 1 : 0]],
   },
   {
+    name: 'medoid_epsilon_spent',
+    help: 'In a private swarm: the epsilon that the records have spent, in this run and in all runs.',
+    labels: ['runs'],
+    values: ({ privacy }) => [
+      [privacy?.epsilon, 'this'],
+      [privacy?.total, 'all'],
+    ],
+  },
+  {
     name: 'medoid_accuracy_ratio',
     help: 'Share of test samples that the model classified correctly when it was last measured.',
     values: ({ evaluation }) => [[evaluation?.accuracy]],

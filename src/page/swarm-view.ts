@@ -10,6 +10,7 @@ import {
   viewMember,
 } from './member-view.ts'
 import type { FiguresByName, ShownVerdict, WatchedPeer } from './page-state.ts'
+import { privacyText } from './privacy-text.ts'
 
 export interface SwarmView {
   /** What the swarm is doing, in a few sentences. */
@@ -46,13 +47,17 @@ export function viewSwarm(peers: readonly WatchedPeer[]): SwarmView | undefined 
     .concat(viewFormerMembers({ observer, nameOf }))
     .sort((a, b) => rank(a) - rank(b))
   return {
-    summary: summarise(observer, members),
+    summary: [summarise(observer, members), ...spentLines(observer, nameOf)].join(' '),
     status: observer,
     figures: meanFigures(honest.flatMap(({ evaluation }) => (evaluation ? [figuresOf(evaluation)] : []))),
     members,
     verdicts: peers.flatMap(({ verdict }) => verdict ?? []),
     nameOf,
   }
+}
+
+function spentLines({ peer, privacy }: DaemonStatus, nameOf: SwarmView['nameOf']): string[] {
+  return privacy ? [`Privacy of ${nameOf(peer)}: ${privacyText(privacy)}.`] : []
 }
 
 function summarise(status: DaemonStatus, members: readonly MemberView[]): string {

@@ -1,15 +1,72 @@
 /** Errors of private swarms. */
-import { createErrorFactory, type Sentences } from '../util/coded-error.ts'
+import { createErrorFactory, printable, reasonOf, type Sentences } from '../util/coded-error.ts'
 
-export type PrivacyProblem = {
-  readonly code: 'PRIVACY_UNSUPPORTED'
-  /** The setting or option that a private swarm cannot have. */
-  readonly subject: string
-  readonly remedy: string
-}
+export type PrivacyProblem =
+  /** `subject` is the setting or option that a private swarm cannot have. */
+  | { readonly code: 'PRIVACY_UNSUPPORTED'; readonly subject: string; readonly remedy: string }
+  | { readonly code: 'PRIVACY_NO_FACTS'; readonly missing: readonly string[]; readonly remedy: string }
+  /** `subject` says what adds no noise, and `cause` why this member expects privacy. */
+  | {
+      readonly code: 'PRIVACY_NOT_OFFERED'
+      readonly subject: string
+      readonly cause: string
+      readonly remedy: string
+    }
+  | { readonly code: 'PRIVACY_OTHER_UNIT'; readonly found: string; readonly expected: string }
+  | {
+      readonly code: 'PRIVACY_OVER_BUDGET'
+      readonly ledger: string
+      readonly budget: number
+      readonly spent: string
+      readonly epsilon: number
+      /** The largest epsilon of a run that still fits; undefined if none does. */
+      readonly fitting: number | undefined
+    }
+  | { readonly code: 'PRIVACY_BUDGET_FIXED'; readonly ledger: string; readonly budget: number }
+  | { readonly code: 'PRIVACY_RUN_SPENT'; readonly ledger: string }
+  | { readonly code: 'PRIVACY_STEPS_SPENT'; readonly steps: number }
+  | { readonly code: 'PRIVACY_LEDGER_UNCLEAR'; readonly reason: string }
+  | { readonly code: 'PRIVACY_LEDGER_MISSING'; readonly ledger: string; readonly namedBy: string }
+  | { readonly code: 'PRIVACY_LEDGER_DAMAGED'; readonly path: string; readonly reason: string }
+  | { readonly code: 'PRIVACY_LEDGER_IN_USE'; readonly ledger: string }
+  | { readonly code: 'PRIVACY_LEDGER_FAILED'; readonly path: string; readonly reason: string }
 
 export const privacySentences: Sentences<PrivacyProblem> = {
   PRIVACY_UNSUPPORTED: ({ subject, remedy }) => `A private swarm cannot use ${subject}. ${remedy}.`,
+  PRIVACY_NO_FACTS: ({ missing, remedy }) =>
+    `A private swarm takes no facts from the members' data, so its file must state ${missing.join(', and ')}. ${remedy}.`,
+  PRIVACY_NOT_OFFERED: ({ subject, cause, remedy }) => `${subject}, but ${cause}. ${remedy}.`,
+  PRIVACY_OTHER_UNIT: ({ found, expected }) =>
+    `The swarm protects each ${printable(found)}, but this member has promised to protect each ${printable(expected)}. Ask the founder to change data.group.`,
+  PRIVACY_OVER_BUDGET: ({ ledger, budget, spent, epsilon, fitting }) =>
+    `A run at epsilon ${epsilon} does not fit the budget of these data: ${spent} of ${budget} is spent, according to ${ledger}. ${
+      fitting === undefined ? 'Stay out of this run, or train on other records' : `Add --epsilon ${fitting}`
+    }.`,
+  PRIVACY_BUDGET_FIXED: ({ ledger, budget }) =>
+    `The ledger ${ledger} has the budget ${budget}, which cannot change. Leave out --budget.`,
+  PRIVACY_RUN_SPENT: ({ ledger }) =>
+    `These data have paid for all steps of this swarm, according to ${ledger}. For another run, the founder must change the swarm's name.`,
+  PRIVACY_STEPS_SPENT: ({ steps }) =>
+    `This member has paid for ${steps} steps, and its epsilon allows no more. It stays in the run and receives the model, but no longer trains.`,
+  PRIVACY_LEDGER_UNCLEAR: ({ reason }) =>
+    `It is unclear which ledger belongs to these data: ${reason}. Name it with --ledger FILE. A new file starts a new budget, so choose one only for other records.`,
+  PRIVACY_LEDGER_MISSING: ({ ledger, namedBy }) =>
+    `The ledger ${ledger} is missing, although ${namedBy} relies on it. Put it back, or name its new place with --ledger FILE.`,
+  PRIVACY_LEDGER_DAMAGED: ({ path, reason }) =>
+    `The file ${path} no longer proves what these data have spent: ${reason}. Put back its latest copy, or count the budget as spent.`,
+  PRIVACY_LEDGER_IN_USE: ({ ledger }) =>
+    `Another peer is using the ledger ${ledger}, and so the same data. Wait until it has ended.`,
+  PRIVACY_LEDGER_FAILED: ({ path, reason }) =>
+    `The file ${path} cannot be read or written: ${reason}. Nothing is trained without a ledger. Repair the disk or the permissions, or choose another place with --ledger FILE.`,
 }
 
 export const privacyError = createErrorFactory(privacySentences)
+
+/** Runs `access`, and turns an error of the file system into PRIVACY_LEDGER_FAILED. */
+export async function accessing<T>(path: string, access: () => Promise<T> | T): Promise<T> {
+  try {
+    return await access()
+  } catch (cause) {
+    throw privacyError({ code: 'PRIVACY_LEDGER_FAILED', path, reason: reasonOf(cause) }, { cause })
+  }
+}

@@ -1,4 +1,7 @@
-/** One directory in memory. A power cut loses contents that were not synced, and may undo each rename since the last sync. */
+/**
+ * One directory in memory. A power cut loses contents that were not synced, and may undo each rename since the last sync.
+ * Of appended bytes that were not synced, it may keep any beginning.
+ */
 import { basename } from 'node:path'
 import type { Random } from '../../src/util/prng.ts'
 import { currentProcess, systemError } from './process.ts'
@@ -6,6 +9,7 @@ import { currentProcess, systemError } from './process.ts'
 interface File {
   content: Buffer
   synced: Buffer
+  isAppended?: boolean
 }
 
 export class VirtualDisk {
@@ -14,6 +18,8 @@ export class VirtualDisk {
   beforeOperation: (operation: string, name: string) => void = () => {}
   /** If false, the disk ignores syncs of the directory. */
   syncsDirectory = true
+  /** If false, the disk ignores syncs of files to which bytes were appended. */
+  syncsAppends = true
   /** The number of renames that power cuts have undone. */
   lostRenames = 0
   #files = new Map<string, File>()
@@ -40,7 +46,11 @@ export class VirtualDisk {
       [...names].flatMap((name) => {
         const file = (random.below(2) === 0 ? this.#files : this.#synced).get(name)
         if (file !== this.#files.get(name) && !name.endsWith('.tmp')) this.lostRenames++
-        return file === undefined ? [] : [[name, file.synced] as const]
+        if (file === undefined) return []
+        const { content, synced, isAppended } = file
+        const unsynced = isAppended ? content.length - synced.length : 0
+        const kept = unsynced > 0 ? content.subarray(0, synced.length + random.below(unsynced + 1)) : synced
+        return [[name, kept] as const]
       }),
     )
   }
@@ -49,11 +59,16 @@ export class VirtualDisk {
   readonly calls = {
     mkdir: async () => undefined,
     statfs: async () => ({ bavail: 1e6, bsize: 4096 }),
+    realpath: async (path: string) => path,
     readdir: async () => [...this.#files.keys()],
     stat: async (path: string) => ({ mode: 0o600, size: this.#file(path).content.length }),
     readFile: async (path: string, encoding?: 'utf8') =>
       encoding ? this.#file(path).content.toString() : Buffer.from(this.#file(path).content),
     rm: (path: string) => this.#operate('rm', path, () => this.#files.delete(basename(path))),
+    truncate: (path: string, length: number) =>
+      this.#operate('truncate', path, () => {
+        this.#file(path).content = this.#file(path).content.subarray(0, length)
+      }),
     rename: (from: string, to: string) =>
       this.#operate('rename', to, () =>
         this.#files.set(basename(to), this.#file(from)).delete(basename(from)),
@@ -80,7 +95,14 @@ export class VirtualDisk {
       close,
       stat: () => this.calls.stat(path),
       readFile: () => this.calls.readFile(path),
-      sync: () => this.#operate('sync', path, () => Object.assign(file, { synced: file.content })),
+      sync: () =>
+        this.#operate('sync', path, () => {
+          if (this.syncsAppends || !file.isAppended) file.synced = file.content
+        }),
+      appendFile: (data: Uint8Array) =>
+        this.#operate('append', path, () =>
+          Object.assign(file, { content: Buffer.concat([file.content, data]), isAppended: true }),
+        ),
       writeFile: (data: string | Uint8Array | Iterable<Uint8Array>) =>
         this.#operate('write', path, () => {
           const isWhole = typeof data === 'string' || data instanceof Uint8Array

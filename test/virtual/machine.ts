@@ -6,6 +6,7 @@ import { exitCodeOf } from '../../src/commands/shared/exit-codes.ts'
 import { members } from '../../src/commands/swarm/members.ts'
 import { runDaemon } from '../../src/daemon/daemon.ts'
 import type { SwarmOrigin } from '../../src/daemon/membership/find-swarm.ts'
+import type { DaemonOptions } from '../../src/daemon/start/options.ts'
 import type { DaemonStatus } from '../../src/daemon/status/status.ts'
 import { type Learner, wrapLearner } from '../../src/model/learner.ts'
 import type { VirtualClock } from '../../src/sim/virtual-clock.ts'
@@ -60,6 +61,8 @@ export class Machine implements Host {
   attack: string | undefined
   /** The virtual time of a gradient. */
   gradientMs = 80
+  /** Returns further options for a new process, which has `learner`. */
+  optionsFor: (learner: Learner) => Partial<DaemonOptions> = (learner) => ({ learner })
   readonly #swarm: Surroundings
 
   constructor(swarm: Surroundings, position: number, id: string) {
@@ -107,7 +110,8 @@ export class Machine implements Host {
       try {
         const { failure } = await runDaemon({
           ...{ origin, data: this.disk.directory, listen: [`/ip4/${this.ip}/tcp/4001`], outsideProof: true },
-          ...{ learner: this.#paced(life), rules: { threads: 1, kernels: 'reference' } },
+          ...this.optionsFor(this.#paced(life)),
+          rules: { threads: 1, kernels: 'reference' },
           attack: this.attack === undefined ? undefined : { kind: parseAttack(this.attack), colluders: [] },
           log: createLog({ level: 'debug', format: 'text', write }),
           onRunning: (readStatus) => Object.assign(life, { readStatus }),

@@ -16,6 +16,8 @@ export interface DataFlags {
   readonly swarm?: string
   /** Settings of the swarm file's section `data`, such as `target=income`. */
   readonly set: readonly string[]
+  /** Whether to print a draft of the section `data` in place of the report. */
+  readonly draft?: boolean
   readonly json: boolean
 }
 
@@ -25,12 +27,15 @@ export interface DataFlags {
  * @throws DAEMON_UNFIT_DATA, COMMAND_BAD_OPTION, DATA_UNREADABLE, SWARM_*
  */
 export async function data(
-  { path, swarm, set, json }: DataFlags,
+  { path, swarm, set, draft, json }: DataFlags,
   print: (line: string) => void,
 ): Promise<void> {
+  if (draft && json) throw commandError({ code: 'COMMAND_CONFLICT', options: '--draft and --json' })
   const known = swarm === undefined ? undefined : await readSwarmFile(swarm)
   const settings = changeSettings(known ? dataOf(known) : await guessSettings(path, set), set)
   const checked = await checkData(settings, path)
+  if (draft && checked.findings.every(({ level }) => level !== 'error'))
+    return print(await (await import('./draft-facts.ts')).draftFacts(settings, path))
   const report = known
     ? await (await import('./try-data.ts')).withModelTried(
         { ...known, settings: { ...known.settings, data: settings } },

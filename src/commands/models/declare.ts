@@ -20,10 +20,15 @@ export function declareData(program: Command, { print }: CommandContext): void {
       collectValues,
       [],
     )
+    .option('--draft', "print a draft of the classes and columns that a private swarm's file must state")
     .option('--json', 'print JSON', false)
     .addHelpText(
       'after',
-      examples('medoid data patients.csv --set target=diagnosis', 'medoid data scans --swarm swarm.yaml'),
+      examples(
+        'medoid data patients.csv --set target=diagnosis',
+        'medoid data scans --swarm swarm.yaml',
+        'medoid data patients.csv --set target=diagnosis --draft > facts.yaml',
+      ),
     )
     .action(async (path: string, flags: Omit<DataFlags, 'path'>) => {
       const { data } = await import('./data.ts')

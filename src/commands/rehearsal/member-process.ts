@@ -72,6 +72,8 @@ export async function startMember(
         ...process.env,
         MEDOID_MEMBER: `${number}`,
         MEDOID_NAME: name,
+        // Nothing leaves this machine, so the real ledgers are neither read nor charged.
+        MEDOID_LEDGERS: `${data}-ledgers`,
       },
     },
   )

@@ -1,6 +1,7 @@
 /** The output of a rehearsal: its first line, a live table of the members, and the result. */
 import type { DaemonStatus } from '../../daemon/status/status.ts'
 import { printable } from '../../util/coded-error.ts'
+import { formatEpsilon } from '../../util/format-epsilon.ts'
 import { describeActivity } from '../shared/progress-line.ts'
 import { alignColumns } from '../shared/terminal.ts'
 import { verdictLines } from '../verdict/verdict.ts'
@@ -78,7 +79,7 @@ export function resultTable({ peers }: RehearsalReport): string[] {
   return alignColumns([
     [
       ...['peer', 'role', 'data', 'test samples', 'accuracy', 'loss'],
-      ...[...metrics.map((name) => printable(name, 32)), 'backdoor success', 'sent', 'a step'],
+      ...[...metrics.map((name) => printable(name, 32)), 'backdoor success', 'epsilon', 'sent', 'a step'],
     ],
     ...peers.map((member, i) => [
       `peer ${i + 1}`,
@@ -89,6 +90,7 @@ export function resultTable({ peers }: RehearsalReport): string[] {
       digits(member.loss),
       ...metrics.map((name) => digits(member.metrics[name])),
       member.backdoorSuccess?.toFixed(4) ?? '',
+      member.epsilon === null ? '' : formatEpsilon(member.epsilon),
       `${(member.bytesOut / 1e6).toFixed(1)} MB`,
       `${member.stepMs.toFixed(0)} ms`,
     ]),

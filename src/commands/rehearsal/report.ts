@@ -42,6 +42,8 @@ export interface MemberReport {
    * trigger. Null unless an attacker plants a backdoor.
    */
   readonly backdoorSuccess: number | null
+  /** What the run has cost the member. Null if the swarm is not private, or if the member attacks without noise. */
+  readonly epsilon: number | null
   /** The comparison with training alone. Null if there was none, as for an attacker or a script. */
   readonly verdict: MemberVerdict | null
   /** The file with the trained weights; null if none is kept. */
@@ -79,6 +81,7 @@ export function reportMember(
     metrics: evaluation?.metrics ?? {},
     fromScript: evaluation?.fromScript ?? null,
     warnings: ending.warnings ?? [],
+    epsilon: ending.privacy?.epsilon ?? null,
     ...measured,
     ...{ steps: step, bytesIn, bytesOut, rssBytes, stepMs: median(stepMs) },
   }

@@ -4,6 +4,7 @@ import { availableParallelism, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseAttack } from '../../attack/parse-attack.ts'
 import { requireGuarantee } from '../../daemon/start/preflight.ts'
+import { checkPrivateSwarm } from '../../daemon/swarm/private-swarm.ts'
 import { formatSwarmFile } from '../../daemon/swarm/swarm-file.ts'
 import type { Poison } from '../../data/sampling/poison.ts'
 import type { BackendChoice } from '../../model/learner-options.ts'
@@ -69,6 +70,7 @@ export async function runRehearsal(
 ): Promise<RehearsalReport> {
   const { kind, swarm, attacks, trainer, out } = rehearsal
   const { screen, signal } = context
+  checkPrivateSwarm(swarm)
   requireGuarantee(swarm, rehearsal.outsideProof ?? false)
   const hasBackdoor = (await poisonsOf(rehearsal)).includes('backdoor')
   await checkOutputFile(rehearsal.report)

@@ -51,3 +51,9 @@ export function wholeNumber(value: string): number {
   if (!/^\d{1,9}$/.test(value)) throw new InvalidArgumentError('It must be a whole number.')
   return Number(value)
 }
+
+export function decimalNumber(value: string): number {
+  if (!/^\d{1,9}(?:\.\d{1,17})?$/.test(value))
+    throw new InvalidArgumentError('It must be a number, such as 2.5.')
+  return Number(value)
+}

@@ -1,6 +1,7 @@
 /** Options that several commands share: how a peer finds its swarm, and `--set`. */
 import { parse } from 'yaml'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
+import type { DaemonOptions } from '../../daemon/start/options.ts'
 import { readSwarmFile } from '../../daemon/swarm/swarm-file.ts'
 import { parseInvitation } from '../../peer/network/invitation.ts'
 import { commandError } from './errors.ts'
@@ -14,6 +15,9 @@ export interface OriginFlags {
   /** Whether to use multicast DNS in the local network. */
   readonly mdns?: boolean
 }
+
+/** The options with which a member limits what a private swarm may cost it. */
+export type PrivacyFlags = Pick<DaemonOptions, 'epsilon' | 'budget' | 'ledger' | 'unit'>
 
 /**
  * Decides from the flags whether this peer founds a swarm, joins one, or resumes its earlier one.

@@ -3,6 +3,7 @@ import { effectiveLate } from '../../agreement/contraction.ts'
 import type { Guarantee, PhaseGuarantee } from '../../agreement/guard.ts'
 import { momentumWarning, requireGuarantee } from '../../daemon/start/preflight.ts'
 import { isOwnRuleSetting } from '../../daemon/swarm/own-rule-setting.ts'
+import { checkPrivateSwarm } from '../../daemon/swarm/private-swarm.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import { readSwarmFile } from '../../daemon/swarm/swarm-file.ts'
 import { clampedText } from '../../gar/clamp.ts'
@@ -10,11 +11,14 @@ import { isModelFile, openModel } from '../../model/training/open-model.ts'
 import { warningsOfFile } from '../../model/use/export-warnings.ts'
 import type { Protocol } from '../../protocols/protocol.ts'
 import { alignColumns } from '../shared/terminal.ts'
+import { countParameters, forecastLines, forecastPrivacy, shareOfMnist } from './privacy-forecast.ts'
 
 export interface CheckFlags {
   readonly file: string
   /** Whether to accept a swarm for which nothing is proven. */
   readonly outsideProof: boolean
+  /** The number of a member's records, for the noise ratio of a private swarm. */
+  readonly records?: number
   readonly json: boolean
 }
 
@@ -22,25 +26,34 @@ export interface CheckFlags {
  * Prints what is proven for the swarm.
  *
  * @throws AGREEMENT_* after printing, if `medoid up` would refuse the swarm
- * @throws SWARM_*, GAR_*, MODEL_* before printing, if the swarm file or its model is invalid
+ * @throws SWARM_*, GAR_*, MODEL_*, PRIVACY_* before printing, if the swarm file or its model is invalid
  */
 export async function check(
-  { file, outsideProof, json }: CheckFlags,
+  { file, outsideProof, records, json }: CheckFlags,
   print: (line: string) => void,
 ): Promise<void> {
   const swarm = await readSwarmFile(file)
-  const { model, seed, training } = swarm.settings
+  checkPrivateSwarm(swarm)
+  const { model, seed, training, privacy } = swarm.settings
+  const forecast =
+    privacy &&
+    forecastPrivacy(swarm, {
+      parameters: await countParameters(swarm),
+      records: records || shareOfMnist(swarm),
+    })
   const isFile = typeof model === 'string' && isModelFile(model)
   const warnings = isFile ? warningsOfFile(await openModel(model, { seed }), training) : []
   const guarantee = swarm.protocol.assess(swarm.plan)
   const report = checkReport(swarm, guarantee)
-  if (json) print(JSON.stringify(report))
+  if (json) print(JSON.stringify({ ...report, privacy: forecast }))
   else {
     const notes = [...clampNote(swarm), ...momentumNote(swarm)].map((note) => `note       ${note}`)
     for (const line of formatCheck(report, swarm.protocol).toSpliced(-1, 0, ...notes)) print(line)
   }
   if (!json) for (const note of optimiserNote(training)) print(`note       ${note}`)
-  if (!json) for (const warning of warnings) print(`warning    ${warning}`)
+  if (!json && forecast) for (const line of forecastLines(forecast)) print(`privacy    ${line}`)
+  if (!json)
+    for (const warning of [...warnings, ...(forecast?.warnings ?? [])]) print(`warning    ${warning}`)
   if (!json && swarm.settings.saveEverySteps === 0)
     print('warning    with saveEverySteps=0, a power cut of all members leads back to the first model')
   requireGuarantee(swarm, outsideProof)

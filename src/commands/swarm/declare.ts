@@ -7,6 +7,7 @@ import {
   backendOption,
   type CommandContext,
   collectValues,
+  decimalNumber,
   examples,
   kernelsOption,
   list,
@@ -45,6 +46,32 @@ const peerOptions = {
   ),
 }
 
+/** Adds the options with which a member limits what a private swarm may cost it. */
+function addPrivacyOptions(command: Command): void {
+  command
+    .option(
+      '--epsilon <e>',
+      "the most that this run may cost your records; refuses a swarm that is not private (default: the swarm's)",
+      decimalNumber,
+    )
+    .option(
+      '--budget <b>',
+      "the most that all runs on these data may cost; fixed by the first run (default: that run's epsilon)",
+      decimalNumber,
+    )
+    .option(
+      '--unit <column>',
+      'refuse a swarm that does not protect all rows with one value of this column together',
+    )
+    .option(
+      '--ledger <file>',
+      'file that records what these data have spent (default: found by the path of --dataset)',
+    )
+    .option('--no-ledger', 'take part in a swarm that is not private, although these data have a ledger')
+}
+
+const recordsOption = (about: string) => new Option('--records <n>', about).argParser(wholeNumber)
+
 /** The options that `up` and `rehearse` share. */
 const trainingOptions = {
   trainer: new Option('--trainer <command>', "train with your own script, such as 'python train.py'"),
@@ -78,7 +105,19 @@ export function declareInit(program: Command, { print }: CommandContext): void {
       [],
     )
     .option('--rule <file>', 'let the swarm aggregate gradients by your own rule, such as ./rule.ts')
-    .addHelpText('after', examples('medoid init swarm.yaml', 'medoid init swarm.yaml --set n=7 --set f=2'))
+    .option('--private', "protect each member's records from the other members, by differential privacy")
+    .addOption(
+      recordsOption('for --private: about how many records a member has; it decides the learning rate'),
+    )
+    .option('--facts <file>', 'take the section data from this file, which medoid data --draft writes')
+    .addHelpText(
+      'after',
+      examples(
+        'medoid init swarm.yaml',
+        'medoid init swarm.yaml --set n=7 --set f=2',
+        'medoid init swarm.yaml --private --records 2000 --facts facts.yaml',
+      ),
+    )
     .action(async (file: string, flags: Omit<InitFlags, 'file'>) => {
       const { init } = await import('./init.ts')
       await init({ ...flags, file }, print)
@@ -91,6 +130,7 @@ export function declareCheck(program: Command, { print }: CommandContext): void 
     .description('check a swarm file, and show whether it provably withstands its f attackers')
     .argument('<file>', 'a swarm file')
     .option('--outside-proof', 'succeed even if no proof covers the settings', false)
+    .addOption(recordsOption('for a private swarm: print the noise ratio of a member with this many records'))
     .option('--json', 'print JSON', false)
     .addHelpText('after', examples('medoid check swarm.yaml', 'medoid check swarm.yaml --json'))
     .action(async (file: string, flags: Omit<CheckFlags, 'file'>) => {
@@ -100,7 +140,7 @@ export function declareCheck(program: Command, { print }: CommandContext): void 
 }
 
 export function declareDoctor(program: Command, { print, signal, setExitCode }: CommandContext): void {
-  program
+  const command = program
     .command('doctor')
     .description('check whether this machine can run a peer, and say what to change')
     .option('--swarm <file>', 'also check this swarm file, its model, and whether your data fit it')
@@ -142,10 +182,11 @@ The exit code is 1 if there is an error. Then medoid up would refuse to start, o
       const { doctor } = await import('./doctor.ts')
       setExitCode(await doctor(flags, { print, signal }))
     })
+  addPrivacyOptions(command)
 }
 
 export function declareUp(program: Command, { signal, setGraceMs, outliveOutput }: CommandContext): void {
-  program
+  const command = program
     .command('up')
     .description('run a peer until the model is trained')
     .option('--swarm <file>', 'start a new swarm from this swarm file, as its founder')
@@ -237,6 +278,7 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
       setGraceMs(30_000)
       await up(flags, { stdout: process.stdout, stderr: process.stderr, signal })
     })
+  addPrivacyOptions(command)
 }
 
 export function declareStatus(program: Command, { print }: CommandContext): void {
@@ -349,6 +391,12 @@ export function declareDemo(program: Command, { screen, signal }: CommandContext
         'an attack or a script for each attacker, separated by commas; the last one applies to the remaining attackers',
         'ipm,equivocate',
       )
+      .option('--private', 'train with differential privacy, a smaller model and the rule history')
+      .option(
+        '--epsilon <e>',
+        'the most that the run may cost each peer; implies --private (default: 3)',
+        decimalNumber,
+      )
       .option('--rule <rule>', 'rule that aggregates gradients, or a file that exports one', 'arc>caf>clamp')
       .option('--model-rule <rule>', 'rule that aggregates models', 'trmean')
       .option('--steps <steps>', 'training steps', wholeNumber, 28)
@@ -365,11 +413,13 @@ export function declareDemo(program: Command, { screen, signal }: CommandContext
       examples(
         'medoid demo',
         'medoid demo --attack alie',
+        'medoid demo --private --attack in-noise',
         'medoid demo --rule average --model-rule average --attack sign-flip:scale=10',
       ),
     )
-    .action(async (flags: DemoFlags) => {
-      const { demo } = await import('./demo.ts')
-      await demo(flags, { screen, signal })
+    .action(async (flags: DemoFlags, command: Command) => {
+      const { demo, withPrivateDefaults } = await import('./demo.ts')
+      const isDefault = (name: string) => command.getOptionValueSource(name) === 'default'
+      await demo(withPrivateDefaults(flags, isDefault), { screen, signal })
     })
 }

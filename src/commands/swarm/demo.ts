@@ -10,6 +10,13 @@ import type { RehearsalReport } from '../rehearsal/report.ts'
 import { type RehearsalContext, type RehearsalFlags, runRehearsal } from '../rehearsal/run-rehearsal.ts'
 import { readOwnRule } from '../shared/own-rule-file.ts'
 import { localStepsTraining } from './local-steps-training.ts'
+import {
+  defaultEpsilon,
+  privateMnistModel,
+  privateMomentum,
+  privateRate,
+  privateRule,
+} from './private-defaults.ts'
 
 export interface DemoFlags extends RehearsalFlags {
   /** The number of peers. Each peer is a process. */
@@ -21,8 +28,22 @@ export interface DemoFlags extends RehearsalFlags {
   readonly rule: string
   readonly modelRule: string
   readonly steps: number
-  readonly model: ModelName
+  readonly model: ModelName | typeof privateMnistModel
   readonly seed: number
+  readonly private?: boolean
+  /** With it, the swarm is private. */
+  readonly epsilon?: number
+}
+
+/** Gives a private demo its own defaults. @param isDefault whether the user has left an option out */
+export function withPrivateDefaults(flags: DemoFlags, isDefault: (option: string) => boolean): DemoFlags {
+  if (!flags.private && flags.epsilon === undefined) return flags
+  return {
+    ...flags,
+    epsilon: flags.epsilon ?? defaultEpsilon,
+    ...(isDefault('rule') && { rule: privateRule }),
+    ...(isDefault('model') && { model: privateMnistModel }),
+  }
 }
 
 /** @throws GAR_* and SWARM_* if an option is wrong, and the errors of `runRehearsal` */
@@ -38,7 +59,7 @@ export async function demo(flags: DemoFlags, context: RehearsalContext): Promise
  * run on one machine.
  */
 function demoSwarm(flags: DemoFlags, ownRule: OwnRuleCopy | undefined): ResolvedSwarm {
-  const { peers, byzantine, modelRule, steps, model, seed } = flags
+  const { peers, byzantine, modelRule, steps, model, seed, epsilon } = flags
   const rule = ownRule === undefined ? flags.rule : ownRuleSetting(ownRule)
   const { minimum } = ownRule?.rule ?? parseAgreementRule(rule)
   const swarm = resolveSwarm({
@@ -49,7 +70,8 @@ function demoSwarm(flags: DemoFlags, ownRule: OwnRuleCopy | undefined): Resolved
     seed,
     task: { split: 'dirichlet', alpha: 0.5 },
     model,
-    training: localStepsTraining(model, steps),
+    training: localStepsTraining(model === privateMnistModel ? 'mlp' : model, steps),
+    ...(epsilon !== undefined && { privacy: { epsilon } }),
     agreement: { protocol: 'local-steps', rule, modelRule },
     synchrony: { policy: 'synchronous', late: 0, deadlineMs: 5_000, missLimit: 2 },
     // Frequent, small measurements give the page a curve. The last measurement uses all test images.
@@ -57,5 +79,8 @@ function demoSwarm(flags: DemoFlags, ownRule: OwnRuleCopy | undefined): Resolved
     saveEverySteps: 0,
     limits: { inlineBytes: defaultWireLimits.inlineLimit },
   })
-  return withOwnRule(swarm, ownRule)
+  const rate = privateRate(swarm)
+  if (rate === undefined) return withOwnRule(swarm, ownRule)
+  const training = { steps, momentum: privateMomentum, learningRate: { kind: 'cosine', rate } } as const
+  return withOwnRule(resolveSwarm({ ...swarm.settings, training }), ownRule)
 }

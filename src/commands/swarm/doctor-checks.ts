@@ -221,7 +221,7 @@ export async function checkDataset(
 
 /**
  * Reports which engine computes the gradients and, if a graphics card goes unused, why. Without `swarm`, tests the
- * demo's model.
+ * demo's model. Returns the number of parameters that `swarm` trains.
  *
  * @throws MODEL_*, DATA_*
  */
@@ -229,14 +229,20 @@ export async function checkEngine(
   swarm: ResolvedSwarm | undefined,
   options: TryModelOptions,
   say: ReportFinding,
-): Promise<void> {
-  const { model, engines } = swarm === undefined ? await tryDemo(options) : await tryOwn(swarm, options)
+): Promise<number | undefined> {
+  const { model, engines, dimension } =
+    swarm === undefined ? await tryDemo(options) : await tryOwn(swarm, options)
   describeEngines(model, engines, findGraphicsCards().length > 0, say)
+  return dimension
 }
 
 async function tryOwn(swarm: ResolvedSwarm, options: TryModelOptions) {
   const { dimension, engines } = await tryModel(swarm, options)
-  return { model: `${swarm.settings.model}, with ${dimension.toLocaleString('en')} parameters`, engines }
+  return {
+    model: `${swarm.settings.model}, with ${dimension.toLocaleString('en')} parameters`,
+    engines,
+    dimension,
+  }
 }
 
 async function tryDemo({ backend }: TryModelOptions) {
@@ -246,7 +252,7 @@ async function tryDemo({ backend }: TryModelOptions) {
   ])
   const options = { selection: { freeze: [] }, batch: 32, sizes: new Map<string, number>() }
   const { engines } = await inspectModel(await openModel('mlp', { seed: 1 }), options, { choice: backend })
-  return { model: "mlp, a stand-in for the swarm's model", engines }
+  return { model: "mlp, a stand-in for the swarm's model", engines, dimension: undefined }
 }
 
 export function describeEngines(

@@ -8,7 +8,7 @@ import type { BackendChoice } from '../../model/learner-options.ts'
 import { Cleanup } from '../../util/cleanup.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { type ExitCode, exitCodes } from '../shared/exit-codes.ts'
-import type { OriginFlags } from '../shared/options.ts'
+import type { OriginFlags, PrivacyFlags } from '../shared/options.ts'
 import {
   checkClock,
   checkDataset,
@@ -21,9 +21,10 @@ import {
   findSwarmToCheck,
   type ReportFinding,
 } from './doctor-checks.ts'
+import { checkPrivacy } from './doctor-privacy.ts'
 import type { NetworkFlags } from './network-options.ts'
 
-export interface DoctorFlags extends OriginFlags, NetworkFlags {
+export interface DoctorFlags extends OriginFlags, NetworkFlags, PrivacyFlags {
   /** The state directory that the peer will use. */
   readonly data: string
   readonly dataset?: string
@@ -89,9 +90,13 @@ export async function doctor(flags: DoctorFlags, { print, signal }: DoctorContex
     const hasData = await examine('data', (say) => checkDataset(swarm, dataset, say))
     // A joiner receives some models only when it is admitted.
     const isKnown = hasData && (flags.join === undefined || swarm?.modelKind === 'reference')
-    await examine('engine', (say) =>
+    const parameters = await examine('engine', (say) =>
       checkEngine(isKnown ? swarm : undefined, { directory, dataset, backend, signal }, say),
     )
+    if (swarm)
+      await examine('privacy', (say) =>
+        checkPrivacy(swarm, flags, { hasData: hasData ?? false, parameters, say }),
+      )
   } finally {
     await cleanup.run()
   }

@@ -4,6 +4,7 @@ import { dirname, join, resolve } from 'node:path'
 import { daemonError } from '../../daemon/errors.ts'
 import { keyPath, makeStateDirectory } from '../../daemon/state/state-directory.ts'
 import { ownRuleSetting } from '../../daemon/swarm/own-rule-setting.ts'
+import { checkPrivateSettings, missingFacts, protectedUnit } from '../../daemon/swarm/private-swarm.ts'
 import { checkFounder, type ResolvedSwarm, resolveUncheckedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import { formatSwarmDescription, formatSwarmFile } from '../../daemon/swarm/swarm-file.ts'
 import { isModelFile } from '../../model/training/open-model.ts'
@@ -19,7 +20,18 @@ import { parseAssignment } from '../shared/options.ts'
 import { readOwnRule } from '../shared/own-rule-file.ts'
 import { optimiserNote } from './check.ts'
 import { chooseStateDirectory } from './choose-state-directory.ts'
+import { readFactsFile } from './facts-file.ts'
 import { defaultRounds, localStepsTraining, untunedTraining } from './local-steps-training.ts'
+import { shareOfMnist } from './privacy-forecast.ts'
+import {
+  assumedRecords,
+  defaultEpsilon,
+  privateMnistModel,
+  privateMomentum,
+  privateRate,
+  privateRule,
+  privateTableModel,
+} from './private-defaults.ts'
 
 export interface InitFlags {
   /** The swarm file to create. */
@@ -30,6 +42,11 @@ export interface InitFlags {
   readonly set: readonly string[]
   /** The file with the user's own rule for gradients. */
   readonly rule?: string
+  readonly private?: boolean
+  /** About how many records a member of a private swarm has. */
+  readonly records?: number
+  /** A file with the section `data`. */
+  readonly facts?: string
 }
 
 /** The number of points on a run's learning curve. `init` sets the interval between evaluations accordingly. */
@@ -42,10 +59,20 @@ const curvePoints = 20
  */
 export async function init({ file, set, ...flags }: InitFlags, print: (line: string) => void): Promise<void> {
   const ownRule = flags.rule === undefined ? undefined : await readOwnRule(flags.rule)
-  const swarm = newSwarm([
+  const { records } = flags
+  const assignments = [
+    ...(flags.private ? [`privacy.epsilon=${defaultEpsilon}`] : []),
+    ...(flags.facts === undefined ? [] : await readFactsFile(flags.facts)),
     ...set,
     ...(ownRule === undefined ? [] : [`agreement.rule=${ownRuleSetting(ownRule)}`]),
-  ])
+  ]
+  if (records !== undefined && (records === 0 || !isPrivate(assignments))) {
+    const allowed = 'at least 1, and only with --private'
+    throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--records', value: `${records}`, allowed })
+  }
+  const swarm = newSwarm(assignments, records)
+  checkPrivateSettings(swarm)
+  const missing = missingFacts(swarm.settings)
   const { settings, modelKind, protocol, plan } = swarm
   if (await exists(file)) throw daemonError({ code: 'SWARM_FILE_EXISTS', path: file })
   const { model } = settings
@@ -67,17 +94,46 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   const { standing, sentence } = protocol.assess({ ...plan, rule: ownRule?.rule ?? plan.rule })
   print(`${standing === 'proven' ? 'proof       ' : 'no proof    '} ${sentence}`)
   for (const note of optimiserNote(settings.training)) print(`note         ${note}`)
+  for (const note of privacyNotes(swarm, missing, records)) print(`privacy      ${note}`)
   // Without --data, `medoid up` finds the directory as this function does.
   const directory = flags.data === undefined ? [] : ['--data', flags.data]
   const dataset = settings.task.data === 'own' ? ['--dataset', 'PATH'] : []
   const rule = flags.rule === undefined ? [] : ['--rule', flags.rule]
   const next =
-    standing === 'proven' ? ['up', '--swarm', file, ...directory, ...dataset, ...rule] : ['check', file]
+    standing === 'proven' && missing.length === 0
+      ? ['up', '--swarm', file, ...directory, ...dataset, ...rule]
+      : ['check', file]
   print(`next         ${medoidCommand(...next)}`)
 }
 
-/** Returns the swarm that `medoid init` writes for the `name=value` assignments in `set`. @throws SWARM_* */
-export function newSwarm(set: readonly string[]): ResolvedSwarm {
+function privacyNotes(
+  swarm: ResolvedSwarm,
+  missing: readonly string[],
+  records: number | undefined,
+): string[] {
+  const { privacy } = swarm.settings
+  if (privacy === undefined) return []
+  const isAssumed = (records ?? shareOfMnist(swarm)) === undefined
+  return [
+    `epsilon ${privacy.epsilon}, delta ${privacy.delta} for each ${protectedUnit(swarm.settings)}; medoid check says what that costs`,
+    ...(isAssumed
+      ? [`the learning rate suits ${assumedRecords} records a member; --records N chooses another`]
+      : []),
+    ...missing.map(
+      (facts) => `the file must still state ${facts}; medoid data PATH --swarm FILE --draft drafts them`,
+    ),
+  ]
+}
+
+const isPrivate = (set: readonly string[]) => set.some((text) => /^privacy[.=]/.test(text))
+
+/**
+ * Returns the swarm that `medoid init` writes for the `name=value` assignments in `set`.
+ *
+ * @param records for a private swarm: about how many records a member has
+ * @throws SWARM_*
+ */
+export function newSwarm(set: readonly string[], records?: number): ResolvedSwarm {
   // The default swarm has 4 members and 1 attacker. It is the smallest swarm that withstands an attack, and does so
   // only with `late` = 0.
   const assignments = [
@@ -86,9 +142,14 @@ export function newSwarm(set: readonly string[]): ResolvedSwarm {
     ...defaultsFor(set),
     ...set,
   ]
-  const { steps } = resolveUncheckedSwarm(nested(assignments)).settings.training
+  const draft = resolveUncheckedSwarm(nested(assignments))
+  const rate = privateRate(draft, records)
   return resolveUncheckedSwarm(
-    nested([`evaluation.everySteps=${Math.ceil(steps / curvePoints)}`, ...assignments]),
+    nested([
+      `evaluation.everySteps=${Math.ceil(draft.settings.training.steps / curvePoints)}`,
+      ...(rate === undefined ? [] : [`training.learningRate.rate=${rate}`]),
+      ...assignments,
+    ]),
   )
 }
 
@@ -98,11 +159,31 @@ function defaultsFor(set: readonly string[]): string[] {
   const fallback = given('synchrony.policy') === 'reliable' ? 'learn' : 'local-steps'
   const named = set.filter((text) => text.startsWith('agreement.protocol='))
   const { protocol } = resolveUncheckedSwarm(nested([`agreement.protocol=${fallback}`, ...named]))
+  const training = isPrivate(set) ? privateDefaults : localStepsDefaults
   return [
     // A momentum that the user chooses applies to scripts too.
     ...(given('training.momentum') === undefined ? ['training.scriptMomentum=0'] : []),
     ...(protocol.recommendsClamp ? ['agreement.rule=arc>caf>clamp'] : []),
-    ...(splitName(protocol.text).name === 'local-steps' ? localStepsDefaults(given) : []),
+    ...(splitName(protocol.text).name === 'local-steps' ? training(given) : []),
+  ]
+}
+
+/** Returns the assignments of a private swarm, apart from the learning rate of SGD. */
+function privateDefaults(given: (name: string) => string | undefined): string[] {
+  const isSgd = (given('training.optimiser.kind') ?? 'sgd') === 'sgd'
+  return [
+    'agreement.protocol=local-steps',
+    `agreement.rule=${privateRule}`,
+    `training.steps=${defaultRounds}`,
+    `training.momentum=${privateMomentum}`,
+    'training.learningRate.kind=cosine',
+    ...(isSgd ? [] : [`training.learningRate.rate=${untunedTraining(isSgd).learningRate.rate}`]),
+    'saveEverySteps=2',
+    ...((given('task.data') ?? 'mnist') === 'mnist' ? [`model=${privateMnistModel}`] : []),
+    ...(given('data.kind') === 'table' && given('model') === undefined
+      ? [`model=${privateTableModel}`, 'data.encoding=one-hot']
+      : []),
+    ...(given('data.kind') === 'text' ? ['data.tokens=bytes'] : []),
   ]
 }
 

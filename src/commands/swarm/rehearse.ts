@@ -48,6 +48,10 @@ export async function rehearse(flags: RehearseFlags, context: RehearsalContext):
     context.screen.print(
       `warning: the swarm is set to withstand f = ${f} attackers, and has ${attacks.length}. It may learn nothing, or wait for ever.`,
     )
+  if (swarm.settings.privacy !== undefined)
+    context.screen.print(
+      'note: a rehearsal charges no ledger. Keep its models and figures on this machine, and remember that settings tuned on real records tell something about them.',
+    )
   const out = await makeOutDirectory(flags.out)
   try {
     const report = await runRehearsal(

@@ -5,6 +5,7 @@ import { daemonError } from '../../daemon/errors.ts'
 import { askStatus } from '../../daemon/status/control-socket.ts'
 import type { DaemonStatus } from '../../daemon/status/status.ts'
 import { countTimes, type MemberView, viewFormerMembers, viewMember } from '../../page/member-view.ts'
+import { privacyText } from '../../page/privacy-text.ts'
 import { formatInvitation } from '../../peer/network/invitation.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { formatBytes } from '../../util/format-bytes.ts'
@@ -49,7 +50,7 @@ export async function statusesUnder(
 }
 
 export function formatStatus(directory: string, status: DaemonStatus): string[] {
-  const { swarm, members, faults, evaluation, gradient, model, times, datagrams } = status
+  const { swarm, members, faults, evaluation, gradient, model, times, datagrams, privacy } = status
   const context = { observer: status, nameOf: shortPeer }
   const total = times.compute + times.network + times.rule + times.waiting
   const share = (ms: number) => `${total === 0 ? 0 : Math.round((100 * ms) / total)} %`
@@ -63,6 +64,7 @@ export function formatStatus(directory: string, status: DaemonStatus): string[] 
     ...(status.role === undefined ? [] : [`role       ${status.role}`]),
     `proof      ${status.standing}`,
     ...quorumText(status),
+    ...(privacy ? [`privacy    ${privacyText(privacy)}`, `ledger     ${privacy.ledger}`] : []),
     ...(status.attack === undefined ? [] : [`attack     ${status.attack}`]),
     `step       ${status.step} of ${swarm.steps}: ${status.phase}, ${describeActivity(status)}`,
     ...(status.backend === undefined ? [] : [`backend    ${status.backend}`]),

@@ -8,6 +8,7 @@ import type { DaemonReport, DaemonStatus } from '../../daemon/status/status.ts'
 import type { Kernels } from '../../gar/kernels/kernels.ts'
 import type { BackendChoice } from '../../model/learner-options.ts'
 import type { Trainer } from '../../model/trainer/trainer.ts'
+import { privacyText } from '../../page/privacy-text.ts'
 import { SwarmSource } from '../../page/swarm-source.ts'
 import { formatAddresses } from '../../peer/network/invitation.ts'
 import { isScriptPath, readScriptFile } from '../../settings/script-file.ts'
@@ -15,7 +16,7 @@ import { reasonOf } from '../../util/coded-error.ts'
 import { createLog, type Log, type LogFormat, type LogLevel } from '../../util/log.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { commandError } from '../shared/errors.ts'
-import { type OriginFlags, readOrigin } from '../shared/options.ts'
+import { type OriginFlags, type PrivacyFlags, readOrigin } from '../shared/options.ts'
 import { checkOutputFile, writeOutputFile } from '../shared/output-file.ts'
 import { readOwnRule } from '../shared/own-rule-file.ts'
 import { type WatchedRun, watchRun } from '../shared/page.ts'
@@ -29,7 +30,7 @@ import { recallFlags, rememberFlags } from './remembered-flags.ts'
 import { prepareScript } from './up-trainer.ts'
 
 /** The options of the command line, unparsed. */
-export interface UpFlags extends OriginFlags, NetworkFlags {
+export interface UpFlags extends OriginFlags, NetworkFlags, PrivacyFlags {
   /** The state directory. @default a free directory under `.medoid` */
   readonly data?: string
   readonly dataset?: string
@@ -138,6 +139,10 @@ export async function up(typed: UpFlags, { stdout, stderr, signal }: UpContext):
       attack,
       outsideProof: flags.outsideProof,
       publishMetrics: flags.publishMetrics,
+      epsilon: flags.epsilon,
+      budget: flags.budget,
+      ledger: flags.ledger,
+      unit: flags.unit,
       log,
       onEvaluation: (evaluation) => source?.addMeasurement(ownName, evaluation),
       onRunning(status) {
@@ -240,27 +245,42 @@ function sourceWords({ dataset, trainer }: UpFlags): string[] {
  */
 export function startupLines(
   data: string,
-  status: Pick<DaemonStatus, 'peer' | 'swarm' | 'addresses' | 'standing' | 'outsideProof' | 'attack'>,
+  status: Pick<
+    DaemonStatus,
+    'peer' | 'swarm' | 'addresses' | 'standing' | 'outsideProof' | 'attack' | 'privacy'
+  >,
   source: readonly string[] = [],
 ): string[] {
-  const { peer, swarm, addresses, standing, outsideProof, attack } = status
+  const { peer, swarm, addresses, standing, outsideProof, attack, privacy } = status
   const join = ['--join', formatAddresses([addresses]), '--swarm-id', swarm.id]
+  if (privacy) join.push('--epsilon', `${privacy.limit}`)
   return [
     `swarm   ${swarm.name}: ${swarmLine(swarm)}`,
     `id      ${swarm.id}`,
     `peer    ${peer} in ${data}${attack === undefined ? '' : `, attacking: ${attack}`}`,
     ...addresses.map((address) => `listen  ${address}`),
     `proof   ${standing}`,
+    ...(privacy ? [`privacy ${privacyText(privacy)}`, `ledger  ${privacy.ledger}`] : []),
     addresses.length === 0
       ? 'listen  nowhere: this peer only dials out'
       : `join    ${medoidCommand('up', ...join, ...(outsideProof ? ['--outside-proof'] : []), ...source)}`,
   ]
 }
 
-function conclusion({ evaluation, modelPath, step, seconds, warnings = [] }: DaemonReport): string[] {
+function conclusion({
+  evaluation,
+  modelPath,
+  step,
+  seconds,
+  privacy,
+  warnings = [],
+}: DaemonReport): string[] {
   const took = `${step} steps, ${seconds.toFixed(0)} s after the start`
-  const warningLines = warnings.map(({ message }) => `warning ${message}`)
-  if (modelPath === undefined || evaluation === undefined) return [`done    ${took}`, ...warningLines]
+  const lastLines = [
+    ...(privacy ? [`privacy ${privacyText(privacy)}`] : []),
+    ...warnings.map(({ message }) => `warning ${message}`),
+  ]
+  if (modelPath === undefined || evaluation === undefined) return [`done    ${took}`, ...lastLines]
   const { samples, common, fromScript } = evaluation
   // A peer may have no test samples, and a trainer's script need not count them.
   const figures = samples === 0 && fromScript === undefined ? '' : `, ${evaluationText(evaluation)}`
@@ -268,7 +288,7 @@ function conclusion({ evaluation, modelPath, step, seconds, warnings = [] }: Dae
     `done    ${took}${figures}${samples === 0 ? '' : ` on ${samples} test samples`}`,
     ...(common === undefined ? [] : [`common  ${evaluationText(common)} on ${common.samples} test samples`]),
     `model   ${modelPath}`,
-    ...warningLines,
+    ...lastLines,
   ]
 }
 

@@ -1,12 +1,20 @@
 /** Finds out from a member's state directory how it has trained, so that its learner can be opened again. */
 import { completeDataSource, learnerOptions } from '../../daemon/learner/open-learner.ts'
-import { firstModelPath, modelPath, readMembership } from '../../daemon/state/state-directory.ts'
+import {
+  bookmarkPath,
+  firstModelPath,
+  modelPath,
+  readMembership,
+} from '../../daemon/state/state-directory.ts'
+import { withoutNoise } from '../../daemon/swarm/private-swarm.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import { parseSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
 import { decodeSampleFormat } from '../../data/decode-facts.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { readTensorFile } from '../../model/files/model-file.ts'
 import type { BackendChoice, LearnerOptions } from '../../model/learner-options.ts'
+import { readBookmark } from '../../privacy/bookmarks.ts'
+import { locateLedger } from '../../privacy/open-ledger.ts'
 import { commandError } from '../shared/errors.ts'
 
 /** A member that has saved a model, which medoid itself has trained. */
@@ -19,7 +27,7 @@ export interface TrainedMember {
 
 /**
  * Returns the swarm as its founder signed it, and the options of the member's learner: the first model, the member's
- * samples, and their encoding.
+ * samples, and their encoding. In a private swarm this learner adds no noise, so its model must not be saved or sent.
  *
  * @throws COMMAND_NO_RUNS, MODEL_FILE_FAILED, DAEMON_BAD_STATE
  */
@@ -40,5 +48,14 @@ export async function readStoredLearner(
   const members = first.some((one) => one.peer === peer)
     ? first
     : [...first, { peer, role: swarm.protocol.trainer }]
-  return { swarm, options: learnerOptions({ swarm, members, self: peer, backend, dataset, file }) }
+  const options = learnerOptions({ swarm, members, self: peer, backend, dataset, file })
+  const privacy = swarm.settings.privacy && withoutNoise(swarm.settings, await readHeldOutKey(data))
+  return { swarm, options: { ...options, privacy } }
+}
+
+/** @throws PRIVACY_LEDGER_* */
+async function readHeldOutKey(data: string): Promise<string | undefined> {
+  const remembered = await readBookmark(bookmarkPath(data))
+  const { ledger } = await locateLedger({ dataset: undefined, chosen: remembered?.ledger, remembered })
+  return ledger?.heldOutKey
 }

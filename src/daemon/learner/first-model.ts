@@ -33,6 +33,7 @@ import { writeFileAtomic } from '../../util/write-file.ts'
 import { daemonError } from '../errors.ts'
 import { fileTimeoutMs, startTimeoutMs } from '../recovery/handover.ts'
 import { dataFactsPath, firstModelPath, readMembership } from '../state/state-directory.ts'
+import { checkPrivateSwarm, withoutNoise } from '../swarm/private-swarm.ts'
 import { type ResolvedSwarm, resolveSwarm } from '../swarm/resolve-swarm.ts'
 import { withReadingOf } from '../swarm/signed-reading.ts'
 import { decodeSwarmDescription } from '../swarm/swarm-file.ts'
@@ -67,7 +68,7 @@ export interface MakeFirstModelOptions extends FirstModelOptions {
  * unless `modelKind` is `file`. A swarm that has begun in this state directory keeps its `data.reading`.
  *
  * @throws MODEL_* if the model cannot be trained on the founder's data
- * @throws DATA_*, DAEMON_NO_DATASET
+ * @throws DATA_*, DAEMON_NO_DATASET, PRIVACY_*
  */
 export async function makeFirstModel(
   founded: ResolvedSwarm,
@@ -76,6 +77,7 @@ export async function makeFirstModel(
   const stored = (await readMembership(directory))?.document.description
   const swarm = stored === undefined ? founded : withReadingOf(decodeSwarmDescription(stored), founded)
   const { settings, modelKind } = swarm
+  checkPrivateSwarm(swarm)
   if (modelKind !== 'file') return swarm
   const given = completeDataSource(swarm, dataset)
   const own = await openLocalData(given.samples, given.source)
@@ -96,6 +98,7 @@ export async function makeFirstModel(
         model: path,
         backend: requiredBackend(swarm, backend),
         data: { source: given.source, samples, facts },
+        privacy: withoutNoise(settings),
       },
       { signal },
     )
@@ -160,7 +163,10 @@ function requirePictureSize(graph: Graph, data: DataSettings): void {
 }
 
 /** Returns the inputs and outputs that a built-in model needs for samples with these settings. */
-function taskOf({ kind, tokens, vocabulary }: DataSettings, { inputs, target }: Dataset): ModelTask {
+export function taskOf(
+  { kind, tokens, vocabulary }: DataSettings,
+  { inputs, target }: Pick<Dataset, 'inputs' | 'target'>,
+): ModelTask {
   if (kind !== 'text') return { inputs, outputs: outputsFor(target) }
   const outputs = tokens === 'bytes' ? 256 : vocabulary
   return { inputs: inputs.map((input) => ({ ...input, cardinalities: [outputs] })), outputs }

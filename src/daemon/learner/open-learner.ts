@@ -13,8 +13,10 @@ import type {
   DataShare,
   LearnerData,
   LearnerOptions,
+  LearnerSummary,
   LocalLearner,
 } from '../../model/learner-options.ts'
+import { isPrivateLearner } from '../../model/private/own-learner.ts'
 import { startLearner } from '../../model/thread/worker-learner.ts'
 import { withMomentumAt } from '../../model/training/momentum.ts'
 import { peersWithRole } from '../../protocols/roles.ts'
@@ -23,6 +25,7 @@ import type { Cleanup } from '../../util/cleanup.ts'
 import { daemonError } from '../errors.ts'
 import { modelPath } from '../state/state-directory.ts'
 import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
+import type { MemberPrivacy } from './private-run.ts'
 
 export interface OpenLearnerOptions {
   readonly swarm: ResolvedSwarm
@@ -43,6 +46,8 @@ export interface OpenLearnerOptions {
   readonly calibration?: boolean | undefined
   /** The model file; absent if members do not receive the model as a file. */
   readonly file?: FileModel | undefined
+  /** Required in a private swarm. */
+  readonly privacy?: MemberPrivacy | undefined
   /** The attack that this peer runs. Some attacks change the attacker's training data. */
   readonly attack?: { readonly kind: Pick<Attack, 'poison'> } | undefined
 }
@@ -85,8 +90,30 @@ export interface OpenedLearner {
  */
 export async function openLearner(
   options: OpenLearnerOptions,
-  { cleanup, signal }: { readonly cleanup: Cleanup; readonly signal: AbortSignal },
+  context: LearnerContext,
 ): Promise<OpenedLearner> {
+  const { swarm, learner, privacy } = options
+  const opened = await openUnguarded(options, context)
+  if (swarm.settings.privacy === undefined) return opened
+  const counts =
+    privacy && learner && isPrivateLearner(learner)
+      ? await learner.startPrivate(privacy.mechanism)
+      : opened.counts
+  if (privacy === undefined || counts === undefined)
+    throw new Error('a private swarm needs a private learner')
+  return { ...opened, learner: privacy.guard(opened.learner, counts) }
+}
+
+interface LearnerContext {
+  readonly cleanup: Cleanup
+  readonly signal: AbortSignal
+}
+
+/** Only a private learner has `counts`. */
+async function openUnguarded(
+  options: OpenLearnerOptions,
+  { cleanup, signal }: LearnerContext,
+): Promise<OpenedLearner & Pick<LearnerSummary, 'counts'>> {
   const { swarm, members, self } = options
   const { settings, protocol, plan } = swarm
   checkLearner(swarm, options.learner)
@@ -106,11 +133,12 @@ export async function openLearner(
   }
   const learner = await startLearner(learnerOptions(options), { signal })
   cleanup.add(() => learner.close())
-  const { dimension, backend, engines, samples } = learner.summary
+  const { dimension, backend, engines, samples, counts } = learner.summary
   if (dimension !== plan.dimension)
     throw daemonError({ code: 'DAEMON_WRONG_DIMENSION', found: dimension, dimension: plan.dimension })
   return {
     learner,
+    ...(counts && { counts }),
     save: (directory, notes) => learner.save(directory, notes),
     summary: {
       engine: backend,
@@ -169,6 +197,7 @@ export function learnerOptions(options: OpenLearnerOptions): LearnerOptions {
     backend: requiredBackend(swarm, backend),
     data: localData(options),
     calibration: options.calibration,
+    privacy: options.privacy?.mechanism,
     momentum: training.momentum,
     momentumAt: swarm.protocol.momentum,
   }

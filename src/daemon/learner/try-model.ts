@@ -4,6 +4,7 @@ import { combineSummaries } from '../../data/shared-facts.ts'
 import type { BackendChoice, LearnerData, LearnerSummary } from '../../model/learner-options.ts'
 import { startLearner } from '../../model/thread/worker-learner.ts'
 import { firstModelPath } from '../state/state-directory.ts'
+import { withoutNoise } from '../swarm/private-swarm.ts'
 import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
 import { fitCategoryLists, publicFacts } from './data-facts.ts'
 import { makeFirstModel } from './first-model.ts'
@@ -34,6 +35,7 @@ export async function tryModel(
       model: isFile ? firstModelPath(directory) : `${settled.settings.model}`,
       backend: requiredBackend(settled, backend),
       data: isFile ? await dataWithFacts(settled, dataset) : dataSource(settled, dataset),
+      privacy: withoutNoise(settled.settings),
     },
     { signal },
   )

@@ -19,6 +19,7 @@ import { wrapForAttack } from '../learner/attacker.ts'
 import { receiveFirstModel } from '../learner/first-model.ts'
 import { type OpenedAggregator, openAggregator } from '../learner/open-aggregator.ts'
 import { type OpenedLearner, openLearner } from '../learner/open-learner.ts'
+import type { MemberPrivacy } from '../learner/private-run.ts'
 import { tolerateSlowTrainer } from '../learner/slow-trainer.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import type { GatheredSwarm } from '../membership/gather-members.ts'
@@ -47,6 +48,7 @@ export interface AdmittedPeer extends GatheredSwarm {
   readonly swarm: KnownSwarm
   readonly tracker: StatusTracker
   readonly rosters: RosterService
+  readonly privacy: MemberPrivacy | undefined
 }
 
 /** A member's state that survives roster changes, such as the model that it trains. */
@@ -239,7 +241,8 @@ async function loadLearner(run: Run, term: Term): Promise<OpenedLearner> {
   if (own && isExternal(own)) await own.setMember?.(memberNumber(run.membership, identity.peer))
   const maxAttackers = swarm.settings.f + swarm.protocol.serverF
   // With this few members, attackers can make the facts about the data differ between members (docs/DATA.md).
-  if (own === undefined && swarm.modelKind === 'file' && members.length <= 4 * maxAttackers)
+  const mayAgree = own === undefined && swarm.modelKind === 'file' && swarm.settings.privacy === undefined
+  if (mayAgree && members.length <= 4 * maxAttackers)
     log.info('fewer than 4f+1 members: it is not proven that all agree on the same facts about the data')
   const file =
     own !== undefined || swarm.modelKind !== 'file'
@@ -262,7 +265,12 @@ async function loadLearner(run: Run, term: Term): Promise<OpenedLearner> {
         own && isExternal(own)
           ? tolerateSlowTrainer(own, { mesh: currentMesh(run, term), maxAttackers, log, signal })
           : own,
-      ...{ swarm, members, self: identity.peer, file, share: shareIn(term.roster, run) },
+      swarm,
+      members,
+      self: identity.peer,
+      file,
+      share: shareIn(term.roster, run),
+      privacy: run.privacy,
     },
     { cleanup, signal },
   )

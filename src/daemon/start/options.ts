@@ -20,7 +20,7 @@ export interface DaemonOptions {
   /**
    * Your own learner, with your own model and data. In the swarm file, set `model` to the number of parameters
    * (`learner.dimension`). The daemon applies `training.momentum` for you. It does not close the learner at the end of
-   * the run.
+   * the run. In a private swarm, it must be a `PrivateLearner`.
    * @default a learner that trains the swarm's model on `dataset`, in a thread
    */
   readonly learner?: Learner | undefined
@@ -87,6 +87,26 @@ export interface DaemonOptions {
    * @default true
    */
   readonly calibration?: boolean | undefined
+  /**
+   * The most that a run may cost this member (docs/PRIVACY.md). With it, the peer refuses a swarm that is not private.
+   * @default that of the last start in `data`, or else the swarm's
+   */
+  readonly epsilon?: number | undefined
+  /**
+   * The most that all runs on these data may cost together. It is fixed once anything is spent.
+   * @default the epsilon of the first run
+   */
+  readonly budget?: number | undefined
+  /**
+   * The file that records what these data have spent. False allows a swarm that is not private on data with a ledger.
+   * @default the ledger that belongs to the real path of `dataset`
+   */
+  readonly ledger?: string | false | undefined
+  /**
+   * The column that the swarm must have as `data.group`, so that it protects all rows of a patient together.
+   * @default that of the last start in `data`, or else any
+   */
+  readonly unit?: string | undefined
   /** The attack that this peer runs, to test a swarm's resilience. */
   readonly attack?: AttackChoice | undefined
   /**

@@ -4,6 +4,7 @@ import type { Guarantee } from '../../agreement/guard.ts'
 import { noEffectReason, requireEffect } from '../../attack/attack-conditions.ts'
 import type { Attack } from '../../attack/parse-attack.ts'
 import { type DataReport, reportData } from '../../data/check-data.ts'
+import type { DataSettings } from '../../data/data-settings.ts'
 import { openLocalData } from '../../data/open-data.ts'
 import type { PeerId, Step } from '../../mesh/mesh.ts'
 import { isExternal } from '../../model/learner.ts'
@@ -15,6 +16,7 @@ import { checkLearner, dataSource, requiredBackend } from '../learner/open-learn
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import type { DaemonStatus } from '../status/status.ts'
 import type { RunFacts } from '../status/status-tracker.ts'
+import { checkPrivateSwarm } from '../swarm/private-swarm.ts'
 import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
 import { streamingWarning } from '../swarm/streaming.ts'
 import { readMachine, requireDisk, requireMemory } from './machine.ts'
@@ -28,13 +30,14 @@ type CheckedOptions = Pick<CompleteOptions, 'learner' | 'backend' | 'attack' | '
  * @throws AGREEMENT_IMPOSSIBLE if the swarm cannot run
  * @throws AGREEMENT_OUTSIDE_PROOF, AGREEMENT_UNPROVEN_RULE if there is no proven guarantee and `outsideProof`
  *   is not set
- * @throws DAEMON_WRONG_BACKEND, DAEMON_WRONG_DIMENSION, DAEMON_NO_LEARNER, ATTACK_IDLE
+ * @throws DAEMON_WRONG_BACKEND, DAEMON_WRONG_DIMENSION, DAEMON_NO_LEARNER, ATTACK_IDLE, PRIVACY_*
  */
 export function checkBeforeStart(
   swarm: KnownSwarm,
   peer: PeerId,
   { learner, backend, attack, outsideProof, log }: CheckedOptions,
 ): RunFacts {
+  checkPrivateSwarm(swarm)
   checkLearner(swarm, learner)
   if (learner === undefined) requiredBackend(swarm, backend)
   const { id, protocol } = swarm
@@ -114,6 +117,8 @@ export async function checkOwnData(
  */
 export function requireOneBatch({ settings, protocol }: ResolvedSwarm, report: DataReport | undefined): void {
   if (!report?.train || report.kind === 'text' || protocol.servers.length > 0) return
+  if (settings.privacy !== undefined && settings.task.data === 'own')
+    requireManyRecords(settings.data, report)
   const { batch } = settings.training
   const { train, test, path } = report
   const samples = train.samples - (test ? 0 : Math.round(settings.data.holdout * train.samples))
@@ -125,6 +130,22 @@ export function requireOneBatch({ settings, protocol }: ResolvedSwarm, report: D
     samples === 0
       ? 'No sample is left to train on. Add samples, or lower data.holdout in the swarm file.'
       : `There are ${samples} training samples, fewer than a batch of ${batch} for each member. Add samples, or lower training.batch in the swarm file.`
+  throw daemonError({ code: 'DAEMON_UNFIT_DATA', path, reason })
+}
+
+const leastPrivateSamples = 10
+
+/**
+ * If one sample were enough, a founder could make a patient's name the only class, and see whether the member joins.
+ *
+ * @throws DAEMON_UNFIT_DATA
+ */
+function requireManyRecords({ classes }: DataSettings, { train, path }: DataReport): void {
+  if (train === undefined || train.classes.length === 0) return
+  const listed = new Set(classes)
+  const usable = train.classes.reduce((sum, { name, samples }) => sum + (listed.has(name) ? samples : 0), 0)
+  if (usable >= leastPrivateSamples) return
+  const reason = `${usable} samples have one of the swarm's classes, and a private swarm needs ${leastPrivateSamples}. Check data.target and data.classes in the swarm file.`
   throw daemonError({ code: 'DAEMON_UNFIT_DATA', path, reason })
 }
 
@@ -187,7 +208,10 @@ function rulesByPhase({ phases }: Guarantee): { readonly phase: string; readonly
     .map(({ phase, rule }) => ({ phase, rule }))
 }
 
-/** Returns the metadata for the model file. All values are strings, as the safetensors format requires. */
+/**
+ * Returns the metadata for the model file. All values are strings, as the safetensors format requires. The model of a
+ * private swarm does not state its accuracy, which has no noise.
+ */
 export function modelMetadata(
   { id, settings }: KnownSwarm,
   step: Step,
@@ -200,7 +224,7 @@ export function modelMetadata(
     step: `${step}`,
     steps: `${settings.training.steps}`,
     seed: `${settings.seed}`,
-    ...(evaluation === undefined || evaluation.accuracy === null
+    ...(evaluation === undefined || evaluation.accuracy === null || settings.privacy !== undefined
       ? {}
       : { accuracy: `${evaluation.accuracy}`, accuracyStep: `${evaluation.step}` }),
   }

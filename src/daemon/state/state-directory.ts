@@ -7,6 +7,8 @@
  *     changes.json        the changes of the roster, and the changes that this peer votes for
  *     member-ips.json     the IP address from which each member last connected
  *     options.json        the options of the last `medoid up`
+ *     privacy.json        in a private swarm: where the ledger of the data lies, and the member's own epsilon
+ *     privacy.ledger      in a private swarm on the public MNIST data: the ledger
  *     first-model.onnx    the first model of the run; absent for the models of the demo
  *     data-facts.json     the facts about the data that all members share: means, categories, vocabulary
  *     data-facts.json.<roster>.sent  what this peer has sent so far in the agreement on these facts
@@ -73,6 +75,14 @@ export function firstModelPath(data: string): string {
 
 export function dataFactsPath(data: string): string {
   return join(data, 'data-facts.json')
+}
+
+export function bookmarkPath(data: string): string {
+  return join(data, 'privacy.json')
+}
+
+export function publicLedgerPath(data: string): string {
+  return join(data, 'privacy.ledger')
 }
 
 export function checkpointPath(data: string): string {

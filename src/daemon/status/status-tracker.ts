@@ -19,6 +19,7 @@ export interface StatusSources {
   readonly bytes: () => { readonly bytesIn: number; readonly bytesOut: number }
   readonly link?: (peer: PeerId) => MemberRoute | undefined
   readonly faults: () => readonly FaultSummary[]
+  readonly privacy?: () => DaemonStatus['privacy']
   readonly bytesByPeer?: () => ReadonlyMap<PeerId, ReturnType<StatusSources['bytes']>>
   /** Each member's latest test result, if the member shares it with `--publish-metrics`. */
   readonly published?: ReadonlyMap<PeerId, DaemonStatus['members'][number]['published']>
@@ -192,10 +193,12 @@ export class StatusTracker {
     const roster = this.#roster()
     const influences = this.#influencesByPeer()
     const bytes = this.#sources.bytesByPeer?.()
+    const privacy = this.#sources.privacy?.()
     const { published } = this.#sources
     return {
       ...this.#facts,
       ...(this.#members.size === 0 ? {} : { role: this.role }),
+      ...(privacy && { privacy }),
       pid: process.pid,
       addresses: [...this.#sources.addresses()],
       phase: this.#phase,

@@ -67,6 +67,31 @@ export type TestResult = z.infer<typeof testResult>
 /** A change of the roster: the member that leaves, the peer that joins, or both. */
 const change = z.object({ id: z.string(), out: z.string().optional(), in: z.string().optional() })
 
+const privacy = z.object({
+  /** What this run has cost so far, and the most that it may cost. */
+  epsilon: z.number(),
+  limit: z.number(),
+  /** What all runs on these data have cost so far, and the most that they may cost. */
+  total: z.number(),
+  budget: z.number(),
+  delta: z.number(),
+  /** What counts as one record, such as `sample` or `value of patient`. */
+  unit: z.string(),
+  /** The gradient steps that have been paid for, and those of the whole run. */
+  steps: z.number(),
+  plannedSteps: z.number(),
+  /** The standard deviation of the noise on a sum of gradients of length 1. */
+  noise: z.number(),
+  /** The length of a round's mean noise, in lengths of a clipped gradient. Absent until the data are loaded. */
+  noiseRatio: z.number().optional(),
+  /** True if the member's own code adds the noise, which the daemon cannot check. */
+  isDeclared: z.boolean(),
+  /** The path of the ledger. */
+  ledger: z.string(),
+})
+
+export type PrivacyStatus = z.infer<typeof privacy>
+
 export const statusSchema = z.object({
   pid: z.number(),
   peer: z.string(),
@@ -97,6 +122,8 @@ export const statusSchema = z.object({
   outsideProof: z.boolean(),
   /** The attack that this peer runs. Absent for an honest peer. */
   attack: z.string().optional(),
+  /** What this member has spent. Absent if the swarm is not private. */
+  privacy: privacy.optional(),
   /** The engine that computes the gradients. */
   backend: z.string().optional(),
   /** The name of the graphics card on which the engine computes. Absent if it computes on the processor. */

@@ -6,7 +6,6 @@ import { modelShape } from '../../model/files/model-file.ts'
 import { isModelFile } from '../../model/training/open-model.ts'
 import { maxMembers } from '../../peer/limits.ts'
 import { listRosterRoles, memberCount, type SwarmRoles } from '../../peer/membership/roster.ts'
-import { privacyError } from '../../privacy/errors.ts'
 import type { Protocol, ProtocolPlan } from '../../protocols/protocol.ts'
 import { parseProtocol } from '../../protocols/protocol-table.ts'
 import { resolvePlan } from '../../settings/agreement.ts'
@@ -69,12 +68,6 @@ export function resolveUncheckedSwarm(value: unknown): ResolvedSwarm {
     trainers: settings.n,
     named: reservedRoles(settings),
   }
-  if (settings.privacy !== undefined)
-    throw privacyError({
-      code: 'PRIVACY_UNSUPPORTED',
-      subject: 'this version of medoid',
-      remedy: 'Upgrade it',
-    })
   checkBatches(settings)
   checkBuffers(settings)
   checkSize(settings, roles)

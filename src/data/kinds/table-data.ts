@@ -141,7 +141,7 @@ async function surveyPart(
   const part = {
     samples: survey.rows,
     classes: columns.find(({ name }) => predict === 'class' && name === target)?.counts ?? new Map(),
-    columns: columns.map(({ name, counts, findings, mean, deviation, ...note }) => ({
+    columns: columns.map(({ name, findings, mean, deviation, ...note }) => ({
       column: name,
       ...note,
     })),

@@ -25,6 +25,7 @@ const peer = {
     fromScript: null,
     warnings: [],
     backdoorSuccess: null,
+    epsilon: null,
     verdict: null,
     modelPath: null,
   },

@@ -1,0 +1,72 @@
+/** The check of `medoid doctor` on privacy. It reads the ledger, and writes nothing. */
+import { publicFacts } from '../../daemon/learner/data-facts.ts'
+import {
+  checkPrivateMember,
+  readPrivacyChoices,
+  requireNoPromise,
+} from '../../daemon/start/privacy-choices.ts'
+import { privacyTarget, protectedUnit } from '../../daemon/swarm/private-swarm.ts'
+import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
+import { recordsOf } from '../../model/private/records.ts'
+import { openSamples } from '../../model/training/open-training.ts'
+import { Ledger } from '../../privacy/ledger.ts'
+import { locateLedger } from '../../privacy/open-ledger.ts'
+import { planRun } from '../../privacy/spending.ts'
+import { formatEpsilon } from '../../util/format-epsilon.ts'
+import type { PrivacyFlags } from '../shared/options.ts'
+import type { ReportFinding } from './doctor-checks.ts'
+import { countParameters, forecastLines, forecastPrivacy, shareOfMnist } from './privacy-forecast.ts'
+
+interface PrivacyCheck {
+  /** Whether this peer's data have passed their check. */
+  readonly hasData: boolean
+  /** The number of trained parameters, if the model has been tried. */
+  readonly parameters: number | undefined
+  readonly say: ReportFinding
+}
+
+/** @throws PRIVACY_* */
+export async function checkPrivacy(
+  swarm: ResolvedSwarm,
+  flags: PrivacyFlags & { readonly data: string; readonly dataset?: string },
+  { hasData, parameters, say }: PrivacyCheck,
+): Promise<void> {
+  // The swarm to check need not be the one to which the state directory belongs.
+  const options = { ...flags, isMember: false }
+  const choices = await readPrivacyChoices(options)
+  const target = privacyTarget(swarm, choices.epsilon)
+  if (target === undefined) return requireNoPromise(options, choices)
+  checkPrivateMember(swarm, flags, choices)
+  const forecast = forecastPrivacy(swarm, {
+    epsilon: choices.epsilon,
+    parameters: parameters ?? (await countParameters(swarm)),
+    records: shareOfMnist(swarm) ?? (hasData ? await countRecords(swarm, flags.dataset) : undefined),
+  })
+  for (const line of forecast ? forecastLines(forecast) : []) say('ok', line)
+  for (const warning of forecast?.warnings ?? []) say('warning', warning)
+  if (choices.dataset === undefined) return
+  const { path, ledger: found } = await locateLedger(choices)
+  const budget = found?.budgetFor(flags.budget) ?? flags.budget ?? target.epsilon
+  const ledger = found?.budget === budget ? found : Ledger.draft(path, budget)
+  say('ok', `${formatEpsilon(ledger.spent)} of the budget of ${ledger.budget} is spent, according to ${path}`)
+  ledger.requireRoomFor(planRun({ ...target, swarm: 'a new run', unit: protectedUnit(swarm.settings) }))
+}
+
+async function countRecords(
+  { settings }: ResolvedSwarm,
+  source: string | undefined,
+): Promise<number | undefined> {
+  if (source === undefined) return undefined
+  const samples = settings.data
+  const { train, close } = await openSamples({
+    source,
+    samples,
+    facts: publicFacts(settings, samples),
+    heldOutKey: 'any',
+  })
+  try {
+    return recordsOf(train.size, await train.readUnits?.()).count
+  } finally {
+    await close()
+  }
+}

@@ -1,0 +1,146 @@
+/** Says before a run what its privacy will cost, for `check` and `doctor`. */
+import { completeDataSettings } from '../../daemon/learner/data-facts.ts'
+import { taskOf } from '../../daemon/learner/first-model.ts'
+import { privacyTarget, protectedUnit } from '../../daemon/swarm/private-swarm.ts'
+import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
+import { type DataSettings, mnistSettings } from '../../data/data-settings.ts'
+import { declaredFacts } from '../../data/declared-facts.ts'
+import { tableDataset, tableLayout } from '../../data/kinds/table-dataset.ts'
+import type { ModelTask } from '../../model/built-in/define-model.ts'
+import { sizeOf } from '../../model/graph/graph.ts'
+import { parametersOf } from '../../model/graph/parameters.ts'
+import { isModelFile, openModel } from '../../model/training/open-model.ts'
+import { calibrateNoise, maxSafeNoiseRatio, noiseRatio } from '../../privacy/accountant.ts'
+import { noiseWarning } from '../../privacy/spending.ts'
+import { printable } from '../../util/coded-error.ts'
+
+const mnistImages = 60_000
+
+export interface PrivacyForecast {
+  readonly epsilon: number
+  readonly delta: number
+  /** What counts as one record. */
+  readonly unit: string
+  /** The gradient steps of the run. */
+  readonly steps: number
+  /** sigma. */
+  readonly noise: number
+  /** The number of trained parameters. Null if only the data tell it. */
+  readonly parameters: number | null
+  /** The training records of a member. Null if they are unknown. */
+  readonly records: number | null
+  readonly noiseRatio: number | null
+  /** The number of records from which the noise ratio gives no warning. */
+  readonly enoughRecords: number | null
+  readonly warnings: readonly string[]
+}
+
+export interface KnownSizes {
+  /** The member's own limit. */
+  readonly epsilon?: number | undefined
+  readonly parameters: number | undefined
+  readonly records: number | undefined
+}
+
+/** Returns undefined if the swarm is not private. */
+export function forecastPrivacy(swarm: ResolvedSwarm, sizes: KnownSizes): PrivacyForecast | undefined {
+  const target = privacyTarget(swarm, sizes.epsilon)
+  if (target === undefined) return undefined
+  const { settings, protocol, plan } = swarm
+  const { epsilon, delta, sampling, steps } = target
+  const { parameters = null, records = null } = sizes
+  const { noise } = calibrateNoise(target)
+  const local = protocol.localSteps ?? 1
+  const ofOne = parameters && noiseRatio({ noise, sampling, dimension: parameters, records: 1, local })
+  const ratio = ofOne && records && ofOne / records
+  const warnings = [
+    ratio !== null && ratio > maxSafeNoiseRatio && noiseWarning(ratio),
+    records !== null &&
+      delta > 1 / records &&
+      `privacy.delta is above 1 / ${records} records, so the promise allows a few whole records to leak. Lower it.`,
+    settings.f > 0 &&
+      plan.rule.withRound === undefined &&
+      `Under noise, rules such as ${settings.agreement.rule} prefer the quiet vectors of attackers. Set agreement.rule to history.`,
+  ]
+  return {
+    epsilon,
+    delta,
+    unit: protectedUnit(settings),
+    steps,
+    noise,
+    parameters,
+    records,
+    noiseRatio: ratio,
+    enoughRecords: ofOne && Math.ceil(ofOne / maxSafeNoiseRatio),
+    warnings: warnings.filter((warning) => warning !== false),
+  }
+}
+
+/** Returns the mean number of a member's records, if the swarm trains on MNIST. */
+export function shareOfMnist({ settings: { task, n }, modelKind }: ResolvedSwarm): number | undefined {
+  if (task.data !== 'mnist' || modelKind === 'own') return undefined
+  return Math.round(mnistImages / (task.split === 'own' ? 1 : n))
+}
+
+const counted = (count: number) => count.toLocaleString('en')
+
+export function forecastLines(forecast: PrivacyForecast): string[] {
+  const {
+    epsilon,
+    delta,
+    unit,
+    steps,
+    noise,
+    parameters,
+    records,
+    noiseRatio: ratio,
+    enoughRecords,
+  } = forecast
+  const promise = `epsilon ${epsilon}, delta ${delta} for each ${printable(unit)}: ${steps} steps with noise ${noise.toPrecision(3)}`
+  if (parameters === null || enoughRecords === null)
+    return [promise, 'the noise ratio depends on the data; medoid doctor --dataset PATH prints it']
+  const enough = `at most ${maxSafeNoiseRatio} from ${counted(enoughRecords)} records a member`
+  return [
+    promise,
+    records === null || ratio === null
+      ? `noise ratio for ${counted(parameters)} parameters: ${enough}; --records N prints it`
+      : `noise ratio ${ratio.toFixed(2)} for ${counted(parameters)} parameters and ${counted(records)} records; ${enough}`,
+  ]
+}
+
+/**
+ * Counts the parameters that a private swarm trains, without any data. Returns undefined for a built-in model of
+ * arrays, whose shapes only the data tell.
+ *
+ * @throws MODEL_*, DATA_BAD_FACTS
+ */
+export async function countParameters({
+  settings,
+  modelKind,
+  plan,
+}: ResolvedSwarm): Promise<number | undefined> {
+  const { task, data, seed, training, modelFile } = settings
+  if (modelKind !== 'file' || modelFile.parameters > 0) return plan.dimension
+  const model = `${settings.model}`
+  const shapes = await declaredTask(task.data === 'mnist' ? mnistSettings : data)
+  if (shapes === undefined && !isModelFile(model)) return undefined
+  const graph = await openModel(model, { seed, ...(shapes && { task: shapes }) })
+  return parametersOf(graph, training).reduce((sum, one) => sum + (one.trained ? sizeOf(one.shape) : 0), 0)
+}
+
+async function declaredTask(data: DataSettings): Promise<ModelTask | undefined> {
+  const { kind, channels, height, width, window, classes } = data
+  if (kind === 'images')
+    return {
+      inputs: [{ name: 'image', type: 'float32', shape: [channels, height, width] }],
+      outputs: classes.length,
+    }
+  if (kind === 'text') return taskOf(data, { inputs: [{ name: 'tokens', type: 'int32', shape: [window] }] })
+  const facts = declaredFacts(data)
+  if (facts === undefined) return undefined
+  const columns = [...facts.numbers.keys(), ...facts.terms.keys(), data.target]
+  const noRows = { file: '', columns, async *blocks() {}, close: async () => {} }
+  const { samples } = await tableDataset(noRows, tableLayout(completeDataSettings(data, facts), facts))
+  await samples.close()
+  return taskOf(data, samples)
+}

@@ -1,0 +1,32 @@
+/** The settings with which `medoid init --private` and `medoid demo --private` train. */
+import { privacyTarget } from '../../daemon/swarm/private-swarm.ts'
+import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
+import { calibrateNoise } from '../../privacy/accountant.ts'
+import { shareOfMnist } from './privacy-forecast.ts'
+
+export const defaultEpsilon = 3
+
+export const privateRule = 'history>clamp'
+
+/** Noise grows with the square root of the number of parameters, so this model of MNIST is smaller than `mlp`. */
+export const privateMnistModel = 'mlp:hidden=16'
+
+/** A linear model: the tables of a hospital are rarely large enough for more parameters. */
+export const privateTableModel = 'table:layers=0'
+
+/** The records of a member for which `init` chooses the rate, unless it is told their number. */
+export const assumedRecords = 1000
+
+export const privateMomentum = 0.6
+
+/** Returns the learning rate for members with `records` records. Less noise allows a higher rate. */
+export function privateRate(
+  swarm: ResolvedSwarm,
+  records = shareOfMnist(swarm) ?? assumedRecords,
+): number | undefined {
+  const target = privacyTarget(swarm)
+  if (target === undefined || swarm.settings.training.optimiser.kind !== 'sgd') return undefined
+  return Number(
+    Math.min(10, (0.05 * target.sampling * records) / calibrateNoise(target).noise).toPrecision(3),
+  )
+}

@@ -1,0 +1,115 @@
+/** Finds out what a member has promised for its data: from its options, its state directory and the data's ledger. */
+import { realpath } from 'node:fs/promises'
+import { resolve } from 'node:path'
+import { isPrivateLearner } from '../../model/private/own-learner.ts'
+import { type FoundBookmark, findBookmark, readBookmark } from '../../privacy/bookmarks.ts'
+import { privacyError } from '../../privacy/errors.ts'
+import type { LedgerSearch } from '../../privacy/open-ledger.ts'
+import { epsilonRange } from '../../settings/privacy.ts'
+import { daemonError } from '../errors.ts'
+import { bookmarkPath, publicLedgerPath } from '../state/state-directory.ts'
+import { checkPrivateSwarm, protectedUnit, unitOfGroup } from '../swarm/private-swarm.ts'
+import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
+import type { DaemonOptions } from './options.ts'
+
+export interface PrivacyOptions
+  extends Pick<DaemonOptions, 'data' | 'dataset' | 'learner' | 'epsilon' | 'budget' | 'ledger' | 'unit'> {
+  /** Whether the swarm has admitted this peer already. */
+  readonly isMember: boolean
+}
+
+export interface PrivacyChoices extends LedgerSearch {
+  /** The member's own limit for a run, given now or at an earlier start. */
+  readonly epsilon: number | undefined
+  readonly unit: string | undefined
+}
+
+/** @throws SWARM_BAD_VALUE, PRIVACY_LEDGER_DAMAGED, PRIVACY_LEDGER_FAILED */
+export async function readPrivacyChoices(options: PrivacyOptions): Promise<PrivacyChoices> {
+  const { data, learner, ledger, isMember } = options
+  requireInRange('--epsilon', options.epsilon, epsilonRange.max)
+  requireInRange('--budget', options.budget, maxBudget)
+  const given = options.dataset
+  const isPublic = given === 'mnist' || (given === undefined && learner === undefined)
+  const dataset =
+    given === undefined || isPublic ? undefined : await realpath(given).catch(() => resolve(given))
+  const stored = await readBookmark(bookmarkPath(data))
+  // A directory that no swarm has admitted can be used again for other data.
+  const remembered = isMember || stored?.dataset === dataset ? stored : undefined
+  return {
+    dataset,
+    chosen: ledger || undefined,
+    remembered,
+    fallback: isPublic ? publicLedgerPath(data) : undefined,
+    epsilon: options.epsilon ?? remembered?.epsilon,
+    unit: options.unit ?? remembered?.unit,
+  }
+}
+
+const maxBudget = 1000
+
+function requireInRange(field: string, value: number | undefined, max: number): void {
+  if (value === undefined || (value >= epsilonRange.min && value <= max)) return
+  const allowed = `a number from ${epsilonRange.min} to ${max}`
+  throw daemonError({ code: 'SWARM_BAD_VALUE', field, value: `${value}`, allowed })
+}
+
+/**
+ * Checks that the member may train without noise. A founder must not get at its records by offering a second swarm.
+ *
+ * @param subject what adds no noise, for the message
+ * @throws PRIVACY_NOT_OFFERED
+ */
+export async function requireNoPromise(
+  options: PrivacyOptions,
+  { dataset, remembered, fallback }: PrivacyChoices,
+  subject = 'The swarm has no section privacy, and sends updates without noise',
+): Promise<void> {
+  const option = (['epsilon', 'budget', 'ledger', 'unit'] as const).find((name) => options[name])
+  if (option !== undefined) {
+    const remedy = 'Take part only in a swarm from medoid init --private, or leave out the option'
+    throw privacyError({
+      code: 'PRIVACY_NOT_OFFERED',
+      subject,
+      cause: `--${option} asks for privacy`,
+      remedy,
+    })
+  }
+  if (options.ledger === false || fallback !== undefined) return
+  // A member that was admitted without a ledger made its choice then.
+  const known: FoundBookmark | undefined =
+    remembered ?? (dataset === undefined || options.isMember ? undefined : await findBookmark(dataset))
+  if (known === undefined) return
+  const remedy = 'To give up the privacy that the ledger has kept so far, add --no-ledger'
+  throw privacyError({
+    code: 'PRIVACY_NOT_OFFERED',
+    subject,
+    cause: `these data have the ledger ${known.ledger}`,
+    remedy,
+  })
+}
+
+/**
+ * Checks that a private swarm keeps the member's promise, with the member's options.
+ *
+ * @throws PRIVACY_UNSUPPORTED, PRIVACY_NO_FACTS, PRIVACY_OTHER_UNIT
+ */
+export function checkPrivateMember(
+  swarm: ResolvedSwarm,
+  { learner, ledger, publishMetrics }: Pick<DaemonOptions, 'learner' | 'ledger' | 'publishMetrics'>,
+  { dataset, unit }: PrivacyChoices,
+): void {
+  checkPrivateSwarm(swarm)
+  const { settings } = swarm
+  const refuse = (subject: string, remedy: string) =>
+    privacyError({ code: 'PRIVACY_UNSUPPORTED', subject, remedy })
+  if (publishMetrics) throw refuse('--publish-metrics, whose figures have no noise', 'Leave it out')
+  if (ledger === false) throw refuse('--no-ledger', 'Leave it out')
+  if (learner !== undefined && !isPrivateLearner(learner))
+    throw refuse('a script or a learner that adds no noise', 'Let medoid train the model, as an ONNX file')
+  if (learner === undefined && dataset !== undefined && settings.task.data === 'mnist')
+    throw refuse('--dataset with task.data: mnist', 'Leave it out, or ask the founder for task.data: own')
+  const found = protectedUnit(settings)
+  if (unit !== undefined && found !== unitOfGroup(unit))
+    throw privacyError({ code: 'PRIVACY_OTHER_UNIT', found, expected: unitOfGroup(unit) })
+}

@@ -1,0 +1,82 @@
+/**
+ * A bookmark says where a ledger lies, and how long it was. The state directory has one, and the directory of ledgers has
+ * one for each data set. So a ledger is found without options, and a missing or older one is noticed.
+ */
+import { readdir, readFile } from 'node:fs/promises'
+import { homedir } from 'node:os'
+import { join, resolve, sep } from 'node:path'
+import { z } from 'zod'
+import { sha256, toHex } from '../util/digest.ts'
+import { writeFileAtomic } from '../util/write-file.ts'
+import { accessing, privacyError } from './errors.ts'
+import { unlessAbsent } from './ledger-file.ts'
+
+const bookmarkSchema = z.object({
+  /** The real path of the data. Absent for public data, and for data that only a program knows. */
+  dataset: z.string().optional(),
+  ledger: z.string(),
+  id: z.string(),
+  /** The ledger has at least this many charges. */
+  length: z.int().min(0),
+  /** In a state directory: the member's own choices, which a restart must keep. */
+  epsilon: z.number().positive().optional(),
+  unit: z.string().optional(),
+})
+
+export type Bookmark = z.infer<typeof bookmarkSchema>
+
+/** A bookmark, with the path of its own file. */
+export interface FoundBookmark extends Bookmark {
+  readonly path: string
+}
+
+/** Returns the directory with this user's ledgers. */
+export function ledgerDirectory({ MEDOID_LEDGERS, XDG_STATE_HOME } = process.env): string {
+  return resolve(
+    MEDOID_LEDGERS || join(XDG_STATE_HOME || join(homedir(), '.local', 'state'), 'medoid', 'ledgers'),
+  )
+}
+
+/**
+ * Returns where the bookmark of a data set lies, and its ledger by default. The name depends on the path and not on the
+ * contents, since each edit would otherwise start a new budget.
+ */
+export function placesOf(dataset: string): { readonly bookmark: string; readonly ledger: string } {
+  const name = join(ledgerDirectory(), toHex(sha256(dataset)).slice(0, 32))
+  return { bookmark: `${name}.json`, ledger: `${name}.ledger` }
+}
+
+/** @throws PRIVACY_LEDGER_DAMAGED, PRIVACY_LEDGER_FAILED */
+export async function readBookmark(path: string): Promise<FoundBookmark | undefined> {
+  const text = await accessing(path, () => readFile(path, 'utf8').catch(unlessAbsent))
+  if (text === undefined) return undefined
+  try {
+    return { ...bookmarkSchema.parse(JSON.parse(text)), path }
+  } catch (cause) {
+    throw privacyError({ code: 'PRIVACY_LEDGER_DAMAGED', path, reason: 'it names no ledger' }, { cause })
+  }
+}
+
+/** @throws PRIVACY_LEDGER_FAILED */
+export async function writeBookmark(path: string, bookmark: Bookmark): Promise<void> {
+  await accessing(path, () => writeFileAtomic(path, JSON.stringify(bookmark, undefined, 2), { mode: 0o600 }))
+}
+
+/**
+ * Returns the bookmark of `dataset`, or else one of data that contain `dataset` or lie in it.
+ *
+ * @throws PRIVACY_LEDGER_DAMAGED, PRIVACY_LEDGER_FAILED for the bookmark of `dataset` itself
+ */
+export async function findBookmark(dataset: string): Promise<FoundBookmark | undefined> {
+  const directory = ledgerDirectory()
+  const names = await readdir(directory).catch((): string[] => [])
+  const paths = names.filter((name) => name.endsWith('.json')).map((name) => join(directory, name))
+  const own = placesOf(dataset).bookmark
+  if (paths.includes(own)) return readBookmark(own)
+  for (const path of paths) {
+    const other = await readBookmark(path).catch(() => undefined)
+    if (other?.dataset === undefined) continue
+    if (other.dataset.startsWith(dataset + sep) || dataset.startsWith(other.dataset + sep)) return other
+  }
+  return undefined
+}
