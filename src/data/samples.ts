@@ -157,8 +157,7 @@ export function takeRows(tensor: BatchTensor, indices: ArrayLike<number>): Batch
 
 /** Copies one row between tensors of the same type and row length. */
 export function copyRow(from: BatchTensor, fromRow: number, to: BatchTensor, toRow: number): void {
-  const [, ...shape] = from.shape
-  const length = elementsPerSample({ shape })
+  const length = from.data.length / Number(from.shape[0])
   const start = fromRow * length
   if (from.type === 'int64' && to.type === 'int64')
     to.data.set(from.data.subarray(start, start + length), toRow * length)

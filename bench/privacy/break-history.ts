@@ -1,0 +1,101 @@
+/**
+ * Attacks the rule `history` where its memory could be fooled, with and without the clamp. The task is MNIST at epsilon
+ * 3. docs/RULES.md has the table.
+ *
+ *     npx node bench/privacy/break-history.ts [--records N] [--rule RULE]... [--seed N]... [--keep FILE]
+ */
+import { parseArgs } from 'node:util'
+import { perRecipientForgingMesh } from '../../src/attack/forging.ts'
+import { ownAttack } from '../../src/attack/own-attack.ts'
+import type { Attack } from '../../src/attack/parse-attack.ts'
+import { inNoise } from '../../src/attack/targeted-attacks.ts'
+import { meanVector, type PerRecipientAttack, type VectorAttack } from '../../src/attack/vector-attack.ts'
+import { splitClamp } from '../../src/gar/clamp.ts'
+import { historyRule, type RememberingRule } from '../../src/gar/rules/history.ts'
+import { accuracyOf } from './digits.ts'
+import { Cells, printRow, type Run } from './runs.ts'
+
+const { values } = parseArgs({
+  options: {
+    records: { type: 'string', default: '2000' },
+    rule: { type: 'string', multiple: true, default: ['history', 'history>clamp'] },
+    seed: { type: 'string', multiple: true, default: ['11', '12', '13'] },
+    keep: { type: 'string' },
+  },
+})
+
+/** Trains like `in-noise`: on flipped labels, without noise. */
+const flipping = { poison: 'label-flip', skipsNoise: true } as const
+const push = inNoise(0.5, 0)
+
+/** Each attacker pushes on every second coordinate, so that their sums have nothing in common. */
+const apart: VectorAttack = (view) => {
+  const [center, goal] = [meanVector(view.honest), meanVector(view.colluding)]
+  const half = Float32Array.from(goal, (x, k) => (k % 2 === view.rank % 2 ? x : Number(center[k])))
+  return push({ ...view, colluding: [half] })
+}
+
+/** In each exchange one member gets a strong push, and the others noise. So each remembers something else. */
+function inTurns(): Attack {
+  const wrapMesh: Attack['wrapMesh'] = (mesh, context) => {
+    let exchanges = 0
+    const forge: PerRecipientAttack = (view, recipient) => {
+      const place = view.honest.indexOf(recipient)
+      if (place === 0) exchanges += 1
+      return (place === exchanges % view.honest.length ? inNoise(1.5, 0) : inNoise(1, 1))(view)
+    }
+    return perRecipientForgingMesh(mesh, forge, context)
+  }
+  return { name: 'in-turns', text: 'in-turns', wrapMesh, ...flipping }
+}
+
+/** Returns a rule that loses its memory after every `rounds` rounds, as it does when the roster changes. */
+function forgetting(text: string, rounds: number): RememberingRule {
+  const first = historyRule(splitClamp(text).isClamped)
+  const aged = (rule: RememberingRule, age: number): RememberingRule => ({
+    ...rule,
+    *withRound(...round) {
+      return aged(yield* (age % rounds === 0 ? first : rule).withRound(...round), age + 1)
+    },
+  })
+  return aged(first, 0)
+}
+
+/** Four honest members crash twice each, spread over the run, and miss about one round each time. */
+const crashes = Array.from({ length: 8 }, (_, i) => ({
+  members: [i % 4],
+  atMs: 800 + 1000 * i,
+  backAtMs: 1100 + 1000 * i,
+}))
+
+const fixed = 'in-noise:z=0.5'
+const cases: Readonly<Record<string, (rule: string) => Partial<Run>>> = {
+  none: () => ({}),
+  [fixed]: () => ({ attack: fixed }),
+  'in-noise:wait=20': () => ({ attack: 'in-noise:wait=20' }),
+  'ipm:tau=2,from=21': () => ({ attack: 'ipm:tau=2,from=21' }),
+  'in-noise, each attacker on its own coordinates': () => ({
+    attack: { ...ownAttack('apart', apart), ...flipping },
+  }),
+  'in-noise to one member in turn, noise to the others': () => ({ attack: inTurns() }),
+  'equivocate:scale=1': () => ({ attack: 'equivocate:scale=1' }),
+  'forge-coordinates:count=8': () => ({ attack: 'forge-coordinates:count=8' }),
+  'eight restarts': () => ({ crashes, workMs: 10 }),
+  [`eight restarts, ${fixed}`]: () => ({ crashes, workMs: 10, attack: fixed }),
+  [`memory lost every 7 rounds, ${fixed}`]: (rule) => ({
+    attack: fixed,
+    agreement: { protocol: 'local-steps', rule: forgetting(rule, 7) },
+  }),
+}
+
+const cells = new Cells(values.keep, values.seed)
+printRow(['attack', ...values.rule])
+for (const [name, changesFor] of Object.entries(cases)) {
+  const row = [name]
+  for (const rule of values.rule) {
+    const measure = (seed: number) =>
+      accuracyOf(Number(values.records), 3, { ...changesFor(rule), rule, seed })
+    row.push(await cells.mean(`${values.records}, 3, ${rule}, ${name}`, measure))
+  }
+  printRow(row)
+}
