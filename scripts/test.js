@@ -11,7 +11,11 @@ import { resolve } from 'node:path'
 
 const [suite = 'unit', ...words] = process.argv.slice(2)
 const listed = (name) => new Set(globSync(readFileSync(`test/suites/${name}.txt`, 'utf8').trim().split('\n')))
-const lists = { e2e: new Set(globSync('test/e2e/*.test.ts')), separate: listed('separate'), slow: listed('slow') }
+const lists = {
+  e2e: new Set(globSync('test/e2e/*.test.ts')),
+  separate: listed('separate'),
+  slow: listed('slow'),
+}
 const kindOf = (file) => Object.keys(lists).find((kind) => lists[kind].has(file)) ?? 'fast'
 const kinds = suite === 'unit' ? ['fast', 'slow', 'separate'] : [suite]
 const all = globSync('test/**/*.test.ts').filter((file) => kinds.includes(kindOf(file)))
@@ -35,7 +39,8 @@ async function run(options) {
   const [chunks, [status]] = await Promise.all([child.stdout.toArray(), once(child, 'close')])
   const output = Buffer.concat(chunks).toString()
   process.stdout.write(output)
-  for (const [, name, count] of output.matchAll(/^ℹ (\w+) (\d+)$/gm)) if (name in totals) totals[name] += Number(count)
+  for (const [, name, count] of output.matchAll(/^ℹ (\w+) (\d+)$/gm))
+    if (name in totals) totals[name] += Number(count)
   if (status !== 0) failed.push(output.split('✖ failing tests:')[1] ?? `${options.join(' ')} has failed`)
 }
 
@@ -43,12 +48,20 @@ const { fast = [], slow = [], separate = [], e2e = [] } = Object.groupBy(files, 
 const inProcess = (some) => ['test/suites/in-process.ts', ...some]
 // A process with more files gets slower, because its heap grows and its code has seen too many types.
 const shares = Object.values(Object.groupBy(fast, (_, index) => Math.floor(index / 24)))
-const queue = [...slow.map((file) => inProcess([file])), ...shares.map(inProcess), ...[...separate, ...e2e].map((file) => ['--test', file])]
+const queue = [
+  ...slow.map((file) => inProcess([file])),
+  ...shares.map(inProcess),
+  ...[...separate, ...e2e].map((file) => ['--test', file]),
+]
 const work = async () => {
   while (queue.length > 0) await run(queue.shift())
 }
 await Promise.all(Array.from({ length: suite === 'e2e' ? 1 : Math.min(availableParallelism(), 4) }, work))
 
 console.log(failed.join('\n'))
-console.log(`${suite}, ${files.length} files: ${Object.entries(totals).map(([name, count]) => `${name} ${count}`).join(', ')}`)
+console.log(
+  `${suite}, ${files.length} files: ${Object.entries(totals)
+    .map(([name, count]) => `${name} ${count}`)
+    .join(', ')}`,
+)
 process.exitCode = failed.length > 0 ? 1 : 0

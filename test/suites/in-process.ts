@@ -11,7 +11,9 @@ import { before } from 'node:test'
 import { pathToFileURL } from 'node:url'
 
 function refuse(): never {
-  const error = new Error('This test opens a socket or starts a process. List its file in test/suites/separate.txt.')
+  const error = new Error(
+    'This test opens a socket or starts a process. List its file in test/suites/separate.txt.',
+  )
   // The code under test may catch the error.
   console.error(error)
   process.once('exit', () => {
