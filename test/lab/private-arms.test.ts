@@ -4,8 +4,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { parseAgreementRule } from '../../src/agreement/rule.ts'
+import { makeRun, relabelResult } from '../../src/lab/report/runs.ts'
+import { summarise, summaryCsv } from '../../src/lab/report/summary.ts'
 import { runArm } from '../../src/lab/run/run-arm.ts'
 import { checkArm } from '../../src/lab/scenario/check-arm.ts'
+import { defineScenario } from '../../src/lab/scenario/scenario.ts'
 import { type ArmInput, armSchema } from '../../src/lab/scenario/scenario-schema.ts'
 import { seededRandom } from '../../src/util/prng.ts'
 
@@ -38,6 +41,10 @@ test('a private arm learns under attack, spends its epsilon, and repeats from it
   assert.ok(Number(result.final?.accuracy) > 0.9, `${result.final?.accuracy}`)
   assert.ok(Number(result.epsilon) <= 3 && Number(result.epsilon) > 2.999, `${result.epsilon}`)
   assert.deepEqual(await run({ attack: 'in-noise' }), result)
+
+  const scenario = defineScenario({ name: 'private' })
+  const results = scenario.arms.map((arm) => relabelResult(makeRun(arm, 1, ''), result))
+  assert.match(summaryCsv(summarise(scenario, results)), /,epsilon\r?\n.*,(?:2\.999|3)/)
 })
 
 test('privacy needs local steps and records, and history a protocol that keeps its memory', async () => {
