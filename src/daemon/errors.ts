@@ -43,7 +43,23 @@ export type DaemonProblem =
     }
   | { readonly code: 'DAEMON_FEW_FINAL_MODELS'; readonly received: number }
   | { readonly code: 'DAEMON_LOST_FLOOR'; readonly data: string }
-  | { readonly code: 'DAEMON_CANNOT_RECORD'; readonly data: string; readonly reason: string }
+  | {
+      readonly code: 'DAEMON_CANNOT_RECORD'
+      readonly data: string
+      readonly file?: string
+      readonly reason: string
+    }
+  | { readonly code: 'DAEMON_LOST_MESSAGES'; readonly path: string; readonly reason: string }
+  | { readonly code: 'DAEMON_NO_STATE_DIRECTORY'; readonly data: string; readonly reason: string }
+  | { readonly code: 'DAEMON_EARLIER_RELEASE'; readonly data: string; readonly model: string }
+  | {
+      readonly code: 'DAEMON_UNKNOWN_FORMAT'
+      readonly data: string
+      /** Absent if format.json is damaged. */
+      readonly stored: { readonly format: number; readonly medoid: string } | undefined
+      readonly newest: number
+    }
+  | { readonly code: 'DAEMON_NEW_KEY'; readonly data: string; readonly directories: readonly string[] }
   | { readonly code: 'DAEMON_CANNOT_STREAM'; readonly data: string; readonly reason: string }
   | { readonly code: 'DAEMON_OLD_STATE'; readonly data: string; readonly from: number }
   | { readonly code: 'DAEMON_BAD_CHANGE'; readonly reason: string }
@@ -130,8 +146,20 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `This peer missed the last step, and only ${received} members sent their final model. If an attacker is among them, the model of this peer may be outdated. Compare its accuracy with that of another member.`,
   DAEMON_LOST_FLOOR: ({ data }) =>
     `${data}/floor.json is missing or damaged, so this peer does not know which steps it took part in. It listens, and takes part again when another member shows it one of its own messages. If none can, join from a new directory and ask the members to run: ${medoidCommand('members', 'replace', 'OLD', 'NEW')}`,
-  DAEMON_CANNOT_RECORD: ({ data, reason }) =>
-    `Cannot write ${data}/floor.json: ${printable(reason)}. The peer has published nothing that is not recorded there. Make room on the disk, and start the peer again with the same command.`,
+  DAEMON_LOST_MESSAGES: ({ path, reason }) =>
+    `Cannot read ${path}: ${printable(reason)}. Without it this peer could contradict its earlier messages, and the others would blame it. Make the file readable or restore it. If it is lost, join from a new directory and ask the members to run: ${medoidCommand('members', 'replace', 'OLD', 'NEW')}`,
+  DAEMON_NO_STATE_DIRECTORY: ({ data, reason }) =>
+    `Cannot create or write the state directory ${data}: ${printable(reason)}. Choose a directory that this user may write to, with --data.`,
+  DAEMON_EARLIER_RELEASE: ({ data, model }) =>
+    `${data} was written by medoid 0.1.0 (commit 8ddb182), whose runs cannot be resumed. It holds ${model}. To join a new run with the same peer id, copy identity.key to a new directory and name that with --data. To found a new run with this key, these settings and this model, run: ${medoidCommand('init', 'next.yaml', '--from', data)}`,
+  DAEMON_UNKNOWN_FORMAT: ({ data, stored, newest }) =>
+    stored === undefined
+      ? `${data}/format.json is damaged. Delete this file if no newer medoid has used the directory.`
+      : `${data} has format ${stored.format}, from medoid ${printable(String(stored.medoid))}, and this medoid reads formats up to ${newest}. Upgrade medoid, or choose another directory with --data.`,
+  DAEMON_NEW_KEY: ({ data, directories }) =>
+    `This peer gets a new key in ${data}, because the runs in ${directories.join(', ')} are other runs. To resume one, name its directory with --data. To keep its peer id in a new run, copy its identity.key to a new directory and name that with --data.`,
+  DAEMON_CANNOT_RECORD: ({ data, file = 'floor.json', reason }) =>
+    `Cannot write ${data}/${file}: ${printable(reason)}. The peer has published nothing that is not recorded there. Make room on the disk, and start the peer again with the same command.`,
   DAEMON_CANNOT_STREAM: ({ data, reason }) =>
     `Cannot keep the vectors of members in ${data}: ${printable(reason)}. Make room on the disk and start the peer again, or start it with --no-stream.`,
   DAEMON_OLD_STATE: ({ data, from }) =>

@@ -50,6 +50,8 @@ export function topicOf(rosterDigest: Uint8Array): string {
 export const prefixes = {
   announcement: `medoid/announcement/${wireVersion}\n`,
   change: `medoid/${wireVersion}/change\0`,
+  /** The prefix `swarm` of wire version 1. It serves only to recognise stored documents. */
+  firstSwarm: 'medoid/1/swarm\0',
   payload: `medoid/chunks/${wireVersion}\n`,
   roster: `medoid/${wireVersion}/roster\0`,
   swarm: `medoid/${wireVersion}/swarm\0`,

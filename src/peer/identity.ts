@@ -110,7 +110,7 @@ export async function signDocumentBytes(
  */
 export async function isSignedBy(
   peer: PeerId,
-  kind: DocumentKind,
+  kind: DocumentKind | 'firstSwarm',
   document: Uint8Array,
   signature: Uint8Array,
 ): Promise<boolean> {
@@ -120,7 +120,7 @@ export async function isSignedBy(
   return publicKey.verify(withPrefix(kind, document), signature)
 }
 
-function withPrefix(kind: DocumentKind, document: Uint8Array): Uint8Array {
+function withPrefix(kind: keyof typeof prefixes, document: Uint8Array): Uint8Array {
   return Buffer.concat([Buffer.from(prefixes[kind]), document])
 }
 

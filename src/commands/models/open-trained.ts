@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
+import { checkStateFormat } from '../../daemon/state/format.ts'
 import type { DataSettings } from '../../data/data-settings.ts'
 import { decodeSampleFormat } from '../../data/decode-facts.ts'
 import { guessKind, openLocalData } from '../../data/open-data.ts'
@@ -78,6 +79,7 @@ export async function openTrained(
   hasTargets: boolean,
 ): Promise<TrainedModel> {
   const isDirectory = (await stat(model).catch(() => undefined))?.isDirectory() === true
+  if (isDirectory) await checkStateFormat(model)
   const file = isDirectory ? join(model, onnxName) : model
   if (!file.endsWith('.onnx')) {
     const allowed = 'an ONNX file, or the state directory of a peer'

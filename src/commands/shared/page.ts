@@ -4,11 +4,13 @@ import { existsSync, readdirSync, statSync } from 'node:fs'
 import { mkdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { z } from 'zod'
+import { checkStateFormat } from '../../daemon/state/format.ts'
 import type { PageServer } from '../../page/page-server.ts'
 import { RunRecord } from '../../page/run-record.ts'
 import { type RunSource, RunWatcher } from '../../page/run-watcher.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { stateRoot } from './choices.ts'
+import { printEarlierRuns } from './earlier-runs.ts'
 import { commandError } from './errors.ts'
 
 const recordPath = (directory: string) => join(directory, 'runs.sqlite')
@@ -111,7 +113,11 @@ export async function open(
     if (url !== undefined && (await isServed(url))) return show(url)
   }
   const directory = directories.find((directory) => existsSync(recordPath(directory)))
-  if (directory === undefined) throw commandError({ code: 'COMMAND_NO_RUNS', data: data ?? stateRoot })
+  if (directory === undefined) {
+    if (await printEarlierRuns(data, print)) return
+    throw commandError({ code: 'COMMAND_NO_RUNS', data: data ?? stateRoot })
+  }
+  await checkStateFormat(directory)
   using record = new RunRecord(recordPath(directory))
   using watcher = new RunWatcher({ record })
   const { servePage } = await loadServer()

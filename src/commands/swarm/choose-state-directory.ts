@@ -1,7 +1,13 @@
 /** Chooses the state directory of a peer that is started without `--data`. */
 import { existsSync } from 'node:fs'
 import { basename } from 'node:path'
+import { daemonError } from '../../daemon/errors.ts'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
+import {
+  type FirstReleaseRun,
+  readFirstReleaseRun,
+  refuseFirstRelease,
+} from '../../daemon/state/first-release.ts'
 import {
   keyPath,
   readMembership,
@@ -15,28 +21,63 @@ import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
 import { arrayPattern, findFiles, picturePattern } from '../../data/parts/find-files.ts'
 import { tablePattern } from '../../data/tables/table-formats.ts'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
+import { type Log, logLineOf } from '../../util/log.ts'
 import { valueAt } from '../../util/settings-table.ts'
 import { founderDirectory, joinerDirectory } from '../shared/choices.ts'
 import { commandError } from '../shared/errors.ts'
 
+export interface ChoiceOptions {
+  /** Decides whether a directory belongs to the swarm. By default, its settings must be those of `origin`. */
+  readonly belongs?: (membership: StoredMembership) => boolean
+  /** Receives a warning if the peer gets a new key although this machine has the key of another run. */
+  readonly log?: Log
+  /** Whether the user asked for a new run, so that an earlier run with the same settings is no reason to stop. */
+  readonly isNewRun?: boolean
+}
+
 /**
  * Picks a state directory and reserves it, so that peers which start together get different ones. A founder tries
- * `founder`, `founder-2` and so on; a joiner tries `peer-1`, `peer-2` and so on. Skips directories that are in use or
- * belong to another swarm. A peer that resumes a run always gets `founder`, without a reservation.
+ * `founder`, `founder-2` and so on; a joiner tries `peer-1`, `peer-2` and so on. Skips directories that are in use,
+ * belong to another swarm, or hold a run of the release 8ddb182. A peer that resumes a run always gets `founder`,
+ * without a reservation.
  *
- * @param belongs decides whether a directory belongs to the swarm. By default, its settings must be those of `origin`
+ * @throws DAEMON_EARLIER_RELEASE if the user seems to resume a run of the release 8ddb182
+ * @throws DAEMON_UNKNOWN_FORMAT, DAEMON_NO_STATE_DIRECTORY
  */
 export async function chooseStateDirectory(
   origin: SwarmOrigin,
-  belongs?: (membership: StoredMembership) => boolean,
+  { belongs, log, isNewRun = false }: ChoiceOptions = {},
 ): Promise<string> {
   if (origin.kind === 'resume') return founderDirectory
+  const others: string[] = []
+  let earlier: string | undefined
   for (let k = 1; ; k++) {
     const data = origin.kind === 'join' ? `${joinerDirectory}-${k}` : founderDirectoryAt(k)
     const membership = await readMembership(data)
-    const fits = membership === undefined || (belongs?.(membership) ?? isOfSwarm(membership, origin))
-    if (fits && (await reserveDirectory(data))) return data
+    if (membership !== undefined) {
+      const run = await readFirstReleaseRun(data)
+      if (run !== undefined && !isNewRun && isResumed(run, origin)) earlier ??= data
+      if (run !== undefined || !(belongs?.(membership) ?? isOfSwarm(membership, origin))) {
+        others.push(data)
+        continue
+      }
+    }
+    const hasKey = existsSync(keyPath(data))
+    if (!hasKey && earlier !== undefined) await refuseFirstRelease(earlier)
+    if (!(await reserveDirectory(data))) continue
+    if (!hasKey && others.length > 0)
+      log?.warn(...logLineOf(daemonError({ code: 'DAEMON_NEW_KEY', data, directories: others })))
+    return data
   }
+}
+
+/** Whether `origin` names the swarm of `run`. */
+function isResumed({ settings, swarmId }: FirstReleaseRun, origin: SwarmOrigin): boolean {
+  if (origin.kind === 'join') return origin.swarmId === swarmId
+  return (
+    origin.kind === 'found' &&
+    formatSwarmDescription(origin.swarm.settings) === formatSwarmDescription(settings)
+  )
 }
 
 const founderDirectoryAt = (k: number) => `${founderDirectory}${k === 1 ? '' : `-${k}`}`

@@ -110,6 +110,7 @@ export function declareInit(program: Command, { print }: CommandContext): void {
       recordsOption('for --private: about how many records a member has; it decides the learning rate'),
     )
     .option('--facts <file>', 'take the section data from this file, which medoid data --draft writes')
+    .option('--from <dir>', 'take over settings, key and model from a state directory of the release 8ddb182')
     .addHelpText(
       'after',
       examples(

@@ -2,11 +2,12 @@
 import { access } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { daemonError } from '../../daemon/errors.ts'
-import { keyPath, makeStateDirectory } from '../../daemon/state/state-directory.ts'
+import { keyPath, makeStateDirectory, writingDirectory } from '../../daemon/state/state-directory.ts'
+import { withDirectory } from '../../daemon/swarm/data-directory.ts'
 import { ownRuleSetting } from '../../daemon/swarm/own-rule-setting.ts'
 import { checkPrivateSettings, missingFacts, protectedUnit } from '../../daemon/swarm/private-swarm.ts'
 import { checkFounder, type ResolvedSwarm, resolveUncheckedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
-import { formatSwarmDescription, formatSwarmFile } from '../../daemon/swarm/swarm-file.ts'
+import { formatSwarmDescription, formatSwarmFile, resolveOwnSwarm } from '../../daemon/swarm/swarm-file.ts'
 import { isModelFile } from '../../model/training/open-model.ts'
 import { readOrCreateIdentity } from '../../peer/identity.ts'
 import { defaultWireLimits } from '../../peer/limits.ts'
@@ -32,6 +33,7 @@ import {
   privateRule,
   privateTableModel,
 } from './private-defaults.ts'
+import { continuedSettings, copyKeyAndModel, readEarlierRun } from './take-over.ts'
 
 export interface InitFlags {
   /** The swarm file to create. */
@@ -47,6 +49,8 @@ export interface InitFlags {
   readonly records?: number
   /** A file with the section `data`. */
   readonly facts?: string
+  /** A state directory of the release 8ddb182, whose settings, key and model the new swarm takes over. */
+  readonly from?: string
 }
 
 /** The number of points on a run's learning curve. `init` sets the interval between evaluations accordingly. */
@@ -70,7 +74,14 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
     const allowed = 'at least 1, and only with --private'
     throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--records', value: `${records}`, allowed })
   }
-  const swarm = newSwarm(assignments, records)
+  // The earlier model has seen the records without any protection.
+  if (flags.from !== undefined && isPrivate(assignments))
+    throw commandError({ code: 'COMMAND_CONFLICT', options: '--from and --private' })
+  const earlier = flags.from === undefined ? undefined : await readEarlierRun(flags.from)
+  const swarm =
+    earlier === undefined
+      ? newSwarm(assignments, records)
+      : resolveOwnSwarm(nested(assignments, continuedSettings(earlier, file)))
   checkPrivateSettings(swarm)
   const missing = missingFacts(swarm.settings)
   const { settings, modelKind, protocol, plan } = swarm
@@ -81,12 +92,17 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
     const allowed = `an existing file, with a path relative to the folder of ${file}`
     throw commandError({ code: 'COMMAND_BAD_OPTION', option: 'model', value: model, allowed })
   }
-  const data = flags.data ?? (await chooseStateDirectory({ kind: 'found', swarm }))
+  const data = flags.data ?? (await chooseStateDirectory({ kind: 'found', swarm }, { isNewRun: true }))
   await makeStateDirectory(data)
-  const { peer } = await readOrCreateIdentity(keyPath(data))
+  if (earlier !== undefined) await copyKeyAndModel(earlier, data, file)
+  const { peer } = await writingDirectory(data, () => readOrCreateIdentity(keyPath(data)))
   checkFounder(swarm, peer)
-  await writeFileAtomic(file, formatSwarmFile(settings))
+  await writeFileAtomic(file, formatSwarmFile(withDirectory(swarm)))
   print(`swarm file   ${file}`)
+  if (earlier?.model !== undefined)
+    print(
+      `weights      ${settings.weights}: the model of step ${earlier.model.step}. The new run counts its steps from 1`,
+    )
   print(`key          ${join(data, 'identity.key')} (the founder's identity: back it up, and keep it secret)`)
   print(`founder      ${peer}`)
   const id = swarmIdOf({ description: formatSwarmDescription(settings), founder: peer })
@@ -97,7 +113,7 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   for (const note of privacyNotes(swarm, missing, records)) print(`privacy      ${note}`)
   // Without --data, `medoid up` finds the directory as this function does.
   const directory = flags.data === undefined ? [] : ['--data', flags.data]
-  const dataset = settings.task.data === 'own' ? ['--dataset', 'PATH'] : []
+  const dataset = withDirectory(swarm).task.data === 'own' ? ['--dataset', 'PATH'] : []
   const rule = flags.rule === undefined ? [] : ['--rule', flags.rule]
   const next =
     standing === 'proven' && missing.length === 0
@@ -142,9 +158,9 @@ export function newSwarm(set: readonly string[], records?: number): ResolvedSwar
     ...defaultsFor(set),
     ...set,
   ]
-  const draft = resolveUncheckedSwarm(nested(assignments))
+  const draft = resolveOwnSwarm(nested(assignments))
   const rate = privateRate(draft, records)
-  return resolveUncheckedSwarm(
+  return resolveOwnSwarm(
     nested([
       `evaluation.everySteps=${Math.ceil(draft.settings.training.steps / curvePoints)}`,
       ...(rate === undefined ? [] : [`training.learningRate.rate=${rate}`]),
@@ -222,18 +238,18 @@ function ownDataDefaults(given: (name: string) => string | undefined, isSgd: boo
 
 type Section = Record<string, unknown>
 
-/** Turns assignments such as `training.steps=200` into nested settings. */
-function nested(assignments: readonly string[]): Section {
+/** Turns assignments such as `training.steps=200` into nested settings, which override `base`. */
+function nested(assignments: readonly string[], base: object = {}): Section {
   // Objects without a prototype, so that a name such as `__proto__` is an ordinary key.
   const section = (): Section => Object.create(null)
-  const settings = section()
+  const settings = Object.assign(section(), base)
   for (const text of assignments) {
     const { name: path, value } = parseAssignment(text, 'n=7')
     const names = path.split('.')
     const last = names.pop() as string
     let inner = settings
     for (const name of names) {
-      if (!isSection(inner[name])) inner[name] = section()
+      inner[name] = Object.assign(section(), isSection(inner[name]) && inner[name])
       inner = inner[name] as Section
     }
     inner[last] = value

@@ -5,6 +5,7 @@
 import { readFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { z } from 'zod'
+import { checkStateFormat } from '../../daemon/state/format.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { commandError } from '../shared/errors.ts'
 
@@ -48,6 +49,7 @@ export async function rememberFlags(data: string, flags: RememberedFlags): Promi
  *   operator kept closed
  */
 export async function recallFlags<Flags extends RememberedFlags>(data: string, given: Flags): Promise<Flags> {
+  await checkStateFormat(data)
   try {
     const { network, other } = fileSchema.parse(JSON.parse(await readFile(fileIn(data), 'utf8')))
     const hasNetwork = given.listen.length + given.announce.length > 0 || given.dialOnly || given.upnp

@@ -10,6 +10,7 @@ import { formatInvitation } from '../../peer/network/invitation.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { formatBytes } from '../../util/format-bytes.ts'
 import { stateRoot } from '../shared/choices.ts'
+import { printEarlierRuns } from '../shared/earlier-runs.ts'
 import { describeActivity, evaluationText, shortPeer, swarmLine } from '../shared/progress-line.ts'
 
 export interface StatusFlags {
@@ -19,8 +20,11 @@ export interface StatusFlags {
 }
 
 export async function status({ data, json }: StatusFlags, print: (line: string) => void): Promise<void> {
-  const found = data === undefined ? await statusesUnder(stateRoot) : [[data, await askStatus(data)] as const]
-  if (found.length === 0) throw daemonError({ code: 'DAEMON_NOT_RUNNING', data: stateRoot })
+  const found = data === undefined ? await statusesUnder(stateRoot) : await statusIn(data)
+  if (found.length === 0) {
+    if (!json) await printEarlierRuns(data, print)
+    throw daemonError({ code: 'DAEMON_NOT_RUNNING', data: data ?? stateRoot })
+  }
   for (const [directory, status] of found) {
     if (json) print(JSON.stringify(status))
     else for (const line of formatStatus(directory, status)) print(line)
@@ -35,18 +39,17 @@ export async function statusesUnder(
     if (error.code === 'ENOENT') return []
     throw error
   })
-  const found = await Promise.all(
-    names.sort().map(async (name) => {
-      const data = join(root, name)
-      try {
-        return [[data, await askStatus(data)] as const]
-      } catch (error) {
-        if (isCodedError(error, 'DAEMON_NOT_RUNNING')) return []
-        throw error
-      }
-    }),
-  )
+  const found = await Promise.all(names.sort().map((name) => statusIn(join(root, name))))
   return found.flat()
+}
+
+async function statusIn(data: string): Promise<(readonly [data: string, status: DaemonStatus])[]> {
+  try {
+    return [[data, await askStatus(data)]]
+  } catch (error) {
+    if (isCodedError(error, 'DAEMON_NOT_RUNNING')) return []
+    throw error
+  }
 }
 
 export function formatStatus(directory: string, status: DaemonStatus): string[] {

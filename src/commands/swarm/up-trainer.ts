@@ -5,8 +5,8 @@ import { join, resolve } from 'node:path'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import { memberNumber } from '../../daemon/membership/member-number.ts'
 import type { DaemonOptions } from '../../daemon/start/options.ts'
+import { openKey } from '../../daemon/state/key.ts'
 import {
-  keyPath,
   makeStateDirectory,
   readMembership,
   type StoredMembership,
@@ -16,7 +16,6 @@ import { formatSwarmDescription, parseSwarmDescription } from '../../daemon/swar
 import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
 import type { ExternalLearner } from '../../model/learner.ts'
 import { startTrainer, type Trainer, type TrainerOptions } from '../../model/trainer/trainer.ts'
-import { readOrCreateIdentity } from '../../peer/identity.ts'
 import { withTrainerDefaults } from '../../protocols/protocol-table.ts'
 import { chooseStateDirectory, readFoundedRuns } from './choose-state-directory.ts'
 
@@ -38,7 +37,7 @@ type ScriptRun = Pick<DaemonOptions, 'data' | 'origin' | 'learner' | 'learnerFor
  */
 export async function prepareScript(origin: SwarmOrigin, options: TrainerFlags): Promise<ScriptRun> {
   if (origin.kind === 'found') return found(origin.swarm, options)
-  const data = options.data ?? (await chooseStateDirectory(origin))
+  const data = options.data ?? (await chooseStateDirectory(origin, { log: options.log }))
   return {
     data,
     origin,
@@ -88,7 +87,7 @@ async function chooseDirectory(given: ResolvedSwarm, options: TrainerFlags): Pro
       await rm(data, { recursive: true, force: true })
     }
   }
-  return chooseStateDirectory({ kind: 'found', swarm: given }, () => false)
+  return chooseStateDirectory({ kind: 'found', swarm: given }, { belongs: () => false, log: options.log })
 }
 
 /** Whether the settings name a first model whose buffers count as parameters. */
@@ -121,7 +120,7 @@ async function start(
   { settings, isPlain, membership, member }: KnownRun,
 ): Promise<Trainer> {
   await makeStateDirectory(data)
-  const { peer } = await readOrCreateIdentity(keyPath(data))
+  const { peer } = await openKey(data, options.log)
   const trainer = await startTrainer({
     ...options,
     isPlain,

@@ -83,7 +83,10 @@ const ownName = 'this peer'
 
 export async function up(typed: UpFlags, { stdout, stderr, signal }: UpContext): Promise<DaemonReport> {
   const isResumed = typed.swarm === undefined && typed.join === undefined && typed.swarmId === undefined
-  const flags = isResumed && typed.data !== undefined ? await recallFlags(typed.data, typed) : typed
+  const origin = await readOrigin(typed)
+  const given = isResumed && typed.data !== undefined ? await recallFlags(typed.data, typed) : typed
+  const named = origin.kind === 'found' ? origin.swarm.dataset : undefined
+  const flags: UpFlags = named === undefined ? given : { dataset: named, ...given }
   const screen = new Screen(new LossyOutput(stdout))
   const log = openLog(flags, screen, stderr)
   if (flags.trainer !== undefined && flags.commonTest !== undefined)
@@ -96,7 +99,6 @@ export async function up(typed: UpFlags, { stdout, stderr, signal }: UpContext):
     await rejectDatasetAsStateDirectory(flags.data)
   const network = await readNetwork(flags)
   const ownRule = flags.rule === undefined ? undefined : await readOwnRule(flags.rule)
-  const origin = await readOrigin(typed)
   const attack = flags.attack === undefined ? undefined : await attackOf(flags.attack, flags.colluders)
   const show = (status: DaemonStatus) => {
     if (flags.json) screen.print(JSON.stringify(status))
@@ -116,7 +118,7 @@ export async function up(typed: UpFlags, { stdout, stderr, signal }: UpContext):
     const script = { timeoutMs, log, signal, data: flags.data, dataset: flags.dataset, onStart }
     const run =
       command === undefined
-        ? { origin, data: flags.data ?? (await chooseStateDirectory(origin)) }
+        ? { origin, data: flags.data ?? (await chooseStateDirectory(origin, { log })) }
         : await prepareScript(origin, { ...script, command })
     const { data } = run
     // The file of `--report` can be in the state directory, so this directory must exist before the file is checked.

@@ -5,31 +5,31 @@
  * reached it in time. So after a restart it could sign a different message under the same tag, which the others would
  * treat as an attack.
  */
-import { readFile } from 'node:fs/promises'
-import { dirname } from 'node:path'
+import { basename, dirname } from 'node:path'
 import { z } from 'zod'
 import type { Mesh } from '../../mesh/mesh.ts'
 import { formatTag } from '../../mesh/tag.ts'
 import { wrapMesh } from '../../mesh/wrap-mesh.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { daemonError } from '../errors.ts'
+import { parseJson, readIfExists } from '../state/stored-file.ts'
 
 /** The file of sent messages. It maps each tag to its payload in base64. */
-const sentSchema = z.record(z.string(), z.string())
+const sentSchema = z.record(z.string(), z.base64())
 
 /**
  * Wraps `mesh` so that a restarted peer repeats its earlier messages instead of contradicting them. The first payload
  * for each tag is saved in the file `path` before it is sent. Publishing that tag again sends the saved payload.
  * `publish` can reject with DAEMON_CANNOT_RECORD.
+ *
+ * @throws DAEMON_LOST_MESSAGES if the file exists, but is unreadable or damaged
  */
 export async function repeatPublished(mesh: Mesh, path: string): Promise<Mesh> {
-  const sent: z.infer<typeof sentSchema> = await readFile(path, 'utf8')
-    .then((text) => sentSchema.parse(JSON.parse(text)))
-    .catch(() => ({}))
+  const sent = await readSent(path)
   const write = () =>
     writeFileAtomic(path, JSON.stringify(sent), { mode: 0o600 }).catch((cause: Error) => {
       throw daemonError(
-        { code: 'DAEMON_CANNOT_RECORD', data: dirname(path), reason: cause.message },
+        { code: 'DAEMON_CANNOT_RECORD', data: dirname(path), file: basename(path), reason: cause.message },
         { cause },
       )
     })
@@ -43,4 +43,13 @@ export async function repeatPublished(mesh: Mesh, path: string): Promise<Mesh> {
       await mesh.publish(tag, new Uint8Array(Buffer.from(first, 'base64')), options)
     },
   })
+}
+
+async function readSent(path: string): Promise<z.infer<typeof sentSchema>> {
+  const text = await readIfExists(path).catch((cause: Error) => {
+    throw daemonError({ code: 'DAEMON_LOST_MESSAGES', path, reason: cause.message }, { cause })
+  })
+  const { data: sent } = sentSchema.safeParse(parseJson(text ?? '{}'))
+  if (sent === undefined) throw daemonError({ code: 'DAEMON_LOST_MESSAGES', path, reason: 'it is damaged' })
+  return sent
 }

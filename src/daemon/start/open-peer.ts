@@ -1,14 +1,16 @@
 /** Opens the parts of a peer that do not depend on its swarm: state directory, key and libp2p host. */
 import { resolve } from 'node:path'
 import type { PeerId } from '../../mesh/mesh.ts'
-import { type ConnectionRefusal, peerError, refusalSentences, refusalVerdicts } from '../../peer/errors.ts'
+import { type ConnectionRefusal, refusalSentences, refusalVerdicts } from '../../peer/errors.ts'
 import { createHost, type Host } from '../../peer/host/host.ts'
-import { createIdentity, type Identity, readIdentity } from '../../peer/identity.ts'
+import type { Identity } from '../../peer/identity.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import { type CodedError, isCodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
+import { recordStateFormat } from '../state/format.ts'
+import { openKey } from '../state/key.ts'
 import { keepMemberIps } from '../state/member-ips.ts'
-import { keyPath, makeStateDirectory, readMembership, takeLock } from '../state/state-directory.ts'
+import { makeStateDirectory, readMembership, takeLock, writingDirectory } from '../state/state-directory.ts'
 import { FaultCounter, type PeerFault } from '../status/throttled-warnings.ts'
 import type { CompleteOptions } from './options.ts'
 
@@ -44,14 +46,15 @@ export interface PeerContext {
   readonly fail: (error: Error) => void
 }
 
-/** @throws DAEMON_DATA_IN_USE, PEER_KEY_EXPOSED, PEER_KEY_UNREADABLE */
+/** @throws DAEMON_DATA_IN_USE, DAEMON_UNKNOWN_FORMAT, and the errors of `openKey` */
 export async function openPeer(options: CompleteOptions, cleanup: Cleanup): Promise<PeerContext> {
   const { log } = options
   const data = resolve(options.data)
   await makeStateDirectory(data)
   const lock = await takeLock(data)
   cleanup.add(() => lock.release())
-  const identity = await openIdentity(data)
+  const identity = await openKey(data, log)
+  await writingDirectory(data, () => recordStateFormat(data))
   const faults = new FaultCounter(log.warn)
   // In a healthy swarm, many messages arrive on two paths.
   const drops = new FaultCounter((message, fields) =>
@@ -74,18 +77,6 @@ export async function openPeer(options: CompleteOptions, cleanup: Cleanup): Prom
     signal: AbortSignal.any([options.signal, failure.signal]),
     fail: (error) => failure.abort(error),
   }
-}
-
-/**
- * Reads this peer's key, or creates one if there is none. If the state directory already belongs to a member, a missing
- * key is an error: a new key would silently give the peer another identity.
- */
-async function openIdentity(data: string): Promise<Identity> {
-  const path = keyPath(data)
-  const identity = await readIdentity(path)
-  if (identity !== undefined) return identity
-  if ((await readMembership(data)) !== undefined) throw peerError({ code: 'PEER_KEY_UNREADABLE', path })
-  return createIdentity(path)
 }
 
 async function startHost(

@@ -145,6 +145,7 @@ export function completeOptions(options: DaemonOptions): CompleteOptions {
   return {
     ...options,
     listen: options.listen ?? defaultListen,
+    dataset: options.dataset ?? (options.origin.kind === 'found' ? options.origin.swarm.dataset : undefined),
     announce: options.announce ?? [],
     backend: options.backend ?? 'auto',
     rules: options.rules ?? {},

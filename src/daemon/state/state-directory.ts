@@ -1,6 +1,7 @@
 /**
  * The state directory of a peer:
  *
+ *     format.json         the format version of all these files, and the version of medoid that introduced it here
  *     identity.key        the private key, which is the peer's identity
  *     floor.json          a step number: this peer has published nothing for later steps
  *     swarm.json          the swarm document, the roster, the members' addresses, and whether training started
@@ -20,7 +21,8 @@
  */
 
 import { once } from 'node:events'
-import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
+import { constants, existsSync } from 'node:fs'
+import { access, mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import { hostname, tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
@@ -29,10 +31,13 @@ import { maxOpenVotes } from '../../peer/limits.ts'
 import { rosterSchema } from '../../peer/membership/roster.ts'
 import { proposalSchema, provenChangesSchema } from '../../peer/membership/roster-change.ts'
 import { documentSchema, peerIdSchema } from '../../peer/membership/swarm-document.ts'
+import { isCodedError, reasonOf } from '../../util/coded-error.ts'
 import { type FileLock, lockFile } from '../../util/file-lock.ts'
 import { makeDirectory, writeFileAtomic } from '../../util/write-file.ts'
 import { daemonError } from '../errors.ts'
+import { checkStateFormat } from './format.ts'
 import type { Reservation } from './reservation.ts'
+import { parseJson, readIfExists } from './stored-file.ts'
 
 /**
  * The longest path for a socket, in bytes. The system's limit is 104 on macOS and 108 on Linux, including a
@@ -89,10 +94,33 @@ export function checkpointPath(data: string): string {
   return join(data, 'checkpoint.safetensors')
 }
 
-/** Creates the directory if it does not exist. Only its owner may read it. */
+/**
+ * Creates the directory if it does not exist. Only its owner may read it.
+ *
+ * @throws DAEMON_NO_STATE_DIRECTORY, DAEMON_UNKNOWN_FORMAT
+ */
 export async function makeStateDirectory(data: string): Promise<void> {
-  await makeDirectory(data, { mode: 0o700 })
+  await writingDirectory(data, async () => {
+    await makeDirectory(data, { mode: 0o700 })
+    await checkStateFormat(data)
+  })
 }
+
+/** Runs `write`, and reports a failure of the file system with its cause. @throws DAEMON_NO_STATE_DIRECTORY */
+export async function writingDirectory<T>(data: string, write: () => T | Promise<T>): Promise<T> {
+  try {
+    return await write()
+  } catch (error) {
+    if (isCodedError(error)) throw error
+    // On a read-only disk, a recursive mkdir reports ENOENT. The nearest existing folder shows the real cause.
+    let existing = resolve(data)
+    while (!existsSync(existing) && existing !== dirname(existing)) existing = dirname(existing)
+    const cause: unknown = (await access(existing, constants.W_OK).catch((refusal) => refusal)) ?? error
+    throw daemonError({ code: 'DAEMON_NO_STATE_DIRECTORY', data, reason: reasonOf(cause) }, { cause })
+  }
+}
+
+const lockDirectory = (data: string) => writingDirectory(data, () => lockFile(inUsePath(data)))
 
 /** The locks that `reserveDirectory` took in advance, by path. A starting peer claims its lock with `takeLock`. */
 const reserved = new Map<string, FileLock>()
@@ -103,7 +131,7 @@ const reserved = new Map<string, FileLock>()
  */
 export async function reserveDirectory(data: string): Promise<boolean> {
   await makeStateDirectory(data)
-  const lock = lockFile(inUsePath(data))
+  const lock = await lockDirectory(data)
   if (lock !== undefined) reserved.set(resolve(data), lock)
   return lock !== undefined
 }
@@ -113,10 +141,10 @@ export async function reserveDirectory(data: string): Promise<boolean> {
  * locked directory. A temporary directory is used if the socket's path would be too long, or if the disk does not
  * support sockets.
  *
- * @throws DAEMON_DATA_IN_USE
+ * @throws DAEMON_DATA_IN_USE, DAEMON_NO_STATE_DIRECTORY
  */
 export async function takeLock(data: string): Promise<Lock> {
-  const lock = reserved.get(resolve(data)) ?? lockFile(inUsePath(data))
+  const lock = reserved.get(resolve(data)) ?? (await lockDirectory(data))
   if (lock === undefined)
     throw daemonError({ code: 'DAEMON_DATA_IN_USE', data, ...(await readLockHolder(data)) })
   reserved.delete(resolve(data))
@@ -152,9 +180,10 @@ export async function readLockHolder(data: string): Promise<LockHolder | undefin
 /**
  * Reads `swarm.json` without checking its signatures. Returns undefined if the file does not exist.
  *
- * @throws DAEMON_BAD_STATE
+ * @throws DAEMON_BAD_STATE, DAEMON_UNKNOWN_FORMAT
  */
 export async function readMembership(data: string): Promise<StoredMembership | undefined> {
+  await checkStateFormat(data)
   const path = membershipPath(data)
   const text = await readIfExists(path)
   if (text === undefined) return undefined
@@ -248,19 +277,4 @@ async function canListen(path: string): Promise<boolean> {
   }
   await new Promise((resolve) => server.close(resolve))
   return true
-}
-
-async function readIfExists(path: string): Promise<string | undefined> {
-  return readFile(path, 'utf8').catch((error) => {
-    if (error.code === 'ENOENT') return undefined
-    throw error
-  })
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
-  }
 }

@@ -37,6 +37,8 @@ export interface ResolvedSwarm {
   readonly roles: SwarmRoles
   /** A peer keeps messages of the current step, and of this many steps before and after it. */
   readonly window: number
+  /** The directory that the founder's own swarm file names in `task.data`. It is not signed, and no member receives it. */
+  readonly dataset?: string
 }
 
 /**

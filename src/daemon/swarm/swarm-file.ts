@@ -9,6 +9,7 @@ import { isModelFile } from '../../model/training/open-model.ts'
 import { canonicalJson, type Json } from '../../util/digest.ts'
 import { valueAt } from '../../util/settings-table.ts'
 import { daemonError } from '../errors.ts'
+import { withoutDirectory } from './data-directory.ts'
 import { type ResolvedSwarm, resolveUncheckedSwarm } from './resolve-swarm.ts'
 import { withReadingOf, withSignedReading } from './signed-reading.ts'
 import { type SwarmSettings, settingRows } from './swarm-schema.ts'
@@ -48,7 +49,13 @@ export function parseSwarmFile(text: string): ResolvedSwarm {
     const [reason = ''] = String(cause instanceof Error ? cause.message : cause).split(':\n')
     throw daemonError({ code: 'SWARM_NOT_YAML', reason }, { cause })
   }
-  return resolveUncheckedSwarm(value ?? {})
+  return resolveOwnSwarm(value ?? {})
+}
+
+/** Like `resolveUncheckedSwarm`, for settings that the operator of this peer wrote. They may name a directory of data. */
+export function resolveOwnSwarm(value: unknown): ResolvedSwarm {
+  const { input, ...local } = withoutDirectory(value)
+  return { ...resolveUncheckedSwarm(input), ...local }
 }
 
 /** Returns the settings as the JSON text that the founder signs. Equal settings always give the same text. */

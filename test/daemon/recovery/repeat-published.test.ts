@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -21,6 +21,18 @@ test('a restarted peer repeats its earlier message, and publishes nothing that i
   await startAndPublish(0, 1)
   await startAndPublish(1, 2)
   await startAndPublish(0, 3)
-  await assert.rejects(startAndPublish(2, 4, 'missing/sent'), { code: 'DAEMON_CANNOT_RECORD' })
+  await assert.rejects(startAndPublish(2, 4, 'missing/sent'), {
+    code: 'DAEMON_CANNOT_RECORD',
+    message: /^\S+ Cannot write \S+missing\/sent:/,
+  })
+  await mkdir(join(data, 'unreadable'))
+  await assert.rejects(startAndPublish(0, 5, 'unreadable'), {
+    code: 'DAEMON_LOST_MESSAGES',
+    message: /EISDIR/,
+  })
+  for (const damaged of ['', '{"0/data/view/0":"AQ', '[]', '{"0/data/view/0":"A?=="}']) {
+    await writeFile(join(data, 'sent'), damaged)
+    await assert.rejects(startAndPublish(0, 6), { code: 'DAEMON_LOST_MESSAGES', message: /damaged/ })
+  }
   assert.deepEqual(published, [1, 2, 1])
 })
