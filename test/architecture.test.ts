@@ -50,6 +50,19 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'util',
   ],
   page: ['util'],
+  compat: [
+    'agreement',
+    'attack',
+    'commands',
+    'daemon',
+    'gar',
+    'lab',
+    'mesh',
+    'model',
+    'protocols',
+    'sim',
+    'util',
+  ],
   commands: [
     'agreement',
     'attack',
@@ -232,6 +245,12 @@ test('cli.ts imports commands, and no source imports an entry point of the packa
     [],
     'src/index.ts is the only index file: import from the file that defines a name',
   )
+})
+
+test('only src/index.ts imports compat', () => {
+  const importers = imports.filter((item) => isLocal(item) && folderOf(resolved(item)) === 'compat')
+  const outside = importers.map(({ file }) => file).filter((file) => folderOf(file) !== 'compat')
+  assert.deepEqual([...new Set(outside)], ['src/index.ts'])
 })
 
 for (const { what, only, why } of guarded)

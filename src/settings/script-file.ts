@@ -4,6 +4,7 @@
 import { readFile } from 'node:fs/promises'
 import { basename, extname } from 'node:path'
 import { attackError } from '../attack/errors.ts'
+import { withFormerNames } from '../attack/former-names.ts'
 import { ownAdversary } from '../attack/own-attack.ts'
 import type { Attack } from '../attack/parse-attack.ts'
 import type { Script } from '../attack/script.ts'
@@ -41,7 +42,7 @@ export async function readScriptFile(path: string): Promise<ScriptFile> {
     attackError({ code: 'ATTACK_SCRIPT_UNREADABLE', path, reason }, { cause }),
   )
   if (!isScript(exported)) throw attackError({ code: 'ATTACK_NO_SCRIPT', path })
-  return { attack: ownAdversary(nameOf(path), exported), source }
+  return { attack: ownAdversary(nameOf(path), withFormerNames(exported)), source }
 }
 
 /**

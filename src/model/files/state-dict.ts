@@ -80,7 +80,7 @@ function transpose(values: Float32Array, [rows = 0, columns = 0]: readonly numbe
  * Converts old weight files to PyTorch's axis order, [outputs][inputs][height][width]. medoid 0.1 saved its models
  * `mlp` and `cnn` as [height][width][inputs][outputs]. Returns the weights of all other files unchanged.
  */
-function inputsFirstToLast({ tensors, metadata }: TensorFile): readonly NamedTensor[] {
+export function inputsFirstToLast({ tensors, metadata }: TensorFile): readonly NamedTensor[] {
   if (metadata.format !== undefined || !/^(?:mlp|cnn)$/.test(metadata.model ?? '')) return tensors
   const filters = tensors.find(({ name }) => name === 'conv2.weight')?.shape.at(-1) ?? 1
   return tensors.map(({ name, shape, values }) => {

@@ -1,0 +1,69 @@
+/**
+ * Swarm files and the daemon, for the programs of all releases. In 8ddb182 a swarm was its settings. Since f7370257 it
+ * is a `ResolvedSwarm`, which holds them.
+ */
+import { runDaemon } from '../daemon/daemon.ts'
+import type { AttackChoice } from '../daemon/learner/attacker.ts'
+import type { SwarmOrigin } from '../daemon/membership/find-swarm.ts'
+import type { DaemonOptions } from '../daemon/start/options.ts'
+import type { DaemonReport } from '../daemon/status/status.ts'
+import { withDirectory } from '../daemon/swarm/data-directory.ts'
+import type { ResolvedSwarm } from '../daemon/swarm/resolve-swarm.ts'
+import { parseSwarmFile, readSwarmFile, resolveOwnSwarm } from '../daemon/swarm/swarm-file.ts'
+import type { SwarmInput, SwarmSettings } from '../daemon/swarm/swarm-schema.ts'
+import type { Changed } from './adapt.ts'
+import { type OldAttack, runnableAttack } from './attacks.ts'
+import { oldSwarmDefaults, withDefaults } from './defaults.ts'
+import { throwWithOldCode } from './error-codes.ts'
+
+const withSettingsOnTop = (swarm: ResolvedSwarm) => ({ ...withDirectory(swarm), ...swarm })
+
+/**
+ * Returns the resolved swarm. Read its settings under `settings`: the copies at the top level are deprecated.
+ *
+ * @throws SWARM_NOT_YAML, and the errors of `resolveSwarm`
+ */
+export function parseAnySwarmFile(text: string): ResolvedSwarm & SwarmSettings {
+  return withSettingsOnTop(parseSwarmFile(text))
+}
+
+/** Like `parseSwarmFile`. Paths of models are relative to the file. @throws SWARM_UNREADABLE */
+export async function readAnySwarmFile(path: string): Promise<ResolvedSwarm & SwarmSettings> {
+  return withSettingsOnTop(await readSwarmFile(path))
+}
+
+/** An old program takes the result of `parseSwarmFile` for settings, and may have changed those at its top level. */
+function resolveOldSettings(given: unknown): ResolvedSwarm {
+  const isResolved = typeof given === 'object' && given !== null && 'settings' in given && 'plan' in given
+  if (!isResolved) return resolveOwnSwarm(withDefaults(given, oldSwarmDefaults))
+  const { settings, modelKind, protocol, plan, roles, window, dataset, ...top } = given as ResolvedSwarm
+  return resolveOwnSwarm(top)
+}
+
+export const oldCheckSettings = (value: unknown): SwarmSettings => withDirectory(resolveOldSettings(value))
+
+type Founding<Settings> = { readonly kind: 'found'; readonly settings: Settings }
+export type OldOrigin = Exclude<SwarmOrigin, { kind: 'found' }> | Founding<SwarmSettings>
+
+/** The attack that a peer runs, and the peers that attack with it. */
+export type AnyAttackChoice = Changed<AttackChoice, { readonly kind: AttackChoice['kind'] | OldAttack }>
+
+export interface AnyDaemonOptions extends Omit<DaemonOptions, 'origin' | 'attack'> {
+  /** Where the peer gets the description of its swarm. `settings` in place of `swarm` is deprecated. */
+  readonly origin: SwarmOrigin | Founding<SwarmInput>
+  /** The attack that this peer runs, to test a swarm's resilience. */
+  readonly attack?: AnyAttackChoice | undefined
+}
+
+/**
+ * Runs a peer until its model is trained and no other member needs this peer any more. If training diverges, `failure`
+ * in the report contains the error.
+ *
+ * @throws the reason of `signal`, and AGREEMENT_*, PEER_*, SWARM_*, DAEMON_*, MODEL_* and DATA_* errors (docs/ERRORS.md)
+ */
+export async function runAnyDaemon({ origin, attack, ...rest }: AnyDaemonOptions): Promise<DaemonReport> {
+  const options = { ...rest, attack: attack && { ...attack, kind: runnableAttack(attack.kind) } }
+  if (origin.kind !== 'found' || 'swarm' in origin) return runDaemon({ ...options, origin })
+  const swarm = resolveOldSettings(origin.settings)
+  return runDaemon({ ...options, origin: { kind: 'found', swarm } }).catch(throwWithOldCode)
+}
