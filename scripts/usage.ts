@@ -20,20 +20,20 @@ export interface Command {
   readonly options: readonly Option[]
 }
 
-const cli = fileURLToPath(new URL('../src/cli.ts', import.meta.url))
+const ownCli = fileURLToPath(new URL('../src/cli.ts', import.meta.url))
 const run = promisify(execFile)
 
 /** Every command with its options, `medoid` itself first; `help` is left out, commander brings it. */
-export async function readUsage(): Promise<readonly Command[]> {
-  const program = await helpOf('')
+export async function readUsage(cli = ownCli): Promise<readonly Command[]> {
+  const program = await helpOf(cli, '')
   const names = termsIn(program, 'Commands').map(({ term }) => term.split(' ', 1).join())
   const commands = await Promise.all(
-    names.filter((name) => name !== 'help').map(async (name) => commandIn(name, await helpOf(name))),
+    names.filter((name) => name !== 'help').map(async (name) => commandIn(name, await helpOf(cli, name))),
   )
   return [commandIn('', program), ...commands]
 }
 
-async function helpOf(command: string): Promise<string> {
+async function helpOf(cli: string, command: string): Promise<string> {
   const { stdout } = await run(process.execPath, [cli, ...(command === '' ? [] : [command]), '--help'])
   return stdout
 }

@@ -12,6 +12,7 @@ export * from './compat/deprecated.ts'
 export { readAnyModel as readModel } from './compat/models.ts'
 export {
   type AnyOwnRule as OwnRule,
+  type AnyPipeline as Pipeline,
   anyOwnRule as ownRule,
   parseAnyRule as parseRule,
 } from './compat/rules.ts'
@@ -32,7 +33,6 @@ export type { SwarmInput, SwarmSettings } from './daemon/swarm/swarm-schema.ts'
 export { openVectorFile, type VectorFile } from './data/formats/vector-file.ts'
 export { type AggregateOptions, aggregate, type RuleName, type RuleOptions } from './gar/aggregate.ts'
 export { type Explanation, explain, type MeasuredDistances } from './gar/explain.ts'
-export type { Pipeline } from './gar/pipeline.ts'
 export {
   type Aggregator,
   type AggregatorOptions,

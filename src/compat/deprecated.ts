@@ -21,10 +21,6 @@ export {
   /** @deprecated Use `ProfileOptions` from `medoid/protocol`. */
   type ProfileOptions as Form,
 } from '../agreement/profile.ts'
-export {
-  /** @deprecated Use `parseAgreementRule` from `medoid/protocol`. */
-  parseAgreementRule,
-} from '../agreement/rule.ts'
 export type {
   /** @deprecated Use `ExchangeReport` from `medoid/protocol`. */
   ExchangeReport,
@@ -255,13 +251,15 @@ export {
   /** @deprecated Use `protocolTable` from `medoid/protocol`. */
   oldProtocolTable as protocolTable,
 } from './protocols.ts'
-export type {
+export {
   /** @deprecated Use `AgreementRule` from `medoid/protocol`. */
-  OldAgreementRule as AgreementRule,
+  type OldAgreementRule as AgreementRule,
   /** @deprecated Use `PreAggregator` from `medoid/protocol`. */
-  OldPreAggregator as PreAggregator,
+  type OldPreAggregator as PreAggregator,
   /** @deprecated Use `Rule` from `medoid/protocol`. */
-  OldRule as Rule,
+  type OldRule as Rule,
+  /** @deprecated Use `parseAgreementRule` from `medoid/protocol`. */
+  oldParseAgreementRule as parseAgreementRule,
 } from './rules.ts'
 export {
   /** @deprecated Use `Arm` from `medoid/lab`. */

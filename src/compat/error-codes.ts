@@ -7,7 +7,6 @@ const replaced: readonly (readonly [old: string, code: string, message: RegExp])
   ['DATA_IDX_WRONG_MAGIC', 'DATA_BAD_ARRAYS', /none of its arrays is the target/],
   ['DATA_IDX_WRONG_MAGIC', 'DATA_NO_ARRAY', /./],
   ['DATA_IDX_WRONG_TYPE', 'DATA_BAD_PICTURES', /one array of bytes/],
-  ['DATA_WRONG_LABEL', 'DATA_BAD_TARGET', /./],
   ['MODEL_BACKEND_MISSING', 'MODEL_ENGINE_FAILED', /--backend|not installed/],
   ['MODEL_NO_BACKEND', 'MODEL_ENGINE_FAILED', /./],
   ['DAEMON_ALREADY_BEGAN', 'DAEMON_EARLIER_RELEASE', /./],

@@ -74,7 +74,10 @@ function inOldLayout(tensors: readonly NamedTensor[], model: ModelShape): Float3
  *
  * @throws MODEL_FILE_FAILED, and MODEL_SAFETENSORS_* if the file is invalid or contains another model's tensors
  */
-export async function readAnyModel(path: string, model: ModelShape): ReturnType<typeof readModel> {
+export async function readAnyModel(
+  path: string,
+  model: ModelShape & Partial<Pick<OldModel, 'layers'>>,
+): ReturnType<typeof readModel> {
   try {
     return await readModel(path, model)
   } catch (error) {

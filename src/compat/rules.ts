@@ -1,5 +1,5 @@
 /** Aggregation rules in their old shape. `parseRule` and `ownRule` serve the programs of all releases. */
-import type { AgreementRule } from '../agreement/rule.ts'
+import { type AgreementRule, parseAgreementRule } from '../agreement/rule.ts'
 import type { Mix, Reduction, ResultRecipe, StageContext } from '../gar/gar.ts'
 import { type OwnPassRule, type OwnRule, ownRule } from '../gar/own-rule.ts'
 import { type Pipeline, parseRule, type ReadyRule } from '../gar/pipeline.ts'
@@ -12,7 +12,7 @@ interface OldStageContext extends StageContext {
 
 export type OldRule = (context: OldStageContext) => Generator<Reduction, ResultRecipe, Float64Array>
 export type OldPreAggregator = (context: OldStageContext) => Generator<Reduction, Mix, Float64Array>
-export type OldAgreementRule = Changed<AgreementRule, Partial<Pick<AgreementRule, 'sameForAll'>>>
+export type OldAgreementRule = Changed<AgreementRule, Partial<Pick<AnyPipeline, 'sameForAll' | 'plan'>>>
 
 /** A rule that a program wrote as a plain object promises nothing about its results. */
 export function currentRule(rule: OldAgreementRule): AgreementRule {
@@ -38,13 +38,16 @@ export function withCurrentRules<T extends OldRules>(options: T): T & Record<key
   return { ...options, rule: currentRule(options.rule), modelRule: currentRule(options.modelRule) }
 }
 
-interface PipelineWithOldNames extends Pipeline {
+/** A rule with its pre-aggregators, as `parseRule` returns it. */
+export interface AnyPipeline extends Pipeline {
   /** @deprecated Use `prepareStreamed`. */
-  readonly prepareUnseen: Pipeline['prepareStreamed']
+  readonly prepareUnseen?: Pipeline['prepareStreamed']
   /** @deprecated Use `withKernels`. */
-  readonly using: Pipeline['withKernels']
+  readonly using?: Pipeline['withKernels']
   plan(context: OldStageContext): ReturnType<Pipeline['plan']>
 }
+
+type PipelineWithOldNames = AnyPipeline & Required<Pick<AnyPipeline, 'prepareUnseen' | 'using'>>
 
 function withOldMethods(pipeline: Pipeline): PipelineWithOldNames {
   const plan = pipeline.plan.bind(pipeline)
@@ -64,10 +67,16 @@ export function parseAnyRule(text: string): PipelineWithOldNames {
   return withOldMethods(parseRule(text))
 }
 
-type GeneratorRule = Changed<OwnPassRule, { readonly run: OldRule }>
+export function oldParseAgreementRule(text: string): OldAgreementRule {
+  const rule = parseAgreementRule(text)
+  return 'withKernels' in rule ? parseAnyRule(text) : rule
+}
+
+type FunctionRule = OwnRule & { readonly run?: undefined }
+type GeneratorRule = Changed<OwnPassRule, { readonly run: OldRule; readonly aggregate?: undefined }>
 
 /** A rule of your own: a plain function `aggregate`, or a generator `run`. */
-export type AnyOwnRule = OwnRule | GeneratorRule
+export type AnyOwnRule = FunctionRule | GeneratorRule
 
 /**
  * Makes a custom rule from a function, or from a generator like those of the built-in rules:
@@ -77,10 +86,10 @@ export type AnyOwnRule = OwnRule | GeneratorRule
  * @throws GAR_UNKNOWN_RULE, GAR_WRONG_PLACE if the option `after` names anything other than pre-aggregators
  */
 export function anyOwnRule(options: GeneratorRule): PipelineWithOldNames
-export function anyOwnRule(options: AnyOwnRule): ReadyRule
+export function anyOwnRule(options: AnyOwnRule): ReadyRule & Partial<AnyPipeline>
 export function anyOwnRule(options: AnyOwnRule): ReadyRule {
-  if (!('run' in options)) return ownRule(options)
-  const { run } = options
+  const { run, ...plain } = options
+  if (run === undefined) return ownRule(plain as OwnRule)
   return withOldMethods(
     ownRule({ ...options, run: (context) => run({ ...context, project: context.drawProjection }) }),
   )

@@ -27,13 +27,12 @@ export interface OldScenarioInput extends OldArmInput {
   readonly arms?: readonly OldArmInput[]
 }
 
-export type OldArmSettings = Changed<
-  ArmSettings,
-  {
-    attack: string | OldAttack
-    agreement: Changed<ArmSettings['agreement'], Record<keyof OldRules, string | OldAgreementRule>>
-  }
->
+interface OldAttackAndRules {
+  attack: string | OldAttack
+  agreement: Changed<ArmSettings['agreement'], Record<keyof OldRules, string | OldAgreementRule>>
+}
+
+export type OldArmSettings = Changed<ArmSettings, OldAttackAndRules>
 export type OldArm = Changed<Arm, { readonly settings: OldArmSettings }>
 export type OldScenario = Changed<Scenario, { readonly arms: readonly OldArm[] }>
 
@@ -51,7 +50,10 @@ export function oldDefineScenario(input: OldScenarioInput): OldScenario {
   return checkScenario(withDefaults(runnable(input), oldScenarioDefaults)) as Scenario & OldScenario
 }
 
-export async function oldRunArm(settings: OldArmSettings, options?: RunArmOptions): Promise<ArmResult> {
+export async function oldRunArm(
+  settings: Changed<ArmInput, Partial<OldAttackAndRules>>,
+  options?: RunArmOptions,
+): Promise<ArmResult> {
   // Settings that a program stored or wrote by hand lack the newer fields.
   const given = withDefaults(runnable(settings), oldScenarioDefaults)
   return runArm(armSchema.safeParse(given).data ?? (given as ArmSettings), options).catch(throwWithOldCode)

@@ -5,6 +5,8 @@ import {
   type SimulatedRun,
   type SimulatedSwarmOptions,
 } from '../lab/run/simulated-swarm.ts'
+import type { PeerId } from '../mesh/mesh.ts'
+import type { SimMesh } from '../sim/sim-mesh.ts'
 import { wiretap } from '../sim/wiretap.ts'
 import { type ReportedFault, type SimOptions, type SimWorld, simulate } from '../sim/world.ts'
 import { type Changed, liveView, type Renamed, renamed } from './adapt.ts'
@@ -12,11 +14,11 @@ import { type OldStepReport, reportAdapter } from './agreement.ts'
 import { type OldAttack, runnableAttack } from './attacks.ts'
 import {
   currentPattern,
+  currentTag,
   describeAdapter,
   meshAdapter,
   type OldDelivery,
   type OldDescribe,
-  type OldMesh,
   type OldTag,
   type OldTagPattern,
   oldFault,
@@ -32,12 +34,35 @@ export type OldSimOptions = Changed<
   { readonly describe: (member: number) => OldDescribe }
 >
 
-export interface OldSimWorld extends Pick<SimWorld, 'trace' | 'crash'> {
+function oldSimMesh(mesh: SimMesh) {
+  return Object.assign(meshAdapter.toOld(mesh), {
+    receive: mesh.receive.bind(mesh),
+    passesOn: mesh.forwards.bind(mesh),
+    answer: (asker: PeerId, tag: OldTag, signal: AbortSignal) => mesh.answer(asker, currentTag(tag), signal),
+    heldFor: mesh.heldFor.bind(mesh),
+    presenceChanged: mesh.presenceChanged.bind(mesh),
+  })
+}
+type OldSimMesh = ReturnType<typeof oldSimMesh>
+
+function oldNetwork(network: SimWorld['network']) {
+  return Object.assign(network, {
+    join: (position: number, mesh: OldSimMesh) =>
+      network.attach(position, meshAdapter.toCurrent(mesh) as SimMesh),
+    deafen: network.excludeRecipient.bind(network),
+    say: network.publish.bind(network),
+    passOn: network.forward.bind(network),
+    advanced: network.advance.bind(network),
+  })
+}
+
+export interface OldSimWorld extends Pick<SimWorld, 'crash'> {
   readonly clock: SimWorld['clock'] & { readonly happened: number }
-  readonly network: SimWorld['network'] & { deafen(position: number): void }
-  readonly meshes: readonly OldMesh[]
+  readonly network: ReturnType<typeof oldNetwork>
+  readonly trace: SimWorld['trace'] & { readonly note: SimWorld['trace']['record'] }
+  readonly meshes: readonly OldSimMesh[]
   readonly blames: readonly OldReportedFault[]
-  restart(position: number): OldMesh
+  restart(position: number): OldSimMesh
 }
 
 export function oldSimulate({ describe, ...options }: OldSimOptions): OldSimWorld {
@@ -45,19 +70,20 @@ export function oldSimulate({ describe, ...options }: OldSimOptions): OldSimWorl
     ...renamed(options, { passesOn: 'forwards', handsOver: 'zeroCopy' }),
     describe: (member) => describeAdapter.toCurrent(describe(member)),
   })
-  const { clock, network } = world
+  const { clock, trace } = world
   return {
     ...world,
     clock: Object.defineProperty(clock, 'happened', { get: () => clock.eventCount }) as OldSimWorld['clock'],
-    network: Object.assign(network, { deafen: (position: number) => network.excludeRecipient(position) }),
-    meshes: liveView(world.meshes, meshAdapter.toOld),
+    network: oldNetwork(world.network),
+    trace: Object.assign(trace, { note: trace.record.bind(trace) }),
+    meshes: liveView(world.meshes, oldSimMesh),
     blames: liveView(world.blames, oldFault),
-    restart: (position) => meshAdapter.toOld(world.restart(position)),
+    restart: (position) => oldSimMesh(world.restart(position)),
   }
 }
 
 export function oldWiretap(
-  network: SimWorld['network'],
+  network: OldSimWorld['network'],
   pattern: OldTagPattern,
   options: { readonly signal: AbortSignal },
 ): AsyncIterable<OldDelivery> {

@@ -45,8 +45,14 @@ export const oldCheckSettings = (value: unknown): SwarmSettings => withDirectory
 type Founding<Settings> = { readonly kind: 'found'; readonly settings: Settings }
 export type OldOrigin = Exclude<SwarmOrigin, { kind: 'found' }> | Founding<SwarmSettings>
 
+/** One of two shapes. The fields that only the other has may be read too. */
+type Either<A, B> = (A & Partial<Omit<B, keyof A>>) | (B & Partial<Omit<A, keyof B>>)
+
 /** The attack that a peer runs, and the peers that attack with it. */
-export type AnyAttackChoice = Changed<AttackChoice, { readonly kind: AttackChoice['kind'] | OldAttack }>
+export type AnyAttackChoice = Changed<
+  AttackChoice,
+  { readonly kind: Either<AttackChoice['kind'], OldAttack> }
+>
 
 export interface AnyDaemonOptions extends Omit<DaemonOptions, 'origin' | 'attack'> {
   /** Where the peer gets the description of its swarm. `settings` in place of `swarm` is deprecated. */

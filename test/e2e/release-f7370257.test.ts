@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { readTensorFile } from '../../src/model/files/model-file.ts'
-import { restoreDirectory, storedPath } from '../releases/f7370257/stored.ts'
+import { folderOf, restoreDirectory } from '../releases/releases.ts'
 import { assertNoFaults, MedoidProcess, readReport, temporaryDirectory } from './daemons.ts'
 
 const pathOf = (name: string) => fileURLToPath(new URL(name, import.meta.url))
@@ -12,7 +12,7 @@ const local = ['--listen', '/ip4/127.0.0.1/tcp/0', '--no-page']
 test('a run that f7370257 stopped after round 4 goes on, with its swarm file and a trainer of version 1', async () => {
   const directory = await temporaryDirectory()
   const data = ['founder', 'peer-1', 'peer-2', 'peer-3'].map((name) => join(directory, '.medoid', name))
-  for (const [i, path] of data.entries()) await restoreDirectory(`stopped/${i + 1}`, path)
+  for (const [i, path] of data.entries()) await restoreDirectory('f7370257', `stopped/${i + 1}`, path)
   const trainer = `"${process.execPath}" "${pathOf('../releases/f7370257/trainer.ts')}"`
   const up = (path = '', ...words: string[]) =>
     new MedoidProcess(
@@ -26,7 +26,7 @@ test('a run that f7370257 stopped after round 4 goes on, with its swarm file and
       `${path}/report.json`,
     )
   // Without --data, the founder must recognise its directory.
-  const founder = up(data[0], '--swarm', storedPath('swarm.yaml'))
+  const founder = up(data[0], '--swarm', folderOf('f7370257', 'stored/swarm.yaml'))
   const joining = (await founder.says(/medoid up (--join \S+ --swarm-id \S+)/)).split(' ')
   assert.equal(joining[3], '64d787da661f7456924dfa1dd011bcb00966aab256c8904ea01d62fc9375ec42')
   const others = data.slice(1).map((path) => up(path, ...joining, '--data', path))
@@ -45,7 +45,7 @@ test('a run that f7370257 stopped after round 4 goes on, with its swarm file and
 test('a run that f7370257 finished gives the same error on the same table, and is not trained again', async () => {
   const directory = await temporaryDirectory()
   const data = join(directory, 'finished')
-  await restoreDirectory('finished', data)
+  await restoreDirectory('f7370257', 'finished', data)
   const table = pathOf('../../examples/own-data/wages.csv')
   const evaluate = new MedoidProcess(directory, 'evaluate', data, table, '--json')
   await evaluate.succeeds()

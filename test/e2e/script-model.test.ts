@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { readTensorFile } from '../../src/model/files/model-file.ts'
 import { normalisedTrainer } from '../model/trainer/line-trainer.ts'
 import type { Behaviour } from '../model/trainer/normalised.ts'
-import { restoreDirectory } from '../releases/f7370257/stored.ts'
+import { restoreDirectory } from '../releases/releases.ts'
 import { assertNoFaults, MedoidProcess, readReport, startSwarm, temporaryDirectory } from './daemons.ts'
 
 const localSteps = ['agreement.protocol=local-steps', 'synchrony.deadlineMs=60000']
@@ -81,7 +81,7 @@ test("a swarm of one takes exactly its script's steps, reports its metrics, and 
   assert.doesNotMatch(second.errors, /MEDOID_STATE":"[^"]*founder"/)
   // Beside a run of f7370257 and the first one, the second is found again.
   await rename(join(directory, '.medoid/founder-2'), join(directory, '.medoid/founder-3'))
-  await restoreDirectory('stopped/1', join(directory, '.medoid/founder-2'))
+  await restoreDirectory('f7370257', 'stopped/1', join(directory, '.medoid/founder-2'))
   assert.match((await run({ first: 7, change: 0 })).output, /^model .*founder-3/m)
 })
 

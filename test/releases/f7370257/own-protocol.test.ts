@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { resolveSwarm } from '../../../src/daemon/swarm/resolve-swarm.ts'
 import { canReturn, withRecoveryFields } from '../../../src/protocols/recovery-method.ts'
-import { type Protocol, parseProtocol, type Tag } from './exports-protocol.ts'
+import { type Protocol, parseProtocol, type Tag } from './src/protocol.ts'
 
 const { plan } = resolveSwarm({})
 const base = parseProtocol('allreduce')

@@ -1,15 +1,10 @@
-/** What the release f7370257 exports and stored still works. It wrote all files in `stored`; the keys protect nothing. */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { formatSwarmDescription, readSwarmFile } from '../../../src/daemon/swarm/swarm-file.ts'
-import { storedPath } from './stored.ts'
+import { folderOf } from '../releases.ts'
 
-test('every exported value is still exported', async () => {
-  for (const entry of ['index', 'protocol', 'lab'])
-    for (const [name, value] of Object.entries(await import(`./exports-${entry}.ts`)))
-      assert.notEqual(value, undefined, name)
-})
+const storedPath = (name: string) => folderOf('f7370257', 'stored', name)
 
 test('its swarm file gives the settings that it signed, so the swarm keeps its id', async () => {
   const { settings } = await readSwarmFile(storedPath('swarm.yaml'))

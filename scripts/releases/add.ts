@@ -1,0 +1,37 @@
+/**
+ * Adds a release to the tests in test/releases: `node scripts/releases/add.ts NAME CLONE`. CLONE is a built clone at the
+ * release's commit. Commit the new folder, so that the tests need no history. State directories that exist are kept.
+ */
+import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { basename, join, resolve } from 'node:path'
+import { folderOf, type ReleaseRecord, wordsOf } from '../../test/releases/releases.ts'
+import { readUsage } from '../usage.ts'
+import { recordState } from './record-state.ts'
+import { recordTypes } from './record-types.ts'
+
+const [name, given] = process.argv.slice(2)
+if (name === undefined || given === undefined)
+  throw new Error('usage: node scripts/releases/add.ts NAME CLONE')
+const clone = resolve(given)
+const folder = folderOf(name)
+const cli = join(clone, 'bin/medoid.js')
+mkdirSync(join(folder, 'src'), { recursive: true })
+
+const { exports } = JSON.parse(readFileSync(join(clone, 'package.json'), 'utf8'))
+const entries = Object.values<{ default?: string }>(exports).flatMap((target) =>
+  target.default === undefined ? [] : [basename(target.default, '.js')],
+)
+const values: ReleaseRecord['values'] = {}
+for (const entry of entries) {
+  const types = recordTypes(clone, entry)
+  values[entry] = types.values
+  writeFileSync(join(folder, `types-${entry}.ts`), types.text)
+  // The examples import ../src/, and find today's code there.
+  writeFileSync(join(folder, 'src', `${entry}.ts`), `export * from '../../../../src/${entry}.ts'\n`)
+}
+const record: ReleaseRecord = { values, commands: (await readUsage(cli)).flatMap(wordsOf) }
+writeFileSync(join(folder, 'release.json'), `${JSON.stringify(record, undefined, 1)}\n`)
+
+const filter = (path: string) => !/(?:\.md|__pycache__)$/.test(path)
+cpSync(join(clone, 'examples'), join(folder, 'examples'), { recursive: true, filter })
+if (!existsSync(join(folder, 'stored'))) await recordState(cli, join(folder, 'stored'))

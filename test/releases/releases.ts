@@ -1,0 +1,38 @@
+/** The releases that scripts/releases/add.ts has recorded. Their keys protect nothing. */
+import { globSync, readFileSync } from 'node:fs'
+import { chmod, cp } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import type { Command } from '../../scripts/usage.ts'
+
+export interface ReleaseRecord {
+  /** The exported values of each entry point. */
+  readonly values: Record<string, readonly string[]>
+  /** The results of `wordsOf` for all commands. */
+  readonly commands: readonly string[]
+}
+
+export const releases: readonly string[] = globSync('*/release.json', { cwd: import.meta.dirname })
+  .map(dirname)
+  .sort()
+
+export const folderOf = (release: string, ...path: string[]) => join(import.meta.dirname, release, ...path)
+
+export const readRecord = (release: string): ReleaseRecord =>
+  JSON.parse(readFileSync(folderOf(release, 'release.json'), 'utf8'))
+
+/** Lists what a user can type: the command, each flag with whether it takes a value, and each of its choices. */
+export function wordsOf({ name, options }: Command): string[] {
+  const words = options.flatMap(({ flags, about }) => {
+    const choices = /choices: ((?:"[^"]+"(?:, )?)+)/.exec(about)?.[1]?.match(/[^", ]+/g) ?? []
+    const value = flags.includes('<') ? ' VALUE' : ''
+    const names = flags.match(/(?<![\w<])--?\w[\w-]*/g) ?? []
+    return names.flatMap((flag) => [`${flag}${value}`, ...choices.map((choice) => `${flag} ${choice}`)])
+  })
+  return ['', ...words].map((word) => `medoid ${name} ${word}`.replace(/ +/g, ' ').trim())
+}
+
+/** Copies a state directory. Git does not keep the key's permissions. */
+export async function restoreDirectory(release: string, name: string, to: string): Promise<void> {
+  await cp(folderOf(release, 'stored', name), to, { recursive: true })
+  await chmod(join(to, 'identity.key'), 0o600)
+}
