@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections import OrderedDict
 from typing import Iterable, Iterator, Mapping
 
@@ -12,7 +13,7 @@ _LIGHTNING_MODULES = ("lightning.pytorch.core.module", "pytorch_lightning.core.m
 
 
 class NanWatch:
-    """The hooks exist only between `start` and `stop`, and copies and pickles of the module never have them."""
+    """The hooks exist only between `start` and `stop`, and copies, pickles and scripts of the module never have them."""
 
     def __init__(self, modules: Iterable[nn.Module]) -> None:
         self._modules = {id(one): one for module in modules for one in _callable_parts(module)}.values()
@@ -27,17 +28,24 @@ class NanWatch:
             hooks[self._key] = self._hook
             # pickle and deepcopy look this method up on the instance.
             vars(hooks)["__reduce_ex__"] = lambda _, hooks=hooks: self._without_hook(hooks)
+            vars(hooks)["values"] = lambda hooks=hooks: self._values_for(sys._getframe(1).f_globals, hooks)
 
     def stop(self) -> bool:
         """Returns whether an output since `start` contained NaN."""
         for module in self._modules:
             module._forward_hooks.pop(self._key, None)
             vars(module._forward_hooks).pop("__reduce_ex__", None)
+            vars(module._forward_hooks).pop("values", None)
         found, self._found = self._found, {}
         return any(bool(flag) for flag in found.values())
 
     def _without_hook(self, hooks: Mapping[int, object]) -> tuple[object, ...]:
         return OrderedDict, (), None, None, iter([item for item in hooks.items() if item[0] != self._key])
+
+    def _values_for(self, caller: Mapping[str, object], hooks: Mapping[int, object]) -> list[object]:
+        """torch.jit.script compiles every hook that it sees, and cannot compile this one."""
+        is_scripting = str(caller.get("__name__")).startswith("torch.jit.")
+        return [hook for key, hook in hooks.items() if not (is_scripting and key == self._key)]
 
     def _check(self, module: nn.Module, inputs: object, output: object) -> None:
         if _is_traced():

@@ -118,8 +118,17 @@ def test_the_check_for_nan_leaves_no_trace_in_copies_files_and_transforms(play):
         torch.jit.trace(model, x)
 
     assert not play(model, train=train).reports[0]["nanOutput"]
-    torch.jit.script(model)
-    play(model, train=lambda: torch.jit.script(model), check_output=False)
+
+
+def test_a_model_can_be_scripted_within_a_round_and_is_still_checked(play):
+    model = nn.Sequential(nn.Linear(2, 2))
+    x = torch.ones(3, 2)
+
+    def train():
+        assert torch.equal(torch.jit.script(model)(x), model(x))
+        model(x * math.nan)
+
+    assert play(model, train=train).reports[0]["nanOutput"]
 
 
 def test_the_check_for_nan_causes_no_second_compilation(play):
