@@ -15,7 +15,7 @@ if (name === undefined || given === undefined)
 const clone = resolve(given)
 const folder = folderOf(name)
 const cli = join(clone, 'bin/medoid.js')
-mkdirSync(join(folder, 'src'), { recursive: true })
+for (const part of ['src', 'stored']) mkdirSync(join(folder, part), { recursive: true })
 
 const { exports } = JSON.parse(readFileSync(join(clone, 'package.json'), 'utf8'))
 const entries = Object.values<{ default?: string }>(exports).flatMap((target) =>
@@ -25,13 +25,13 @@ const values: ReleaseRecord['values'] = {}
 for (const entry of entries) {
   const types = recordTypes(clone, entry)
   values[entry] = types.values
-  writeFileSync(join(folder, `types-${entry}.ts`), types.text)
+  writeFileSync(join(folder, 'stored', `types-${entry}.ts`), types.text)
   // The examples import ../src/, and find today's code there.
   writeFileSync(join(folder, 'src', `${entry}.ts`), `export * from '../../../../src/${entry}.ts'\n`)
 }
 const record: ReleaseRecord = { values, commands: (await readUsage(cli)).flatMap(wordsOf) }
-writeFileSync(join(folder, 'release.json'), `${JSON.stringify(record, undefined, 1)}\n`)
+writeFileSync(join(folder, 'stored/release.json'), `${JSON.stringify(record, undefined, 1)}\n`)
 
 const filter = (path: string) => !/(?:\.md|__pycache__)$/.test(path)
 cpSync(join(clone, 'examples'), join(folder, 'examples'), { recursive: true, filter })
-if (!existsSync(join(folder, 'stored'))) await recordState(cli, join(folder, 'stored'))
+if (!existsSync(join(folder, 'stored/finished'))) await recordState(cli, join(folder, 'stored'))

@@ -77,8 +77,8 @@ export function recordTypes(
     })
     const head = [
       '// Written by scripts/releases/add.ts. Do not change it: a type error here means that programs of this release break.',
-      "import type { Argument, Field, Result } from '../held-types.ts'",
-      `import type * as m from './src/${entry}.ts'`,
+      "import type { Argument, Field, Result } from '../../held-types.ts'",
+      `import type * as m from '../src/${entry}.ts'`,
     ]
     const list = lines.map((line) => `  ${line},`)
     return { values, text: [...head, '', 'export type Held = [', ...list, ']', ''].join('\n') }

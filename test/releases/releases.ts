@@ -11,14 +11,14 @@ export interface ReleaseRecord {
   readonly commands: readonly string[]
 }
 
-export const releases: readonly string[] = globSync('*/release.json', { cwd: import.meta.dirname })
+export const releases: readonly string[] = globSync('*/stored', { cwd: import.meta.dirname })
   .map(dirname)
   .sort()
 
 export const folderOf = (release: string, ...path: string[]) => join(import.meta.dirname, release, ...path)
 
 export const readRecord = (release: string): ReleaseRecord =>
-  JSON.parse(readFileSync(folderOf(release, 'release.json'), 'utf8'))
+  JSON.parse(readFileSync(folderOf(release, 'stored/release.json'), 'utf8'))
 
 /** Lists what a user can type: the command, each flag with whether it takes a value, and each of its choices. */
 export function wordsOf({ name, options }: Command): string[] {

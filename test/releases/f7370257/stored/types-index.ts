@@ -1,6 +1,6 @@
 // Written by scripts/releases/add.ts. Do not change it: a type error here means that programs of this release break.
-import type { Argument, Field, Result } from '../held-types.ts'
-import type * as m from './src/index.ts'
+import type { Argument, Field, Result } from '../../held-types.ts'
+import type * as m from '../src/index.ts'
 
 export type Held = [
   Pick<NonNullable<m.AttackChoice>, 'kind' | 'colluders'>,
