@@ -45,6 +45,8 @@ export type ModelProblem =
       /** Tensors of the file that the model does not have. */
       readonly unused: readonly string[]
     }
+  | { readonly code: 'MODEL_QUANTISED_WEIGHTS'; readonly tensor: string; readonly reason: string }
+  | { readonly code: 'MODEL_BAD_SHARDS'; readonly file: string; readonly reason: string }
   | { readonly code: 'MODEL_FILE_FAILED'; readonly file: string; readonly reason: string }
   | { readonly code: 'MODEL_UNKNOWN'; readonly name: string; readonly known: readonly string[] }
   | {
@@ -106,6 +108,10 @@ export const modelSentences: Sentences<ModelProblem> = {
     `The tensor ${printable(p.tensor, 64)} is invalid: ${printable(p.reason)}. The file is damaged or belongs to another model.`,
   MODEL_OTHER_WEIGHTS: (p) =>
     `${p.file} does not have the weights of this model: it lacks ${listOf(p.missing)}${p.unused.length === 0 ? '' : `, and has instead ${listOf(p.unused)}`}. Rename its tensors, or choose the file of this model.`,
+  MODEL_QUANTISED_WEIGHTS: (p) =>
+    `The tensor ${printable(p.tensor, 64)} ${printable(p.reason)}, which medoid does not support. Save the weights as float32, float16 or bfloat16.`,
+  MODEL_BAD_SHARDS: (p) =>
+    `${p.file} is no valid index of shards: ${printable(p.reason)}. Copy the whole checkpoint again, or name a safetensors file.`,
   MODEL_FILE_FAILED: (p) =>
     `Cannot read or write ${p.file}: ${p.reason}. Check the path and its permissions.`,
   MODEL_UNKNOWN: (p) =>

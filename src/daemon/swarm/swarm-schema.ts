@@ -154,7 +154,7 @@ export const swarmSchema = z.strictObject({
     ).default(modelSetting.default),
   ),
   weights: setting(
-    "The first weights of the model: a safetensors file beside this file, with the names of PyTorch's state_dict. none: the weights of the ONNX file, or random ones.",
+    "The first weights of the model: a safetensors file beside this file, or the index.json of a sharded one, with the names of PyTorch's state_dict. none: the weights of the ONNX file, or random ones.",
     textSetting('none, or the path of a safetensors file', /^\P{C}{1,1024}$/u).default('none'),
   ),
   modelFile: setting(

@@ -120,7 +120,7 @@ async function readBounded(path: string, maxBytes: number): Promise<Uint8Array> 
   }
 }
 
-function fileFailed(file: string, cause: unknown) {
+export function fileFailed(file: string, cause: unknown) {
   const reason = cause instanceof Error ? cause.message : String(cause)
   return modelError({ code: 'MODEL_FILE_FAILED', file, reason }, { cause })
 }

@@ -23,7 +23,7 @@ import type { NamedTensor } from '../flatten.ts'
 export const maxHeaderBytes = 1 << 24
 
 /** The size of the field with the header's length, in bytes. */
-const lengthBytes = 8
+export const lengthBytes = 8
 
 export interface TensorFile {
   readonly tensors: readonly NamedTensor[]
@@ -60,33 +60,66 @@ export function safetensorsParts({ tensors, metadata }: TensorFile): Uint8Array[
  *   MODEL_SAFETENSORS_BAD_TENSOR
  */
 export function decodeSafetensors(bytes: Uint8Array): TensorFile {
-  requireBytes(bytes, lengthBytes)
-  const announced = new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(0, true)
-  const headerBytes = Number(announced)
-  if (headerBytes > maxHeaderBytes) {
-    throw modelError({
-      code: 'MODEL_SAFETENSORS_HEADER_TOO_LARGE',
-      bytes: headerBytes,
-      maxBytes: maxHeaderBytes,
-    })
-  }
-  const dataStart = lengthBytes + headerBytes
-  requireBytes(bytes, dataStart)
-  const { __metadata__: metadata = {}, ...described } = parseHeader(bytes.subarray(lengthBytes, dataStart))
-  const data = bytes.subarray(dataStart)
-  const places = Object.entries(described).map(([name, description]) => parsePlace(name, description))
-  places.sort((a, b) => a.begin - b.begin || a.end - b.end)
-  requireFilled(places, data.length)
+  const dataStart = dataStartOf(bytes, bytes.length)
+  const { places, metadata } = decodeHeader(bytes.subarray(0, dataStart), bytes.length)
   const tensors = places.map(({ name, shape, type, begin, end }) => ({
     name,
     shape,
-    values: toFloats(data.subarray(begin, end), type),
+    values: toFloats(bytes.subarray(dataStart + begin, dataStart + end), type),
   }))
-  return { tensors, metadata: parseMetadata(metadata) }
+  return { tensors, metadata }
+}
+
+/**
+ * Returns the position at which the header ends.
+ *
+ * @param start at least the first `lengthBytes` of a file, or all of a shorter one
+ */
+export function dataStartOf(start: Uint8Array, fileBytes: number): number {
+  requireBytes(fileBytes, lengthBytes)
+  const bytes = Number(new DataView(start.buffer, start.byteOffset).getBigUint64(0, true))
+  if (bytes > maxHeaderBytes)
+    throw modelError({ code: 'MODEL_SAFETENSORS_HEADER_TOO_LARGE', bytes, maxBytes: maxHeaderBytes })
+  requireBytes(fileBytes, lengthBytes + bytes)
+  return lengthBytes + bytes
+}
+
+/** @param start the bytes of a file before its data */
+export function decodeHeader(
+  start: Uint8Array,
+  fileBytes: number,
+): { readonly places: readonly Place[]; readonly metadata: TensorFile['metadata'] } {
+  const { __metadata__: metadata, ...described } = parseHeader(start.subarray(lengthBytes))
+  const places = Object.entries(described).map(([name, description]) => parsePlace(name, description))
+  places.sort((a, b) => a.begin - b.begin || a.end - b.end)
+  requireFilled(places, fileBytes - start.length)
+  return { places, metadata: parseMetadata(metadata ?? {}) }
 }
 
 /** The size of each number type, in bytes. */
-const typeBytes = { F64: 8, F32: 4, F16: 2, BF16: 2, I64: 8, I32: 4, I16: 2, I8: 1, U8: 1, BOOL: 1 }
+const typeBytes = {
+  F64: 8,
+  F32: 4,
+  F16: 2,
+  BF16: 2,
+  F8_E4M3: 1,
+  F8_E4M3FNUZ: 1,
+  F8_E5M2: 1,
+  F8_E5M2FNUZ: 1,
+  F8_E8M0: 1,
+  I64: 8,
+  I32: 4,
+  I16: 2,
+  I8: 1,
+  U64: 8,
+  U32: 4,
+  U16: 2,
+  U8: 1,
+  BOOL: 1,
+}
+
+/** Valid types that are complex, or have less than a byte. */
+const unsupportedTypes = /^(?:C64|F4|F6_E2M3|F6_E3M2)$/
 
 type NumberType = keyof typeof typeBytes
 
@@ -98,10 +131,8 @@ interface Place {
   readonly end: number
 }
 
-function requireBytes(bytes: Uint8Array, wantedBytes: number): void {
-  if (bytes.length < wantedBytes) {
-    throw modelError({ code: 'MODEL_SAFETENSORS_TOO_SHORT', bytes: bytes.length, wantedBytes })
-  }
+function requireBytes(bytes: number, wantedBytes: number): void {
+  if (bytes < wantedBytes) throw modelError({ code: 'MODEL_SAFETENSORS_TOO_SHORT', bytes, wantedBytes })
 }
 
 function parseHeader(bytes: Uint8Array): Record<string, unknown> {
@@ -127,6 +158,8 @@ function parseMetadata(metadata: unknown): Record<string, string> {
 function parsePlace(name: string, description: unknown): Place {
   if (!isRecord(description)) throw badTensor(name, 'its description is not an object')
   const { dtype, shape, data_offsets: offsets } = description
+  if (typeof dtype === 'string' && unsupportedTypes.test(dtype))
+    throw modelError({ code: 'MODEL_QUANTISED_WEIGHTS', tensor: name, reason: `has the type ${dtype}` })
   if (!isNumberType(dtype)) throw badTensor(name, `its type ${String(dtype)} is unknown; convert it to F32`)
   if (!isSizes(shape)) throw badTensor(name, 'its shape is not a list of whole numbers')
   if (!isSizes(offsets) || offsets.length !== 2)
@@ -149,7 +182,7 @@ function requireFilled(places: readonly Place[], dataBytes: number): void {
 }
 
 /** Converts the bytes to float32 numbers. The result is always a copy. */
-function toFloats(bytes: Uint8Array, type: NumberType): Float32Array {
+export function toFloats(bytes: Uint8Array, type: NumberType): Float32Array {
   const size = typeBytes[type]
   const values = new Float32Array(bytes.length / size)
   if (type === 'BF16') {
@@ -157,12 +190,30 @@ function toFloats(bytes: Uint8Array, type: NumberType): Float32Array {
     const halves = new Uint16Array(values.buffer)
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
     for (let i = 0; i < values.length; i++) halves[2 * i + 1] = view.getUint16(2 * i, true)
+  } else if (type.startsWith('F8')) {
+    const ofByte = Float32Array.from({ length: 256 }, (_, byte) => float8(byte, type))
+    for (let i = 0; i < values.length; i++) values[i] = ofByte[bytes[i] as number] as number
   } else if (type === 'F32') new Uint8Array(values.buffer).set(bytes)
   else {
     const kind = type.startsWith('F') ? 'float' : type.startsWith('I') ? 'int' : 'uint'
     copyNumbers(bytes, { kind, bytes: size, isBigEndian: false }, values)
   }
   return values
+}
+
+/** Decodes a float of 8 bits (https://onnx.ai/onnx/technical/float8.html). */
+function float8(byte: number, type: NumberType): number {
+  if (type === 'F8_E8M0') return byte === 0xff ? Number.NaN : 2 ** (byte - 127)
+  // The types FNUZ have NaN in place of -0, and a larger bias.
+  const isUnsignedZero = type.endsWith('FNUZ')
+  const [fractions, bias] = type.startsWith('F8_E4') ? [8, 7] : [4, 15]
+  const [sign, magnitude] = [byte < 0x80 ? 1 : -1, byte & 0x7f]
+  if (type === 'F8_E5M2' && magnitude >= 0x7c)
+    return magnitude === 0x7c ? sign * Number.POSITIVE_INFINITY : Number.NaN
+  if (isUnsignedZero ? byte === 0x80 : magnitude === 0x7f) return Number.NaN
+  const exponent = Math.floor(magnitude / fractions)
+  const significand = (magnitude % fractions) / fractions + Number(exponent > 0)
+  return sign * significand * 2 ** (Math.max(1, exponent) - bias - Number(isUnsignedZero))
 }
 
 const isNumberType = (type: unknown): type is NumberType =>

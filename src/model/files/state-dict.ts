@@ -6,8 +6,8 @@ import { modelError } from '../errors.ts'
 import type { NamedTensor } from '../flatten.ts'
 import type { Graph, Tensor } from '../graph/graph.ts'
 import { isGeneratedName, parametersOf, separateMerged } from '../graph/parameters.ts'
-import { readTensorFile } from './model-file.ts'
 import type { TensorFile } from './safetensors.ts'
+import { readWeights } from './weight-files.ts'
 
 /** A tensor of a graph, with its name and shape in the `state_dict`. */
 interface Entry {
@@ -101,24 +101,27 @@ export function inputsFirstToLast({ tensors, metadata }: TensorFile): readonly N
 }
 
 /**
- * Returns the model with the weights from a safetensors file, such as a saved `state_dict` of PyTorch.
+ * Returns the model with the weights from a safetensors file or an index of shards, such as a saved `state_dict` of PyTorch.
  *
  * The file must contain every parameter of the model. Extra tensors are ignored, because PyTorch saves more than the
  * model needs. For example, it saves how many batches each normalisation layer has seen. It also saves a weight twice
  * if two layers share that weight.
  *
- * @throws MODEL_OTHER_WEIGHTS, MODEL_FILE_FAILED, MODEL_SAFETENSORS_*
+ * @throws MODEL_OTHER_WEIGHTS, MODEL_QUANTISED_WEIGHTS, MODEL_BAD_SHARDS, MODEL_FILE_FAILED, MODEL_SAFETENSORS_*
  */
 export async function withWeights(model: Graph, file: string): Promise<Graph> {
   const separate = separateMerged(model)
-  const tensors = inputsFirstToLast(await readTensorFile(file))
-  const found = new Map(tensors.map((tensor) => [tensor.name, tensor]))
+  const entries = entriesOf(separate)
+  const wanted = new Set(entries.map(({ name }) => name))
+  const weights = await readWeights(file, wanted)
+  const unused = weights.names.filter((name) => !wanted.has(name))
+  refuseScaled(unused, wanted)
+  const found = new Map(inputsFirstToLast(weights).map((tensor) => [tensor.name, tensor]))
   const parameters = new Set(parametersOf(separate).map(({ name }) => name))
   const initializers = new Map(separate.initializers)
   const missing: string[] = []
-  for (const { initializer, name, shape, isTransposed } of entriesOf(separate)) {
+  for (const { initializer, name, shape, isTransposed } of entries) {
     const tensor = found.get(name)
-    found.delete(name)
     if (tensor?.shape.join() === shape.join()) {
       const stored = isTransposed ? shape.toReversed() : shape
       const data = isTransposed ? transpose(tensor.values, stored) : tensor.values
@@ -128,5 +131,14 @@ export async function withWeights(model: Graph, file: string): Promise<Graph> {
     else if (parameters.has(initializer)) missing.push(name)
   }
   if (missing.length === 0) return { ...separate, initializers }
-  throw modelError({ code: 'MODEL_OTHER_WEIGHTS', file, missing, unused: [...found.keys()] })
+  throw modelError({ code: 'MODEL_OTHER_WEIGHTS', file, missing, unused })
+}
+
+/** A quantised checkpoint stores a factor beside a weight, without which the weight has wrong values. */
+function refuseScaled(unused: readonly string[], wanted: ReadonlySet<string>): void {
+  for (const name of unused) {
+    const tensor = name.replace(/\.(?:weight_scale(?:_inv)?|scale_weight|SCB)$/, '.weight')
+    if (wanted.has(tensor))
+      throw modelError({ code: 'MODEL_QUANTISED_WEIGHTS', tensor, reason: `needs the factor ${name}` })
+  }
 }
