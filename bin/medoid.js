@@ -7,6 +7,10 @@ if (major < 22 || (major === 22 && minor < 18)) {
   )
   process.exitCode = 2
 } else {
+  // Node's thread pool decodes pictures. It has four threads unless this is set before its first job.
+  const cores = (await import('node:os')).availableParallelism()
+  if (cores > 4 && !process.env.UV_THREADPOOL_SIZE)
+    process.env.UV_THREADPOOL_SIZE = String(Math.min(cores, 32))
   // Only a clone has sources. An installed package does not.
   const { existsSync } = await import('node:fs')
   if (existsSync(new URL('../src', import.meta.url))) {

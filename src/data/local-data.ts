@@ -3,6 +3,7 @@
  * data's owner (the survey), and access to the samples.
  */
 import type { Finding } from './findings.ts'
+import type { StoreOptions } from './formats/byte-source.ts'
 import type { Reading } from './reading.ts'
 import type { Dataset } from './samples.ts'
 import type { DataSummary } from './shared-facts.ts'
@@ -68,9 +69,7 @@ export interface LocalData {
   close(): Promise<void>
 }
 
-export interface LocalDataOptions extends Reading {
-  /** Directory for data that do not fit into memory. @default the system's directory for temporary files */
-  readonly scratch?: string
+export interface LocalDataOptions extends Reading, StoreOptions {
   /** Whether to read every sample to the end, and to look for duplicates, as `medoid data` does. @default false */
   readonly isThorough?: boolean
 }

@@ -79,10 +79,23 @@ export interface Dataset {
   read(indices: ArrayLike<number>, options?: ReadOptions): Promise<Samples>
   /** Reads only the targets, which is faster than `read`. For code that counts or divides samples by class. */
   readTargets(indices: ArrayLike<number>, options?: ReadOptions): Promise<BatchTensor | undefined>
+  /** Starts to load the samples that the next `read` will ask for. It changes no result. Absent if reading is fast. */
+  prefetch?(indices: ArrayLike<number>): void
   /** Absent if the samples belong to no units. */
   readUnits?(): Promise<UnitOf>
   /** Closes the files. Nothing may be read afterwards. */
   close(): Promise<void>
+}
+
+/** Reads the samples at `indices`. Those at `next` are loaded after them, while the caller computes. */
+export function readAhead(
+  dataset: Dataset,
+  indices: ArrayLike<number>,
+  next: ArrayLike<number> | undefined,
+): Promise<Samples> {
+  const samples = dataset.read(indices)
+  if (next !== undefined) dataset.prefetch?.(next)
+  return samples
 }
 
 /** Returns the number of elements in one sample. */
@@ -202,6 +215,9 @@ export function subsetOf(dataset: Dataset, rows: Uint32Array): Dataset {
     ...(dataset.target && { target: dataset.target }),
     read: (indices, options) => dataset.read(placesOf(indices), options),
     readTargets: (indices, options) => dataset.readTargets(placesOf(indices), options),
+    ...(dataset.prefetch && {
+      prefetch: (indices: ArrayLike<number>) => dataset.prefetch?.(placesOf(indices)),
+    }),
     ...(dataset.readUnits && {
       async readUnits() {
         const unitOf = await dataset.readUnits?.()

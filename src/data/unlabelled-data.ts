@@ -8,7 +8,6 @@ import { findInputArrays } from './kinds/labelled-arrays.ts'
 import type { LabelledInputs } from './kinds/labelled-dataset.ts'
 import { pictureInputs, storedPictures } from './kinds/picture-data.ts'
 import { surveyPictures } from './kinds/picture-survey.ts'
-import { decodedPictures, decodePicture } from './kinds/pictures.ts'
 import { tableDataset, tableLayout } from './kinds/table-dataset.ts'
 import { mnistDirectory } from './mnist.ts'
 import { arrayPattern, findFiles, picturePattern, requireFiles, requireTables } from './parts/find-files.ts'
@@ -22,6 +21,9 @@ export interface NewDataOptions extends StoreOptions {
   /** For tables: the column that names the rows, such as a patient id. @default rows are numbered from 1 */
   readonly id?: string | undefined
 }
+
+/** A prediction reads each picture once, so none is kept. */
+const readOnce = { memoryBytes: 0, diskBytes: 0 }
 
 /** Unlabelled samples that are opened together for prediction, such as the rows of one CSV file. */
 export interface UnlabelledSamples {
@@ -60,7 +62,7 @@ async function* arrayParts(
 ): AsyncGenerator<UnlabelledSamples, void, undefined> {
   const parts = await findInputArrays(path, settings.target, { ...options, ...settings })
   for (const arrays of parts) {
-    const pictures = settings.kind === 'images' ? storedPictures(arrays, settings, path) : undefined
+    const pictures = settings.kind === 'images' ? storedPictures(arrays, settings, path, readOnce) : undefined
     const inputs = pictures ? pictureInputs(pictures, settings, facts) : arrayInputs(arrays, settings)
     const close = async () => {
       for (const array of arrays) await array.close()
@@ -130,10 +132,10 @@ async function pictureFiles(
 ): Promise<UnlabelledSamples> {
   const { train, test } = await requireFiles(path, picturePattern, 'put .png or .jpg files there', settings)
   const all = [...train, ...test]
-  const { problems, warnings } = await surveyPictures(all, settings, false)
+  const { problems, warnings, open } = await surveyPictures(all, settings, false)
   for (const [i, problem] of [...problems].sort(([a], [b]) => a - b)) onUnreadable(all[i] ?? '', problem)
   const files = all.filter((_, i) => !problems.has(i))
-  const source = decodedPictures(files.length, settings, (i) => decodePicture(files[i] ?? '', settings))
+  const source = open(readOnce)
   return {
     samples: unlabelled(pictureInputs(source, settings, facts), files.length, () => source.close()),
     nameOf: (index) => relative(path, files[index] ?? '') || path,

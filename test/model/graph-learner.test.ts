@@ -50,6 +50,31 @@ const learnerOf = (network: GraphNetwork, train: Dataset, held: Dataset, batch =
     schedule: { kind: 'cosine', rate: 0.05, steps: 60 },
   })
 
+test('a learner announces each batch before it reads it, and gets the same gradients', async () => {
+  const network = networkOf('file-dynamic-batch')
+  const plain = samplesOf(50, [3, 4])
+  const [read, announced]: [number[][], number[][]] = [[], []]
+  const watched: Dataset = {
+    ...plain,
+    read: (indices) => {
+      read.push(Array.from(indices))
+      return plain.read(indices)
+    },
+    prefetch: (indices) => announced.push(Array.from(indices)),
+  }
+  const rows = Uint32Array.from({ length: 40 }, (_, i) => 49 - i)
+  const [ahead, usual] = [
+    learnerOf(network, subsetOf(watched, rows), watched, 4),
+    learnerOf(network, subsetOf(plain, rows), plain, 4),
+  ]
+  for (const step of [1, 2, 3])
+    assert.deepEqual(await ahead.gradient({ step }), await usual.gradient({ step }))
+  assert.deepEqual(announced.splice(0).slice(0, 2), read.splice(0).slice(1))
+  assert.deepEqual(await ahead.evaluate(), await usual.evaluate())
+  assert.deepEqual([announced, announced.length], [read.slice(1), 3])
+  await network.close()
+})
+
 test('a learner trains a model exported by PyTorch, and reports its accuracy by class', async () => {
   const network = networkOf('file-dynamic-batch')
   const learner = learnerOf(network, samplesOf(500, [3, 4]), samplesOf(100, [3, 4]))

@@ -2,6 +2,7 @@
  * Sets up a member's learner, the object that holds the model and computes gradients. The caller may supply its own.
  * Otherwise medoid starts a learner that trains the swarm's model on this member's data.
  */
+import { dirname } from 'node:path'
 import type { Attack } from '../../attack/parse-attack.ts'
 import { type DataSettings, mnistSettings } from '../../data/data-settings.ts'
 import type { DataSummary } from '../../data/shared-facts.ts'
@@ -195,7 +196,7 @@ export function learnerOptions(options: OpenLearnerOptions): LearnerOptions {
     ...trainingOptions(swarm),
     model: file?.path ?? `${model}`,
     backend: requiredBackend(swarm, backend),
-    data: localData(options),
+    data: { ...localData(options), ...(file && { scratch: dirname(file.path) }) },
     calibration: options.calibration,
     privacy: options.privacy?.mechanism,
     momentum: training.momentum,

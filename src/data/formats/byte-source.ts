@@ -65,7 +65,7 @@ async function opened(file: string): Promise<FileHandle> {
   throw dataError({ code: 'DATA_UNREADABLE', file, reason })
 }
 
-async function readExactly(
+export async function readExactly(
   handle: FileHandle,
   position: number,
   length: number,
@@ -272,14 +272,14 @@ export class ByteStore implements ByteSource {
   }
 }
 
-async function openNameless(directory: string): Promise<FileHandle> {
+export async function openNameless(directory: string): Promise<FileHandle> {
   const path = join(directory, `medoid-${randomUUID()}`)
   const handle = await open(path, 'wx+', 0o600)
   await unlink(path)
   return handle
 }
 
-async function writeFully(handle: FileHandle, bytes: Uint8Array, position: number): Promise<void> {
+export async function writeFully(handle: FileHandle, bytes: Uint8Array, position: number): Promise<void> {
   for (let done = 0; done < bytes.length; ) {
     const { bytesWritten } = await handle.write(bytes, done, bytes.length - done, position + done)
     done += bytesWritten

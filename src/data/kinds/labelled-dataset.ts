@@ -10,6 +10,7 @@ export interface LabelledInputs {
   /** The unit of each sample, such as its patient. */
   readonly units?: readonly string[] | undefined
   readInputs(indices: ArrayLike<number>): Promise<BatchTensor[]>
+  prefetch?(indices: ArrayLike<number>): void
   close(): Promise<void>
 }
 
@@ -49,6 +50,7 @@ export function labelledDataset(data: LabelledInputs, target: string, classes: r
     }),
     readTargets: async (indices) => takeRows(targets, indices),
     ...(data.units && { readUnits: async () => (index: number) => data.units?.[index] }),
+    ...(data.prefetch && { prefetch: data.prefetch }),
     close: () => data.close(),
   }
   const known = Uint32Array.from(numbers.keys()).filter((row) => numbers[row] !== -1)

@@ -14,17 +14,12 @@ import { type DataSummary, emptySummary, type Moments } from '../shared-facts.ts
 import { nameLabels, withClassesOf } from '../values/terms.ts'
 import { findArrays, type LabelledArrays } from './labelled-arrays.ts'
 import { classesOf, countLabels, type LabelledInputs, labelledDataset } from './labelled-dataset.ts'
+import type { CacheOptions } from './picture-cache.ts'
 import { findPictures, type PictureFiles } from './picture-files.ts'
+import { decodedPictures, forEachPicture, type PictureSource } from './picture-source.ts'
 import { surveyPictures } from './picture-survey.ts'
-import {
-  channelMoments,
-  decodedPictures,
-  decodePicture,
-  forEachPicture,
-  type PictureSize,
-  type PictureSource,
-  pictureTensor,
-} from './pictures.ts'
+import { channelMoments, pictureTensor } from './picture-tensor.ts'
+import { decodePicture, type PictureSize } from './pictures.ts'
 
 interface Part {
   readonly source: PictureSource
@@ -107,7 +102,7 @@ export function pictureInputs(
   source: PictureSource,
   settings: DataSettings,
   facts: DataSummary,
-): Pick<LabelledInputs, 'inputs' | 'readInputs'> {
+): Pick<LabelledInputs, 'inputs' | 'readInputs' | 'prefetch'> {
   const { height, width, channels } = settings
   const scales = Array.from({ length: channels }, (_, i): Moments => {
     const { mean, deviation } = facts.numbers.get(channelName(i)) ?? { mean: 0, deviation: 1 }
@@ -116,6 +111,7 @@ export function pictureInputs(
   return {
     inputs: [{ name: 'image', type: 'float32', shape: [channels, height, width] }],
     readInputs: async (indices) => [await pictureTensor(source, indices, settings, scales)],
+    ...(source.prefetch && { prefetch: source.prefetch }),
   }
 }
 
@@ -149,16 +145,15 @@ async function openParts(
 async function partOfFiles(
   { files, labels, keys, unreadable }: PictureFiles,
   settings: DataSettings,
-  { isThorough = false }: LocalDataOptions,
+  { isThorough = false, ...options }: LocalDataOptions,
 ): Promise<Part> {
-  const { problems, fingerprints, isDeep, warnings } = await surveyPictures(files, settings, isThorough)
+  const { problems, fingerprints, isDeep, warnings, open } = await surveyPictures(files, settings, isThorough)
   const isGood = (_: string, i: number) => !problems.has(i)
-  const good = files.filter(isGood)
   const goodLabels = labels.filter(isGood)
   const refused = [...problems]
     .sort(([a], [b]) => a - b)
     .map(([i, reason]) => ({ file: files[i] ?? '', reason }))
-  const source = decodedPictures(good.length, settings, (index) => decodePicture(good[index] ?? '', settings))
+  const source = open(options)
   const survey = surveyOf(goodLabels, [...unreadable, ...refused], fingerprints)
   return {
     source,
@@ -190,9 +185,9 @@ async function brightestPixel(source: PictureSource): Promise<number> {
 async function partOfArrays(
   { inputs, target }: LabelledArrays,
   size: PictureSize,
-  { isThorough = false }: LocalDataOptions,
+  { isThorough = false, ...options }: LocalDataOptions,
 ): Promise<Part> {
-  const pictures = storedPictures(inputs, size, target.file)
+  const pictures = storedPictures(inputs, size, target.file, options)
   if (elementsPerSample({ shape: target.shape.slice(1) }) !== 1) {
     const reason = `${target.name} (${target.shape.join(', ')}) has more than one class for each picture; for labels and masks set data.kind to arrays`
     throw dataError({ code: 'DATA_BAD_PICTURES', path: target.file, reason })
@@ -213,7 +208,12 @@ async function partOfArrays(
  * @param path the path of the data, for error messages
  * @throws DATA_BAD_PICTURES if the array has another form, or neither 1 nor 3 channels
  */
-export function storedPictures(inputs: readonly ArrayFile[], size: PictureSize, path: string): PictureSource {
+export function storedPictures(
+  inputs: readonly ArrayFile[],
+  size: PictureSize,
+  path: string,
+  options: CacheOptions,
+): PictureSource {
   const [array] = inputs
   const [count = 0, ...axes] = array?.shape ?? []
   const isChannelsFirst = axes.length === 3 && [1, 3].includes(axes[0] ?? 0) && ![1, 3].includes(axes[2] ?? 0)
@@ -232,12 +232,14 @@ export function storedPictures(inputs: readonly ArrayFile[], size: PictureSize, 
   const stored = { height, width, channels: channels as 1 | 3 }
   const isSize = height === size.height && width === size.width && channels === size.channels
   const isStored = isSize && (!isChannelsFirst || channels === 1)
-  const scaled = decodedPictures(count, size, async (index) => {
+  if (isStored) return { count, read: array.readRows, close: () => array.close() }
+  const decode = async (index: number) => {
     const bytes = await array.readRows([index])
     const pixels = isChannelsFirst ? channelsLast(bytes, channels) : bytes
     return isSize ? pixels : decodePicture({ ...stored, pixels }, size)
-  })
-  return { count, read: isStored ? array.readRows : scaled.read, close: () => array.close() }
+  }
+  const scaled = decodedPictures(count, size, decode, options)
+  return { ...scaled, close: () => scaled.close().then(() => array.close()) }
 }
 
 function channelsLast(pixels: Uint8Array, channels: number): Uint8Array {

@@ -5,7 +5,9 @@ import { printableReason } from '../errors.ts'
 import { fingerprintOf } from '../formats/fingerprint.ts'
 import { isFirstReading } from '../reading.ts'
 import { depthOf, type PictureDepth } from './deep-pictures.ts'
-import { decodePicture, forEachPicture, type PictureSize, pictureMetadata } from './pictures.ts'
+import type { CacheOptions } from './picture-cache.ts'
+import { decodedPictures, forEachPicture, type PictureSource } from './picture-source.ts'
+import { decodePicture, isOrdinary, type PictureSize, pictureMetadata } from './pictures.ts'
 
 export interface PictureSurvey {
   /** The reason why a file cannot be used, by the file's position. */
@@ -15,6 +17,8 @@ export interface PictureSurvey {
   /** Whether some pictures are read with more than 8 bits. */
   readonly isDeep: boolean
   readonly warnings: readonly string[]
+  /** Opens the usable pictures, in the order of their files. */
+  open(options: CacheOptions): PictureSource
 }
 
 type Settings = PictureSize & Pick<DataSettings, 'normalise'>
@@ -28,13 +32,18 @@ export async function surveyPictures(
   const problems = new Map<number, string>()
   const fingerprints: number[] = []
   const depths = new Array<PictureDepth | undefined>(files.length)
+  const areOrdinary = new Array<boolean>(files.length).fill(false)
   const stacks: string[] = []
   await forEachPicture(files.length, async (i) => {
     const file = files[i] ?? ''
     try {
       const metadata = await pictureMetadata(file)
+      areOrdinary[i] = isOrdinary(metadata)
       if (isThorough || (depthOf(metadata)?.name === 'floating-point' && !isFirstReading(settings))) {
-        const pixels = await decodePicture(file, settings, { isStrict: isThorough })
+        const pixels = await decodePicture(file, settings, {
+          isStrict: isThorough,
+          isOrdinary: areOrdinary[i],
+        })
         if (pixels instanceof Float32Array && !pixels.every(Number.isFinite))
           throw new Error('it has pixels that are NaN or infinite')
         if (isThorough) fingerprints.push(fingerprintOf(new Uint8Array(pixels.buffer)))
@@ -45,12 +54,16 @@ export async function surveyPictures(
       problems.set(i, printableReason(cause))
     }
   })
-  const usable = files.flatMap((file, i) => (problems.has(i) ? [] : [{ file, depth: depths[i] }]))
+  const usable = files.flatMap((file, i) =>
+    problems.has(i) ? [] : [{ file, depth: depths[i], isOrdinary: areOrdinary[i] === true }],
+  )
   const groups = [...Map.groupBy(usable, ({ depth }) => depth?.name).values()]
   const warnings = stacks.length === 0 ? [] : [stackWarning(stacks.sort())]
   for (const group of groups) warnings.push(...(await depthWarnings(group, groups.length > 1, settings)))
   const isDeep = !isFirstReading(settings) && usable.some(({ depth }) => depth !== undefined)
-  return { problems, fingerprints: Float64Array.from(fingerprints), isDeep, warnings }
+  const decode = (i: number) => decodePicture(usable[i]?.file ?? '', settings, usable[i])
+  const open = (options: CacheOptions) => decodedPictures(usable.length, settings, decode, options)
+  return { problems, fingerprints: Float64Array.from(fingerprints), isDeep, warnings, open }
 }
 
 function stackWarning(stacks: readonly string[]): string {

@@ -3,7 +3,14 @@
 import { setImmediate } from 'node:timers/promises'
 import { logitMetrics } from '../../data/label-metrics.ts'
 import { type MetricsAccumulator, metricsFor } from '../../data/metrics.ts'
-import { type Dataset, readClasses, type Samples, subsetOf, type TargetSpec } from '../../data/samples.ts'
+import {
+  type Dataset,
+  readAhead,
+  readClasses,
+  type Samples,
+  subsetOf,
+  type TargetSpec,
+} from '../../data/samples.ts'
 import {
   type DrawKind,
   drawBalancedBatch,
@@ -92,12 +99,17 @@ export class GraphLearner implements LearnerWithMean {
   }
 
   async #batchOf({ step, batch = this.#options.batch }: GradientOptions): Promise<Batch> {
+    const { train } = this.#options
+    const next = train.prefetch && (await this.#indices(step + 1, batch))
+    const samples = await readAhead(train, await this.#indices(step, batch), next)
+    const offsets = await this.#offsets()
+    return { samples, ...(offsets && { offsets }) }
+  }
+
+  async #indices(step: number, batch: number): Promise<Uint32Array> {
     const { batches, train, seed, member } = this.#options
-    if (!isBalanced(batches, train)) return { samples: await this.#draw(step, batch) }
-    const samples = await train.read(
-      drawBalancedBatch({ seed, member, step }, (await this.#classes()).positions, batch),
-    )
-    return { samples, offsets: await this.#offsets() }
+    if (!isBalanced(batches, train)) return this.#uniformIndices(step, batch)
+    return drawBalancedBatch({ seed, member, step }, (await this.#classes()).positions, batch)
   }
 
   #classes(): Promise<LossClasses> {
@@ -188,9 +200,13 @@ export class GraphLearner implements LearnerWithMean {
     let total = 0
     const chunkSize = evaluatedBatches * batch
     const starts = Array.from({ length: Math.ceil(end / chunkSize) }, (_, index) => index * chunkSize)
+    const chunkAt = (start: number) =>
+      Uint32Array.from({ length: Math.min(chunkSize, end - start) }, (_, i) => start + i)
     const chunks = each(starts, undefined, async (start) => ({
-      samples: await test.read(
-        Uint32Array.from({ length: Math.min(chunkSize, end - start) }, (_, i) => start + i),
+      samples: await readAhead(
+        test,
+        chunkAt(start),
+        start + chunkSize < end ? chunkAt(start + chunkSize) : undefined,
       ),
     }))
     await network.evaluateAll(parameters, chunks, statistics, (chunk, { loss, outputs }) => {
@@ -219,10 +235,10 @@ export class GraphLearner implements LearnerWithMean {
 
   async close(): Promise<void> {}
 
-  #draw(step: number, batch: number): Promise<Samples> {
+  #uniformIndices(step: number, batch: number): Uint32Array {
     const { train, seed, member } = this.#options
     const draw = batch <= this.#options.batch ? drawFullBatch : drawBatch
-    return train.read(draw({ seed, member, step }, train.size, batch))
+    return draw({ seed, member, step }, train.size, batch)
   }
 
   /**
@@ -234,7 +250,9 @@ export class GraphLearner implements LearnerWithMean {
     if (!network.estimatesStatistics || train.size === 0) return network.storedStatistics
     // Training uses the steps from 1 on. Steps up to 0 give different batches.
     const steps = Array.from({ length: statisticsBatches }, (_, index) => 0 - index)
-    const batches = each(steps, undefined, async (step) => ({ samples: await this.#draw(step, batch) }))
+    const batches = each(steps, undefined, async (step) => ({
+      samples: await train.read(this.#uniformIndices(step, batch)),
+    }))
     const found = await network.statistics(parameters, batches)
     return new Map(
       Array.from(network.storedStatistics, ([name, stored]) => [name, meanOf(name, stored, found)]),

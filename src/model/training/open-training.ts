@@ -43,11 +43,17 @@ export async function openSamples(
     samples,
     facts: shared,
     heldOutKey,
-  }: Pick<LearnerData, 'source' | 'commonTest' | 'samples' | 'facts' | 'heldOutKey'>,
+    scratch,
+  }: Pick<LearnerData, 'scratch' | 'source' | 'commonTest' | 'samples' | 'facts' | 'heldOutKey'>,
   parsed?: DataSettings,
 ): Promise<OpenedSamples> {
   const settings = parsed ?? (await import('../../data/data-settings.ts')).parseDataSettings(samples)
-  const data = await openLocalData(heldOutKey === undefined ? settings : { ...settings, holdout: 0 }, source)
+  const options = scratch === undefined ? {} : { scratch }
+  const data = await openLocalData(
+    heldOutKey === undefined ? settings : { ...settings, holdout: 0 },
+    source,
+    options,
+  )
   const facts = shared ?? declaredFacts(settings) ?? combineSummaries([data.summary], 0)
   const opened = await data.open(facts)
   const isKeyed = heldOutKey !== undefined && data.test === undefined
@@ -57,7 +63,7 @@ export async function openSamples(
   const commonData =
     commonTest === undefined
       ? undefined
-      : await openLocalData({ ...settings, classes, holdout: 1 }, commonTest)
+      : await openLocalData({ ...settings, classes, holdout: 1 }, commonTest, options)
   const common = (await commonData?.open(facts))?.test
   const close = async () => {
     await data.close()
