@@ -1,0 +1,178 @@
+/**
+ * What a round of robust local steps costs a daemon, beside the floor and gloo. Real daemons run `medoid up` on loopback with the
+ * settings of `medoid init`, and a script that costs almost nothing.
+ *
+ *     npm run bench:rounds -- [--parameters 10e6] [--members 4] [--rounds 5] [--python PATH] [--kill-after ROUND]
+ *
+ * `--python` names an interpreter with PyTorch, for gloo. `--kill-after` kills one daemon after this round, and starts it again.
+ * `--clone` measures another built clone, `--set` changes a setting, `--profile` writes a daemon's profile to a folder.
+ * Exits with 1 unless all daemons finish with the same model and blame nobody.
+ */
+import { execFileSync, spawn } from 'node:child_process'
+import { createHash } from 'node:crypto'
+import { once } from 'node:events'
+import { existsSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { stripTypeScriptTypes } from 'node:module'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { fileURLToPath } from 'node:url'
+import { parseArgs } from 'node:util'
+import type { DaemonReport } from '../../src/daemon/status/status.ts'
+import { updateBytes } from '../../src/protocols/local-steps/updates.ts'
+import { measureFloor, measureGloo } from './floor.ts'
+import type { Sample } from './probe.ts'
+
+const pathOf = (name: string) => fileURLToPath(new URL(name, import.meta.url))
+const { values } = parseArgs({
+  options: {
+    parameters: { type: 'string', default: '10e6' },
+    members: { type: 'string', default: '4' },
+    rounds: { type: 'string', default: '5' },
+    python: { type: 'string' },
+    'kill-after': { type: 'string' },
+    clone: { type: 'string', default: pathOf('../..') },
+    set: { type: 'string', multiple: true, default: [] },
+    profile: { type: 'string' },
+  },
+})
+const [d, n, rounds] = [Number(values.parameters), Number(values.members), Number(values.rounds)]
+const cli = resolve(values.clone, 'bin/medoid.js')
+const directory = mkdtempSync(join(tmpdir(), 'medoid-bench-'))
+const inside = (name: string) => join(directory, name)
+const read = (name: string) => (existsSync(inside(name)) ? readFileSync(inside(name), 'utf8') : '')
+const samplesOf = (member: number): Sample[] =>
+  read(`${member}.samples`)
+    .split('\n')
+    .slice(0, -1)
+    .map((line) => JSON.parse(line))
+
+function startDaemon(member: number, origin: readonly string[]) {
+  const profile =
+    values.profile && member === 1 ? ['--cpu-prof', '--cpu-prof-dir', resolve(values.profile)] : []
+  const trainer = `"${process.execPath}" "${pathOf('trainer.ts')}" ${d} ${member}`
+  const up = ['up', ...origin, '--data', `${member}`, '--report', `${member}.json`, '--trainer', trainer]
+  const log = openSync(inside(`${member}.log`), 'a')
+  const child = spawn(
+    process.execPath,
+    [
+      ...profile,
+      '--import',
+      inside('probe.mjs'),
+      cli,
+      ...up,
+      '--listen',
+      '/ip4/127.0.0.1/tcp/0',
+      '--no-page',
+    ],
+    {
+      cwd: directory,
+      stdio: ['ignore', log, log],
+      env: {
+        ...process.env,
+        PROBE_FILE: inside(`${member}.samples`),
+        PROBE_ROUNDS: `${rounds}`,
+      },
+    },
+  )
+  process.once('exit', () => child.kill('SIGKILL'))
+  return { child, exit: once(child, 'exit') }
+}
+
+async function runSwarm(): Promise<void> {
+  // Node would load its TypeScript compiler into each daemon, which takes memory.
+  writeFileSync(inside('probe.mjs'), stripTypeScriptTypes(readFileSync(pathOf('probe.ts'), 'utf8')))
+  const f = Math.floor((n - 1) / 3)
+  const settings = [`n=${n}`, `f=${f}`, `training.steps=${rounds}`, ...values.set]
+  const init = ['init', 'swarm.yaml', '--data', '0', ...settings.flatMap((setting) => ['--set', setting])]
+  execFileSync(process.execPath, [cli, ...init], { cwd: directory })
+  const founder = startDaemon(0, ['--swarm', 'swarm.yaml'])
+  const until = async (isReached: () => boolean) => {
+    while (!isReached()) {
+      if (founder.child.exitCode !== null) throw new Error(`the founder has ended:\n${read('0.log')}`)
+      await sleep(100)
+    }
+  }
+  const invitation = () => /--join '?([^\s']+)/.exec(read('0.log'))?.[1] ?? ''
+  await until(() => invitation() !== '')
+  const joining = ['--join', invitation()]
+  const daemons = [founder, ...Array.from({ length: n - 1 }, (_, i) => startDaemon(i + 1, joining))]
+  if (values['kill-after'] !== undefined) {
+    await until(() => samplesOf(n - 1).some(({ step }) => step >= Number(values['kill-after'])))
+    const killed = daemons.pop()
+    killed?.child.kill('SIGKILL')
+    await killed?.exit
+    daemons.push(startDaemon(n - 1, joining))
+  }
+  await Promise.all(
+    daemons.map(async ({ exit }, member) => {
+      const [code, signal] = await exit
+      if (code !== 0)
+        throw new Error(`member ${member} ended with ${code ?? signal}:\n${read(`${member}.log`)}`)
+    }),
+  )
+}
+
+function figuresOf(member: number) {
+  const samples = samplesOf(member)
+  const report: DaemonReport = JSON.parse(read(`${member}.json`))
+  const isKilled = values['kill-after'] !== undefined && member === n - 1
+  // The first round also allocates and compiles, and is left out.
+  const ends = isKilled ? [] : samples.filter(({ event }) => event === 'round')
+  const [first, last, exit] = [ends[0], ends.at(-1), samples.at(-1)]
+  const between = (key: 'cpu' | 'mainCpu' | 'seconds' | 'bytesIn' | 'step', from?: Sample, to?: Sample) =>
+    from && to ? to[key] - from[key] : Number.NaN
+  const each = (key: 'cpu' | 'mainCpu' | 'seconds') =>
+    between(key, first, last) / between('step', first, last)
+  const most = (key: keyof Sample) => Math.max(...samples.map((sample) => Number(sample[key])))
+  const closed = samples.find(({ event }) => event === 'closed')
+  const model = readFileSync(inside(`${member}/model.safetensors`))
+  return {
+    'round CPU s': each('cpu'),
+    'main thread': each('mainCpu'),
+    'round s': each('seconds'),
+    'peak MB': most('peakBytes') / 1e6,
+    'stall s': most('stall'),
+    'stall CPU s': most('stallCpu'),
+    'closing CPU s': between('cpu', last, closed),
+    'closing kB': between('bytesIn', last, exit) / 1e3,
+    'kB beside updates': ((exit?.bytesIn ?? 0) - rounds * (n - 1) * updateBytes(d, { bits: 4 })) / 1e3,
+    missed: report.members.reduce((sum, { missed }) => sum + missed, 0),
+    faults: report.faults.length,
+    model: createHash('sha256')
+      .update(model.subarray(-4 * d))
+      .digest('hex')
+      .slice(0, 8),
+  }
+}
+
+const short = (value: unknown) => (typeof value === 'number' ? Number(value.toPrecision(3)) : value)
+const shortened = (row: object) => Object.fromEntries(Object.entries(row).map(([key, x]) => [key, short(x)]))
+
+process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }))
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
+await runSwarm()
+const rows = Array.from({ length: n }, (_, member) => figuresOf(member))
+const { parts, positionDigests } = measureFloor(d, n, directory)
+const floor = Object.values(parts).reduce((sum, part) => sum + part)
+const gloo = values.python === undefined ? Number.NaN : measureGloo(d, n, values.python)
+const sorted = (key: keyof (typeof rows)[number]) =>
+  Float64Array.from(rows.map((row) => Number(row[key])).filter(Number.isFinite)).sort()
+const round = sorted('round CPU s').at(sorted('round CPU s').length >> 1) ?? Number.NaN
+const largest = (key: Parameters<typeof sorted>[0]) => sorted(key).at(-1) ?? Number.NaN
+console.table(rows.map(shortened))
+console.table(
+  shortened({
+    ...parts,
+    'floor, CPU s': floor,
+    'digests of positions, CPU s': positionDigests,
+    'gloo, CPU s': gloo,
+    'round, CPU s': round,
+    'round / floor': round / floor,
+    'round / (floor + digests of positions)': round / (floor + positionDigests),
+    'round / gloo': round / gloo,
+    '(peak - 250 MB) / model': (1e6 * (largest('peak MB') - 250)) / (4 * d),
+    'closing bytes / model, %': (1e5 * largest('closing kB')) / (4 * d),
+  }),
+)
+if (new Set(rows.map(({ model }) => model)).size > 1 || largest('faults') > 0) process.exitCode = 1
