@@ -50,6 +50,11 @@ export interface AgreementOptions {
   readonly wait: AgreementWait
   /** Runs a rule, for example on other threads. By default, rules run on the calling thread. */
   readonly combine?: Combine | undefined
+  /**
+   * Receives the result of each exchange whose vectors are in files. It may be this peer's own vector, which the report
+   * then no longer has in `before`. @default a new vector for each exchange
+   */
+  readonly into?: Float32Array | undefined
   readonly timer?: StepTimer
   readonly onProgress?: OnProgress
   /**
@@ -80,6 +85,7 @@ export async function averagingAgreement(
     f,
     wait,
     combine,
+    into,
     onProgress,
     timer = new StepTimer(mesh.clock),
   } = options
@@ -98,7 +104,7 @@ export async function averagingAgreement(
     const gathered = await timer.exchange(() => exchangeVectors(mesh, tag, own, options))
 
     reportWork(onProgress, { step, phase, doing: 'rule' })
-    const combined = await timer.rule(() => combineGathered(mesh, gathered, { rule, f, own, combine }))
+    const combined = await timer.rule(() => combineGathered(mesh, gathered, { rule, f, own, combine, into }))
     requireFinite(combined.vector)
 
     last = reportExchange(gathered, combined, { before: own, f })

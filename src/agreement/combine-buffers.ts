@@ -26,10 +26,16 @@ export function combineBuffersApart(
 ): Combine {
   if (buffers === 0) return combine
   const count = dimension - buffers
-  const join = (parameters: Float32Array, vectors: readonly Vector[], f: number) => {
-    const whole = new Float32Array(dimension)
-    whole.set(parameters)
-    const values = vectors.map((vector) => blockReader(vector, buffers)(count))
+  const buffersOf = (vectors: readonly Vector[]) =>
+    vectors.map((vector) => blockReader(vector, buffers)(count))
+  const join = (
+    parameters: Float32Array,
+    values: readonly Float32Array[],
+    f: number,
+    into?: Float32Array,
+  ) => {
+    const whole = into ?? new Float32Array(dimension)
+    if (into === undefined) whole.set(parameters)
     // A rule that tolerates no attacker can run with fewer than 2f+1 vectors.
     whole.set(fallbackRule.aggregate(values, Math.min(f, Math.floor((values.length - 1) / 2))), count)
     onResult?.(whole, parameters)
@@ -38,18 +44,32 @@ export function combineBuffersApart(
   const apart: Combine = (rule, vectors, f, extra) => {
     if (vectors[0]?.length !== dimension || extra?.valid !== undefined)
       return combine(rule, vectors, f, extra)
-    if (count === 0) return join(new Float32Array(), vectors, f)
+    if (count === 0) return join(new Float32Array(), buffersOf(vectors), f)
     const parts = vectors.map((vector) => vector.subarray(0, count))
     const result = combine(rule, parts, f, { ...extra, start: extra?.start?.subarray(0, count) })
     return result instanceof Promise
-      ? result.then((found) => join(found, vectors, f))
-      : join(result, vectors, f)
+      ? result.then((found) => join(found, buffersOf(vectors), f))
+      : join(result, buffersOf(vectors), f)
   }
-  apart.stored = async (rule, vectors, f, extra) => {
-    if (count === 0) return join(new Float32Array(), vectors, f)
+  apart.stored = async (rule, vectors, f, { into = new Float32Array(dimension), onDistances, ...extra }) => {
+    const values = buffersOf(vectors)
+    if (count === 0) return join(new Float32Array(), values, f, into)
+    let squared: Float64Array | undefined
     const parts = vectors.map((vector) => firstCoordinates(vector, count))
-    const start = extra.start?.subarray(0, count)
-    return join(await (combine.stored ?? combineStored)(rule, parts, f, { ...extra, start }), vectors, f)
+    const parameters = await (combine.stored ?? combineStored)(rule, parts, f, {
+      ...extra,
+      start: extra.start?.subarray(0, count),
+      into: into.subarray(0, count),
+      onDistances: (found) => {
+        squared = found
+      },
+    })
+    const result = join(parameters, values, f, into).subarray(count)
+    const ofBuffers = values.map((value) =>
+      value.reduce((sum, x, k) => sum + (x - (result[k] as number)) ** 2, 0),
+    )
+    if (squared !== undefined) onDistances?.(squared.map((sum, i) => sum + (ofBuffers[i] as number)))
+    return into
   }
   return apart
 }
@@ -57,5 +77,5 @@ export function combineBuffersApart(
 export function firstCoordinates(vector: Vector, length: number): Vector {
   return isInMemory(vector)
     ? vector.subarray(0, length)
-    : { length, read: (from, into) => vector.read(from, into) }
+    : { length, read: (from, into) => vector.read(from, into), origin: vector.origin }
 }

@@ -15,6 +15,8 @@ export interface CombineOptions {
   /** This peer's own vector. Iterative rules start from it. */
   readonly own: Float32Array
   readonly combine?: Combine | undefined
+  /** Receives the result if some vectors are in files. It may be `own`, unless `own` is part of a gathered vector. */
+  readonly into?: Float32Array | undefined
 }
 
 export interface CombinedVector {
@@ -37,7 +39,7 @@ export interface CombinedVector {
 export function combineGathered(
   mesh: Mesh,
   gathered: ExchangeResult<Vector>,
-  { rule, f, own, combine = combineOnThisThread }: CombineOptions,
+  { rule, f, own, into, combine = combineOnThisThread }: CombineOptions,
 ): CombinedVector | Promise<CombinedVector> {
   const vectors = gathered.received.map(({ value }) => value)
   // The rule discards f of the m vectors that arrived, and keeps m - f, not n - f (docs/PROOFS.md 5).
@@ -45,10 +47,16 @@ export function combineGathered(
   const used = isFallback ? fallbackRule : rule
   const extra = extraInputs(mesh, gathered, own)
   if (!vectors.every(isInMemory)) {
-    const withSpread = async (vector: Float32Array) => {
-      return { vector, isFallback, spread: await streamedRadius(vector, vectors, allBut(f, vectors)) }
+    const kept = allBut(f, vectors)
+    let spread: number | undefined
+    const onDistances = (squared: Float64Array) => {
+      spread = Math.sqrt(squared.toSorted()[kept - 1] as number)
     }
-    return mesh.clock.hold((combine.stored ?? combineStored)(used, vectors, f, extra).then(withSpread))
+    const withSpread = async (vector: Float32Array) => {
+      return { vector, isFallback, spread: spread ?? (await streamedRadius(vector, vectors, kept)) }
+    }
+    const stored = { ...extra, scratch: mesh.scratch, into, onDistances }
+    return mesh.clock.hold((combine.stored ?? combineStored)(used, vectors, f, stored).then(withSpread))
   }
   const result = combine(used, vectors, f, extra)
   if (!(result instanceof Promise)) return { vector: result, isFallback }
@@ -95,5 +103,8 @@ const roundingFloor = 1e-6
 
 /** Whether the members' vectors are equal up to rounding: `spread` is tiny compared with the norm of `vector`. */
 export function isSpreadNegligible(spread: number, vector: Float32Array): boolean {
-  return spread <= roundingFloor * Math.sqrt(vector.reduce((sum, x) => sum + x * x, 0))
+  if (spread === 0) return true
+  let squared = 0
+  for (let k = 0; k < vector.length; k++) squared += (vector[k] as number) * (vector[k] as number)
+  return spread <= roundingFloor * Math.sqrt(squared)
 }

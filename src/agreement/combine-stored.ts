@@ -1,12 +1,20 @@
 /** Applies a rule to vectors in files. Only one block of each vector is in memory at a time. */
-import type { ExtraInputs } from '../gar/gar.ts'
+import { notFiniteError } from '../gar/inputs.ts'
 import type { Kernels } from '../gar/kernels/kernels.ts'
 import type { Plan } from '../gar/plan.ts'
-import { runStreamed, sourceOf } from '../gar/threads/stream.ts'
+import {
+  combineStoredInto,
+  originsOf,
+  reduceStored,
+  type StoredInputs,
+} from '../gar/threads/stored-passes.ts'
+import { runStreamed, sourceOf, type VectorSource } from '../gar/threads/stream.ts'
+import { type BlockPass, withPauses } from '../util/block-pass.ts'
 import { loadVector, type Vector } from '../util/stored-data.ts'
-import type { AgreementRule } from './rule.ts'
+import { allFinite } from '../util/typed-array.ts'
+import type { AgreementRule, StoredExtra } from './rule.ts'
 
-export interface StoredOptions extends ExtraInputs {
+export interface StoredOptions extends StoredExtra {
   readonly kernels?: Kernels['name'] | undefined
   /**
    * Lets the caller observe the rule, for example to see which vectors it selects. The function gets the rule's `Plan`,
@@ -23,25 +31,55 @@ export async function combineStored(
   rule: AgreementRule,
   vectors: readonly Vector[],
   f: number,
-  { kernels, watch = (plan) => plan, ...extra }: StoredOptions = {},
+  { kernels, watch = (plan) => plan, scratch, into: given, onDistances, ...extra }: StoredOptions = {},
 ): Promise<Float32Array> {
   const source = sourceOf(vectors)
-  if (rule.prepareStored !== undefined) {
-    const { plan, start } = rule.prepareStored(vectors, f, extra)
-    return concatenate(source.d, runStreamed(watch(plan), source, { start, kernels }), (block) => block)
+  const into = given ?? new Float32Array(source.d)
+  if (rule.prepareStored === undefined) {
+    if (rule.isCoordinateWise) return concatenate(into, source.blocks(), (rows) => rule.aggregate(rows, f))
+    // A user's own rule is a function of whole vectors.
+    into.set(rule.aggregate(vectors.map(loadVector), f, extra))
+    return into
   }
-  if (rule.isCoordinateWise) return concatenate(source.d, source.blocks(), (rows) => rule.aggregate(rows, f))
-  // A user's own rule is a function of whole vectors.
-  return rule.aggregate(vectors.map(loadVector), f, extra)
+  const { plan, start } = rule.prepareStored(vectors, f, extra)
+  const origins = originsOf(vectors)
+  if (origins === undefined)
+    return concatenate(into, runStreamed(watch(plan), source, { start, kernels }), (block) => block)
+
+  const inputs: StoredInputs = { origins, d: source.d, start, kernels }
+  const run = async <Input>(pass: BlockPass<Input, Float64Array | undefined>, input: Input) => {
+    const sums = await (scratch?.run(pass, input) ?? withPauses(pass.run(input)))
+    if (sums !== undefined) return sums
+    throw await findNotFinite(source)
+  }
+  const passes = watch(plan)
+  let next = passes.next()
+  while (next.done !== true) next = passes.next(await run(reduceStored, { ...inputs, pass: next.value }))
+  const distances = await run(combineStoredInto, { ...inputs, pass: next.value, into })
+  onDistances?.(distances)
+  return into
 }
 
-async function concatenate<T>(d: number, parts: AsyncIterable<T>, blockOf: (part: T) => Float32Array) {
-  const result = new Float32Array(d)
+/** Returns the error that names the first value that is not finite. */
+async function findNotFinite(source: VectorSource): Promise<Error> {
+  let from = 0
+  for await (const rows of source.blocks()) {
+    if (!rows.every(allFinite)) return notFiniteError(rows, from)
+    from += rows[0]?.length ?? 0
+  }
+  return notFiniteError([])
+}
+
+async function concatenate<T>(
+  into: Float32Array,
+  parts: AsyncIterable<T>,
+  blockOf: (part: T) => Float32Array,
+) {
   let from = 0
   for await (const part of parts) {
     const block = blockOf(part)
-    result.set(block, from)
+    into.set(block, from)
     from += block.length
   }
-  return result
+  return into
 }

@@ -3,7 +3,7 @@ import { garError } from '../gar/errors.ts'
 import type { AggregateFunction, ExtraInputs } from '../gar/gar.ts'
 import { type Pipeline, parseRule, type ReadyRule } from '../gar/pipeline.ts'
 import { historyName, historyRule, type RememberingRule } from '../gar/rules/history.ts'
-import type { Vector } from '../util/stored-data.ts'
+import type { ScratchSpace, Vector } from '../util/stored-data.ts'
 import { trimmedMidpoint } from './trimmed-midpoint.ts'
 
 /**
@@ -14,6 +14,16 @@ export type AgreementRule = ReadyRule &
   Partial<Pick<Pipeline, 'prepare' | 'prepareStored' | 'check' | 'plan'>> &
   Partial<Pick<RememberingRule, 'withRound'>>
 
+/** Further inputs of a rule whose vectors may be in files. */
+export interface StoredExtra extends ExtraInputs {
+  /** Runs the passes over the files. @default they run on this thread, with pauses */
+  readonly scratch?: ScratchSpace | undefined
+  /** Receives the result. It may be the vector `start`. @default a new vector */
+  readonly into?: Float32Array | undefined
+  /** Called with the squared distance of each input from the result, if the last pass has measured them. */
+  readonly onDistances?: ((squared: Float64Array) => void) | undefined
+}
+
 /** Runs a rule. */
 export interface Combine {
   (rule: AgreementRule, ...call: Parameters<AggregateFunction>): Float32Array | Promise<Float32Array>
@@ -22,7 +32,7 @@ export interface Combine {
     rule: AgreementRule,
     vectors: readonly Vector[],
     f: number,
-    extra: ExtraInputs,
+    extra: StoredExtra,
   ): Promise<Float32Array>
 }
 

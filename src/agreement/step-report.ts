@@ -6,6 +6,11 @@ export interface StepReport {
   readonly gradient: AgreementReport | undefined
   readonly model: AgreementReport | undefined
   readonly times: StepTimes
+  /**
+   * This member's model after the step, if the protocol has it at hand. A member that streams reuses the memory of a
+   * report's vectors: this one after the next report, unless it is frozen (`declareFrozen`), and the others at once.
+   */
+  readonly parameters?: Float32Array
   /** The members whose vectors arrived. Most protocols use `gradient.received` or `model.received` instead. */
   readonly received?: readonly PeerId[]
   readonly missing?: readonly PeerId[]

@@ -105,6 +105,8 @@ export interface AskOptions {
    * a large payload in a file. This option lets `ask` return an empty array instead of reading that file.
    */
   readonly isResultUnused?: boolean
+  /** If the mesh keeps the answer in a file, it passes the file to this function, and `ask` returns an empty array. */
+  readonly onStored?: (answer: StoredBytes) => void
   readonly signal: AbortSignal
 }
 
@@ -175,6 +177,12 @@ export interface TagDescription {
    * @default no limit
    */
   readonly maxPrefetched?: number
+  /**
+   * True if members often publish the same payload under this tag, whose audience must be `all`. A mesh over sockets then
+   * waits briefly for this peer's own payload, and downloads only those with another digest.
+   * @default false
+   */
+  readonly isOftenEqual?: boolean
 }
 
 export type DescribeTag = (tag: Tag) => TagDescription | undefined

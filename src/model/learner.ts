@@ -63,12 +63,12 @@ export interface Learner {
    */
   apply(direction: Float32Array, step: number): Promise<void>
   /**
-   * Does `apply(await gradient(batch), step)` for each batch, while the parameters stay on a GPU. Only a learner on a
-   * GPU has this method. A learner that changes another learner's `gradient` or `apply` must not pass it on.
+   * Does `apply(await gradient(batch), step)` for each batch, while the vectors stay where they are: on a GPU, in the
+   * learner's thread, or in a script's shared memory. A learner that changes another learner's `gradient` or `apply` must not pass it on.
    */
   readonly takeSteps?: ((options: StepsOptions) => Promise<void>) | undefined
-  /** Returns a copy of the parameters, as one flat vector. */
-  parameters(): Promise<Float32Array>
+  /** Returns a copy of the parameters, as one flat vector. A learner may fill and return `into` instead of a new vector. */
+  parameters(into?: Float32Array): Promise<Float32Array>
   /** Replaces the parameters. */
   load(parameters: Float32Array): Promise<void>
   /**
@@ -92,6 +92,13 @@ export interface ExternalLearner extends Learner {
   readonly script?: ScriptModel | undefined
   /** Tells the process its member's number, once the roster is known. Resolves when it can train. */
   setMember?(member: number): Promise<void>
+  /**
+   * Does `apply(await gradient(options), ...)` without a vector for the gradient, and returns undefined. If the process
+   * answers too late, or after a change of the parameters, the method leaves them as they are and returns the gradient.
+   */
+  descend?(options: GradientOptions, isLate: () => boolean): Promise<Float32Array | undefined>
+  /** Calls `use` with the parameters, without a copy. `use` must not change them. */
+  readParameters?<T>(use: (parameters: Float32Array) => Promise<T>): Promise<T>
 }
 
 /** The parts of a training script's model that are not parameters. */
@@ -115,7 +122,7 @@ export function wrapLearner(learner: Learner, changes: Partial<Omit<Learner, 'di
     dimension: learner.dimension,
     gradient: (options) => learner.gradient(options),
     apply: (direction, step) => learner.apply(direction, step),
-    parameters: () => learner.parameters(),
+    parameters: (into) => learner.parameters(into),
     load: (parameters) => learner.load(parameters),
     evaluate: (options) => learner.evaluate(options),
     close: () => learner.close(),

@@ -32,7 +32,7 @@ import type {
 } from '../mesh/mesh.ts'
 import type { Offer } from '../mesh/outbox.ts'
 import { formatTag } from '../mesh/tag.ts'
-import { type BytesOrFile, loadBytes, type ScratchSpace, storeBytes } from '../util/stored-data.ts'
+import { type BytesOrFile, loadBytes, type ScratchSpace, storeWithPauses } from '../util/stored-data.ts'
 import { systemClock, systemRandom } from './base/system.ts'
 import type { ByteCounts } from './base/traffic.ts'
 import type { DatagramStatus } from './datagrams/datagrams.ts'
@@ -166,9 +166,10 @@ export class Libp2pMesh implements Mesh {
     const { outbox, broadcaster } = this.#parts
     const stored =
       this.scratch !== undefined && tag.step > 0 && payload.length > this.#wire.inlineLimit
-        ? outbox.publishStored(tag, storeBytes(this.scratch, payload), recipients)
+        ? outbox.publishStored(tag, await storeWithPauses(this.scratch, payload), recipients)
         : outbox.publish(tag, payload, recipients)
     const publication = await this.#createPublication(tag, stored, recipients)
+    this.#parts.fetcher.addOwn(publication.envelope, publication.payload)
     if (recipients.includes(this.self)) this.#deliverToSelf(claimOf(publication), publication.payload?.bytes)
     if (to === undefined && audience === 'all') await broadcaster.sendToAll(publication)
     else broadcaster.sendTo(publication, recipients)
@@ -183,12 +184,15 @@ export class Libp2pMesh implements Mesh {
     return this.#parts.inbox.listen(pattern, options)
   }
 
-  async ask(peer: PeerId, tag: Tag, { isResultUnused, signal }: AskOptions): Promise<Uint8Array> {
+  async ask(peer: PeerId, tag: Tag, { isResultUnused, onStored, signal }: AskOptions): Promise<Uint8Array> {
     if (this.#closing.signal.aborted) throw meshError({ code: 'MESH_CLOSED' })
     this.#assertMember(peer)
     signal.throwIfAborted()
-    const resultOf = (answer: BytesOrFile) =>
-      isResultUnused && !(answer instanceof Uint8Array) ? new Uint8Array() : loadBytes(answer)
+    const resultOf = (answer: BytesOrFile) => {
+      if (answer instanceof Uint8Array) return answer
+      onStored?.(answer)
+      return isResultUnused || onStored ? new Uint8Array() : loadBytes(answer)
+    }
     if (peer === this.self) return resultOf(await this.#parts.outbox.waitForAnswer(peer, tag, { signal }))
     const answer = await this.#parts.asks.ask(peer, tag, AbortSignal.any([signal, this.#closing.signal]))
     this.#options.host.work.rewardAll()

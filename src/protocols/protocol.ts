@@ -11,6 +11,7 @@ import type { StepReport } from '../agreement/step-report.ts'
 import type { DescribeTag, Member, Mesh, Step, Tag } from '../mesh/mesh.ts'
 import type { Learner } from '../model/learner.ts'
 import type { ParameterInputs, ParameterSet, ParameterValues } from '../util/parameter.ts'
+import type { StoredBytes } from '../util/stored-data.ts'
 
 /** The settings of a swarm that determine a protocol's guarantee, messages and costs. */
 export interface ProtocolPlan extends AgreementPlan {
@@ -30,6 +31,14 @@ export type RunOptions = ProtocolPlan & LearnOptions & ReturnOptions
 export interface ReturnOptions {
   /** The model with which all members started the run. @default the learner's model */
   readonly firstModel?: Float32Array | undefined
+  /** Replaces `firstModel` for a member that streams (`Mesh.scratch`), and saves it two vectors of memory. */
+  readonly streamed?:
+    | {
+        readonly firstModel: StoredBytes
+        /** The learner's model. The protocol treats it like the `parameters` of an earlier report. */
+        readonly model: Float32Array
+      }
+    | undefined
   /**
    * True if the other members have trained on without this member, so that it needs their model. False if all members
    * start or resume together, each with its own model.

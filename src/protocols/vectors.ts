@@ -26,16 +26,28 @@ export function distance(a: Float32Array, b: Float32Array): number {
   return Math.sqrt(sum)
 }
 
-/** Returns a - b. If `b` is not in memory, each block of the difference is computed when it is read. */
+/**
+ * Returns a - b. A shorter `a` continues with zeros. If `b` is not in memory, each block of the difference is computed
+ * when it is read.
+ */
 export function difference(a: Float32Array, b: Vector): Vector {
-  if (isInMemory(b)) return subtract(a, b)
+  if (isInMemory(b)) return subtractBlock(a, b, new Float32Array(b.length))
   return {
     length: b.length,
     read(from, into) {
       b.read(from, into)
-      for (let k = 0; k < into.length; k++) into[k] = (a[from + k] as number) - (into[k] as number)
+      subtractBlock(a.subarray(from), into, into)
     },
+    origin: b.origin && b.origin.minuend === undefined ? { ...b.origin, minuend: a } : undefined,
   }
+}
+
+/** Writes a - b to `into`. A shorter `a` continues with zeros. */
+export function subtractBlock(a: Float32Array, b: Float32Array, into: Float32Array): Float32Array {
+  const common = Math.min(a.length, b.length)
+  for (let k = 0; k < common; k++) into[k] = (a[k] as number) - (b[k] as number)
+  for (let k = common; k < b.length; k++) into[k] = 0 - (b[k] as number)
+  return into
 }
 
 export function areEqual(a: Float32Array, b: Float32Array): boolean {

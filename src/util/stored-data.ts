@@ -2,7 +2,8 @@
  * Bytes and vectors that are kept out of memory and read block by block. docs/LARGE-MODELS.md explains when they are
  * used.
  */
-import { bytesOf } from './typed-array.ts'
+import { type BlockPass, finishPass, withPauses } from './block-pass.ts'
+import { bytesOf, copyInto } from './typed-array.ts'
 
 /** Bytes in a file. They stay readable until this object is garbage-collected. */
 export interface StoredBytes {
@@ -19,10 +20,24 @@ export interface ScratchFile extends StoredBytes {
   append(piece: Uint8Array): void
 }
 
-/** Disk space for large payloads and vectors. */
+/** A file of fixed length for finite float32 values. It may be overwritten. */
+export interface ReservedFile extends StoredBytes {
+  write(offset: number, piece: Uint8Array): void
+}
+
+/** Disk space for large payloads and vectors, and a thread that works on them. */
 export interface ScratchSpace {
   /** Creates an empty file. Its space is freed once nobody refers to it. */
   create(): ScratchFile
+  /** Like `create`. The caller must fill the file before anybody reads it. */
+  reserve(byteLength: number): ReservedFile
+  /** Returns new memory that the thread of the passes can use too. */
+  allocate(byteLength: number): ArrayBufferLike
+  /**
+   * Runs a pass without stalling the event loop. The pass runs on another thread if all its vectors and bytes are in
+   * files or in memory from `allocate`. Otherwise it runs on this thread, with pauses.
+   */
+  run<Input, Output>(pass: BlockPass<Input, Output>, input: Input): Promise<Output>
 }
 
 export type BytesOrFile = Uint8Array | StoredBytes
@@ -32,6 +47,15 @@ export interface StoredVector {
   readonly length: number
   /** Fills `into` with coordinates, starting at index `from`. */
   read(from: number, into: Float32Array): void
+  /** What `read` computes, as data. With it, a rule can read the vector on another thread. */
+  readonly origin?: VectorOrigin | undefined
+}
+
+export interface VectorOrigin {
+  /** The vector's float32 coordinates. More bytes may follow. */
+  readonly bytes: BytesOrFile
+  /** If present, the vector is `minuend` minus these coordinates. A shorter `minuend` continues with zeros. */
+  readonly minuend?: Float32Array
 }
 
 export type Vector = Float32Array | StoredVector
@@ -48,7 +72,17 @@ export function isInMemory(vector: Vector): vector is Float32Array {
 
 /** The vector whose float32 coordinates are `bytes`. */
 export function storedVector(bytes: StoredBytes): StoredVector {
-  return { length: bytes.byteLength / 4, read: (from, into) => bytes.read(4 * from, bytesOf(into)) }
+  return {
+    length: bytes.byteLength / 4,
+    read: (from, into) => bytes.read(4 * from, bytesOf(into)),
+    origin: { bytes },
+  }
+}
+
+/** Fills `into` with the bytes of `content` from `offset` on. */
+export function readInto(content: BytesOrFile, offset: number, into: Uint8Array): void {
+  if (content instanceof Uint8Array) copyInto(content.subarray(offset, offset + into.length), into)
+  else content.read(offset, into)
 }
 
 /** Returns the bytes from..to-1, or fewer if `content` ends before `to`. The caller must not write to them. */
@@ -83,10 +117,24 @@ export function blockReader(vector: Vector, length = readLength): (from: number)
   }
 }
 
+const storePass: BlockPass<{ readonly scratch: ScratchSpace; readonly bytes: Uint8Array }, StoredBytes> = {
+  name: 'store',
+  *run({ scratch, bytes }) {
+    const file = scratch.create()
+    for (let from = 0; from < bytes.length; from += 4 * readLength) {
+      if (from > 0) yield
+      file.append(bytes.subarray(from, from + 4 * readLength))
+    }
+    return file
+  },
+}
+
 /** Copies `bytes` to a new file. */
 export function storeBytes(scratch: ScratchSpace, bytes: Uint8Array): StoredBytes {
-  const file = scratch.create()
-  for (let from = 0; from < bytes.length; from += 4 * readLength)
-    file.append(bytes.subarray(from, from + 4 * readLength))
-  return file
+  return finishPass(storePass, { scratch, bytes })
+}
+
+/** Like `storeBytes`, for a whole model. `bytes` must not change meanwhile. */
+export function storeWithPauses(scratch: ScratchSpace, bytes: Uint8Array): Promise<StoredBytes> {
+  return withPauses(storePass.run({ scratch, bytes }))
 }

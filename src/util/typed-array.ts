@@ -48,6 +48,12 @@ export function copyBytes(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes)
 }
 
+/** Like `into.set(bytes)`, which V8 does word by word or slower if an array is shared. The arrays must not overlap. */
+export function copyInto(bytes: Uint8Array, into: Uint8Array): void {
+  if (bytes.length > into.length) throw new RangeError(`${bytes.length} bytes do not fit into ${into.length}`)
+  if (bytes.length > 0) Buffer.from(into.buffer, into.byteOffset, bytes.length).fill(bytes)
+}
+
 /**
  * Frees the memory of `array` now. The garbage collector would let tens of megabytes pile up first. Afterwards the
  * array is empty. Does nothing if the array is only a part of its buffer, or if threads share the buffer.

@@ -32,7 +32,10 @@ async function open(t: TestContext, onRead: (offset: number) => void = () => {})
   const options = { describe: describeLearn(d), hostLimits: { handshakeTimeoutMs: 60_000 } }
   const nodes = await Promise.all(
     keys.map((key, i) =>
-      startNode(key, rosterOf(keys), { ...options, scratch: i === 0 ? { create } : scratch }),
+      startNode(key, rosterOf(keys), {
+        ...options,
+        scratch: i === 0 ? Object.assign(scratchFor(t), { create }) : scratch,
+      }),
     ),
   )
   await connectAll(nodes.map(({ host }) => host))

@@ -52,6 +52,10 @@ export interface ProtocolSwarm {
   readonly dimension?: number
   /** By position among all members. Servers come first. */
   readonly attackers?: ReadonlyMap<number, Attacker>
+  /** Replaces the mesh of each honest member. */
+  readonly honestMesh?: (mesh: Mesh) => Mesh
+  /** Options of the run beside the plan. */
+  readonly options?: Partial<RunOptions>
   /** Also receives the trace, so that a failing test can show its last lines. */
   readonly onTrace?: TraceSink
   /** A member stops after the first report for which this returns true. @default after the last step */
@@ -79,7 +83,7 @@ export async function runProtocol(swarm: ProtocolSwarm): Promise<ProtocolRun> {
   const plan = planOf(swarm)
   const trace: string[] = []
   const window = Math.max(defaultWindow, protocol.window?.(plan) ?? 0)
-  const describe = protocol.describe(plan, membersOf(roles))
+  const describe = protocol.describe({ ...plan, ...swarm.options }, membersOf(roles))
   const world: SimWorld = simulate({
     n: roles.length,
     roles,
@@ -104,13 +108,14 @@ export async function runProtocol(swarm: ProtocolSwarm): Promise<ProtocolRun> {
   const take = async (position: number): Promise<readonly StepReport[]> => {
     const mesh = world.meshes[position] as Mesh
     const attacker = attackers.get(position)
-    const seen = attacker?.mesh?.(wrapMesh(mesh, {}), world) ?? mesh
+    const seen = attacker?.mesh?.(wrapMesh(mesh, {}), world) ?? swarm.honestMesh?.(mesh) ?? mesh
     const options: RunOptions = {
       ...plan,
       steps,
       window,
       wait: policy === 'synchronous' ? { policy, deadlineMs, attendance: new Attendance(2) } : { policy },
       signal: over.signal,
+      ...swarm.options,
     }
     const reports: StepReport[] = []
     for await (const report of protocol.run(seen, learners[position] as Learner, options)) {

@@ -155,8 +155,11 @@ async function openUnguarded(
  * vector into tensors.
  */
 function saveParameters(learner: Learner, shape: ModelShape): OpenedLearner['save'] {
-  return async (directory, notes) =>
-    writeModel(modelPath(directory), shape, await learner.parameters(), notes)
+  return async (directory, notes) => {
+    const write = (parameters: Float32Array) => writeModel(modelPath(directory), shape, parameters, notes)
+    if (isExternal(learner) && learner.readParameters) return learner.readParameters(write)
+    return write(await learner.parameters())
+  }
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Keeps a peer in step with its swarm while its trainer fails, restarts or is slow. */
 import type { Mesh, PeerId, Step } from '../../mesh/mesh.ts'
-import type { ExternalLearner } from '../../model/learner.ts'
+import type { ExternalLearner, GradientOptions, StepsOptions } from '../../model/learner.ts'
 import { wrapLearner } from '../../model/learner.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { withChildSignal } from '../../util/signal.ts'
@@ -24,34 +24,66 @@ export function tolerateSlowTrainer(
   learner: ExternalLearner,
   { mesh, maxAttackers, log, signal: parent }: SlowTrainerOptions,
 ): ExternalLearner {
-  let pending: Promise<Float32Array> | undefined
+  let pending: Promise<Float32Array | undefined> | undefined
+  let isWaiting = false
   let missedSteps = 0
-  const kept = wrapLearner(learner, {
-    async gradient(options) {
-      const step = options.round ?? options.step
-      pending ??= learner.gradient(options)
-      const gradient = await withChildSignal(parent, (signal) =>
-        Promise.race([pending, waitUntilOvertaken(mesh, step, maxAttackers, signal)]),
-      )
-      if (gradient !== undefined) {
-        pending = undefined
-        if (missedSteps > 0) {
-          log.info('the trainer has answered', { step, missedSteps })
-          // The buffers have moved meanwhile. Their old change could now make a variance negative.
-          gradient.fill(0, gradient.length - (learner.script?.buffers ?? 0))
-        }
-        missedSteps = 0
-        return gradient
-      }
+
+  /** Returns the script's gradient; undefined if there is none to apply. `train` starts the script if it is idle. */
+  const answer = async (
+    options: GradientOptions,
+    train: () => Promise<Float32Array | undefined>,
+  ): Promise<Float32Array | undefined> => {
+    const step = options.round ?? options.step
+    const isEarlier = pending !== undefined
+    pending ??= train()
+    // `pending` may reject before the next call awaits it. That call then receives the error.
+    const answered = pending.then((gradient) => ({ gradient }))
+    isWaiting = true
+    const result = await withChildSignal(parent, (signal) =>
+      Promise.race([answered, waitUntilOvertaken(mesh, step, maxAttackers, signal)]),
+    ).finally(() => {
+      isWaiting = false
+    })
+    if (result === undefined) {
       parent.throwIfAborted()
-      // `pending` may reject before the next call of `gradient` awaits it. That call then receives the error.
-      pending.catch(() => {})
       if (missedSteps === 0) log.warn(...logLineOf(daemonError({ code: 'DAEMON_OVERTAKEN', step })))
       missedSteps += 1
-      return new Float32Array(learner.dimension)
-    },
+      return undefined
+    }
+    const { gradient } = result
+    pending = undefined
+    if (missedSteps > 0) {
+      log.info('the trainer has answered', { step, missedSteps })
+      // The buffers have moved meanwhile. Their old change could now make a variance negative.
+      gradient?.fill(0, gradient.length - (learner.script?.buffers ?? 0))
+    }
+    missedSteps = 0
+    // An earlier step has already used a training that leaves no gradient.
+    return gradient === undefined && isEarlier ? answer(options, train) : gradient
+  }
+
+  const descend = learner.descend?.bind(learner)
+  const kept = wrapLearner(learner, {
+    gradient: async (options) =>
+      (await answer(options, () => learner.gradient(options))) ?? new Float32Array(learner.dimension),
+    takeSteps:
+      descend &&
+      (async ({ batches, step, signal }: StepsOptions) => {
+        for (const batch of batches) {
+          if (signal?.aborted) return
+          const late = await answer(batch, () => descend(batch, () => !isWaiting))
+          if (late !== undefined) await learner.apply(late, step)
+        }
+      }),
   })
-  return { ...kept, firstModel: learner.firstModel, layout: learner.layout, script: learner.script }
+  const { firstModel, layout, script } = learner
+  return {
+    ...kept,
+    firstModel,
+    layout,
+    script,
+    ...(learner.readParameters && { readParameters: learner.readParameters.bind(learner) }),
+  }
 }
 
 /** Resolves when at least one honest member has finished `step`, or when `signal` aborts. */

@@ -10,6 +10,7 @@ import type { Mesh, Milliseconds } from '../../mesh/mesh.ts'
 import type { FetchFile, FileRequest, ReadFile } from '../../peer/services/member-files.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'
+import { declareFrozen } from '../../util/typed-array.ts'
 import { dataFactsPath, firstModelPath } from '../state/state-directory.ts'
 import type { SwarmSettings } from '../swarm/swarm-schema.ts'
 import type { StepModel } from './model-source.ts'
@@ -59,6 +60,8 @@ export function handoverFiles(data: string, latest: () => StepModel | undefined)
     if (name === 'data-facts') return createReadStream(dataFactsPath(data), { start })
     const model = latest()
     if (model === undefined) throw new Error('this peer has no model yet')
+    // The transfer may outlast the step.
+    declareFrozen(model.parameters)
     const step = Buffer.alloc(stepBytes)
     step.writeUInt32LE(model.step)
     const { buffer, byteOffset, byteLength } = model.parameters

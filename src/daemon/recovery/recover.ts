@@ -27,6 +27,8 @@ export interface RecoveryOptions {
   readonly role: 'peer' | 'server' | 'worker'
   /** The step at which the checkpoint was saved. `learner` must already hold the checkpoint's model. */
   readonly savedStep: Step
+  /** Returns the model that `learner` holds at the start. @default a copy from `learner` */
+  readonly savedModel?: () => Float32Array
   /** The total number of steps in the run, from the settings. */
   readonly steps: Step
   /** The mesh keeps the messages of the current step and of this many steps before it. */
@@ -104,8 +106,8 @@ class Recovery {
   }
 
   async *run(): AsyncGenerator<StepReport, void, undefined> {
-    const { learner, rules, mesh, greeter, onLearn, source, savedStep } = this.#options
-    this.#setModel({ step: savedStep, parameters: await learner.parameters() })
+    const { learner, rules, mesh, greeter, onLearn, source, savedStep, savedModel } = this.#options
+    this.#setModel({ step: savedStep, parameters: savedModel?.() ?? (await learner.parameters()) })
     greeter.onChange = () => this.#notify()
     if (rules.isDone) return
     this.#watchPresence().catch(() => {})
@@ -182,7 +184,7 @@ class Recovery {
         // A worker has the model from before its step. Servers hand out the trained model after their last step.
         const step =
           role === 'peer' ? report.step : Math.min(report.step - Number(role === 'worker'), steps - 1)
-        const parameters = report.model?.after ?? (await learner.parameters())
+        const parameters = report.parameters ?? report.model?.after ?? (await learner.parameters())
         this.#complete({ step, parameters })
         yield report
         if (handsOver && role !== 'worker' && report.step < steps) await this.#waitForMajority(signal)

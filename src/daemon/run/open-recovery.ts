@@ -4,7 +4,7 @@ import { fallbackRule, minVectors } from '../../agreement/guard.ts'
 import type { Combine } from '../../agreement/rule.ts'
 import { fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
 import type { Mesh, Step } from '../../mesh/mesh.ts'
-import { modelShape, readModel, writeModel } from '../../model/files/model-file.ts'
+import { modelShape, writeModel } from '../../model/files/model-file.ts'
 import type { Learner } from '../../model/learner.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
@@ -12,6 +12,8 @@ import { canReturn } from '../../protocols/recovery-method.ts'
 import { maxAttackersByRole, peersWithRole } from '../../protocols/roles.ts'
 import type { Lifetime } from '../../util/cleanup.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
+import { type StoredBytes, storeWithPauses } from '../../util/stored-data.ts'
+import { bytesOf, declareFrozen } from '../../util/typed-array.ts'
 import { daemonError } from '../errors.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import { ExchangedModels } from '../recovery/exchanged-models.ts'
@@ -21,6 +23,7 @@ import { publishReserved } from '../recovery/publish-reserved.ts'
 import { blockSteps, RecoveryRules, type SavedState } from '../recovery/recovery-rules.ts'
 import { RequestedModels } from '../recovery/requested-models.ts'
 import type { PeerContext } from '../start/open-peer.ts'
+import { readCheckpoint } from '../state/read-checkpoint.ts'
 import { mergeReservations, stepToResumeAfter } from '../state/reservation.ts'
 import {
   checkpointPath,
@@ -48,9 +51,11 @@ export interface Recovery {
   readonly result: StepModel | undefined
   /**
    * The model with which all members started the run. The protocol `local-steps` sends changes of this model, so a
-   * returning member needs it to decode them. Undefined for other recovery methods than `catch-up`.
+   * returning member needs it to decode them. Undefined for other recovery methods than `catch-up`. A member that streams keeps it in a file.
    */
-  readonly firstModel: Float32Array | undefined
+  readonly firstModel: Float32Array | StoredBytes | undefined
+  /** Returns the model of the last complete step. */
+  readonly latestModel: () => Float32Array
   /** The step after which the loaded model was saved; 0 for the initial model. */
   readonly savedStep: Step
   /** Call this after each complete step. Keeps the model in memory, so that `save` can write it to disk. */
@@ -62,7 +67,7 @@ export interface Recovery {
 /** The state that a running peer carries over from one roster to the next. */
 export interface KeptState {
   /** The model with which all members started the run (see `Recovery.firstModel`). */
-  firstModel?: Float32Array
+  firstModel?: Float32Array | StoredBytes
   /** The model after the last complete step. */
   latest?: StepModel
 }
@@ -97,9 +102,16 @@ export async function openRecovery(
   const { run } = membership.signed.roster
   const shape = modelShape(swarm.plan.dimension)
   const kind = swarm.protocol.recovery?.kind
-  if (kind === 'catch-up') kept.firstModel ??= await learner.parameters()
+  const { scratch } = mesh
+  const bytes = 4 * shape.dimension
+  const buffer =
+    kept.latest?.parameters ?? new Float32Array(scratch?.allocate(bytes) ?? new ArrayBuffer(bytes))
+  if (kind === 'catch-up')
+    kept.firstModel ??= await (scratch
+      ? storeWithPauses(scratch, bytesOf(await learner.parameters(buffer)))
+      : learner.parameters())
   const { firstModel } = kept
-  const checkpoint = kept.latest === undefined ? await readCheckpoint(data, shape, run) : undefined
+  const checkpoint = kept.latest === undefined ? await readCheckpoint(data, run, buffer) : undefined
   let saved = kept.latest ?? checkpoint
   const isNew = saved === undefined && membership.changes !== undefined && kind !== 'handover'
   // The swarm may need a new member at once, and the first model would set the others back.
@@ -111,10 +123,11 @@ export async function openRecovery(
     await learner.load(saved.parameters)
     tracker.setStep(saved.step)
   }
-  let latest = saved ?? { step: 0, parameters: firstModel ?? (await learner.parameters()) }
+  let latest = saved ?? { step: 0, parameters: await learner.parameters(buffer) }
   kept.latest = latest
   const { steps } = settings.training
   const result = latest.step >= steps && checkpoint === undefined ? latest : undefined
+  if (result !== undefined) declareFrozen(result.parameters)
   const modelStep = result === undefined ? latest.step : steps - 1
   let reserved =
     (await readReservation(data, run)) ?? (membership.hasBegun ? undefined : { floor: 0, changes: 0 })
@@ -152,6 +165,7 @@ export async function openRecovery(
     source: createSource(options, log),
     result,
     firstModel,
+    latestModel: () => latest.parameters,
     savedStep: latest.step,
     onModel(model) {
       latest = model
@@ -204,21 +218,4 @@ function createSource(
     // The guard has checked the setting only if the protocol uses it.
     rule: protocol.rules.includes('modelRule') ? plan.modelRule : fallbackRule,
   })
-}
-
-/**
- * Returns the model that this peer saved during this run, with its step. Returns undefined if there is no
- * readable model.
- */
-async function readCheckpoint(
-  data: string,
-  shape: ReturnType<typeof modelShape>,
-  run: string,
-): Promise<StepModel | undefined> {
-  // A missing or damaged model does no harm, because the peer can take over the other members' model.
-  const saved = await readModel(checkpointPath(data), shape).catch(() => undefined)
-  const step = Number(saved?.metadata.step)
-  return saved?.metadata.run === run && Number.isInteger(step)
-    ? { parameters: saved.parameters, step }
-    : undefined
 }

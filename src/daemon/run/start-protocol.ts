@@ -5,6 +5,7 @@ import { synchronousWait } from '../../mesh/exchange.ts'
 import type { PeerId, Step } from '../../mesh/mesh.ts'
 import { type GradientOptions, type Learner, wrapLearner } from '../../model/learner.ts'
 import { memberCount } from '../../peer/membership/roster.ts'
+import type { ReturnOptions } from '../../protocols/protocol.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
 import { logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
@@ -12,6 +13,7 @@ import { learnWithRecovery, type RecoveryOptions } from '../recovery/recover.ts'
 import type { WaitReason } from '../recovery/recovery-rules.ts'
 import { stallLogger } from '../status/stall-log.ts'
 import type { SwarmSettings } from '../swarm/swarm-schema.ts'
+import type { Recovery } from './open-recovery.ts'
 import type { TrainOptions } from './train-options.ts'
 
 export function startProtocol(options: TrainOptions, signal: AbortSignal): AsyncIterable<StepReport> {
@@ -30,6 +32,7 @@ export function startProtocol(options: TrainOptions, signal: AbortSignal): Async
     rules,
     source,
     savedStep,
+    savedModel: recovery.latestModel,
     onModel,
     run,
     window,
@@ -54,7 +57,7 @@ function protocolRunner(
       ...plan,
       firstStep,
       isBehind,
-      firstModel: recovery?.firstModel,
+      ...(recovery && startModels(recovery)),
       steps: lastStep,
       batch: growingBatch(settings),
       window,
@@ -68,6 +71,11 @@ function protocolRunner(
       },
       signal,
     })
+}
+
+function startModels({ firstModel, latestModel }: Recovery): Pick<ReturnOptions, 'firstModel' | 'streamed'> {
+  if (firstModel === undefined || firstModel instanceof Float32Array) return { firstModel }
+  return { streamed: { firstModel, model: latestModel() } }
 }
 
 /**

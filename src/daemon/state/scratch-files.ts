@@ -4,16 +4,19 @@
  * Each file is unlinked as soon as it is open, so its space is freed even if the process is killed. A file has no
  * single owner: the inbox, pulls by other members and a running rule may all use it. It is therefore closed when its
  * object is garbage-collected. Reads and writes are synchronous: they are short, and usually reach only the operating
- * system's cache.
+ * system's cache. Passes over whole files run on a thread of their own.
  */
 import { randomUUID } from 'node:crypto'
-import { closeSync, openSync, readSync, unlinkSync, writeFileSync } from 'node:fs'
+import { closeSync, openSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import type { ScratchFile, ScratchSpace } from '../../util/stored-data.ts'
+import { type BlockPass, withPauses } from '../../util/block-pass.ts'
+import type { ReservedFile, ScratchFile, ScratchSpace } from '../../util/stored-data.ts'
 import { allFinite, copyBytes } from '../../util/typed-array.ts'
 import { daemonError } from '../errors.ts'
+import { PassThread } from './pass-thread.ts'
+import { type FileReference, readFully, replaceObjects, writeFully } from './scratch-io.ts'
 
 /**
  * Garbage collection is forced after this many new bytes or new files. A temporary file is freed only when its
@@ -22,11 +25,18 @@ import { daemonError } from '../errors.ts'
  */
 const collectAfter = { bytes: 2 ** 29, files: 256 }
 
+/** Garbage collection is also forced before this much memory is allocated, so that its predecessor is gone. */
+const largeAllocationBytes = 2 ** 24
+
 export class ScratchFiles implements ScratchSpace {
   readonly #directory: string
   readonly #onFailure: (error: Error) => void
   readonly #descriptors = new Set<number>()
   readonly #unused = new FinalizationRegistry<number>((descriptor) => this.#free(descriptor))
+  readonly #descriptorOf = new WeakMap<object, number>()
+  /** The inputs of unfinished passes. Their files must stay open. */
+  readonly #inUse = new Set<unknown>()
+  #thread: PassThread | undefined
   readonly #collectGarbage: () => void
   #added = { bytes: 0, files: 0 }
   #isClosed = false
@@ -36,6 +46,9 @@ export class ScratchFiles implements ScratchSpace {
     this.#directory = directory
     this.#onFailure = onFailure
     setFlagsFromString('--expose-gc')
+    // Otherwise the buffers of the network start a full collection after every 64 MB. Only Node 24 is known to have the flag.
+    if (process.versions.v8.startsWith('13.6.'))
+      setFlagsFromString('--external-memory-accounted-in-global-limit')
     this.#collectGarbage = runInNewContext('gc')
   }
 
@@ -50,21 +63,68 @@ export class ScratchFiles implements ScratchSpace {
       byteLength: 0,
       isFinite: true,
       append: (piece: Uint8Array) => {
-        this.#attempt(() => writeFileSync(descriptor, piece))
+        this.#attempt(() => writeFully(descriptor, file.byteLength, piece))
         file.byteLength += piece.length
         file.isFinite &&= hasFiniteFloats(piece)
         this.#added.bytes += piece.length
       },
       read: (offset: number, into: Uint8Array) => this.#attempt(() => readFully(descriptor, offset, into)),
     }
-    this.#unused.register(file, descriptor)
-    return file
+    return this.#register(file, descriptor)
+  }
+
+  reserve(byteLength: number): ReservedFile {
+    const descriptor = this.#attempt(() => this.#open())
+    this.#added.bytes += byteLength
+    const file: ReservedFile = {
+      byteLength,
+      isFinite: true,
+      read: (offset, into) => this.#attempt(() => readFully(descriptor, offset, into)),
+      write: (offset, piece) => this.#attempt(() => writeFully(descriptor, offset, piece)),
+    }
+    return this.#register(file, descriptor)
+  }
+
+  allocate(byteLength: number): SharedArrayBuffer {
+    if (byteLength >= largeAllocationBytes) {
+      this.#collectGarbage()
+      this.#thread?.collectGarbage()
+    }
+    return new SharedArrayBuffer(byteLength)
+  }
+
+  async run<Input, Output>(pass: BlockPass<Input, Output>, input: Input): Promise<Output> {
+    let isShared = true
+    const sent = replaceObjects(input, (value): FileReference | undefined => {
+      const descriptor = this.#descriptorOf.get(value)
+      if (descriptor !== undefined) return { descriptor, byteLength: (value as ReservedFile).byteLength }
+      const isVector = value instanceof Float32Array || value instanceof Uint8Array
+      if (isVector ? !(value.buffer instanceof SharedArrayBuffer) : 'read' in value) isShared = false
+      return undefined
+    })
+    if (!isShared) return withPauses(pass.run(input))
+    const thread = this.#attempt(() => this.#thread ?? new PassThread())
+    this.#thread = thread
+    this.#inUse.add(input)
+    const reply = await thread.run(pass.name, sent)
+    this.#inUse.delete(input)
+    return this.#attempt(() => {
+      if ('failure' in reply) throw new Error(reply.failure)
+      return reply.output as Output
+    })
   }
 
   /** Frees all files. They can no longer be used. */
-  close(): void {
+  async close(): Promise<void> {
     this.#isClosed = true
+    if (this.#thread !== undefined) await this.#thread.close()
     for (const descriptor of this.#descriptors) this.#free(descriptor)
+  }
+
+  #register<File extends object>(file: File, descriptor: number): File {
+    this.#descriptorOf.set(file, descriptor)
+    this.#unused.register(file, descriptor)
+    return file
   }
 
   #open(): number {
@@ -101,12 +161,4 @@ export class ScratchFiles implements ScratchSpace {
 function hasFiniteFloats(bytes: Uint8Array): boolean {
   const { buffer, byteOffset, length } = bytes.byteOffset % 4 === 0 ? bytes : copyBytes(bytes)
   return allFinite(new Float32Array(buffer, byteOffset, Math.floor(length / 4)))
-}
-
-function readFully(descriptor: number, offset: number, into: Uint8Array): void {
-  for (let done = 0; done < into.length; ) {
-    const count = readSync(descriptor, into, done, Math.min(into.length - done, 2 ** 30), offset + done)
-    if (count === 0) throw new Error(`a file ends at byte ${offset + done}`)
-    done += count
-  }
 }

@@ -1,6 +1,9 @@
 /** The worker thread's side of a learner: creates the learner, and answers the parent thread's calls in order. */
+
+import { setImmediate } from 'node:timers/promises'
 import { type MessagePort, parentPort, type Transferable } from 'node:worker_threads'
 import { freeArray } from '../../util/typed-array.ts'
+import type { StepsOptions } from '../learner.ts'
 import type { LocalLearner } from '../learner-options.ts'
 import { encodeError, type LearnerAnswers, type LearnerRequest, type WorkerReply } from './worker-protocol.ts'
 
@@ -31,10 +34,15 @@ async function call(
       freeArray(request.direction)
       return undefined
     case 'takeSteps':
-      await learner.takeSteps?.({ ...request.options, signal: signalOf(request.stop) })
+      await takeSteps(learner, { ...request.options, signal: signalOf(request.stop) })
       return undefined
     case 'parameters':
       return learner.parameters()
+    case 'copyParameters': {
+      const parameters = await learner.parameters(request.into)
+      if (parameters !== request.into) request.into.set(parameters)
+      return undefined
+    }
     case 'load':
       await learner.load(request.parameters)
       freeArray(request.parameters)
@@ -46,6 +54,18 @@ async function call(
       return undefined
     default:
       return request satisfies never
+  }
+}
+
+async function takeSteps(learner: LocalLearner, options: StepsOptions): Promise<void> {
+  if (learner.takeSteps) return learner.takeSteps(options)
+  for (const batch of options.batches) {
+    // The signal needs a turn of the event loop.
+    await setImmediate()
+    if (options.signal?.aborted) return
+    const gradient = await learner.gradient(batch)
+    await learner.apply(gradient, options.step)
+    freeArray(gradient)
   }
 }
 

@@ -21,7 +21,7 @@ interface StartOptions {
 
 /**
  * Starts a learner in a worker thread. Resolves when the thread has loaded the backend, the data and the model. The
- * thread answers calls in the order in which they were made. It gets copies of the vectors.
+ * thread answers calls in the order in which they were made. It gets copies of the vectors, except of shared ones.
  *
  * Errors:
  * - If loading fails, the promise rejects with the thread's error, such as MODEL_ENGINE_FAILED or DATA_UNREADABLE.
@@ -48,6 +48,9 @@ export async function startLearner(
   }
 }
 
+/** From this many parameters on, copying each gradient to the parent thread and back costs more than a millisecond. */
+const largeDimension = 2 ** 20
+
 class WorkerLearner implements LocalLearner {
   readonly summary: LearnerSummary
   readonly dimension: number
@@ -58,7 +61,8 @@ class WorkerLearner implements LocalLearner {
     this.#line = line
     this.summary = summary
     this.dimension = summary.dimension
-    if (summary.takesSteps) this.takeSteps = (options) => this.#takeSteps(options)
+    if (summary.takesSteps || summary.dimension >= largeDimension)
+      this.takeSteps = (options) => this.#takeSteps(options)
   }
 
   async #takeSteps({ signal, ...options }: StepsOptions): Promise<void> {
@@ -82,8 +86,10 @@ class WorkerLearner implements LocalLearner {
     return this.#line.call({ method: 'apply', direction, step })
   }
 
-  parameters(): Promise<Float32Array> {
-    return this.#line.call({ method: 'parameters' })
+  async parameters(into?: Float32Array): Promise<Float32Array> {
+    if (!(into?.buffer instanceof SharedArrayBuffer)) return this.#line.call({ method: 'parameters' })
+    await this.#line.call({ method: 'copyParameters', into })
+    return into
   }
 
   load(parameters: Float32Array): Promise<void> {

@@ -15,6 +15,8 @@ export type LearnerCall =
       readonly stop: MessagePort
     }
   | { readonly method: 'parameters' }
+  /** `into` is in shared memory. */
+  | { readonly method: 'copyParameters'; readonly into: Float32Array }
   | { readonly method: 'load'; readonly parameters: Float32Array }
   | { readonly method: 'evaluate'; readonly options: { readonly samples?: number } | undefined }
   | {
@@ -29,6 +31,7 @@ export interface LearnerAnswers {
   readonly apply: undefined
   readonly takeSteps: undefined
   readonly parameters: Float32Array
+  readonly copyParameters: undefined
   readonly load: undefined
   readonly evaluate: Evaluation
   readonly save: undefined

@@ -48,18 +48,20 @@ export class SharedModel {
     }
   }
 
-  /** Returns a copy of the model in the shared memory; undefined if the script has shortened the file. */
-  async read(stretches: readonly Stretch[]): Promise<Float32Array | undefined> {
-    const model = new Float32Array(stretches.at(-1)?.end ?? 0)
+  /** Fills `into` with the model's coordinates from `from` on. Returns false if the script has shortened the file. */
+  async read(stretches: readonly Stretch[], from: number, into: Float32Array): Promise<boolean> {
     for (const { start, end, shared } of stretches) {
-      const bytes = bytesOf(model.subarray(start, end))
+      const first = Math.max(start, from)
+      if (first >= end) continue
+      const bytes = bytesOf(into.subarray(first - from, end - from))
       for (let done = 0; done < bytes.length; ) {
-        const { bytesRead } = await this.#file.read(bytes, done, bytes.length - done, 4 * shared + done)
-        if (bytesRead === 0) return undefined
+        const position = 4 * (shared + first - start) + done
+        const { bytesRead } = await this.#file.read(bytes, done, bytes.length - done, position)
+        if (bytesRead === 0) return false
         done += bytesRead
       }
     }
-    return model
+    return true
   }
 
   /**

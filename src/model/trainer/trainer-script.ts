@@ -46,6 +46,18 @@ export interface TrainerScriptOptions extends EnvironmentOptions {
   readonly signal: AbortSignal
 }
 
+/** The answer to a training. The trained model is finite, and still in the shared memory. */
+export interface Training {
+  readonly report: TrainerReport
+  /** Whether the script has changed a parameter. Running statistics also change if the optimiser never takes a step. */
+  readonly hasMoved: boolean
+  /** Copies the trained model to `into`. */
+  read(into: Float32Array): Promise<Float32Array>
+}
+
+/** The number of coordinates that are checked at a time. */
+const checkedLength = 2 ** 18
+
 /** A script always gets at least this much time to start. */
 const minStartMs = 600_000
 
@@ -66,6 +78,7 @@ export class TrainerScript {
   readonly #closed = Promise.withResolvers<void>()
   #socket: Socket | undefined
   #memory: SharedModel | undefined
+  #block: Float32Array | undefined
   /** The pending promise for the script's next message; undefined if no message is expected. */
   #waiting: PromiseWithResolvers<ScriptMessage> | undefined
   /** Keeps calls of `train` and `evaluate` from overlapping: each new call waits for this promise. Never rejects. */
@@ -103,12 +116,12 @@ export class TrainerScript {
   }
 
   /**
-   * Starts the script and waits until it can train. Resolves with the running script and its first model.
+   * Starts the script and waits until it can train. Its first model is then in the shared memory.
    *
    * @throws MODEL_TRAINER_* if the script fails before it can train
    * @throws `options.signal.reason` if the caller aborts
    */
-  static async start(options: TrainerScriptOptions): Promise<{ script: TrainerScript; model: Float32Array }> {
+  static async start(options: TrainerScriptOptions): Promise<TrainerScript> {
     options.signal.throwIfAborted()
     const folder = await mkdtemp(join(tmpdir(), 'medoid-trainer-'))
     const server = createServer()
@@ -117,7 +130,8 @@ export class TrainerScript {
       const path = join(folder, 'socket')
       await listen(server, path)
       script = new TrainerScript(options, path)
-      return { script, model: await script.#greet(server) }
+      await script.#greet(server)
+      return script
     } catch (error) {
       await script?.stop()
       throw options.signal.aborted ? options.signal.reason : error
@@ -134,21 +148,32 @@ export class TrainerScript {
   }
 
   /**
-   * Sends `model` to the script for training. Resolves with the trained model and the script's report.
+   * Sends `model` to the script for training, and passes the answer to `take`. The shared memory stays unchanged until
+   * `take` settles.
    *
    * @throws MODEL_TRAINER_*
    */
-  train(
+  train<T>(
     model: Float32Array,
     step: number,
     round: number,
-  ): Promise<{ model: Float32Array; report: TrainerReport }> {
+    take: (training: Training) => Promise<T>,
+  ): Promise<T> {
     return this.#inTurn(async () => {
       const { run } = this.#options
       const facts = run && { steps: run.steps, member: run.member, name: run.name }
       const report = await this.#ask(model, { kind: 'train', step, round, ...facts }, 'trained')
-      return { model: await this.#readModel(), report }
+      return take({ report, hasMoved: await this.#checkModel(model), read: (into) => this.#read(0, into) })
     })
+  }
+
+  /**
+   * Returns a copy of the model with which the script has started. Call it before the first training.
+   *
+   * @throws MODEL_TRAINER_*
+   */
+  readFirstModel(): Promise<Float32Array> {
+    return this.#inTurn(() => this.#read(0, new Float32Array(this.tensors.dimension)))
   }
 
   /**
@@ -191,6 +216,10 @@ export class TrainerScript {
     await this.stop()
   }
 
+  get hasFailed(): boolean {
+    return this.#failure !== undefined
+  }
+
   get #isIdle(): boolean {
     return this.#failure === undefined && this.#waiting === undefined
   }
@@ -206,11 +235,13 @@ export class TrainerScript {
     this.#isEnding = true
     this.#kill()
     await this.#closed.promise
+    // A script may exit while its last answer is read.
+    await this.#lastCall
     await this.#memory?.close()
     this.#memory = undefined
   }
 
-  async #greet(server: Server): Promise<Float32Array> {
+  async #greet(server: Server): Promise<void> {
     server.once('connection', (socket) => {
       // Accept only the first connection, because a script can start several processes that all try to connect.
       server.close()
@@ -233,7 +264,7 @@ export class TrainerScript {
     this.#send({ kind: 'welcome', version: trainerVersion, memory: memory.path, bytes })
     await this.#receive('ready')
     await memory.unlink()
-    return this.#readModel()
+    await this.#checkModel()
   }
 
   /**
@@ -264,12 +295,28 @@ export class TrainerScript {
     return answer
   }
 
-  async #readModel(): Promise<Float32Array> {
-    const model = await this.#memory?.read(this.tensors.stretches)
-    if (model === undefined) throw this.#fail(badMessage('the script has shortened the shared memory'))
-    if (allFinite(model)) return model
-    const slot = this.tensors.layout.find(({ start, end }) => !allFinite(model.subarray(start, end)))
-    throw this.#fail(modelError({ code: 'MODEL_TRAINER_NOT_FINITE', tensor: slot?.name ?? '' }))
+  async #read(from: number, into: Float32Array): Promise<Float32Array> {
+    if (await this.#memory?.read(this.tensors.stretches, from, into)) return into
+    throw this.#fail(badMessage('the script has shortened the shared memory'))
+  }
+
+  /** Throws unless the model in the shared memory is finite. Returns whether a parameter differs from `before`. */
+  async #checkModel(before?: Float32Array): Promise<boolean> {
+    const { dimension, layout, script } = this.tensors
+    const parameters = dimension - (script?.buffers ?? 0) || dimension
+    let differs = false
+    this.#block ??= new Float32Array(Math.min(dimension, checkedLength))
+    for (let from = 0; from < dimension; from += checkedLength) {
+      const block = await this.#read(from, this.#block.subarray(0, dimension - from))
+      if (!allFinite(block)) {
+        const at = from + block.findIndex((x) => !Number.isFinite(x))
+        const tensor = layout.find(({ end }) => at < end)?.name ?? ''
+        throw this.#fail(modelError({ code: 'MODEL_TRAINER_NOT_FINITE', tensor }))
+      }
+      const end = before === undefined ? 0 : Math.min(block.length, parameters - from)
+      for (let k = 0; k < end && !differs; k++) differs = block[k] !== before?.[from + k]
+    }
+    return differs
   }
 
   async #receive<K extends ScriptMessage['kind']>(

@@ -10,16 +10,19 @@
  */
 import { createHash } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { copyVector, inSlices } from '../../util/block-pass.ts'
 import { type CodedError, isCodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
+import { freeArray } from '../../util/typed-array.ts'
 import { modelError } from '../errors.ts'
 import { type Layout, requireLength } from '../flatten.ts'
 import type { Evaluation, ExternalLearner, GradientOptions, ScriptModel } from '../learner.ts'
+import { CurrentModel } from './current-model.ts'
 import type { TrainerReport } from './messages.ts'
 import { chosenIdentity, type EnvironmentOptions } from './script-environment.ts'
 import type { ScriptTensors } from './script-tensors.ts'
 import { ScriptWarnings } from './script-warnings.ts'
-import { TrainerScript, type TrainerScriptOptions } from './trainer-script.ts'
+import { TrainerScript, type TrainerScriptOptions, type Training } from './trainer-script.ts'
 
 export interface TrainerOptions extends EnvironmentOptions {
   /** The command that starts the script, such as `python train.py`. A shell runs it. */
@@ -62,7 +65,11 @@ export async function startTrainer(options: TrainerOptions): Promise<Trainer> {
     },
     signal: signal === undefined ? closed.signal : AbortSignal.any([signal, closed.signal]),
   }
-  const { script, model } = await TrainerScript.start(scriptOptions)
+  const script = await TrainerScript.start(scriptOptions)
+  const model = await script.readFirstModel().catch(async (error: unknown) => {
+    await script.stop()
+    throw error
+  })
   return new Trainer(script, model, { scriptOptions, closed, pauseMs, log, warnings })
 }
 
@@ -74,6 +81,14 @@ interface TrainerContext {
   readonly warnings: ScriptWarnings
 }
 
+/** The model from which a training began. */
+interface TrainingStart {
+  readonly before: Float32Array
+  readonly version: number
+  /** Allows `before` to be overwritten. */
+  readonly release: () => void
+}
+
 export class Trainer implements ExternalLearner {
   readonly layout: Layout
   readonly firstModel: string
@@ -81,8 +96,7 @@ export class Trainer implements ExternalLearner {
   readonly script: ScriptModel | undefined
   readonly warnings: ScriptWarnings
   readonly #context: TrainerContext
-  /** The current model. Never change it in place: a pending `gradient` may still need the old values. */
-  #model: Float32Array
+  readonly #model: CurrentModel
   /** Resolves with the running script. During a restart, it resolves when the new script is ready. */
   #script: Promise<TrainerScript>
   /** The script, if `evaluate` and `close` may send it a request now. Undefined while it is busy or restarting. */
@@ -91,8 +105,8 @@ export class Trainer implements ExternalLearner {
   #isClosed = false
   #lastReport: TrainerReport = { samples: 0, metrics: {}, nanOutput: false }
   #lastStep = 0
-  /** The models before and after the script's last training, until the next `apply` or `load`. */
-  #trained: { readonly before: Float32Array; readonly after: Float32Array } | undefined
+  /** The script's result for the last `gradient`, until the model changes. */
+  #trained: Float32Array | undefined
 
   constructor(script: TrainerScript, model: Float32Array, context: TrainerContext) {
     this.layout = script.tensors.layout
@@ -101,7 +115,7 @@ export class Trainer implements ExternalLearner {
     this.firstModel = digestOf(script.tensors, model)
     this.warnings = context.warnings
     this.#context = context
-    this.#model = model
+    this.#model = new CurrentModel(model)
     this.#pauseMs = context.pauseMs
     this.#script = Promise.resolve(script)
     this.#adopt(script)
@@ -126,30 +140,40 @@ export class Trainer implements ExternalLearner {
     await this.#script
   }
 
-  async gradient({ step, round = step }: GradientOptions): Promise<Float32Array> {
+  gradient(options: GradientOptions): Promise<Float32Array> {
+    return this.#train(options, (training, start) => this.#gradientOf(training, start))
+  }
+
+  descend(options: GradientOptions, isLate: () => boolean): Promise<Float32Array | undefined> {
+    return this.#train(options, async (training, start) => {
+      if (isLate() || start.version !== this.#model.version) return this.#gradientOf(training, start)
+      start.release()
+      this.#trained = undefined
+      await this.#model.change(training.read)
+      return undefined
+    })
+  }
+
+  async #train<T>(
+    { step, round = step }: GradientOptions,
+    take: (training: Training, start: TrainingStart) => Promise<T>,
+  ): Promise<T> {
     const { signal } = this.#context.scriptOptions
     for (;;) {
       signal.throwIfAborted()
       this.#idle = undefined
       const script = await this.#script
       this.#idle = undefined
-      const before = this.#model
+      const { version } = this.#model
       try {
-        const { model: after, report } = await script.train(before, step, round)
-        this.#idle = script
-        this.#pauseMs = this.#context.pauseMs
-        this.#lastReport = report
-        const { samples, metrics } = report
-        this.#context.log.debug('trained', { step, samples, metrics: JSON.stringify(metrics) })
-        const gradient = new Float32Array(after.length)
-        for (let i = 0; i < after.length; i++) gradient[i] = (before[i] as number) - (after[i] as number)
-        this.#trained = { before, after }
-        this.#lastStep = round
-        // Running statistics also change if the optimiser never takes a step.
-        const parameters = gradient.subarray(0, this.dimension - (this.script?.buffers ?? 0) || undefined)
-        this.warnings.addRound(parameters.some((change) => change !== 0))
-        this.warnings.addReport(report, round)
-        return gradient
+        return await this.#model.read((before, release) =>
+          script.train(before, step, round, (training) => {
+            // If the script has failed meanwhile, a restart is under way.
+            if (!script.hasFailed) this.#idle = script
+            this.#record(training, step, round)
+            return take(training, { before, version, release })
+          }),
+        )
       } catch (error) {
         // If the script has failed, `#restart` starts a new one, so try again. Pass all other errors on.
         if (this.#isClosed || signal.aborted || !isCodedError(error)) throw error
@@ -157,27 +181,55 @@ export class Trainer implements ExternalLearner {
     }
   }
 
-  async apply(direction: Float32Array): Promise<void> {
-    requireLength(direction, this.dimension)
-    const before = this.#model
-    const model = this.#trained?.before === before ? this.#trained.after : before.slice()
-    for (let i = 0; i < model.length; i++) {
-      // Where the direction is the script's own, its result stays: `before - (before - after)` would round it.
-      const isOwn = direction[i] === Math.fround((before[i] as number) - (model[i] as number))
-      if (!isOwn) model[i] = (before[i] as number) - (direction[i] as number)
-    }
-    this.#model = model
-    this.#trained = undefined
+  #record({ report, hasMoved }: Training, step: number, round: number): void {
+    this.#pauseMs = this.#context.pauseMs
+    this.#lastReport = report
+    this.#lastStep = round
+    const { samples, metrics } = report
+    this.#context.log.debug('trained', { step, samples, metrics: JSON.stringify(metrics) })
+    this.warnings.addRound(hasMoved)
+    this.warnings.addReport(report, round)
   }
 
-  async parameters(): Promise<Float32Array> {
-    return this.#model.slice()
+  async #gradientOf({ read }: Training, { before, version }: TrainingStart): Promise<Float32Array> {
+    const after = await read(new Float32Array(this.dimension))
+    const gradient = new Float32Array(this.dimension)
+    await inSlices(this.dimension, (from, to) => {
+      for (let i = from; i < to; i++) gradient[i] = (before[i] as number) - (after[i] as number)
+    })
+    this.#trained = version === this.#model.version ? after : undefined
+    return gradient
+  }
+
+  async apply(direction: Float32Array): Promise<void> {
+    requireLength(direction, this.dimension)
+    const trained = this.#trained
+    this.#trained = undefined
+    await this.#model.change((model, before) => {
+      const after = trained ?? before
+      return inSlices(model.length, (from, to) => {
+        for (let i = from; i < to; i++) {
+          // Where the direction is the script's own, its result stays: `before - (before - after)` would round it.
+          const isOwn = direction[i] === Math.fround((before[i] as number) - (after[i] as number))
+          model[i] = isOwn ? (after[i] as number) : (before[i] as number) - (direction[i] as number)
+        }
+      })
+    })
+    if (trained !== undefined) freeArray(trained)
+  }
+
+  parameters(into?: Float32Array): Promise<Float32Array> {
+    return this.#model.read((model) => copyVector(model, into))
+  }
+
+  readParameters<T>(use: (parameters: Float32Array) => Promise<T>): Promise<T> {
+    return this.#model.read((model) => use(model))
   }
 
   async load(parameters: Float32Array): Promise<void> {
     requireLength(parameters, this.dimension)
-    this.#model = parameters.slice()
     this.#trained = undefined
+    await this.#model.change((into) => copyVector(parameters, into))
   }
 
   /**
@@ -189,7 +241,7 @@ export class Trainer implements ExternalLearner {
     if (script?.evaluates) {
       this.#idle = undefined
       try {
-        const report = await script.evaluate(this.#model)
+        const report = await this.#model.read((model) => script.evaluate(model))
         this.#idle = script
         this.warnings.addReport(report, this.#lastStep)
         return evaluationOf(report, 'evaluation')
@@ -203,7 +255,7 @@ export class Trainer implements ExternalLearner {
   /** Ends the script. An idle script first receives the final model, and has some time to save its own files. */
   close(): Promise<void> {
     return this.#end(async (script) => {
-      const warning = await script.end(this.#model)
+      const warning = await this.#model.read((model) => script.end(model))
       if (warning !== undefined) this.warnings.add(warning)
     })
   }
@@ -255,7 +307,7 @@ export class Trainer implements ExternalLearner {
 
   /** @throws MODEL_TRAINER_* */
   async #startAgain(): Promise<TrainerScript> {
-    const { script } = await TrainerScript.start(this.#context.scriptOptions)
+    const script = await TrainerScript.start(this.#context.scriptOptions)
     const { tensors } = script
     if (describe(tensors) !== describe(this) || tensors.script?.frozen !== this.script?.frozen) {
       await script.stop()

@@ -20,6 +20,7 @@ import {
   isBalanced,
   type OwnClasses,
 } from '../../data/sampling/batches.ts'
+import { copyVector } from '../../util/block-pass.ts'
 import { freeArray } from '../../util/typed-array.ts'
 import { type Calibration, calibrated } from '../calibration.ts'
 import type { NamedTensors } from '../engines/engine.ts'
@@ -167,8 +168,8 @@ export class GraphLearner implements LearnerWithMean {
     return { ...optimiser, weightDecay: optimiser.weightDecay + optimiser.weightPrior / train.size }
   }
 
-  async parameters(): Promise<Float32Array> {
-    return this.#parameters.slice()
+  async parameters(into?: Float32Array): Promise<Float32Array> {
+    return copyVector(this.#parameters, into)
   }
 
   /** @throws MODEL_WRONG_LENGTH */

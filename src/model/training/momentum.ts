@@ -5,6 +5,8 @@
  * Sources of this method: Karimireddy, He and Jaggi, "Learning from history for Byzantine robust optimization", 2021;
  * Farhadkhani et al., "Byzantine machine learning made easy by resilient averaging of momentums", 2022.
  */
+
+import { copyVector, inSlices } from '../../util/block-pass.ts'
 import type { GradientOptions, Learner, StepsOptions } from '../learner.ts'
 import { wrapLearner } from '../learner.ts'
 import type { MomentumPlacement } from '../learner-options.ts'
@@ -75,13 +77,12 @@ export function withMomentum(learner: LearnerWithMean, beta: number, buffers = 0
       const gradient = await learner.gradient(options)
       const weight = betaFor(options)
       if (weight === 0) {
-        vector.set(gradient.subarray(0, vector.length))
+        await copyVector(gradient.subarray(0, vector.length), vector)
         return gradient
       }
-      updateMomentum(vector, weight, gradient)
+      await updateMomentum(vector, weight, gradient)
       // Write to the gradient's array. This avoids allocating another vector in each step.
-      gradient.set(vector)
-      return gradient
+      return copyVector(vector, gradient)
     },
     takeSteps:
       takeStepsAlong &&
@@ -103,8 +104,8 @@ export function withStepMomentum(learner: Learner, beta: number, buffers = 0): L
   if (beta === 0) return learner
   const momentum = new Float32Array(learner.dimension)
   return wrapLearner(learner, {
-    apply: (direction, step) => {
-      updateMomentum(momentum, beta, direction)
+    apply: async (direction, step) => {
+      await updateMomentum(momentum, beta, direction)
       const firstBuffer = momentum.length - buffers
       momentum.set(direction.subarray(firstBuffer), firstBuffer)
       return learner.apply(momentum, step)
@@ -112,8 +113,10 @@ export function withStepMomentum(learner: Learner, beta: number, buffers = 0): L
   })
 }
 
-function updateMomentum(momentum: Float32Array, beta: number, vector: Float32Array): void {
+function updateMomentum(momentum: Float32Array, beta: number, vector: Float32Array): Promise<void> {
   const rest = 1 - beta
-  for (let i = 0; i < momentum.length; i++)
-    momentum[i] = beta * (momentum[i] as number) + rest * (vector[i] as number)
+  return inSlices(momentum.length, (from, to) => {
+    for (let i = from; i < to; i++)
+      momentum[i] = beta * (momentum[i] as number) + rest * (vector[i] as number)
+  })
 }

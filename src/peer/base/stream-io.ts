@@ -32,11 +32,17 @@ export function sendFrames(
 /**
  * Adds a length prefix to `frame`, and yields the result in pieces of at most `pieceBytes` bytes. Each piece is a copy,
  * made only when it is needed.
+ *
+ * @param isPrivate true if nobody changes `frame` later. The pieces are then views of it where possible
  */
-export function* framePieces(frame: Uint8Array, pieceBytes: number): Generator<Uint8Array, void> {
+export function* framePieces(
+  frame: Uint8Array,
+  pieceBytes: number,
+  isPrivate = false,
+): Generator<Uint8Array, void> {
   const bytes = encode.single(frame)
   for (let start = 0; start < bytes.byteLength; start += pieceBytes)
-    yield bytes.slice(start, Math.min(start + pieceBytes, bytes.byteLength))
+    yield bytes[isPrivate ? 'subarray' : 'slice'](start, Math.min(start + pieceBytes, bytes.byteLength))
 }
 
 /**

@@ -18,6 +18,7 @@ import type { WorkBudget } from '../base/work-budget.ts'
 import type { MemberStreams } from '../host/member-streams.ts'
 import type { Presence } from '../host/presence.ts'
 import { firstPauseMs, lastPauseMs, maxOpenRequests, type WireLimits } from '../limits.ts'
+import { EqualPayloads } from './equal-payloads.ts'
 import { type Payload, type StepMemory, Transfer } from './payload.ts'
 import { PrefetchLimit } from './prefetch-limit.ts'
 import { pull, RequestLimiter, type RequestOutcome } from './pull-client.ts'
@@ -45,10 +46,12 @@ export class Fetcher {
   readonly #options: FetcherOptions
   readonly #limiter = new RequestLimiter(maxOpenRequests)
   readonly #steps = new Map<Step, AbortController>()
+  readonly #equal: EqualPayloads
   #isClosed = false
 
   constructor(options: FetcherOptions) {
     this.#options = options
+    this.#equal = new EqualPayloads(options.limits.headStartMs)
   }
 
   /**
@@ -60,8 +63,25 @@ export class Fetcher {
   async fetch(envelope: Envelope, relay: PeerId, signal?: AbortSignal): Promise<Payload> {
     const ofStep = this.#signalOf(envelope.tag.step)
     const until = signal === undefined ? ofStep : AbortSignal.any([ofStep, signal])
-    const { limits, presence, transfers, memory, scratch } = this.#options
     const meters = new Map<PeerId, PullMeter>()
+    const run = (signal: AbortSignal) => this.#download(envelope, relay, meters, signal)
+    if (!this.#options.describe(envelope.tag)?.isOftenEqual) return run(until)
+    const isFast = () => meters.values().some((meter) => meter.keepsPace(1))
+    return this.#equal.get(envelope, { run, isFast }, until)
+  }
+
+  /** Records a message of this peer, so that an equal payload of another member needs no download. */
+  addOwn(envelope: Envelope, payload: Payload | undefined): void {
+    this.#equal.addOwn(envelope, this.#options.describe(envelope.tag)?.isOftenEqual ? payload : undefined)
+  }
+
+  #download(
+    envelope: Envelope,
+    relay: PeerId,
+    meters: Map<PeerId, PullMeter>,
+    until: AbortSignal,
+  ): Promise<Payload> {
+    const { limits, presence, transfers, memory, scratch } = this.#options
     return fetchPayload(new Transfer(envelope, memory, scratch), {
       limits,
       servers: () => this.#servers(envelope, relay),
@@ -97,6 +117,7 @@ export class Fetcher {
       controller.abort(new Error('the step is over'))
     }
     this.prefetchLimit.forgetBefore(step)
+    this.#equal.forgetBefore(step)
     this.#options.memory.forgetBefore(step)
   }
 

@@ -13,6 +13,7 @@ import {
 } from '../../gossip/chunks.ts'
 import type { Step } from '../../mesh/mesh.ts'
 import { sha256Bytes } from '../../util/digest.ts'
+import { lazy } from '../../util/lazy.ts'
 import type { BytesOrFile, ScratchFile, ScratchSpace } from '../../util/stored-data.ts'
 import { copyBytes } from '../../util/typed-array.ts'
 
@@ -154,7 +155,7 @@ export class Transfer {
     if (chunk.byteLength !== Math.min(chunkBytes, this.envelope.byteLength - offset)) return false
     if (!sameBytes(hashChunk(chunk), hashAt(hashes, index))) return false
     if (index < this.#nextChunk) return true
-    if ('append' in bytes) bytes.append(chunk.subarray())
+    if ('append' in bytes) bytes.append(joinPieces(chunk))
     else
       for (const piece of chunk) {
         bytes.set(piece, offset)
@@ -163,4 +164,16 @@ export class Transfer {
     this.#nextChunk += 1
     return true
   }
+}
+
+const joined = lazy(() => new Uint8Array(chunkBytes))
+
+/** Returns the bytes of a chunk in one array, which the next call overwrites. New arrays would keep the collector busy. */
+function joinPieces(chunk: Uint8ArrayList): Uint8Array {
+  let offset = 0
+  for (const piece of chunk) {
+    joined().set(piece, offset)
+    offset += piece.byteLength
+  }
+  return joined().subarray(0, offset)
 }

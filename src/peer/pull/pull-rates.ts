@@ -20,9 +20,9 @@ export interface PullMeter {
   stop(): void
   /**
    * Whether this pull is still running and fast enough. The reference is the median speed of this peer's pulls from
-   * other members. A third of that speed is enough.
+   * other members. `share` of that speed is enough, by default a third.
    */
-  keepsPace(): boolean
+  keepsPace(share?: number): boolean
 }
 
 export class PullRates {
@@ -50,7 +50,8 @@ export class PullRates {
       stop: () => {
         stoppedAt = this.#now()
       },
-      keepsPace: () => stoppedAt === undefined && rate() >= minShare * this.#medianWithout(server),
+      keepsPace: (share = minShare) =>
+        stoppedAt === undefined && rate() >= share * this.#medianWithout(server),
     }
   }
 

@@ -197,7 +197,7 @@ function* answerPieces(
 ): Generator<Uint8Array, void> {
   yield* framePieces(encodeAnswer('here', hashes), pieceBytes)
   for (let i = firstChunk; i < chunkCount(bytes.byteLength); i++)
-    for (const piece of framePieces(chunkAt(bytes, i), pieceBytes)) {
+    for (const piece of framePieces(chunkAt(bytes, i), pieceBytes, !(bytes instanceof Uint8Array))) {
       if (isForgotten()) return
       yield piece
     }

@@ -17,7 +17,8 @@ import type { AttackedVectors } from '../protocol.ts'
 import { subtract } from '../vectors.ts'
 import { PublishedPositions, updateTags } from './positions.ts'
 import { omitRepeatedModels, publishFullModels } from './repeated-models.ts'
-import { encodeUpdate, type Position, positionAt, type UpdateFormat, updateBytes } from './updates.ts'
+import type { UpdateFormat } from './update-passes.ts'
+import { encodeUpdate, type Position, positionAt, updateBytes } from './updates.ts'
 
 const vectorTags = { ...updateTags, kind: 'value' } as const satisfies TagPattern
 
@@ -77,8 +78,8 @@ export class AttackedDifferences implements AttackedVectors {
 
   #begin(first: Float32Array): void {
     this.#model = first
-    this.#positions = new PublishedPositions(this.#mesh, first, this.#format)
     const position = { ...positionAt(first), step: 0 }
+    this.#positions = new PublishedPositions(this.#mesh, position, this.#format)
     for (const { peer } of this.#mesh.members) this.#known.set(peer, position)
   }
 

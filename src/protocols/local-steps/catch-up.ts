@@ -44,7 +44,7 @@ async function joinOthers(run: LocalStepsRun, from: RoundStart): Promise<RoundSt
   const step = Math.max(from.step, reached)
   mesh.advance(step)
   if (!(await timer.exchange(() => waitForPositions(run, step - 1)))) return { step, w: from.w, isInHurry }
-  const w = chooseModel(run, step - 1, from.w, await approachOthers(run, step - 1, from.w))
+  const w = await chooseModel(run, step - 1, async () => from.w, await approachOthers(run, step - 1, from.w))
   await timer.compute(() => learner.load(w))
   return { step, w, isInHurry }
 }

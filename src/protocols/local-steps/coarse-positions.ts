@@ -8,32 +8,43 @@
  * A model that is aggregated from many coarse positions is imprecise too. In that case a member keeps the model that it
  * already has.
  */
-import { readLength } from '../../util/stored-data.ts'
+import type { BlockPass } from '../../util/block-pass.ts'
+import { type BytesOrFile, readInto, readLength } from '../../util/stored-data.ts'
+import { bytesOf } from '../../util/typed-array.ts'
 import { distance, subtract } from '../vectors.ts'
 import { type Bits, dequantise, quantise } from './quantisation.ts'
+
+interface ModelChoice {
+  readonly own: Float32Array
+  readonly aggregate: Float32Array
+  /** The model with which the run began. */
+  readonly initial: BytesOrFile
+  readonly bits: Bits
+}
 
 /**
  * Chooses between this member's `own` model and the `aggregate` of the published models, after many members restarted.
  *
  * A member's first update after a restart is large, and quantising it causes a large error. So `aggregate` is
- * imprecise, while `own` may be outdated. The function keeps `own` if quantisation can explain its distance from
- * `aggregate`.
- *
- * @param initial the model with which the run began
+ * imprecise, while `own` may be outdated. The pass returns true, to keep `own`, if quantisation can explain its distance
+ * from `aggregate`.
  */
-export function chooseModelAfterRestarts(
-  own: Float32Array,
-  aggregate: Float32Array,
-  initial: Float32Array,
-  bits: Bits,
-): Float32Array {
-  // Estimates the rounding error by quantising this member's own model, as a restarted member would.
-  let roundingError = 0
-  for (let from = 0; from < own.length; from += readLength) {
-    const change = subtract(own.subarray(from, from + readLength), initial.subarray(from, from + readLength))
-    const rounded = dequantise(quantise(change, bits), change.length, bits)
-    if ('fault' in rounded) return aggregate
-    roundingError = Math.hypot(roundingError, distance(change, rounded.value))
-  }
-  return distance(own, aggregate) <= 2 * roundingError ? own : aggregate
+export const keepsOwnModelPass: BlockPass<ModelChoice, boolean> = {
+  name: 'choose model',
+  *run({ own, aggregate, initial, bits }) {
+    // Estimates the rounding error by quantising this member's own model, as a restarted member would.
+    let [roundingError, gap] = [0, 0]
+    for (let from = 0; from < own.length; from += readLength) {
+      const block = own.subarray(from, from + readLength)
+      const start = new Float32Array(block.length)
+      readInto(initial, 4 * from, bytesOf(start))
+      const change = subtract(block, start)
+      const rounded = dequantise(quantise(change, bits), change.length, bits)
+      if ('fault' in rounded) return false
+      roundingError = Math.hypot(roundingError, distance(change, rounded.value))
+      gap = Math.hypot(gap, distance(block, aggregate.subarray(from)))
+      yield
+    }
+    return gap <= 2 * roundingError
+  },
 }

@@ -10,8 +10,9 @@ import { describeRendezvous } from '../rendezvous.ts'
 import { serverless } from '../serverless.ts'
 import { modelTag } from '../tags.ts'
 import { AttackedDifferences } from './attacked-differences.ts'
+import { positionTags } from './fetch-position.ts'
 import { localSteps } from './local-steps.ts'
-import { positionTags, updateTags, updateWindow } from './positions.ts'
+import { updateTags, updateWindow } from './positions.ts'
 import type { Bits } from './quantisation.ts'
 import { omitRepeatedModels } from './repeated-models.ts'
 import type { LocalStepsOptions } from './round.ts'
@@ -123,7 +124,12 @@ function describeLocalSteps(
   const position: TagDescription = { ...vector, audience: 'recipients', isPublic: true, maxPrefetched: 0 }
   // The closing agreement counts twice, because members repeat it in a later step after an interruption.
   const agreementsInWindow = 2 + (every > 0 ? Math.ceil((2 * updateWindow + 1) / every) : 0)
-  const model: TagDescription = { ...vector, audience: 'all', maxPrefetched: agreementsInWindow * exchanges }
+  const model: TagDescription = {
+    ...vector,
+    audience: 'all',
+    maxPrefetched: agreementsInWindow * exchanges,
+    isOftenEqual: true,
+  }
   const modelOrEmpty: TagDescription = { ...model, codec: bytes }
   return (tag) => {
     const { phase, kind, round, origin, part } = tag

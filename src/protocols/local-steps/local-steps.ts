@@ -29,8 +29,11 @@ import type { StepReport } from '../../agreement/step-report.ts'
 import { StepTimer } from '../../agreement/step-timer.ts'
 import type { Mesh } from '../../mesh/mesh.ts'
 import type { Learner } from '../../model/learner.ts'
+import { loadVector, type StoredBytes, storedVector, storeWithPauses } from '../../util/stored-data.ts'
+import { bytesOf } from '../../util/typed-array.ts'
 import type { RunOptions } from '../protocol.ts'
 import { catchUp } from './catch-up.ts'
+import { ModelBuffers } from './model-buffers.ts'
 import { PublishedPositions } from './positions.ts'
 import {
   agreeIfDue,
@@ -42,6 +45,8 @@ import {
   takeLocalSteps,
 } from './round.ts'
 import { RuleMemory } from './rule-memory.ts'
+import { storedPositionAt } from './stored-positions.ts'
+import { type Position, positionAt } from './updates.ts'
 
 export async function* localSteps(
   mesh: Mesh,
@@ -52,11 +57,12 @@ export async function* localSteps(
   const end = new AbortController()
   const signal = AbortSignal.any([options.signal, end.signal])
   const timer = new StepTimer(mesh.clock)
-  let w = await timer.compute(() => learner.parameters())
-  const first = options.firstModel ?? w
+  let w = options.streamed?.model ?? (await timer.compute(() => learner.parameters()))
+  const first = await firstPosition(mesh, options.streamed?.firstModel ?? options.firstModel ?? w)
+  const models = mesh.scratch && new ModelBuffers(mesh.scratch, w)
   const positions = new PublishedPositions(mesh, first, { bits, buffers })
-  const run: LocalStepsRun = { mesh, learner, positions, timer, first, options }
   const memory = options.rule.withRound && new RuleMemory(mesh, options)
+  const run: LocalStepsRun = { mesh, learner, positions, timer, first, models, options }
   // If `follow` fails, the mesh is closed, and the next exchange fails too.
   positions.follow(signal).catch(() => {})
 
@@ -71,7 +77,7 @@ export async function* localSteps(
       next = step + 1
 
       // 1. Train.
-      const u = start.isInHurry ? w : await takeLocalSteps(run, step)
+      const u = start.isInHurry ? w : await takeLocalSteps(run, step, w)
 
       // 2. and 3. Publish an update, and add those of the others to their positions.
       isBehind = !(await exchangePositions(run, step, u))
@@ -79,15 +85,24 @@ export async function* localSteps(
 
       // 4. Move towards the positions.
       const round = await approachOthers(run, step, w, memory)
+      // While streaming, the result has taken the place of `u`. The learner still has that model.
+      const trained = async () => (models && u === round.after ? learner.parameters(models.take(u)) : u)
       // A member that is alone has nothing to combine, so it need not accept the rounding of its update.
-      w = mesh.members.length === 1 ? u : chooseModel(run, step, u, round)
+      w = mesh.members.length === 1 ? await trained() : await chooseModel(run, step, trained, round)
 
       const model = await agreeIfDue(run, step, w)
       w = model?.after ?? w
       await timer.compute(() => learner.load(w))
-      yield { step, gradient: round, model, times: timer.take() }
+      models?.report(w)
+      yield { step, gradient: round, model, parameters: w, times: timer.take() }
     }
   } finally {
     end.abort(new DOMException('the protocol has ended', 'AbortError'))
   }
+}
+
+async function firstPosition({ scratch }: Mesh, model: Float32Array | StoredBytes): Promise<Position> {
+  const isInMemory = model instanceof Float32Array
+  if (scratch === undefined) return positionAt(isInMemory ? model : loadVector(storedVector(model)))
+  return storedPositionAt(isInMemory ? await storeWithPauses(scratch, bytesOf(model)) : model, scratch)
 }

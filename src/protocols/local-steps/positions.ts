@@ -9,19 +9,14 @@
  *
  * A process that has lost its position starts again from the initial model, which all members know.
  */
-import { type Decoder, decodeDelivery, f32 } from '../../mesh/codec.ts'
+import { type Decoder, decodeDelivery } from '../../mesh/codec.ts'
 import type { Mesh, PeerId, Step, TagPattern } from '../../mesh/mesh.ts'
-import { abortable, withChildSignal } from '../../util/signal.ts'
+import { abortable } from '../../util/signal.ts'
 import type { Vector } from '../../util/stored-data.ts'
-import {
-  encodeUpdate,
-  movePosition,
-  type Position,
-  positionAt,
-  type Update,
-  type UpdateFormat,
-  updateDecoder,
-} from './updates.ts'
+import { fetchPosition, positionTags } from './fetch-position.ts'
+import { StoredPositions } from './stored-positions.ts'
+import type { UpdateFormat } from './update-passes.ts'
+import { encodeUpdate, movePosition, type Position, type Update, updateDecoder } from './updates.ts'
 
 interface DatedPosition extends Position {
   /** The step of the last update; 0 before the first. */
@@ -35,14 +30,15 @@ interface DatedPosition extends Position {
   readonly isCoarse?: boolean
 }
 
-export const updateTags = { phase: 'gradient', kind: 'update', round: 0 } as const satisfies TagPattern
+/** An update that fits the known position `base` of its sender. */
+interface DueUpdate {
+  readonly peer: PeerId
+  readonly step: Step
+  readonly base: DatedPosition
+  readonly update: Update
+}
 
-/**
- * Matches the messages that carry a whole position instead of an update.
- *
- * A complete tag has two more fields: `step`, and `origin` for the member whose position the message carries.
- */
-export const positionTags = { phase: 'gradient', kind: 'position', round: 0 } as const satisfies TagPattern
+export const updateTags = { phase: 'gradient', kind: 'update', round: 0 } as const satisfies TagPattern
 
 /** Number of steps for which the mesh must keep updates. After that, a missing update cannot arrive any more. */
 export const updateWindow = 8
@@ -53,14 +49,6 @@ export const updateWindow = 8
  * finish the step.
  */
 const requestPauseSteps = 16
-
-/**
- * Returns how long to wait for a requested position of `bytes` bytes: 1 s per MB, and at least 1 s.
- *
- * Any member may hold a copy of the position, so this peer asks the members one after another. If no copy has arrived
- * after this time, the peer asks one more member.
- */
-const headStartMs = (bytes: number) => Math.max(1000, bytes / 1000)
 
 type UsedMesh = Pick<Mesh, 'self' | 'members' | 'clock' | 'listen' | 'blame' | 'offer' | 'ask' | 'scratch'>
 
@@ -77,18 +65,46 @@ export class PublishedPositions {
    */
   readonly #requests = new Map<PeerId, { readonly step: Step; readonly end: AbortController }>()
   #arrival = Promise.withResolvers<void>()
+  /** Undefined if the positions are in memory. */
+  readonly #files: StoredPositions | undefined
+  /** Settles when the latest work on files has ended. */
+  #lastWork: Promise<unknown> = Promise.resolve()
+  /** The number of running calls of `keepUnchanged`. */
+  #readers = 0
+  /** The result of this member's latest update, which is known from encoding it. */
+  #encoded: { readonly base: Position; readonly moved: Position } | undefined
 
-  constructor(mesh: UsedMesh, first: Float32Array, format: UpdateFormat) {
-    this.decoder = updateDecoder(first.length, format)
+  constructor(mesh: UsedMesh, first: Position, format: UpdateFormat) {
+    const dimension = first.vector.length
+    this.decoder = updateDecoder(dimension, format)
     this.#mesh = mesh
     this.#format = format
-    this.#first = { ...positionAt(first), step: 0 }
+    this.#first = { ...first, step: 0 }
+    this.#files = mesh.scratch && new StoredPositions(mesh.scratch, dimension, format)
     this.#positions = new Map(mesh.members.map(({ peer }) => [peer, this.#first]))
     this.#updates = new Map(mesh.members.map(({ peer }) => [peer, new Map()]))
   }
 
-  encodeMove(model: Float32Array): Uint8Array | undefined {
-    return encodeUpdate(this.#positionOf(this.#mesh.self), model, this.#format, this.#mesh.scratch)?.payload
+  /** Returns this member's update towards `model`, which is valid until the next call; undefined if it is not finite. */
+  encodeMove(model: Float32Array): Promise<Uint8Array | undefined> {
+    return this.#inTurn(async () => {
+      const base = this.#positionOf(this.#mesh.self)
+      const update = this.#files
+        ? await this.#files.encode(base, model)
+        : encodeUpdate(base, model, this.#format)
+      this.#encoded = update && { base, moved: update.moved }
+      return update?.payload
+    })
+  }
+
+  /** Runs `read`. The vectors that `after` returns meanwhile stay valid. Otherwise later updates overwrite their files. */
+  async keepUnchanged<T>(read: () => Promise<T>): Promise<T> {
+    this.#readers += 1
+    try {
+      return await read()
+    } finally {
+      this.#readers -= 1
+    }
   }
 
   async follow(signal: AbortSignal): Promise<void> {
@@ -127,7 +143,11 @@ export class PublishedPositions {
     // Nobody answers a request from before the window, and open requests are limited.
     for (const request of this.#requests.values()) if (request.step < step - updateWindow) request.end.abort()
     for (;;) {
-      if (this.#mesh.scratch !== undefined) await this.#applyWithPauses(step)
+      const arrival = this.#arrival
+      const files = this.#files
+      if (files !== undefined) await this.#inTurn(() => this.#applyToFiles(files, step, signal))
+      // An update that has arrived meanwhile would look like one after a gap.
+      if (arrival !== this.#arrival) continue
       const moved = this.#mesh.members.flatMap(({ peer }) => {
         const vector = this.positionAfter(peer, step)
         return vector === undefined ? [] : [{ peer, vector }]
@@ -148,35 +168,62 @@ export class PublishedPositions {
     return [...this.#positions.values()].filter((one) => one.step === step && one.isCoarse).length
   }
 
+  /** Applies the updates that are due, unless positions are in files: then only `after` does. */
   positionAfter(peer: PeerId, step: Step): Vector | undefined {
-    this.#applyUpdates(peer, step)
+    if (this.#files === undefined)
+      for (const due of this.#dueUpdates(peer, step))
+        this.#accept(due, this.#takeEncoded(due) ?? movePosition(due.base, due.update, this.#format))
     const position = this.#positionOf(peer)
     return position.step >= step ? position.vector : undefined
   }
 
-  /**
-   * Applies the received updates member by member, with a short pause before each member. Updating a large model can
-   * take seconds, and the pauses let this peer handle network messages in between.
-   */
-  async #applyWithPauses(step: Step): Promise<void> {
-    for (const [peer, updates] of this.#updates) {
-      if (updates.size > 0) await this.#mesh.clock.sleep(1)
-      this.#applyUpdates(peer, step)
-    }
+  async #applyToFiles(files: StoredPositions, step: Step, signal: AbortSignal): Promise<void> {
+    // The own update comes first, because it frees a file without taking one.
+    for (const peer of new Set([this.#mesh.self, ...this.#updates.keys()]))
+      for (const due of this.#dueUpdates(peer, step)) {
+        signal.throwIfAborted()
+        const next = this.#takeEncoded(due) ?? (await files.move(due.base, due.update))
+        const old = this.#positionOf(peer)
+        const unused = this.#accept(due, next) ? old : next
+        if (unused !== undefined && (unused === next || this.#readers === 0)) files.release(unused)
+      }
   }
 
-  #applyUpdates(peer: PeerId, last: Step): void {
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#lastWork.then(work)
+    this.#lastWork = result.catch(() => {})
+    return result
+  }
+
+  #takeEncoded({ peer, base, update }: DueUpdate): Position | undefined {
+    const encoded = this.#encoded
+    if (peer !== this.#mesh.self || encoded?.base !== base || encoded.moved.digest !== update.after)
+      return undefined
+    this.#encoded = undefined
+    return encoded.moved
+  }
+
+  /** Makes `next`, the result of an update, the sender's position. Returns false if it is invalid or outdated. */
+  #accept({ peer, step, base, update }: DueUpdate, next: Position | undefined): boolean {
+    this.#updates.get(peer)?.delete(step)
+    if (next?.digest !== update.after) {
+      const kind = next === undefined ? 'CODEC_NOT_FINITE' : 'AGREEMENT_WRONG_PAYLOAD'
+      this.#mesh.blame({ peer, kind, tag: { ...updateTags, step } })
+      return false
+    }
+    // A fetched position may have overtaken the update.
+    if (step <= this.#positionOf(peer).step) return false
+    this.#move(peer, { ...next, step, isCoarse: base === this.#first && step > 1 })
+    return true
+  }
+
+  /** Yields the updates of `peer` up to the step `last` in order. The caller must apply each before it takes the next. */
+  *#dueUpdates(peer: PeerId, last: Step): Generator<DueUpdate, void> {
     const updates = this.#updates.get(peer) ?? new Map<Step, Update>()
     const due = [...updates].filter(([step]) => step <= last).sort(([a], [b]) => a - b)
-    for (const [step, { before, after, change }] of due) {
-      const base = [this.#positionOf(peer), this.#first].find(({ digest }) => digest === before)
-      if (base === undefined) continue
-      updates.delete(step)
-      const next = movePosition(base, change, this.#format, this.#mesh.scratch)
-      const tag = { ...updateTags, step }
-      if (next === undefined) this.#mesh.blame({ peer, kind: 'CODEC_NOT_FINITE', tag })
-      else if (next.digest !== after) this.#mesh.blame({ peer, kind: 'AGREEMENT_WRONG_PAYLOAD', tag })
-      else this.#move(peer, { ...next, step, isCoarse: base === this.#first && step > 1 })
+    for (const [step, update] of due) {
+      const base = [this.#positionOf(peer), this.#first].find(({ digest }) => digest === update.before)
+      if (base !== undefined) yield { peer, step, base, update }
     }
     const oldest = Math.max(this.#positionOf(peer).step + 1, last - updateWindow)
     for (const step of updates.keys()) if (step < oldest) updates.delete(step)
@@ -202,29 +249,15 @@ export class PublishedPositions {
     const end = new AbortController()
     this.#requests.get(peer)?.end.abort()
     this.#requests.set(peer, { step, end })
-    const { self, members, clock } = this.#mesh
-    const peers = members.map((member) => member.peer)
-    const own = peers.indexOf(self)
-    // Each member first asks the member after itself in the list. So not all members ask the same one.
-    const holders = [...peers.slice(own + 1), ...peers.slice(0, own)]
-    const answered = withChildSignal(AbortSignal.any([signal, end.signal]), (signal) =>
-      Promise.any(
-        holders.map(async (holder, i) => {
-          await clock.sleep(i * headStartMs(this.#first.bytes.byteLength), { signal })
-          signal.throwIfAborted()
-          await this.#takePosition(peer, await this.#fetchPosition(holder, peer, step, signal), signal)
-        }),
-      ),
-    )
-    answered.catch(() => {})
-  }
-
-  async #fetchPosition(holder: PeerId, origin: PeerId, step: Step, signal: AbortSignal): Promise<Position> {
-    const payload = await this.#mesh.ask(holder, { ...positionTags, step, origin }, { signal })
-    const decoded = f32(this.#first.vector.length).decode(payload)
-    if ('fault' in decoded) throw new RangeError(decoded.fault)
-    const { scratch } = this.#mesh
-    return positionAt(scratch ? decoded.value : decoded.value.slice(), scratch)
+    const request = {
+      origin: peer,
+      step,
+      dimension: this.#first.vector.length,
+      signal: AbortSignal.any([signal, end.signal]),
+    }
+    fetchPosition(this.#mesh, request, (position, signal) =>
+      this.#takePosition(peer, position, signal),
+    ).catch(() => {})
   }
 
   /**
@@ -260,7 +293,11 @@ export class PublishedPositions {
   #move(peer: PeerId, position: DatedPosition): void {
     this.#positions.set(peer, position)
     const tag = { ...positionTags, step: position.step, origin: peer }
-    this.#mesh.offer(tag, () => this.#positionOf(peer).bytes)
+    this.#mesh.offer(tag, () => {
+      const latest = this.#positionOf(peer)
+      this.#files?.share(latest)
+      return latest.bytes
+    })
   }
 
   #wake(): void {

@@ -8,12 +8,16 @@
  * A payload holds all scales (float32, little-endian), followed by all values. Each byte is filled from its lowest bit.
  * Decoding gives exactly the same float32 numbers on every machine.
  */
+import type { Kernel } from '../../gar/kernels/simd/binary.ts'
 import type { Decoded } from '../../mesh/codec.ts'
+import type { FaultKind } from '../../mesh/fault.ts'
 import { allFinite } from '../../util/typed-array.ts'
 
 export type Bits = 1 | 4 | 8
 
 const blockLength = 256
+/** The number of values that share a scale. */
+export const scaleGroupLength = blockLength
 const scaleBytes = 4
 
 export function quantisedBytes(length: number, bits: Bits): number {
@@ -81,6 +85,57 @@ export function dequantise(payload: Uint8Array, length: number, bits: Bits): Dec
   }
   if (allFinite(value)) return { value }
   return { fault: value.includes(Number.NaN) ? 'CODEC_OUT_OF_RANGE' : 'CODEC_NOT_FINITE' }
+}
+
+/**
+ * Like `quantise`, into `payload`. Returns false if a value is not finite.
+ *
+ * Here and in the next two functions, the arrays must lie in the memory of `simd`. Without `simd`, or with a last block
+ * of fewer than 256 values, the functions above do the work.
+ */
+export function quantiseInto(
+  vector: Float32Array,
+  bits: Bits,
+  payload: Uint8Array,
+  simd: Kernel | undefined,
+): boolean {
+  if (simd !== undefined && vector.length % blockLength === 0)
+    return simd.packLevels(vector.byteOffset, ...levelsIn(payload, vector.length, bits)) !== 0
+  payload.set(quantise(vector, bits))
+  return allFinite(vector)
+}
+
+/** Adds the values of a valid `payload` to `vector`. Returns whether the sums are finite. */
+export function addQuantised(
+  vector: Float32Array,
+  payload: Uint8Array,
+  bits: Bits,
+  simd: Kernel | undefined,
+): boolean {
+  if (simd !== undefined && vector.length % blockLength === 0)
+    return simd.addLevels(vector.byteOffset, ...levelsIn(payload, vector.length, bits)) !== 0
+  const change = dequantise(payload, vector.length, bits)
+  if ('fault' in change) return false
+  for (let k = 0; k < vector.length; k++) vector[k] = (vector[k] as number) + (change.value[k] as number)
+  return allFinite(vector)
+}
+
+/** Returns the fault that `dequantise` would find. Decodes the payload only if it is unusual. */
+export function quantisedFault(
+  payload: Uint8Array,
+  length: number,
+  bits: Bits,
+  simd: Kernel | undefined,
+): FaultKind | undefined {
+  if (length % blockLength === 0 && simd?.areOrdinaryLevels(...levelsIn(payload, length, bits)))
+    return undefined
+  const decoded = dequantise(payload, length, bits)
+  return 'fault' in decoded ? decoded.fault : undefined
+}
+
+/** The arguments with which the SIMD functions find the scales and levels of `payload`. */
+function levelsIn({ byteOffset }: Uint8Array, length: number, bits: Bits) {
+  return [countBlocks(length), bits, byteOffset, byteOffset + scaleBytes * countBlocks(length)] as const
 }
 
 const levelsByByte = { 1: listLevels(1), 4: listLevels(4), 8: listLevels(8) }

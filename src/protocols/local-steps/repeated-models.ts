@@ -12,6 +12,7 @@ import { wrapMesh } from '../../mesh/wrap-mesh.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import type { BytesOrFile } from '../../util/stored-data.ts'
 import { updateWindow } from './positions.ts'
+import { digestPass } from './update-passes.ts'
 
 /**
  * Returns a mesh that sends an empty payload in place of an unchanged model, and restores the full model on receipt.
@@ -20,9 +21,11 @@ export function omitRepeatedModels(mesh: Mesh): Mesh {
   /** Identifies the last model sent to each recipient, to detect a repeat. The value is "<step>/<round>/<digest>". */
   const sent = new Map<PeerId, string>()
   return wrapMesh(mesh, {
-    publish(tag, payload, options) {
+    async publish(tag, payload, options) {
       if (!isModel(tag)) return mesh.publish(tag, payload, options)
-      const digest = toHex(sha256(payload))
+      const digest = mesh.scratch
+        ? await mesh.scratch.run(digestPass, { bytes: payload })
+        : toHex(sha256(payload))
       const keyIn = (round: number) => `${tag.step}/${round}/${digest}`
       const recipients = options?.to ?? mesh.members.map(({ peer }) => peer)
       const isRepeated = recipients.every((peer) => sent.get(peer) === keyIn(tag.round - 1))

@@ -4,18 +4,22 @@ import { combineGathered, reportExchange } from '../../agreement/combine-gathere
 import { agreementError } from '../../agreement/errors.ts'
 import { type AgreementReport, reportWork, waitingCallback } from '../../agreement/step-report.ts'
 import type { StepTimer } from '../../agreement/step-timer.ts'
+import { subtractFrom } from '../../gar/threads/stored-passes.ts'
 import { collect } from '../../mesh/exchange.ts'
 import type { Mesh, Milliseconds, Step } from '../../mesh/mesh.ts'
 import type { Learner } from '../../model/learner.ts'
+import { finishPass } from '../../util/block-pass.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import { averagingWait } from '../averaging-guard.ts'
 import type { RunOptions } from '../protocol.ts'
-import { difference, subtract } from '../vectors.ts'
-import { chooseModelAfterRestarts } from './coarse-positions.ts'
+import { difference, subtractBlock } from '../vectors.ts'
+import { keepsOwnModelPass } from './coarse-positions.ts'
+import type { ModelBuffers } from './model-buffers.ts'
 import { type PublishedPositions, updateTags } from './positions.ts'
 import type { Bits } from './quantisation.ts'
 import { omitRepeatedModels } from './repeated-models.ts'
 import type { RuleMemory } from './rule-memory.ts'
+import type { Position } from './updates.ts'
 
 export interface LocalStepsOptions {
   readonly local: number
@@ -33,7 +37,9 @@ export interface LocalStepsRun {
   readonly positions: PublishedPositions
   readonly timer: StepTimer
   /** The model with which all members started the run. */
-  readonly first: Float32Array
+  readonly first: Position
+  /** Undefined unless this member streams. */
+  readonly models: ModelBuffers | undefined
   readonly options: RunOptions & LocalStepsOptions
 }
 
@@ -44,8 +50,9 @@ export const catchUpMs: Milliseconds = 60_000
  * learning rate. The learner itself applies momentum.
  */
 export async function takeLocalSteps(
-  { learner, timer, options }: LocalStepsRun,
+  { learner, timer, models, options }: LocalStepsRun,
   step: Step,
+  w: Float32Array,
 ): Promise<Float32Array> {
   const { local, batch, onProgress, signal } = options
   reportWork(onProgress, { step, phase: updateTags.phase, doing: 'compute' })
@@ -63,7 +70,7 @@ export async function takeLocalSteps(
         signal.throwIfAborted()
         await learner.apply(await learner.gradient(next), step)
       }
-    return learner.parameters()
+    return learner.parameters(models?.take(w))
   })
 }
 
@@ -75,7 +82,7 @@ export async function takeLocalSteps(
  */
 export async function exchangePositions(run: LocalStepsRun, step: Step, u: Float32Array): Promise<boolean> {
   const { positions, timer } = run
-  const update = positions.encodeMove(u)
+  const update = await positions.encodeMove(u)
   if (update === undefined) throw agreementError({ code: 'AGREEMENT_DIVERGED', step, phase: 'model' })
   return (
     (await timer.exchange(() => exchangeUpdates(run, step, update))) &&
@@ -145,8 +152,17 @@ async function waitUntilLeftBehind(
  * @param memory absent while catching up. Such differences span many rounds, so they are neither judged by earlier
  *   rounds nor remembered
  */
-export async function approachOthers(
-  { mesh, positions, timer, options }: LocalStepsRun,
+export function approachOthers(
+  run: LocalStepsRun,
+  step: Step,
+  w: Float32Array,
+  memory?: RuleMemory,
+): Promise<AgreementReport> {
+  return run.positions.keepUnchanged(() => applyRule(run, step, w, memory))
+}
+
+async function applyRule(
+  { mesh, positions, timer, models, options }: LocalStepsRun,
   step: Step,
   w: Float32Array,
   memory?: RuleMemory,
@@ -160,7 +176,7 @@ export async function approachOthers(
     invalid: [],
   }
   // Buffers are measured from 0, because `w - (w - position)` would round them.
-  const origin = buffers === 0 ? w : w.slice().fill(0, -buffers)
+  const origin = w.subarray(0, w.length - buffers)
   const differences = {
     ...gathered,
     received: moved.map(({ peer, vector }) => ({ peer, value: difference(origin, vector) })),
@@ -168,28 +184,32 @@ export async function approachOthers(
   reportWork(onProgress, { step, phase: updateTags.phase, doing: 'rule' })
   const used = memory ? await timer.rule(() => memory.ruleFor(differences.received)) : rule
   const change = await timer.rule(() =>
-    combineGathered(mesh, differences, { rule: used, f, own: w, combine }),
+    combineGathered(mesh, differences, { rule: used, f, own: w, combine, into: models?.take(w) }),
   )
-  const report = reportExchange(
-    gathered,
-    { ...change, vector: subtract(origin, change.vector) },
-    { before: w, f },
-  )
+  if (mesh.scratch !== undefined) {
+    const { scratch } = mesh
+    await timer.rule(() => scratch.run(subtractFrom, { minuend: origin, vector: change.vector }))
+    return reportExchange(gathered, change, { before: w, f })
+  }
+  const vector = subtractBlock(origin, change.vector, new Float32Array(w.length))
+  const report = reportExchange(gathered, { ...change, vector }, { before: w, f })
   // A copy of the report would compute its spread.
   return Object.assign(report, { aggregate: change.vector })
 }
 
-/** Returns the model with which this member continues after `approachOthers`: the result, or its `own` model. */
-export function chooseModel(
-  { positions, first, options }: LocalStepsRun,
+/** Returns the model with which this member continues after `approachOthers`: the result, or its own model. */
+export async function chooseModel(
+  { mesh, positions, first, options }: LocalStepsRun,
   step: Step,
-  own: Float32Array,
+  ownModel: () => Promise<Float32Array>,
   { after }: AgreementReport,
-): Float32Array {
+): Promise<Float32Array> {
   // After a restart, a member's position has a large rounding error. The rule withstands f such positions, and f
   // attackers could fake a restart. So the member considers keeping its own model only if there are more than f.
-  return positions.countCoarse(step) > options.f
-    ? chooseModelAfterRestarts(own, after, first, options.bits)
+  if (positions.countCoarse(step) <= options.f) return after
+  const choice = { own: await ownModel(), aggregate: after, initial: first.bytes, bits: options.bits }
+  return (await (mesh.scratch?.run(keepsOwnModelPass, choice) ?? finishPass(keepsOwnModelPass, choice)))
+    ? choice.own
     : after
 }
 
@@ -207,18 +227,28 @@ export async function agreeIfDue(
   step: Step,
   w: Float32Array,
 ): Promise<AgreementReport | undefined> {
-  const { mesh, timer, options } = run
+  const { mesh, timer, models, options } = run
   const { steps, every, exchanges, f, modelRule, wait, combine, onProgress } = options
-  const agree = (signal: AbortSignal) => {
+  const agree = (signal: AbortSignal, into: Float32Array | undefined) => {
     mesh.advance(step + 1)
     return averagingAgreement(omitRepeatedModels(mesh), w, {
-      ...{ step: step + 1, phase: 'model', rounds: exchanges, rule: modelRule, f },
-      ...{ wait, combine, timer, onProgress, signal },
+      step: step + 1,
+      phase: 'model',
+      rounds: exchanges,
+      rule: modelRule,
+      f,
+      wait,
+      combine,
+      into,
+      timer,
+      onProgress,
+      signal,
     })
   }
-  if (step === steps) return agree(options.signal)
+  // Only the closing agreement may overwrite `w`: a member that gives up another one goes on with `w`.
+  if (step === steps) return agree(options.signal, models?.isOwn(w) ? w : models?.allocate())
   if (every === 0 || step % every !== 0) return undefined
   return withChildSignal(options.signal, (signal) =>
-    Promise.race([agree(signal), waitUntilLeftBehind(run, step, signal)]),
+    Promise.race([agree(signal, models?.allocate()), waitUntilLeftBehind(run, step, signal)]),
   )
 }

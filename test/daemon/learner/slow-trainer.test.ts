@@ -29,6 +29,10 @@ function slowPeer(buffers = 0) {
     ...wrapped,
     layout: [],
     firstModel: '',
+    async descend(options, isLate) {
+      const gradient = await wrapped.gradient(options)
+      return isLate() ? gradient : void (await wrapped.apply(gradient, 1))
+    },
     script: { buffers, frozen: 'none' },
   }
   const warnings: string[] = []
@@ -80,4 +84,20 @@ test('one member that claims to be ahead does not make a peer go on without its 
   clock.after(1000, () => answer.resolve(Float32Array.of(1, 2)))
   assert.deepEqual([...(await clock.until(first))], [1, 2])
   assert.deepEqual(warnings, [])
+})
+
+test('steps in place apply a late answer in the next round, and only once', async () => {
+  const { clock, learner, answer, requests, publish } = slowPeer()
+  const takeStep = async (step: number) => {
+    await clock.until(learner.takeSteps?.({ batches: [{ step }], step }) ?? assert.fail())
+    return [...(await learner.parameters())]
+  }
+  for (const member of [0, 1]) await publish(member, 2, 'gradient')
+  assert.deepEqual(await takeStep(1), [0, 0])
+  answer.resolve(Float32Array.of(1, 2))
+  await clock.until(answer.promise)
+  assert.deepEqual([...(await learner.parameters())], [0, 0])
+  assert.deepEqual(await takeStep(2), [-1, -2])
+  assert.deepEqual(await takeStep(3), [-2, -4])
+  assert.deepEqual(requests, [1, 3])
 })

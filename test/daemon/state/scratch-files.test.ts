@@ -17,7 +17,7 @@ test('unused files are freed, and a file in use stays readable until the end', a
   }
   assert.ok(scratch.count < 1000, `${scratch.count} files`)
   assert.deepEqual(loadBytes(kept), Uint8Array.of(1, 2, 3))
-  scratch.close()
+  await scratch.close()
   assert.equal(scratch.count, 0)
   assert.throws(() => loadBytes(kept), /closed/)
 })

@@ -6,6 +6,7 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import { startTrainer, type TrainerOptions } from '../../../src/model/trainer/trainer.ts'
 import { createLog, silentLog } from '../../../src/util/log.ts'
 import { lineTrainer, nodeTrainer, normalisedTrainer } from './line-trainer.ts'
@@ -57,6 +58,44 @@ test('the gradient is the model before training minus the model after it, from P
     await trainer.close()
     if (command.startsWith('python3')) assert.match(log(), /trainer: final 3.0 -1.0/)
   }
+})
+
+test('a step in place gives the bits of gradient and apply, and a late one changes nothing', async () => {
+  const { trainer } = await open(nodeTrainer(0))
+  const start = Float32Array.of(0.1, 0.7)
+  await trainer.load(start)
+  const gradient = await trainer.gradient({ step: 1 })
+  await trainer.apply(gradient)
+  const trained = await trainer.parameters()
+
+  await trainer.load(start)
+  assert.equal(await trainer.descend({ step: 1 }, () => false), undefined)
+  assert.deepEqual(await trainer.parameters(), trained)
+
+  await trainer.load(start)
+  assert.deepEqual(await trainer.descend({ step: 1 }, () => true), gradient)
+  assert.deepEqual(await trainer.parameters(), start)
+
+  // A model that is loaded during the training stays, and the gradient is still that of the old model.
+  const other = Float32Array.of(5, 5)
+  const overtaken = trainer.descend({ step: 1 }, () => false)
+  await setImmediate()
+  await trainer.load(other)
+  assert.deepEqual(await overtaken, gradient)
+  assert.deepEqual(await trainer.parameters(), other)
+  await trainer.close()
+})
+
+test('a step in place whose script returns NaN is repeated from the same model', async () => {
+  const models = []
+  for (const command of [nodeTrainer(0), nodeTrainer(0, join(folder, 'in place'), 'not finite')]) {
+    const { trainer, codes } = await open(command)
+    for (const step of [1, 2, 3]) await trainer.descend({ step }, () => false)
+    assert.equal(codes().length, models.length)
+    models.push(await trainer.parameters())
+    await trainer.close()
+  }
+  assert.deepEqual(models[1], models[0])
 })
 
 const faults = {

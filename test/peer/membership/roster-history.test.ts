@@ -14,7 +14,8 @@ import {
   type RosterChange,
 } from '../../../src/peer/membership/roster-change.ts'
 import { hasMember } from '../../../src/peer/membership/roster-history.ts'
-import { positionTags, updateTags } from '../../../src/protocols/local-steps/positions.ts'
+import { positionTags } from '../../../src/protocols/local-steps/fetch-position.ts'
+import { updateTags } from '../../../src/protocols/local-steps/positions.ts'
 import { modelTag } from '../../../src/protocols/tags.ts'
 import { sha256 } from '../../../src/util/digest.ts'
 

@@ -6,6 +6,7 @@ import { interceptMessages } from '../../../src/attack/intercept.ts'
 import type { Mesh, Tag } from '../../../src/mesh/mesh.ts'
 import { wrapMesh } from '../../../src/mesh/wrap-mesh.ts'
 import { updateTags, updateWindow } from '../../../src/protocols/local-steps/positions.ts'
+import { dequantise } from '../../../src/protocols/local-steps/quantisation.ts'
 import { updateDecoder } from '../../../src/protocols/local-steps/updates.ts'
 import { parseProtocol } from '../../../src/protocols/protocol-table.ts'
 import { constant } from '../../../src/sim/links.ts'
@@ -135,7 +136,7 @@ test('attacks see how far honest positions are from their own model, and move th
         })) {
           const update = decoder.decode(payload)
           const before = positions.get(from) ?? new Array<number>(dimension).fill(0)
-          const change = 'value' in update ? update.value.change(0) : update
+          const change = 'value' in update ? dequantise(payload.subarray(64), dimension, 8) : update
           if ('value' in change)
             positions.set(
               from,

@@ -9,7 +9,7 @@ import { loadBytes } from '../../../src/util/stored-data.ts'
 import { isFrozen } from '../../../src/util/typed-array.ts'
 import { swarm } from '../../sim/small-swarm.ts'
 
-test('a model may have more parameters than a function takes arguments', () => {
+test('a model may have more parameters than a function takes arguments', async () => {
   const dimension = 1_000_000
   const alone = {
     self: 'a',
@@ -20,8 +20,8 @@ test('a model may have more parameters than a function takes arguments', () => {
     offer() {},
     blame() {},
   }
-  const positions = new PublishedPositions(alone, new Float32Array(dimension), { bits: 4 })
-  const update = positions.encodeMove(new Float32Array(dimension).fill(0.5))
+  const positions = new PublishedPositions(alone, positionAt(new Float32Array(dimension)), { bits: 4 })
+  const update = await positions.encodeMove(new Float32Array(dimension).fill(0.5))
   assert.equal(update?.length, updateBytes(dimension, { bits: 4 }))
   const decoded = positions.decoder.decode(update ?? new Uint8Array())
   assert.ok('value' in decoded)
@@ -40,7 +40,9 @@ async function knownSteps(gaps: readonly number[], unanswered: number) {
     if (requests.push(signal) <= unanswered) await abortable(new Promise(() => {}), signal)
     return loadBytes(position.bytes)
   }
-  const positions = new PublishedPositions(wrapMesh(mesh, { ask }), Float32Array.of(0), { bits: 8 })
+  const positions = new PublishedPositions(wrapMesh(mesh, { ask }), positionAt(Float32Array.of(0)), {
+    bits: 8,
+  })
   const known: number[] = []
   const run = async () => {
     for (let step = 1; step <= 60; step++) {
@@ -81,18 +83,20 @@ test('a member with a gap in every other step causes one request in 16 steps', a
   assert.equal(requests.length, 4)
 })
 
-test('all answers with a position share frozen memory, which later updates leave unchanged', () => {
+test('all answers with a position share frozen memory, which later updates leave unchanged', async () => {
   const [mesh = assert.fail()] = swarm({ n: 2, seed: 1 }).meshes
   const offers: Parameters<Mesh['offer']>[1][] = []
   const recording = wrapMesh(mesh, { offer: (_tag, offer) => void offers.push(offer) })
-  const positions = new PublishedPositions(recording, Float32Array.of(0), { bits: 1 })
-  const moveTo = (step: number) => {
-    const update = positions.decoder.decode(positions.encodeMove(Float32Array.of(step)) ?? assert.fail())
+  const positions = new PublishedPositions(recording, positionAt(Float32Array.of(0)), { bits: 1 })
+  const moveTo = async (step: number) => {
+    const update = positions.decoder.decode(
+      (await positions.encodeMove(Float32Array.of(step))) ?? assert.fail(),
+    )
     assert.ok('value' in update)
     positions.take(mesh.self, step, update.value)
     positions.positionAfter(mesh.self, step)
   }
-  for (const step of [1, 2, 3]) moveTo(step)
+  for (const step of [1, 2, 3]) await moveTo(step)
   const answers = offers.map((offer) => (typeof offer === 'function' && offer('p001')) || assert.fail())
   // The mesh keeps a copy of every answer that is not frozen.
   assert.deepEqual(
@@ -100,6 +104,6 @@ test('all answers with a position share frozen memory, which later updates leave
     [true, true, true],
   )
   assert.equal(new Set(answers.map((answer) => loadBytes(answer).buffer)).size, 1)
-  moveTo(4)
+  await moveTo(4)
   assert.deepEqual(answers[0], new Uint8Array(Float32Array.of(3).buffer))
 })

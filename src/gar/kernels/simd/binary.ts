@@ -57,6 +57,11 @@ export interface Kernel {
     masks: number,
     out: number,
   ): void
+  subtractRows(a: number, b: number, bytes: number, out: number): void
+  /** These three work on quantised groups of 256 values; assembly/levels.ts describes them. */
+  packLevels(row: number, groups: number, bits: number, scales: number, packed: number): number
+  addLevels(row: number, groups: number, bits: number, scales: number, packed: number): number
+  areOrdinaryLevels(groups: number, bits: number, scales: number, packed: number): number
   /**
    * Adds up the float32 values that start at `address`. `bytes` is their total size, and must be a multiple of 128.
    * Benchmarks use this function to measure the memory bandwidth.

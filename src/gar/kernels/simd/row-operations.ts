@@ -41,8 +41,13 @@ function scalingMixer({ kernel }: Binary, space: Workspace, by: Float64Array, le
   const mixed = allocateRows(space, by.length, paddedBytes(length))
   return (rows, coordinates) => {
     const bytes = paddedBytes(coordinates)
-    for (const [i, address] of mixed.addresses.entries())
-      kernel.scale(space.addressAt(rows, i), by[i]!, bytes, address)
+    const outputs = mixed.addresses.map((address, i) => {
+      const row = space.addressAt(rows, i)
+      if (by[i] === 1) return row
+      kernel.scale(row, by[i]!, bytes, address)
+      return address
+    })
+    space.setAddresses(mixed.table, outputs)
     return mixed.table
   }
 }

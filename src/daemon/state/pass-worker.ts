@@ -1,0 +1,50 @@
+/** The thread that runs the passes over scratch files, one after another. */
+import { runInNewContext } from 'node:vm'
+import { parentPort } from 'node:worker_threads'
+import { combineStoredInto, reduceStored, subtractFrom } from '../../gar/threads/stored-passes.ts'
+import { keepsOwnModelPass } from '../../protocols/local-steps/coarse-positions.ts'
+import { applyUpdatePass, digestPass, encodeUpdatePass } from '../../protocols/local-steps/update-passes.ts'
+import { type BlockPass, finishPass } from '../../util/block-pass.ts'
+import {
+  type FileReference,
+  type PassReply,
+  type PassRequest,
+  readFully,
+  replaceObjects,
+  writeFully,
+} from './scratch-io.ts'
+
+const passes: readonly BlockPass<unknown, unknown>[] = [
+  applyUpdatePass,
+  combineStoredInto,
+  digestPass,
+  encodeUpdatePass,
+  keepsOwnModelPass,
+  reduceStored,
+  subtractFrom,
+]
+
+function openReference(value: object) {
+  if (!('descriptor' in value)) return undefined
+  const { descriptor, byteLength } = value as FileReference
+  return {
+    byteLength,
+    read: (offset: number, into: Uint8Array) => readFully(descriptor, offset, into),
+    write: (offset: number, piece: Uint8Array) => writeFully(descriptor, offset, piece),
+  }
+}
+
+function answer(name: string, input: unknown): PassReply {
+  try {
+    const pass = passes.find((pass) => pass.name === name)
+    if (pass === undefined) throw new Error(`the pass ${name} is unknown`)
+    return { output: finishPass(pass, replaceObjects(input, openReference)) }
+  } catch (error) {
+    return { failure: error instanceof Error ? error.message : String(error) }
+  }
+}
+
+parentPort?.on('message', (request: PassRequest) => {
+  if (request === 'collect') runInNewContext('gc')()
+  else parentPort?.postMessage(answer(request.name, request.input))
+})

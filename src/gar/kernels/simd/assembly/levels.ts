@@ -1,0 +1,130 @@
+/**
+ * Quantisation in groups of 256 values, with the same bits as protocols/local-steps/quantisation.ts, which describes
+ * the format. `scales` and `packed` are the addresses of the groups' scales and of their packed levels.
+ */
+import { allFinite, greater, widenLower, widenUpper } from './lanes'
+
+const groupBytes: usize = 1024
+
+/** out = a - b. `bytes` is a multiple of 16. */
+export function subtractRows(a: usize, b: usize, bytes: usize, out: usize): void {
+  for (let k: usize = 0; k < bytes; k += 16) v128.store(out + k, f32x4.sub(v128.load(a + k), v128.load(b + k)))
+}
+
+/** Quantises the float32 values at `row`. Returns false if one is not finite. */
+export function packLevels(row: usize, groups: i32, bits: i32, scales: usize, packed: usize): bool {
+  for (let group: i32 = 0; group < groups; group++, row += groupBytes, scales += 4, packed += 32 * bits) {
+    let seen = i32x4.splat(0)
+    for (let k: usize = 0; k < groupBytes; k += 16) seen = greater(seen, v128.load(row + k))
+    if (!allFinite(seen)) return false
+    if (bits == 1) {
+      store<f32>(scales, packSigns(row, packed))
+      continue
+    }
+    seen = i32x4.max_u(seen, i32x4.shuffle(seen, seen, 2, 3, 0, 1))
+    seen = i32x4.max_u(seen, i32x4.shuffle(seen, seen, 1, 0, 3, 2))
+    const largest = (1 << (bits - 1)) - 1
+    const scale = reinterpret<f32>(i32x4.extract_lane(seen, 0) >>> 1) / <f32>largest
+    store<f32>(scales, scale)
+    // A scale of 0 gives the level 0.
+    const divisor = f64x2.splat(scale == 0 ? Infinity : <f64>scale)
+    const lowest = i8x16.splat(<i8>-largest)
+    const highest = i8x16.splat(<i8>largest)
+    for (let k: usize = 0; k < groupBytes; k += 64) {
+      const first = i16x8.narrow_i32x4_s(levelsAt(row + k, divisor), levelsAt(row + k + 16, divisor))
+      const second = i16x8.narrow_i32x4_s(levelsAt(row + k + 32, divisor), levelsAt(row + k + 48, divisor))
+      const levels = i8x16.min_s(i8x16.max_s(i8x16.narrow_i16x8_s(first, second), lowest), highest)
+      if (bits == 8) v128.store(packed + k / 4, levels)
+      else {
+        const nibbles = v128.and(levels, i8x16.splat(15))
+        const pairs = v128.and(v128.or(nibbles, i16x8.shr_u(nibbles, 4)), i16x8.splat(255))
+        v128.store64_lane(packed + k / 8, i8x16.narrow_i16x8_u(pairs, pairs), 0)
+      }
+    }
+  }
+  return true
+}
+
+/** Divides four values in float64, and rounds the quotients to whole numbers. Ties go to the even number. */
+// @ts-expect-error: decorator
+@inline
+function levelsAt(pointer: usize, divisor: v128): v128 {
+  // Adding 1.5 * 2^52 rounds a small number, and leaves it in the low 32 bits.
+  const shift = f64x2.splat(6755399441055744.0)
+  const x = v128.load(pointer)
+  const lower = f64x2.add(f64x2.div(widenLower(x), divisor), shift)
+  const upper = f64x2.add(f64x2.div(widenUpper(x), divisor), shift)
+  return i32x4.shuffle(lower, upper, 0, 2, 4, 6)
+}
+
+/** Stores the signs of one group, and returns the mean size of its values. */
+function packSigns(row: usize, packed: usize): f32 {
+  const zero = f32x4.splat(0)
+  for (let k: usize = 0; k < groupBytes; k += 32) {
+    const lower = i32x4.bitmask(f32x4.ge(v128.load(row + k), zero))
+    const upper = i32x4.bitmask(f32x4.ge(v128.load(row + k, 16), zero))
+    store<u8>(packed + k / 32, lower | (upper << 4))
+  }
+  let sum: f64 = 0
+  for (let k: usize = 0; k < groupBytes; k += 4) sum += abs(load<f32>(row + k))
+  return <f32>(sum / 256)
+}
+
+/** Adds level times scale to each value at `row`. Returns whether all sums are finite. */
+export function addLevels(row: usize, groups: i32, bits: i32, scales: usize, packed: usize): bool {
+  let seen = i32x4.splat(0)
+  for (let group: i32 = 0; group < groups; group++, scales += 4) {
+    const scale = v128.load32_splat(scales)
+    for (const end = row + groupBytes; row < end; row += 64, packed += 2 * bits) {
+      const levels = sixteenLevels(packed, bits)
+      const first = i16x8.extend_low_i8x16_s(levels)
+      const second = i16x8.extend_high_i8x16_s(levels)
+      seen = greater(seen, addScaled(row, i32x4.extend_low_i16x8_s(first), scale))
+      seen = greater(seen, addScaled(row + 16, i32x4.extend_high_i16x8_s(first), scale))
+      seen = greater(seen, addScaled(row + 32, i32x4.extend_low_i16x8_s(second), scale))
+      seen = greater(seen, addScaled(row + 48, i32x4.extend_high_i16x8_s(second), scale))
+    }
+  }
+  return allFinite(seen)
+}
+
+/** Unpacks 16 levels into signed bytes. */
+// @ts-expect-error: decorator
+@inline
+function sixteenLevels(packed: usize, bits: i32): v128 {
+  if (bits == 4) {
+    const bytes = v128.load8x8_u(packed)
+    const nibbles = v128.and(v128.or(bytes, i16x8.shl(bytes, 4)), i8x16.splat(15))
+    return i8x16.sub(v128.xor(nibbles, i8x16.splat(8)), i8x16.splat(8))
+  }
+  if (bits == 8) return v128.load(packed)
+  const bytes = i8x16.swizzle(v128.load16_splat(packed), i64x2(0, 0x0101010101010101))
+  const isClear = i8x16.eq(v128.and(bytes, i64x2.splat(0x8040201008040201)), i8x16.splat(0))
+  return v128.or(isClear, i8x16.splat(1))
+}
+
+// @ts-expect-error: decorator
+@inline
+function addScaled(pointer: usize, levels: v128, scale: v128): v128 {
+  const sum = f32x4.add(v128.load(pointer), f32x4.mul(f32x4.convert_i32x4_s(levels), scale))
+  v128.store(pointer, sum)
+  return sum
+}
+
+/**
+ * Returns true if the groups are certainly valid: all levels are in range, and all scales are between +0 and 2^120, so
+ * that no product overflows.
+ */
+export function areOrdinaryLevels(groups: i32, bits: i32, scales: usize, packed: usize): bool {
+  for (let group: i32 = 0; group < groups; group++) if (load<u32>(scales + 4 * group) > 0x7b800000) return false
+  if (bits == 1) return true
+  const highMask = i8x16.splat(bits == 8 ? -1 : -16)
+  const lowMask = i8x16.splat(bits == 8 ? 0 : 15)
+  let found = i8x16.splat(0)
+  for (const end = packed + 32 * bits * groups; packed < end; packed += 16) {
+    const bytes = v128.load(packed)
+    found = v128.or(found, i8x16.eq(v128.and(bytes, highMask), i8x16.splat(-128)))
+    found = v128.or(found, i8x16.eq(v128.and(bytes, lowMask), i8x16.splat(8)))
+  }
+  return !v128.any_true(found)
+}

@@ -1,0 +1,127 @@
+/** The passes of a rule over vectors in files. They give the same bits as those over vectors in memory. */
+import type { BlockPass } from '../../util/block-pass.ts'
+import { isInMemory, readInto, type Vector, type VectorOrigin } from '../../util/stored-data.ts'
+import { bytesOf, copyInto } from '../../util/typed-array.ts'
+import { blockMemory, rowLength } from '../kernels/block-memory.ts'
+import { type Kernels, type Rows, stripeLength } from '../kernels/kernels.ts'
+import { referenceKernels } from '../kernels/reference.ts'
+import { type CombinationPass, distanceCount, mirrorDistances, type ReductionPass } from '../plan.ts'
+
+export interface StoredInputs {
+  readonly origins: readonly VectorOrigin[]
+  /** The number of coordinates to read. The files may be longer. */
+  readonly d: number
+  readonly start: Float32Array | undefined
+  readonly kernels: Kernels['name'] | undefined
+}
+
+/** Returns where the vectors come from; undefined if one of them can only be read through its own function. */
+export function originsOf(vectors: readonly Vector[]): VectorOrigin[] | undefined {
+  const origins = vectors.map((vector) => (isInMemory(vector) ? { bytes: bytesOf(vector) } : vector.origin))
+  return origins.every((origin) => origin !== undefined) ? origins : undefined
+}
+
+/** Returns the squared distances that `pass` asks for; undefined if an input is not finite. */
+export const reduceStored: BlockPass<
+  StoredInputs & { readonly pass: ReductionPass },
+  Float64Array | undefined
+> = {
+  name: 'reduce',
+  *run({ pass, ...inputs }) {
+    const total = new Float64Array(distanceCount(pass))
+    for (let from = 0; from < inputs.d; from += rowLength) {
+      if (!addDistances(inputs, pass, readRows(inputs, pass, from), total)) return undefined
+      yield
+    }
+    return mirrorDistances(pass, total)
+  },
+}
+
+/**
+ * Writes the result of the rule to `into`, which may be the vector `start`. Returns the squared distance of each input
+ * from the result; undefined if an input or the result is not finite.
+ */
+export const combineStoredInto: BlockPass<
+  StoredInputs & { readonly pass: CombinationPass; readonly into: Float32Array },
+  Float64Array | undefined
+> = {
+  name: 'combine',
+  *run({ pass, into, ...inputs }) {
+    const n = inputs.origins.length
+    const weights = Float64Array.of(1, ...new Float64Array(n))
+    const reduction = { kind: 'squared-distances-to', point: { kind: 'weights', weights } } as const
+    const total = new Float64Array(1 + n)
+    for (let from = 0; from < inputs.d; from += rowLength) {
+      const rows = readRows(inputs, pass, from)
+      const result = blockMemory().row(0, Math.min(rowLength, inputs.d - from))
+      if (!kernelsOf(inputs).combine(pass.combination, rows, 0, result.length, result)) return undefined
+      const vectors = [result, ...rows.vectors.slice(0, n)]
+      if (!addDistances(inputs, { reduction }, { vectors, mixes: [] }, total)) return undefined
+      yield copyInto(bytesOf(result), bytesOf(into.subarray(from)))
+    }
+    return total.subarray(1)
+  },
+}
+
+/** Replaces `vector` by `minuend - vector`. Coordinates beyond the end of `minuend` are subtracted from 0. */
+export const subtractFrom: BlockPass<
+  { readonly minuend: Float32Array; readonly vector: Float32Array },
+  void
+> = {
+  name: 'subtract',
+  *run({ minuend, vector }) {
+    const origins = [{ bytes: bytesOf(vector), minuend }]
+    for (let from = 0; from < vector.length; from += rowLength)
+      for (const row of readOrigins(origins, from, Math.min(rowLength, vector.length - from)))
+        yield copyInto(bytesOf(row), bytesOf(vector.subarray(from)))
+  },
+}
+
+function kernelsOf({ kernels }: StoredInputs): Kernels {
+  return kernels === 'reference' ? referenceKernels : blockMemory().kernels
+}
+
+/** Adds stripe by stripe, in the order that `Kernels.reduce` prescribes. Returns whether the rows are finite. */
+function addDistances(
+  inputs: StoredInputs,
+  { reduction }: Pick<ReductionPass, 'reduction'>,
+  rows: Rows,
+  total: Float64Array,
+): boolean {
+  const length = rows.vectors[0]?.length ?? 0
+  const sums = new Float64Array(total.length)
+  for (let from = 0; from < length; from += stripeLength) {
+    const to = Math.min(from + stripeLength, length)
+    if (!kernelsOf(inputs).reduce(reduction, rows, from, to, sums.fill(0))) return false
+    for (let i = 0; i < total.length; i++) total[i] = (total[i] as number) + (sums[i] as number)
+  }
+  return true
+}
+
+function readRows(
+  { origins, d, start }: StoredInputs,
+  { mixes, withStart }: ReductionPass | CombinationPass,
+  from: number,
+): Rows {
+  const all = withStart && start !== undefined ? [...origins, { bytes: bytesOf(start) }] : origins
+  return { vectors: readOrigins(all, from, Math.min(rowLength, d - from)), mixes }
+}
+
+/** Reads one block of each vector into the rows from 1 on. Row 0 is free afterwards. */
+function readOrigins(origins: readonly VectorOrigin[], from: number, length: number): Float32Array[] {
+  const memory = blockMemory()
+  const first = memory.row(0, length)
+  let loaded: Float32Array | undefined
+  return origins.map(({ bytes, minuend }, i) => {
+    const row = memory.row(1 + i, length)
+    readInto(bytes, 4 * from, bytesOf(row))
+    if (minuend === undefined) return row
+    if (minuend !== loaded) {
+      const block = minuend.subarray(from, from + length)
+      copyInto(bytesOf(block), bytesOf(first.fill(0, block.length)))
+      loaded = minuend
+    }
+    memory.subtract(first, row, row)
+    return row
+  })
+}

@@ -1,0 +1,101 @@
+/**
+ * Avoids downloading a payload that this peer has already (`TagDescription.isOftenEqual`). Every announcement carries the
+ * signed digest of its payload. So members that agree on a model have exchanged digests before anybody pulls, and only
+ * the models that differ cross the network. The protocol receives the same messages as without this saving.
+ */
+import type { Envelope } from '../../gossip/announcement.ts'
+import type { Milliseconds, Step } from '../../mesh/mesh.ts'
+import { formatTag } from '../../mesh/tag.ts'
+import { toHex } from '../../util/digest.ts'
+import { abortable, withChildSignal } from '../../util/signal.ts'
+import { systemClock } from '../base/system.ts'
+import type { Payload } from './payload.ts'
+
+/**
+ * How long a download waits for this peer's own payload: 2 s, and 1 s for each 10 MB. The wait is limited because an
+ * interrupted peer publishes nothing. It must then have the models before the others leave (`limits.lingerMs`).
+ */
+const ownWaitMs = (bytes: number): Milliseconds => Math.min(20_000, 2_000 + bytes / 10_000)
+
+export interface PayloadDownload {
+  run(signal: AbortSignal): Promise<Payload>
+  /** Whether the payload arrives at least as fast as payloads from other members usually do. */
+  isFast(): boolean
+}
+
+interface Content {
+  readonly known: PromiseWithResolvers<Payload>
+  readonly downloads: Set<PayloadDownload>
+}
+
+interface StepContents {
+  readonly byDigest: Map<string, Content>
+  /** By tag. Resolves when this peer has published under the tag. */
+  readonly published: Map<string, PromiseWithResolvers<undefined>>
+}
+
+export class EqualPayloads {
+  readonly #steps = new Map<Step, StepContents>()
+  readonly #headStartMs: Milliseconds
+  /** The latest step in which this peer has published anything. */
+  #activeStep = Number.NEGATIVE_INFINITY
+
+  constructor(headStartMs: Milliseconds) {
+    this.#headStartMs = headStartMs
+  }
+
+  /** Records a message of this peer. `payload` is undefined unless others may publish an equal one. */
+  addOwn(envelope: Envelope, payload: Payload | undefined): void {
+    this.#activeStep = Math.max(this.#activeStep, envelope.tag.step)
+    if (payload === undefined) return
+    this.#contentOf(envelope).known.resolve(payload)
+    this.#publishedUnder(envelope).resolve(undefined)
+  }
+
+  /** Returns the announced payload: one of the same step with the same digest, or else the result of `download`. */
+  async get(envelope: Envelope, download: PayloadDownload, parent: AbortSignal): Promise<Payload> {
+    const { known, downloads } = this.#contentOf(envelope)
+    const payload = await withChildSignal(parent, async (signal) => {
+      const knownWithin = (...events: Promise<undefined>[]) =>
+        abortable(Promise.race([known.promise, ...events]), signal)
+      const after = (ms: Milliseconds) => systemClock.sleep(ms, { signal }).then(() => undefined)
+      const isTakingPart = this.#activeStep >= envelope.tag.step - 1
+      const own = isTakingPart ? this.#publishedUnder(envelope).promise : Promise.resolve(undefined)
+      let found = await knownWithin(own, after(ownWaitMs(envelope.byteLength)))
+      // An attacker can announce an honest digest and serve it slowly. So only a fast download replaces this one.
+      for (let follows = downloads.size > 0; found === undefined && follows; ) {
+        found = await knownWithin(after(this.#headStartMs))
+        follows = downloads.values().some((other) => other.isFast())
+      }
+      if (found !== undefined) return found
+      downloads.add(download)
+      return Promise.race([known.promise, download.run(signal)]).finally(() => downloads.delete(download))
+    })
+    known.resolve(payload)
+    // The server counts repeated downloads for each object.
+    return { ...payload }
+  }
+
+  forgetBefore(step: Step): void {
+    for (const old of this.#steps.keys()) if (old < step) this.#steps.delete(old)
+  }
+
+  #contentOf({ tag, digest, byteLength }: Envelope): Content {
+    const create = (): Content => ({ known: Promise.withResolvers(), downloads: new Set() })
+    return entryOf(this.#stepOf(tag.step).byDigest, `${toHex(digest)} ${byteLength}`, create)
+  }
+
+  #publishedUnder({ tag }: Envelope): PromiseWithResolvers<undefined> {
+    return entryOf(this.#stepOf(tag.step).published, formatTag(tag), () => Promise.withResolvers<undefined>())
+  }
+
+  #stepOf(step: Step): StepContents {
+    return entryOf(this.#steps, step, () => ({ byDigest: new Map(), published: new Map() }))
+  }
+}
+
+function entryOf<K, V>(map: Map<K, V>, key: K, create: () => V): V {
+  const value = map.get(key) ?? create()
+  map.set(key, value)
+  return value
+}

@@ -1,0 +1,46 @@
+/**
+ * The memory of a member that streams. Two vectors take turns: one holds the model of the last report, which the daemon
+ * saves and returns to. The other holds the trained model, then the rule's result, and then the next model.
+ */
+import type { ScratchSpace } from '../../util/stored-data.ts'
+import { isFrozen } from '../../util/typed-array.ts'
+
+export class ModelBuffers {
+  readonly #scratch: ScratchSpace
+  #buffers: Float32Array[]
+  #reported: Float32Array
+
+  /** @param model the model before the first round. Its memory is reused after the first report, if threads share it */
+  constructor(scratch: ScratchSpace, model: Float32Array) {
+    this.#scratch = scratch
+    this.#reported = model
+    this.#buffers = model.buffer instanceof SharedArrayBuffer ? [model] : []
+  }
+
+  /** Returns a vector with arbitrary content that is not the reported model, not frozen, and none of `inUse`. */
+  take(...inUse: readonly Float32Array[]): Float32Array {
+    this.#buffers = this.#buffers.filter((buffer) => !isFrozen(buffer))
+    const free = this.#buffers.find((buffer) => buffer !== this.#reported && !inUse.includes(buffer))
+    if (free !== undefined) return free
+    const added = this.allocate()
+    this.#buffers.push(added)
+    return added
+  }
+
+  /** Whether the protocol may overwrite `model`. */
+  isOwn(model: Float32Array): boolean {
+    return model !== this.#reported && this.#buffers.includes(model)
+  }
+
+  /** Returns a vector that is never reused. */
+  allocate(): Float32Array {
+    return new Float32Array(this.#scratch.allocate(this.#reported.byteLength))
+  }
+
+  /** Keeps `model` unchanged until the next call. Gives up a third vector, which only catching up needs. */
+  report(model: Float32Array): void {
+    this.#reported = model
+    const spare = this.#buffers.find((buffer) => buffer !== model)
+    this.#buffers = this.#buffers.filter((buffer) => buffer === model || buffer === spare)
+  }
+}

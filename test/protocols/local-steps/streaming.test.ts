@@ -1,0 +1,141 @@
+/** Members that keep positions in files and reuse their memory, against members that keep everything in memory. */
+import assert from 'node:assert/strict'
+import { tmpdir } from 'node:os'
+import { after, test } from 'node:test'
+import { combineBuffersApart } from '../../../src/agreement/combine-buffers.ts'
+import { combineOnThisThread } from '../../../src/agreement/rule.ts'
+import type { StepReport } from '../../../src/agreement/step-report.ts'
+import { ScratchFiles } from '../../../src/daemon/state/scratch-files.ts'
+import type { Mesh } from '../../../src/mesh/mesh.ts'
+import { wrapMesh } from '../../../src/mesh/wrap-mesh.ts'
+import { ModelBuffers } from '../../../src/protocols/local-steps/model-buffers.ts'
+import { PublishedPositions } from '../../../src/protocols/local-steps/positions.ts'
+import { storedPositionAt } from '../../../src/protocols/local-steps/stored-positions.ts'
+import { constant } from '../../../src/sim/links.ts'
+import { finishPass } from '../../../src/util/block-pass.ts'
+import { loadBytes, loadVector, type ScratchSpace, storeBytes } from '../../../src/util/stored-data.ts'
+import { bytesOf, declareFrozen } from '../../../src/util/typed-array.ts'
+import { swarm } from '../../sim/small-swarm.ts'
+import { createAttackers } from '../attackers.ts'
+import { type ProtocolSwarm, runProtocol } from '../protocol-swarm.ts'
+
+const files = new ScratchFiles(tmpdir(), assert.ifError)
+after(() => files.close())
+
+/** Counts the files and the vectors that `mesh` takes. Passes run on this thread, because time is virtual. */
+function streaming(mesh: Mesh, taken = { files: 0, buffers: 0 }) {
+  const scratch: ScratchSpace = {
+    create: () => files.create(),
+    reserve(bytes) {
+      taken.files += 1
+      return files.reserve(bytes)
+    },
+    allocate(bytes) {
+      taken.buffers += 1
+      return files.allocate(bytes)
+    },
+    run: async (pass, input) => finishPass(pass, input),
+  }
+  return wrapMesh(mesh, { scratch })
+}
+
+const dimension = 300
+const base: ProtocolSwarm = {
+  protocol: 'local-steps:local=1',
+  n: 4,
+  f: 1,
+  steps: 4,
+  dimension,
+  rate: 0.3,
+  rule: 'arc>fill>caf>clamp',
+  latency: constant(5),
+}
+const combine = combineBuffersApart(combineOnThisThread, { dimension, buffers: 7 })
+
+const cases: Record<string, () => Partial<ProtocolSwarm>> = {
+  'the default rule': () => ({}),
+  'a rule that starts from the own model': () => ({ rule: 'centeredclipping' }),
+  'a rule without a plan': () => ({ rule: 'midpoint' }),
+  buffers: () => ({ options: { buffers: 7, combine } }),
+  'a member that is alone': () => ({ n: 1, f: 0 }),
+  'equivocation and agreements in between': () => {
+    const protocol = 'local-steps:local=1,every=2'
+    return { protocol, attackers: createAttackers('equivocate', [3], { protocol }) }
+  },
+  'a member that skips rounds': () => ({
+    steps: 8,
+    deadlineMs: 100,
+    // A rule that returns a promise takes `workMs`, as one on files does.
+    options: { combine: async (...call) => combineOnThisThread(...call) },
+    workMs: (member) => constant(member === 3 ? 500 : 1),
+  }),
+  'a restart of all members': () => ({
+    steps: 5,
+    options: {
+      firstStep: 3,
+      isBehind: false,
+      firstModel: new Float32Array(dimension).map((_, k) => 40 * Math.sin(k)),
+    },
+  }),
+}
+
+for (const [name, settings] of Object.entries(cases))
+  test(`streaming changes no bit of any round: ${name}`, async () => {
+    const run = async (honestMesh: (mesh: Mesh) => Mesh) => {
+      const rounds: string[] = []
+      const isEnough = ({ step, parameters, gradient }: StepReport) => {
+        rounds.push(`${step} ${gradient?.spreadBefore.toPrecision(5)} ${parameters}`)
+        return false
+      }
+      const { models } = await runProtocol({ ...base, ...settings(), honestMesh, isEnough })
+      return { models, rounds: rounds.sort() }
+    }
+    assert.deepEqual(await run(streaming), await run((mesh) => mesh))
+  })
+
+test('a member takes n + 1 files for positions, and memory for two models and an update, however long the run', async () => {
+  const taken = { files: 0, buffers: 0 }
+  await runProtocol({ ...base, steps: 6, honestMesh: (mesh) => streaming(mesh, taken) })
+  assert.deepEqual(taken, { files: 4 * 5, buffers: 4 * 3 })
+})
+
+test('the reported model and a frozen one are never handed out again', () => {
+  const first = new Float32Array(files.allocate(8))
+  const models = new ModelBuffers(files, first)
+  const second = models.take()
+  assert.ok(second !== first && ![first, second].includes(models.take(second)))
+  models.report(second)
+  assert.equal(models.take(), first)
+  declareFrozen(second)
+  models.report(first)
+  assert.ok(![first, second].includes(models.take()))
+})
+
+test('later updates overwrite neither a position that a member has asked for, nor one that the rule reads', async () => {
+  const { clock, meshes } = swarm({ n: 1, seed: 1 })
+  const offers: Parameters<Mesh['offer']>[1][] = []
+  const mesh = wrapMesh(streaming(meshes[0] ?? assert.fail()), {
+    offer: (_, offer) => void offers.push(offer),
+  })
+  const first = await storedPositionAt(storeBytes(files, new Uint8Array(4)), files)
+  const positions = new PublishedPositions(mesh, first, { bits: 1 })
+  const moveTo = async (step: number) => {
+    const payload = (await positions.encodeMove(Float32Array.of(step))) ?? assert.fail()
+    const update = positions.decoder.decode(payload.slice())
+    assert.ok('value' in update)
+    positions.take(mesh.self, step, update.value)
+    return (await positions.after(step, 1, new AbortController().signal))[0]?.vector ?? assert.fail()
+  }
+  const run = async () => {
+    await moveTo(1)
+    const asked = (typeof offers[0] === 'function' && offers[0]('p001')) || assert.fail()
+    await positions.keepUnchanged(async () => {
+      const read = await moveTo(2)
+      for (const step of [3, 4, 5]) await moveTo(step)
+      assert.deepEqual(loadVector(read), Float32Array.of(2))
+    })
+    for (const step of [6, 7, 8]) await moveTo(step)
+    assert.deepEqual(loadBytes(asked), bytesOf(Float32Array.of(1)))
+  }
+  await clock.until(run())
+})
