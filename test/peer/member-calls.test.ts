@@ -2,9 +2,11 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { type TestContext, test } from 'node:test'
 import { generateKeyPair } from '@libp2p/crypto/keys'
+import { systemClock } from '../../src/peer/base/system.ts'
 import { createHost, type Host } from '../../src/peer/host/host.ts'
 import { processProtocol, watchDuplicateKeys } from '../../src/peer/membership/duplicate-key.ts'
 import { call } from '../../src/peer/membership/json-call.ts'
+import { fetchInParts, minPartBytes } from '../../src/peer/services/file-parts.ts'
 import { fileFetcher, serveFiles } from '../../src/peer/services/member-files.ts'
 
 async function startHost(t: TestContext): Promise<Host> {
@@ -43,4 +45,25 @@ test('bytes beyond the size of a file are refused, and the transfer continues wh
   })
   assert.ok(Buffer.from(file).equals(received))
   assert.deepEqual(offsets, [0, 999_000])
+})
+
+test('two members each send a part of a large file, and one without the file sends nothing', async (t) => {
+  const [client, ...servers] = await Promise.all([startHost(t), startHost(t), startHost(t), startHost(t)])
+  const file = new Uint8Array(randomBytes(4 * minPartBytes + 1))
+  const isAsked = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  for (const [i, server] of servers.entries()) {
+    await serveFiles(server, async function* (_, offset) {
+      if (i === 2) throw new Error('no such file')
+      if (offset === file.length) return
+      isAsked[i]?.resolve()
+      await Promise.all(isAsked.map(({ promise }) => promise))
+      yield file.subarray(offset)
+    })
+    await dial(client, server)
+  }
+  const peers = servers.map(({ self }) => self)
+  const request = { name: 'first-model', maxBytes: file.length, signal: t.signal } as const
+  const received = await fetchInParts(peers, request, { fetchFile: fileFetcher(client), clock: systemClock })
+  assert.ok(Buffer.from(file).equals(received.file))
+  assert.deepEqual(new Set(received.parts.map(({ peer }) => peer)), new Set(peers.slice(0, 2)))
 })

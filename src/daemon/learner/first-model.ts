@@ -25,8 +25,10 @@ import { outputsFor } from '../../model/training/choose-loss.ts'
 import { firstGraphParts } from '../../model/training/first-graph.ts'
 import { isModelFile, openModel } from '../../model/training/open-model.ts'
 import { pictureSizeOf, warningsOfFile } from '../../model/use/export-warnings.ts'
+import { fetchInParts, minPartBytes } from '../../peer/services/file-parts.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
-import { sha256, toHex } from '../../util/digest.ts'
+import { inSlices } from '../../util/block-pass.ts'
+import { sha256, sha256OfPieces, toHex } from '../../util/digest.ts'
 import { valueAt } from '../../util/settings-table.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
@@ -228,8 +230,14 @@ function isOnDisk(path: string, modelFile: SwarmSettings['modelFile']): Promise<
   )
 }
 
-function isRight(file: Uint8Array, { bytes, sha256: digest }: SwarmSettings['modelFile']): boolean {
-  return file.length === bytes && toHex(sha256(file)) === digest
+async function isRight(
+  file: Uint8Array,
+  { bytes, sha256: digest }: SwarmSettings['modelFile'],
+): Promise<boolean> {
+  if (file.length !== bytes) return false
+  const hash = sha256OfPieces()
+  await inSlices(bytes, (from, to) => hash.update(file.subarray(from, to)))
+  return toHex(hash.digest()) === digest
 }
 
 export interface FetchFirstModelOptions {
@@ -241,9 +249,9 @@ export interface FetchFirstModelOptions {
 }
 
 /**
- * Downloads the initial model, and returns the first file that matches the signed digest. Asks the members one by one,
- * starting with the founder. A slow request keeps running while the next member is asked. Members that send a wrong
- * file are blamed.
+ * Downloads the initial model, and returns the first file that matches the signed digest. A large file comes in parts
+ * from all members that have it. If that fails or is slow, or the file is small, the members are asked for whole files
+ * one by one, starting with the founder. A slow request keeps running meanwhile. Members that send wrong bytes are blamed.
  *
  * @throws DAEMON_MODEL_WITHHELD on timeout. The timeout is `startTimeoutMs` plus one download time per member
  */
@@ -261,16 +269,35 @@ export async function fetchFirstModel(
     const { promise, resolve } = Promise.withResolvers<Uint8Array>()
     const missing = new Set<PeerId>()
     let fromFounder = 0
+    const count = (bytes: number) => {
+      fromFounder += bytes
+    }
+    const request = { name: 'first-model', maxBytes: modelFile.bytes, signal } as const
     const ask = async (peer: PeerId) => {
       onWaiting([...missing.add(peer)])
-      const onBytes = (bytes: number) => {
-        if (peer === founder) fromFounder += bytes
-      }
-      const file = await fetchFile(peer, { name: 'first-model', maxBytes: modelFile.bytes, onBytes, signal })
+      const file = await fetchFile(peer, { ...request, ...(peer === founder && { onBytes: count }) })
       missing.delete(peer)
       onWaiting([...missing])
-      if (isRight(file, modelFile)) resolve(file)
+      if (await mesh.clock.hold(isRight(file, modelFile))) resolve(file)
       else mesh.blame({ peer, kind: 'AGREEMENT_WRONG_PAYLOAD' })
+    }
+    const askForParts = async () => {
+      onWaiting(others)
+      const { file, parts } = await fetchInParts(
+        others,
+        { ...request, onBytes: count },
+        { fetchFile, clock: mesh.clock },
+      )
+      if (await mesh.clock.hold(isRight(file, modelFile))) {
+        onWaiting([])
+        return resolve(file)
+      }
+      // Only the right file shows which part is wrong.
+      void promise.then((right) => {
+        for (const { peer, start, end } of parts)
+          if (Buffer.compare(file.subarray(start, end), right.subarray(start, end)) !== 0)
+            mesh.blame({ peer, kind: 'AGREEMENT_WRONG_PAYLOAD' })
+      })
     }
     // All joiners share the founder's line. While this one gets its share, further copies would only fill its own line.
     const waitWhileInTime = async (peer: PeerId) => {
@@ -280,6 +307,11 @@ export async function fetchFirstModel(
       }
     }
     const askAll = async () => {
+      if (modelFile.bytes >= 2 * minPartBytes) {
+        const file = await Promise.race([promise, askForParts(), waitWhileInTime(founder)])
+        if (file !== undefined || signal.aborted) return
+        fromFounder = 0
+      }
       for (const peer of others) {
         const asked = ask(peer).catch(() => {})
         const file = await Promise.race([promise, asked, waitWhileInTime(peer)])

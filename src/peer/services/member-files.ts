@@ -35,9 +35,21 @@ export type FileName = z.infer<typeof fileProtocol.request>['name']
 /** Returns the content of a file from `offset` on, in pieces. Throws if this member does not have the file. */
 export type ReadFile = (name: FileName, offset: number) => Iterable<Uint8Array> | AsyncIterable<Uint8Array>
 
+/** A range of a file that is being downloaded. */
+export interface FilePart {
+  /** The memory for the whole file. */
+  readonly bytes: Uint8Array
+  /** The offset of the next byte that is missing. */
+  length: number
+  /** The offset at which the part ends. The caller may lower it during the download. */
+  end: number
+}
+
 export interface FileRequest {
   readonly name: FileName
   readonly maxBytes: number
+  /** The only range to download, of a file that has exactly `maxBytes` bytes. @default the whole file */
+  readonly part?: FilePart
   /** Called with the size of each piece that arrives. */
   readonly onBytes?: (bytes: number) => void
   readonly signal: AbortSignal
@@ -79,7 +91,11 @@ interface Download {
 
 export function fileFetcher({ node, work }: Host): FetchFile {
   return async (peer, request) => {
-    const { name, signal } = request
+    const { name, part, signal } = request
+    const onBytes = (bytes: number) => {
+      work.reward(peer, bytes)
+      request.onBytes?.(bytes)
+    }
     const download: Download = { length: 0 }
     for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, lastPauseMs)) {
       // The other files never change, so their transfer continues where it broke off.
@@ -87,14 +103,12 @@ export function fileFetcher({ node, work }: Host): FetchFile {
       const connection = openConnection(node, peerIdFromString(peer))
       const read = (stream: Stream) =>
         abortable(
-          receive(stream, download, request, (bytes) => {
-            work.reward(peer, bytes)
-            request.onBytes?.(bytes)
-          }),
+          part ? receivePart(stream, part, onBytes) : receive(stream, download, request, onBytes),
           signal,
         )
       const file =
-        connection && (await withRequest(connection, 'file', { name, offset: download.length }, read))
+        connection &&
+        (await withRequest(connection, 'file', { name, offset: (part ?? download).length }, read))
       signal.throwIfAborted()
       if (file !== undefined) return file
       await systemClock.sleep(pauseMs, { signal })
@@ -120,6 +134,29 @@ async function receive(
       download.bytes.set(frame.subarray(), download.length)
       download.length += frame.byteLength
       onBytes(frame.byteLength)
+    }
+    return undefined
+  } finally {
+    timer.stop()
+  }
+}
+
+/** Like `receive`, for a part. Any answer completes an empty part. */
+async function receivePart(
+  stream: Stream,
+  part: FilePart,
+  onBytes: (bytes: number) => void,
+): Promise<Uint8Array | undefined> {
+  const timer = new IdleTimer(callTimeoutMs, () => stream.abort(new Error('the file does not arrive')))
+  try {
+    for await (const frame of receiveFrames(stream, fileFrameBytes)) {
+      timer.reset()
+      const piece = frame.subarray(0, Math.min(frame.byteLength, part.end - part.length))
+      part.bytes.set(piece, part.length)
+      part.length += piece.length
+      onBytes(piece.length)
+      if (part.length === part.end) return part.bytes
+      if (frame.byteLength === 0) break
     }
     return undefined
   } finally {
