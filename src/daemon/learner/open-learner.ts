@@ -8,7 +8,7 @@ import { type DataSettings, mnistSettings } from '../../data/data-settings.ts'
 import type { DataSummary } from '../../data/shared-facts.ts'
 import type { Member, PeerId } from '../../mesh/mesh.ts'
 import { type ModelShape, modelShape, writeModel } from '../../model/files/model-file.ts'
-import { isExternal, type Learner } from '../../model/learner.ts'
+import { isExternal, type Learner, wrapLearner } from '../../model/learner.ts'
 import type {
   BackendChoice,
   DataShare,
@@ -22,6 +22,7 @@ import { startLearner } from '../../model/thread/worker-learner.ts'
 import { withMomentumAt } from '../../model/training/momentum.ts'
 import { peersWithRole } from '../../protocols/roles.ts'
 import { learnerSettings } from '../../settings/training.ts'
+import { copyVector } from '../../util/block-pass.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import { daemonError } from '../errors.ts'
 import { modelPath } from '../state/state-directory.ts'
@@ -124,11 +125,15 @@ async function openUnguarded(
     const shape = modelShape(plan.dimension)
     const { momentum, scriptMomentum } = settings.training
     return {
-      learner: withMomentumAt(protocol.momentum ?? 'worker', learner, {
-        momentum: (isExternal(learner) ? scriptMomentum : undefined) ?? momentum,
-        isServer,
-        buffers: plan.buffers,
-      }),
+      learner: withMomentumAt(
+        protocol.momentum ?? 'worker',
+        isExternal(learner) ? learner : withOwnCopies(learner),
+        {
+          momentum: (isExternal(learner) ? scriptMomentum : undefined) ?? momentum,
+          isServer,
+          buffers: plan.buffers,
+        },
+      ),
       save: saveParameters(learner, isExternal(learner) ? { ...shape, layout: learner.layout } : shape),
     }
   }
@@ -148,6 +153,14 @@ async function openUnguarded(
       skipped: engines.flatMap(({ engine, reason }) => (reason === undefined ? [] : [{ engine, reason }])),
     },
   }
+}
+
+/** A member that streams reuses its shared vectors. A caller's learner may keep or transfer a vector, so it gets a copy. */
+function withOwnCopies(learner: Learner): Learner {
+  return wrapLearner(learner, {
+    load: async (model) =>
+      learner.load(model.buffer instanceof SharedArrayBuffer ? await copyVector(model) : model),
+  })
 }
 
 /**

@@ -38,6 +38,7 @@ for (const protocol of ['learn', 'local-steps:local=1,halvings=2'])
           schedule: { kind: 'constant', rate: 0.5 },
         }),
       )
+      const loads = learners.map((learner) => t.mock.method(learner, 'load'))
       const swarm = await LocalSwarm.create(t)
       const peers = await swarm.gather(
         {
@@ -49,6 +50,9 @@ for (const protocol of ['learn', 'local-steps:local=1,halvings=2'])
       )
       for (const peer of peers) assert.equal(await swarm.outcomeOf(peer), 'done', peer.log)
       assertNobodyBlamed(peers)
+      // A caller's learner never sees the vectors that the daemon reuses.
+      for (const call of loads.flatMap(({ mock }) => mock.calls))
+        assert.ok(call.arguments[0].buffer instanceof ArrayBuffer)
       return Promise.all(learners.map((learner) => learner.parameters()))
     }
     assert.deepEqual(await run((member) => member > 0), await run(() => false))
