@@ -9,9 +9,9 @@ import {
   type FileReference,
   type PassReply,
   type PassRequest,
-  readFully,
+  readScratch,
   replaceObjects,
-  writeFully,
+  writeScratch,
 } from './scratch-io.ts'
 
 const passes: readonly BlockPass<unknown, unknown>[] = [
@@ -29,8 +29,8 @@ function openReference(value: object) {
   const { descriptor, byteLength } = value as FileReference
   return {
     byteLength,
-    read: (offset: number, into: Uint8Array) => readFully(descriptor, offset, into),
-    write: (offset: number, piece: Uint8Array) => writeFully(descriptor, offset, piece),
+    read: (offset: number, into: Uint8Array) => readScratch(descriptor, offset, into),
+    write: (offset: number, piece: Uint8Array) => writeScratch(descriptor, offset, piece),
   }
 }
 

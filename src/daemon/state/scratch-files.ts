@@ -16,7 +16,7 @@ import type { ReservedFile, ScratchFile, ScratchSpace } from '../../util/stored-
 import { allFinite, copyBytes } from '../../util/typed-array.ts'
 import { daemonError } from '../errors.ts'
 import { PassThread } from './pass-thread.ts'
-import { type FileReference, readFully, replaceObjects, writeFully } from './scratch-io.ts'
+import { type FileReference, readScratch, replaceObjects, writeScratch } from './scratch-io.ts'
 
 /**
  * Garbage collection is forced after this many new bytes or new files. A temporary file is freed only when its
@@ -63,12 +63,12 @@ export class ScratchFiles implements ScratchSpace {
       byteLength: 0,
       isFinite: true,
       append: (piece: Uint8Array) => {
-        this.#attempt(() => writeFully(descriptor, file.byteLength, piece))
+        this.#attempt(() => writeScratch(descriptor, file.byteLength, piece))
         file.byteLength += piece.length
         file.isFinite &&= hasFiniteFloats(piece)
         this.#added.bytes += piece.length
       },
-      read: (offset: number, into: Uint8Array) => this.#attempt(() => readFully(descriptor, offset, into)),
+      read: (offset: number, into: Uint8Array) => this.#attempt(() => readScratch(descriptor, offset, into)),
     }
     return this.#register(file, descriptor)
   }
@@ -79,8 +79,8 @@ export class ScratchFiles implements ScratchSpace {
     const file: ReservedFile = {
       byteLength,
       isFinite: true,
-      read: (offset, into) => this.#attempt(() => readFully(descriptor, offset, into)),
-      write: (offset, piece) => this.#attempt(() => writeFully(descriptor, offset, piece)),
+      read: (offset, into) => this.#attempt(() => readScratch(descriptor, offset, into)),
+      write: (offset, piece) => this.#attempt(() => writeScratch(descriptor, offset, piece)),
     }
     return this.#register(file, descriptor)
   }

@@ -3,7 +3,7 @@ import { readSync, writeSync } from 'node:fs'
 
 const maxBytesAtOnce = 2 ** 30
 
-export function readFully(descriptor: number, offset: number, into: Uint8Array): void {
+export function readScratch(descriptor: number, offset: number, into: Uint8Array): void {
   for (let done = 0; done < into.length; ) {
     const count = readSync(
       descriptor,
@@ -17,7 +17,7 @@ export function readFully(descriptor: number, offset: number, into: Uint8Array):
   }
 }
 
-export function writeFully(descriptor: number, offset: number, piece: Uint8Array): void {
+export function writeScratch(descriptor: number, offset: number, piece: Uint8Array): void {
   for (let done = 0; done < piece.length; )
     done += writeSync(descriptor, piece, done, Math.min(piece.length - done, maxBytesAtOnce), offset + done)
 }
