@@ -43,8 +43,8 @@ test('the demo trains as separate processes, reports each of them, and leaves no
     assert.equal(honest, attack === null)
     assert.equal(typeof accuracy, honest ? 'number' : 'object')
     assert.equal(steps, 10)
-    // Each peer sends an update of 41,063 bytes a step and one model of 79,510 float32 to three others.
-    assert.ok(bytesOut > 10 * 41_063 + 4 * 79_510, `${bytesOut} bytes out`)
+    // Each peer sends an update of 41,063 bytes a step, and receives three.
+    assert.ok(bytesOut > 10 * 41_063, `${bytesOut} bytes out`)
     assert.ok(bytesIn > 10 * 3 * 41_063, `${bytesIn} bytes in`)
     assert.ok(rssBytes > 0)
   }

@@ -27,7 +27,7 @@ export interface MeshOptions {
   readonly swarm: ResolvedSwarm
   /**
    * Set only at an attacker, to its own id. It keeps the attacker from blaming itself when other members forward its
-   * forged messages back to it.
+   * forged messages back to it, and lets it download models before it has its own.
    */
   readonly attacker?: PeerId
   /** The memory for received payloads. */
@@ -47,7 +47,8 @@ export async function openMesh(options: MeshOptions, cleanup: Cleanup): Promise<
   const mesh = await createLibp2pMesh({
     host,
     roster,
-    describe: describeTags(swarm, members),
+    describe:
+      attacker === undefined ? describeTags(swarm, members) : pullingAtOnce(describeTags(swarm, members)),
     limits: inboxLimits(swarm),
     wire: { inlineLimit: settings.limits.inlineBytes },
     f: maxAttackersByRole(protocol, settings.f),
@@ -83,6 +84,14 @@ function describeTags(
   const peers = members.map(({ peer }) => peer)
   const describeData = describeDataAgreement(peers, settings.f + protocol.serverF)
   return (tag) => (tag.step === 0 && describeData(tag)) || describe(tag)
+}
+
+/** An attack reads the honest models before it publishes its own, so its mesh must not wait for that one. */
+function pullingAtOnce(describe: DescribeTag): DescribeTag {
+  return (tag) => {
+    const description = describe(tag)
+    return description?.isOftenEqual ? { ...description, isOftenEqual: false } : description
+  }
 }
 
 /** Besides the protocol's messages, each member publishes two: `ready` before training, and `done` after it. */
