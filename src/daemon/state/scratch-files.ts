@@ -7,7 +7,7 @@
  * system's cache. Passes over whole files run on a thread of their own.
  */
 import { randomUUID } from 'node:crypto'
-import { closeSync, openSync, unlinkSync } from 'node:fs'
+import { close, openSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
@@ -32,7 +32,7 @@ export class ScratchFiles implements ScratchSpace {
   readonly #directory: string
   readonly #onFailure: (error: Error) => void
   readonly #descriptors = new Set<number>()
-  readonly #unused = new FinalizationRegistry<number>((descriptor) => this.#free(descriptor))
+  readonly #unused = new FinalizationRegistry<number>((descriptor) => void this.#free(descriptor))
   readonly #descriptorOf = new WeakMap<object, number>()
   /** The inputs of unfinished passes. Their files must stay open. */
   readonly #inUse = new Set<unknown>()
@@ -118,7 +118,7 @@ export class ScratchFiles implements ScratchSpace {
   async close(): Promise<void> {
     this.#isClosed = true
     if (this.#thread !== undefined) await this.#thread.close()
-    for (const descriptor of this.#descriptors) this.#free(descriptor)
+    await Promise.all([...this.#descriptors].map((descriptor) => this.#free(descriptor)))
   }
 
   #register<File extends object>(file: File, descriptor: number): File {
@@ -140,8 +140,9 @@ export class ScratchFiles implements ScratchSpace {
     return descriptor
   }
 
-  #free(descriptor: number): void {
-    if (this.#descriptors.delete(descriptor)) closeSync(descriptor)
+  /** Giving back the space of a large file can take a second, so the thread pool does it. Never rejects. */
+  async #free(descriptor: number): Promise<void> {
+    if (this.#descriptors.delete(descriptor)) await new Promise((resolve) => close(descriptor, resolve))
   }
 
   #attempt<T>(work: () => T): T {
