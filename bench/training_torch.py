@@ -1,6 +1,6 @@
-"""The yardstick of training.ts: exports models as ONNX files, and computes their gradients on one thread.
+"""The yardstick of training.ts: exports models as ONNX files, and computes their gradients.
 
-Usage: training_torch.py DIRECTORY DEVICE MODEL... Prints one line for each model, then answers each line `model` with the
+Usage: training_torch.py DIRECTORY DEVICE MODEL... Prints one line for each model, then answers each line `model threads` with the
 milliseconds that one gradient took.
 """
 import inspect
@@ -85,7 +85,7 @@ models = {
     "gpt-10m": (GPT(width=384, depth=6), torch.randint(0, 96, (8, 128)), torch.randint(0, 96, (8, 128))),
 }
 directory, device, *names = sys.argv[1:]
-clock = time.process_time if device == "cpu" else time.perf_counter
+clock = time.perf_counter
 exporter = {"dynamo": False} if "dynamo" in inspect.signature(torch.onnx.export).parameters else {}
 print("PyTorch", torch.__version__, "on", device, file=sys.stderr)
 for name in names:
@@ -99,7 +99,9 @@ for name in names:
 print(flush=True)
 
 for line in sys.stdin:
-    model, x, target = models[line.strip()]
+    name, threads = line.split()
+    torch.set_num_threads(int(threads))
+    model, x, target = models[name]
     start = clock()
     model.zero_grad()
     F.cross_entropy(model(x).flatten(0, -2), target.flatten()).backward()

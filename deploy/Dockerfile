@@ -1,17 +1,29 @@
-# A container image with medoid. In a clone: docker build --file deploy/Dockerfile --tag medoid .
+# A container image with medoid. In a clone:
+#   docker build --file deploy/Dockerfile --tag medoid .
+#   docker build --file deploy/Dockerfile --tag medoid --build-arg ENGINE=cuda .
+ARG ENGINE=cpu
+
 FROM node:24-bookworm-slim AS build
 WORKDIR /medoid
 COPY . .
-# Install scripts only download a second Node.js and libraries for CUDA, which this image does not have.
+# The install scripts would only download a second Node.js.
 # Optional packages must stay, because the binaries of sharp, esbuild and TypeScript are among them.
-RUN npm ci --ignore-scripts && node scripts/build.js && npm prune --omit=dev --ignore-scripts \
-    && rm -rf node_modules/@tensorflow/tfjs-node-gpu \
-    && mkdir /package && mv bin dist python node_modules package.json LICENSE /package
+RUN npm ci --ignore-scripts && rm -rf node_modules/node node_modules/.bin/node \
+    && npm pack && npm install --global --prefix /opt/medoid ./medoid-*.tgz
 
-FROM node:24-bookworm-slim
-COPY --from=build /package /opt/medoid
-RUN chmod +x /opt/medoid/bin/medoid.js && ln -s /opt/medoid/bin/medoid.js /usr/local/bin/medoid \
-    && mkdir /state && chown node /state
+FROM node:24-bookworm-slim AS cpu
+COPY --from=build /opt/medoid /opt/medoid
+
+# The major version of CUDA must be the one that onnxruntime-node's provider needs. The last command checks it.
+FROM nvidia/cuda:13.0.2-cudnn-runtime-ubuntu24.04 AS cuda
+COPY --from=build /usr/local/bin/node /usr/local/bin/node
+COPY --from=build /opt/medoid /opt/medoid
+RUN usermod --login node ubuntu && node /opt/medoid/bin/medoid install cuda \
+    && ! ldd /opt/medoid/lib/node_modules/medoid/engines/cuda-*/node_modules/onnxruntime-node/bin/*/linux/x64/*_cuda.so \
+       | grep -E 'lib(cudart|cublas|cudnn).*not found'
+
+FROM ${ENGINE}
+RUN ln -s /opt/medoid/bin/medoid /usr/local/bin/medoid && mkdir /state && chown node /state
 USER node
 WORKDIR /state
 VOLUME /state

@@ -14,6 +14,7 @@ const declarations = [
   swarm.declareInit,
   swarm.declareCheck,
   swarm.declareDoctor,
+  swarm.declareInstall,
   models.declareData,
   swarm.declareUp,
   swarm.declareStatus,

@@ -1,3 +1,4 @@
+/// <reference types="node" preserve="true" />
 /**
  * `medoid`: run a peer from a program, and aggregate vectors by robust rules.
  *

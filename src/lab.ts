@@ -1,3 +1,4 @@
+/// <reference types="node" preserve="true" />
 /**
  * `medoid/lab`: simulate whole swarms in virtual time, with attackers in them, from one seed.
  *

@@ -1,3 +1,4 @@
+/// <reference types="node" preserve="true" />
 /**
  * `medoid/protocol`: the functions and types for writing a protocol, an aggregation rule or an attack.
  *

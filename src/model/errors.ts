@@ -27,6 +27,7 @@ export type ModelProblem =
   | { readonly code: 'MODEL_TRAINER_NAN_OUTPUT'; readonly step: number }
   | { readonly code: 'MODEL_TRAINER_NAN_METRIC'; readonly missing: readonly string[]; readonly step: number }
   | { readonly code: 'MODEL_TRAINER_NO_MEMORY'; readonly bytes: number; readonly reason: string }
+  | { readonly code: 'MODEL_TRAINER_NEEDS_UNIX' }
   | { readonly code: 'MODEL_CLOSED' }
   | { readonly code: 'MODEL_NO_DATA' }
   | { readonly code: 'MODEL_SAFETENSORS_TOO_SHORT'; readonly bytes: number; readonly wantedBytes: number }
@@ -95,6 +96,8 @@ export const modelSentences: Sentences<ModelProblem> = {
     `The trainer reported NaN or infinity for ${listOf(p.missing)} at round ${p.step}, so the model may be useless. Check the script's data for NaN, and lower its learning rate.`,
   MODEL_TRAINER_NO_MEMORY: (p) =>
     `Cannot share ${p.bytes} bytes with the trainer: ${printable(p.reason)}. Free space in /dev/shm or the temporary folder.`,
+  MODEL_TRAINER_NEEDS_UNIX: () =>
+    'A training script needs Unix sockets, which Node.js lacks on Windows. Run medoid and the script in WSL 2.',
   MODEL_NO_DATA: () =>
     'A server cannot compute a gradient, because it has no data. Correct the roles in the roster.',
   MODEL_CLOSED: () => 'The learner is closed. Create another one.',

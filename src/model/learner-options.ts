@@ -81,6 +81,11 @@ export interface LearnerOptions {
   /** @default auto */
   readonly backend?: BackendChoice | undefined
   /**
+   * The number of threads of the backend `cpu`.
+   * @default OMP_NUM_THREADS, or else the processors that this process may use
+   */
+  readonly threads?: number | undefined
+  /**
    * The seed for the first weights of a built-in model, the division of the data, and the batches. It must be
    * the same for all peers.
    */

@@ -1,5 +1,7 @@
 /** The record of all runs: an SQLite file, which the page reads and other tools can open. */
-import { DatabaseSync } from 'node:sqlite'
+import { statfsSync } from 'node:fs'
+import type { DatabaseSync } from 'node:sqlite'
+import { loadSqlite } from '../util/file-lock.ts'
 import type { PlottedPoint, RecordedRun, RunContent } from './page-state.ts'
 
 /**
@@ -46,16 +48,22 @@ export interface NewRun {
   readonly settings: string
 }
 
+/** Linux's numbers for NFS, SMB (three versions), 9P, Ceph, Lustre and GPFS. WAL mode needs a local disk. */
+const remoteFileSystems = new Set([
+  0x6969, 0x517b, 0xff534d42, 0xfe534d42, 0x01021997, 0x00c36400, 0x0bd00bd0, 0x47504653,
+])
+
 export class RunRecord implements Disposable {
   readonly #database: DatabaseSync
 
   /** @param path the SQLite file, which is created if it does not exist */
   constructor(path: string) {
-    this.#database = new DatabaseSync(path)
+    this.#database = new (loadSqlite().DatabaseSync)(path)
+    const isRemote = path !== ':memory:' && remoteFileSystems.has(statfsSync(path).type >>> 0)
     // In WAL mode, a write does not wait for the disk. A power failure can lose the last points, but does not damage
     // the file.
     this.#database.exec(
-      `PRAGMA busy_timeout = 1000; PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; ${schema}`,
+      `PRAGMA busy_timeout = 1000; PRAGMA journal_mode = ${isRemote ? 'DELETE' : 'WAL'}; PRAGMA synchronous = NORMAL; ${schema}`,
     )
   }
 

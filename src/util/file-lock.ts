@@ -46,7 +46,7 @@ export function lockFile(path: string): FileLock | undefined {
 }
 
 /** Loads SQLite, and suppresses the "experimental" warning that older versions of Node.js print. */
-function loadSqlite(): typeof import('node:sqlite') {
+export function loadSqlite(): typeof import('node:sqlite') {
   const { emitWarning } = process
   process.emitWarning = () => {}
   try {

@@ -29,11 +29,15 @@ export async function findVerdicts(
   if (waiting.length > 0)
     print('Each honest peer now trains alone, for comparison (--no-baseline skips this).')
   const verdicts = new Map<RehearsalMember, MemberVerdict>()
+  const threads = Math.max(1, Math.floor(availableParallelism() / waiting.length))
   const work = async () => {
     for (let next = waiting.shift(); next !== undefined && !options.signal.aborted; next = waiting.shift()) {
       const { member, evaluation } = next
       try {
-        verdicts.set(member, compareWithBaseline(evaluation, await measureBaseline(member, options)))
+        verdicts.set(
+          member,
+          compareWithBaseline(evaluation, await measureBaseline(member, { ...options, threads })),
+        )
       } catch (error) {
         print(
           `${member.name}: warning: it has no verdict, because training alone ended early: ${reasonOf(error)}`,

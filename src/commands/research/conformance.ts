@@ -4,7 +4,7 @@ import type { RuleRunner, RuleRunnerOptions } from '../../lab/conformance/rule-r
 import { createRuleRunner } from '../../lab/conformance/rule-runner.ts'
 import type { CaseResult } from '../../lab/conformance/run-cases.ts'
 import { countOutcomes, runConformance } from '../../lab/conformance/run-cases.ts'
-import type { EngineName } from '../../model/engines/open-engine.ts'
+import type { EngineName } from '../../model/engines/engine.ts'
 import { type ExitCode, exitCodes } from '../shared/exit-codes.ts'
 import type { Screen } from '../shared/terminal.ts'
 
@@ -54,6 +54,8 @@ async function gradientConformance(
 ): Promise<ExitCode> {
   const { openEngine } = await import('../../model/engines/open-engine.ts')
   const { runGradientCases } = await import('../../model/use/gradient-cases.ts')
+  // Cards of NVIDIA otherwise multiply with 10 bits of precision, which is too few for these cases.
+  process.env.NVIDIA_TF32_OVERRIDE ??= '0'
   const engine = await openEngine(name)
   const counts = { passed: 0, failed: 0, skipped: 0 }
   for await (const result of runGradientCases(directory, engine)) {

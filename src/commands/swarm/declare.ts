@@ -1,6 +1,6 @@
 /** The arguments, options and help texts of the commands that run a swarm. An action loads its code only when it runs. */
 
-import { type Command, Option } from 'commander'
+import { Argument, type Command, Option } from 'commander'
 import { logFormats, logLevels } from '../../util/log.ts'
 import { attackChoices, founderDirectory, modelChoices } from '../shared/choices.ts'
 import {
@@ -13,6 +13,7 @@ import {
   list,
   wholeNumber,
 } from '../shared/declaration.ts'
+import type { DeviceFlags } from '../shared/devices.ts'
 import type { OpenFlags } from '../shared/page.ts'
 import type { CheckFlags } from './check.ts'
 import type { DemoFlags } from './demo.ts'
@@ -40,6 +41,10 @@ const peerOptions = {
     '--certificate <file>',
     'PEM file with a certificate and its key, for a --listen address with /tls/ws (default: self-signed)',
   ),
+  gpu: new Option(
+    '--gpu <n>',
+    'train on the NVIDIA card with this number in nvidia-smi (default: the first, if it is faster than the CPU)',
+  ).argParser(wholeNumber),
   dataset: new Option(
     '--dataset <path>',
     "file or directory with this peer's training data; medoid data --help lists the formats",
@@ -87,6 +92,23 @@ const trainingOptions = {
     '--outside-proof',
     'start even if no proof shows that the swarm withstands its f attackers',
   ).default(false),
+}
+
+const withDevices = async <Flags extends DeviceFlags>(flags: Flags) =>
+  (await import('../shared/devices.ts')).applyDeviceFlags(flags)
+
+export function declareInstall(program: Command, { print, signal }: CommandContext): void {
+  program
+    .command('install')
+    .description('download an engine that trains on a graphics card of NVIDIA')
+    .addArgument(
+      new Argument('<engine>', 'the engine; cuda suits current cards').choices(['cuda', 'tensorflow']),
+    )
+    .addHelpText('after', examples('medoid install cuda', 'medoid install tensorflow'))
+    .action(async (engine: 'cuda' | 'tensorflow') => {
+      const { install } = await import('./install.ts')
+      await install(engine, print, signal)
+    })
 }
 
 export function declareInit(program: Command, { print }: CommandContext): void {
@@ -167,6 +189,7 @@ export function declareDoctor(program: Command, { print, signal, setExitCode }: 
     .addOption(peerOptions.certificate)
     .addOption(peerOptions.dataset)
     .addOption(backendOption())
+    .addOption(peerOptions.gpu)
     .option('--outside-proof', 'accept a swarm even if no proof covers its settings', false)
     .option('--json', 'print one line of JSON', false)
     .addHelpText(
@@ -181,7 +204,7 @@ The exit code is 1 if there is an error. Then medoid up would refuse to start, o
     )
     .action(async (flags: DoctorFlags) => {
       const { doctor } = await import('./doctor.ts')
-      setExitCode(await doctor(flags, { print, signal }))
+      setExitCode(await doctor(await withDevices(flags), { print, signal }))
     })
   addPrivacyOptions(command)
 }
@@ -229,7 +252,12 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
     .addOption(trainingOptions.trainerTimeout)
     .addOption(trainingOptions.rule)
     .addOption(backendOption())
-    .option('--threads <n>', 'threads that aggregate vectors (default: one for each processor)', wholeNumber)
+    .addOption(peerOptions.gpu)
+    .option(
+      '--threads <n>',
+      'threads that train and aggregate (default: one for each processor)',
+      wholeNumber,
+    )
     .addOption(kernelsOption())
     .option(
       '--stream',
@@ -277,7 +305,7 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
       const { up } = await import('./up.ts')
       outliveOutput()
       setGraceMs(30_000)
-      await up(flags, { stdout: process.stdout, stderr: process.stderr, signal })
+      await up(await withDevices(flags), { stdout: process.stdout, stderr: process.stderr, signal })
     })
   addPrivacyOptions(command)
 }

@@ -295,11 +295,11 @@ function conclusion({
 }
 
 /**
- * Tells systemd that the peer is ready, if systemd started it as a service with `Type=notify`. `systemctl status` shows
+ * Tells systemd that the peer is ready, if systemd started it as a service with `NotifyAccess`. `systemctl status` shows
  * the text `status`.
  */
 function notifyReady(status: string): void {
   if (process.env.NOTIFY_SOCKET === undefined) return
-  // Node cannot send to systemd's datagram socket itself. Without systemd-notify the service stays "activating".
+  // Node cannot send to systemd's datagram socket itself.
   spawn('systemd-notify', ['--ready', `--status=${status}`], { stdio: 'ignore' }).on('error', () => {})
 }

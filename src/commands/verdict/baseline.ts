@@ -16,6 +16,8 @@ import type { Baseline } from './verdict.ts'
 
 export interface BaselineOptions {
   readonly backend: BackendChoice
+  /** See `LearnerOptions.threads`. */
+  readonly threads?: number
   /** Whether the member calibrates its outputs, as in `DaemonOptions`. @default true */
   readonly calibration?: boolean | undefined
   readonly signal: AbortSignal
@@ -29,10 +31,10 @@ export interface BaselineOptions {
  */
 export async function measureBaseline(
   member: TrainedMember,
-  { backend, calibration, signal }: BaselineOptions,
+  { backend, threads, calibration, signal }: BaselineOptions,
 ): Promise<Baseline> {
   const { swarm, options } = await readStoredLearner(member, backend)
-  const learner = await startLearner({ ...options, calibration }, { signal })
+  const learner = await startLearner({ ...options, threads, calibration }, { signal })
   try {
     const isTrained = await abortable(trainAlone(learner, swarm, signal), signal)
     const { accuracy, loss, figures } = await abortable(learner.evaluate(), signal)

@@ -1,7 +1,7 @@
 /** Checks whether this machine has enough memory and disk space for the model of a swarm. */
 import { statfs } from 'node:fs/promises'
-import { totalmem } from 'node:os'
 import { formatBytes } from '../../util/format-bytes.ts'
+import { memoryLimit } from '../../util/memory-limit.ts'
 import { daemonError } from '../errors.ts'
 
 /** The resources of this machine, in bytes. */
@@ -16,8 +16,7 @@ export interface Machine {
 export async function readMachine(stateDirectory: string): Promise<Machine> {
   const { bavail, bsize } = await statfs(stateDirectory)
   return {
-    // Without a limit, `constrainedMemory` returns 0 or more than the machine has.
-    memory: Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY),
+    memory: memoryLimit(),
     freeMemory: process.availableMemory(),
     freeDisk: bavail * bsize,
   }

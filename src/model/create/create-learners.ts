@@ -60,7 +60,11 @@ export async function learnerMakers(options: SwarmLearnerOptions): Promise<(() =
   const samples = await samplesOf(data)
   const { train: all, test } = samples
   const shares = await partitionDataset(all, data.split, { seed, members: data.members, atLeast: batch })
-  const { network } = await (privacy ? openPrivateNetwork : openNetworkFor)(options, samples)
+  // A sweep runs one simulation on each processor, and its results must not depend on their number.
+  const { network } = await (privacy ? openPrivateNetwork : openNetworkFor)(
+    { threads: 1, ...options },
+    samples,
+  )
   const isShared = data.split.kind === 'whole'
   const make = (
     own: Pick<GraphLearnerOptions, 'train' | 'member'>,

@@ -1,9 +1,10 @@
 /** Chooses the engine for a model, by timing one gradient on each candidate engine of this machine. */
 import type { Graph } from '../graph/graph.ts'
-import type { Engine, GradientTask } from './engine.ts'
+import { type Engine, type EngineName, engineLabels, type GradientTask } from './engine.ts'
 import { engineError } from './errors.ts'
 import { findGraphicsCards, type GraphicsCard } from './graphics-cards.ts'
-import { type EngineName, engineLabels, openEngine } from './open-engine.ts'
+import { tensorflowNeeds } from './missing-software.ts'
+import { openEngine } from './open-engine.ts'
 import { runTrials, type TrialOptions } from './run-trials.ts'
 import type { EngineMeasurement } from './trial.ts'
 
@@ -18,6 +19,8 @@ export interface ComparisonOptions extends TrialOptions {
    * @default false
    */
   readonly check?: boolean
+  /** The number of threads on the CPU, once an engine is chosen. @default `trainingThreads()` */
+  readonly threads?: number | undefined
   /** @default the graphics cards of this machine */
   readonly cards?: readonly GraphicsCard[]
 }
@@ -26,7 +29,7 @@ export interface ComparisonOptions extends TrialOptions {
 export interface EngineResult {
   /** The engine with its device, such as `onnxruntime on cuda`. */
   readonly engine: string
-  /** The name of the graphics card, if the engine uses one. */
+  /** The graphics card that the engine uses. With a `reason`: the card that it would have used. */
   readonly card?: string
   /** The time for one gradient; absent if the engine cannot compute it. */
   readonly milliseconds?: number
@@ -66,7 +69,7 @@ export async function chooseEngine(
   options?: ComparisonOptions,
 ): Promise<{ readonly engine: Engine; readonly results: readonly EngineResult[] }> {
   const { chosen, engines } = await compareEngines(task, options)
-  return { engine: await openEngine(chosen), results: engines }
+  return { engine: await openEngine(chosen, options?.threads), results: engines }
 }
 
 /**
@@ -81,12 +84,18 @@ export async function compareEngines(
   const tried = candidates.filter(({ obstacle }) => obstacle === undefined).map(({ name }) => name)
   const trials = await runTrials(task, ['cpu', ...tried, ...(check ? (['check'] as const) : [])], options)
   const trialOf = (engine: EngineName) => trials.find((trial) => trial.engine === engine)
-  const results = [{ name: 'cpu' as const }, ...candidates].map(({ name, card, obstacle }: Candidate) => ({
-    name,
-    engine: engineLabels[name],
-    ...(card !== undefined && { card }),
-    ...judge(trialOf(name) ?? { reason: obstacle ?? 'it was not tried' }),
-  }))
+  const results = [{ name: 'cpu' as const }, ...candidates].flatMap(
+    ({ name, card, obstacle }: Candidate): Result[] => {
+      const trial = trialOf(name) ?? { reason: obstacle ?? 'it was not tried' }
+      const [engine, judged] = [engineLabels[name], judge(trial)]
+      if (card === undefined) return [{ name, engine, ...judged }]
+      const used = 'reason' in trial ? card : usedCard(trial, card, cards)
+      if (used !== undefined) return [{ name, engine, card: used, ...judged }]
+      // An engine that has fallen back to the CPU trains only if the user chose it.
+      const unused = { name, engine, card, reason: `it computes on the CPU; ${remedies[name]}` }
+      return choice === name ? [{ name, engine, ...judged }, unused] : [unused]
+    },
+  )
   const eligible = results.filter(({ name, reason }) =>
     choice === 'auto' ? reason === undefined : name === choice,
   )
@@ -100,12 +109,33 @@ export async function compareEngines(
   const [reference, checked] = [trialOf('cpu'), trialOf('check')]
   return {
     chosen: best.name,
-    engines: results.map(({ name, ...result }) =>
-      name === best.name ? result : { ...result, reason: result.reason ?? advantage },
+    engines: results.map(({ name, ...result }, index) =>
+      index === results.indexOf(best) ? result : { ...result, reason: result.reason ?? advantage },
     ),
     ...(checked && { check: { engine: engineLabels.check, ...judge(checked) } }),
     lengths: reference && 'lengths' in reference ? reference.lengths : new Map(),
   }
+}
+
+type Result = EngineResult & { readonly name: EngineName }
+
+/** How to get an engine from the CPU to the graphics card. */
+const remedies: Partial<Record<EngineName, string>> = {
+  tensorflow: `install ${tensorflowNeeds}`,
+  webgpu: "install the card's Vulkan driver",
+}
+
+/** Returns the name of the card on which a trial ran; undefined if it ran on the CPU. */
+function usedCard(
+  trial: EngineMeasurement,
+  expected: string,
+  cards: readonly GraphicsCard[],
+): string | undefined {
+  if (trial.isOnCpu) return undefined
+  if (trial.engine !== 'webgpu') return expected
+  // WebGPU does not tell which driver it took, and some drivers compute on the CPU.
+  const opened = cards.filter(({ files }) => files?.some((file) => trial.files.includes(file)) ?? true)
+  return [...new Set(opened.map(({ name }) => name))].join(' or ') || undefined
 }
 
 interface Candidate {
@@ -124,11 +154,11 @@ function candidatesFor(choice: EngineChoice, cards: readonly GraphicsCard[]): Ca
   const candidates = cards.flatMap(({ name: card, engines, obstacle }) =>
     engines.map((name): Candidate => ({ name, card, ...(obstacle !== undefined && { obstacle }) })),
   )
-  if (choice !== 'auto') return [candidates.find(({ name }) => name === choice) ?? { name: choice }]
   // With several graphics cards, an engine uses the first card that is ready.
   const ready = candidates.toSorted(
     (a, b) => Number(a.obstacle !== undefined) - Number(b.obstacle !== undefined),
   )
+  if (choice !== 'auto') return [ready.find(({ name }) => name === choice) ?? { name: choice }]
   return ready.filter(({ name }, position) => ready.findIndex((other) => other.name === name) === position)
 }
 

@@ -10,6 +10,24 @@
  */
 import type { Graph, Tensor } from '../graph/graph.ts'
 
+/**
+ * The engines (backends that compute gradients) by name, with their labels in logs and reports.
+ * - `cuda` and `tensorflow` need `medoid install`. The second is the package `@tensorflow/tfjs-node-gpu`.
+ * - `tfjs` runs TensorFlow.js in plain JavaScript. Too slow for training.
+ * - `check` lets TensorFlow.js differentiate the model, to verify the other engines' gradients. Too slow for training.
+ */
+export const engineLabels = {
+  cpu: 'onnxruntime on cpu',
+  cuda: 'onnxruntime on cuda',
+  webgpu: 'onnxruntime on webgpu',
+  wasm: 'onnxruntime on wasm',
+  tensorflow: 'tfjs on tensorflow',
+  tfjs: 'tfjs on cpu',
+  check: 'the gradient of tfjs',
+} as const
+
+export type EngineName = keyof typeof engineLabels
+
 /** Tensors by the names of the graph's inputs or outputs. */
 export type NamedTensors = ReadonlyMap<string, Tensor>
 
@@ -18,6 +36,8 @@ export interface Engine {
   readonly name: string
   /** Whether the engine's programs have `runSeries`. Engines for a GPU do. */
   readonly keepsTensors?: boolean
+  /** Whether an engine for a GPU knows that it has fallen back to the CPU. */
+  readonly isOnCpu?: boolean
   /**
    * Prepares a graph for running. This is slow for large graphs, so reuse the returned program.
    *
@@ -81,4 +101,6 @@ export interface GradientTask {
   readonly graph: Graph
   /** A tensor for every input of the graph. */
   readonly feeds: NamedTensors
+  /** The names of the inputs that never change in training. */
+  readonly frozen?: ReadonlySet<string> | undefined
 }

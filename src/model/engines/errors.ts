@@ -9,6 +9,12 @@ export type EngineProblem =
       /** The backends that can train this model on this machine, if they were measured. */
       readonly working?: readonly string[]
     }
+  | {
+      readonly code: 'MODEL_ENGINE_NOT_ADDED'
+      readonly engine: string
+      readonly reason: string
+      readonly remedy?: string
+    }
   | { readonly code: 'MODEL_TRIAL_DIED'; readonly reason: string }
 
 export const engineSentences: Sentences<EngineProblem> = {
@@ -19,6 +25,8 @@ export const engineSentences: Sentences<EngineProblem> = {
         : 'Choose another engine, or report this error with the model'
     return `${engine} cannot run this model: ${printable(reason, 1000)}. ${remedy}.`
   },
+  MODEL_ENGINE_NOT_ADDED: ({ engine, reason, remedy = 'Choose another backend' }) =>
+    `The engine ${engine} could not be installed: ${printable(reason, 1000)}. ${remedy}.`,
   MODEL_TRIAL_DIED: ({ reason }) =>
     `The first gradient of this model failed in its test process: ${reason}. Use a smaller batch or another model.`,
 }

@@ -5,6 +5,7 @@
  */
 import type { Graph } from '../graph/graph.ts'
 import { writeGraph } from '../graph/write.ts'
+import { loadPackage } from './added-engines.ts'
 import {
   type CompiledGraph,
   type CompileOptions,
@@ -14,6 +15,7 @@ import {
 } from './engine.ts'
 import { attempt } from './errors.ts'
 import { loopingEngine } from './loop.ts'
+import { describeMissingBinaries } from './missing-software.ts'
 import { programOf, type Runtime, type Session } from './onnxruntime-session.ts'
 import { webgpuEngine } from './webgpu.ts'
 import { widenConvolutions } from './wide-convolutions.ts'
@@ -26,7 +28,7 @@ export type Device = 'cpu' | 'webgpu' | 'cuda' | 'wasm'
 
 export interface OnnxruntimeOptions {
   readonly device?: Device
-  /** Number of CPU threads. Use 1 if several peers share a machine. @default 1 */
+  /** Number of CPU threads. `wasm` always uses one. @default 1 */
   readonly threads?: number
 }
 
@@ -43,13 +45,22 @@ const providers = {
 
 /** Loads the native runtime or the WebAssembly runtime. Each thread loads only the runtime that it uses. */
 async function loadRuntime(device: Device): Promise<Runtime> {
-  if (device !== 'wasm') return (await import('onnxruntime-node')).default
+  if (device !== 'wasm') {
+    const missing = describeMissingBinaries()
+    if (missing !== undefined) throw new Error(missing)
+    // A process can load only one copy of the runtime. So the copy with CUDA, if it is installed, serves all devices.
+    return loadPackage('cuda') as Runtime
+  }
   const runtime = await import('onnxruntime-web')
   runtime.env.wasm.numThreads = 1
   return runtime
 }
 
-export function onnxruntimeEngine({ device = 'cpu', threads = 1 }: OnnxruntimeOptions = {}): Engine {
+/** onnxruntime-node has no library for Macs with an Intel processor. */
+const hasOnlyWasm = process.platform === 'darwin' && process.arch === 'x64'
+
+export function onnxruntimeEngine({ device: wanted = 'cpu', threads = 1 }: OnnxruntimeOptions = {}): Engine {
+  const device = wanted === 'cpu' && hasOnlyWasm ? 'wasm' : wanted
   const name = `onnxruntime on ${device}`
   const open = (graph: Graph, { once = false }: CompileOptions = {}) =>
     attempt(name, async (): Promise<Session> => {
@@ -59,9 +70,11 @@ export function onnxruntimeEngine({ device = 'cpu', threads = 1 }: OnnxruntimeOp
       const session = await runtime.InferenceSession.create(bytes, {
         executionProviders: [providers[device]],
         graphOptimizationLevel: once ? 'disabled' : 'all',
-        intraOpNumThreads: threads,
+        intraOpNumThreads: device === 'cpu' ? threads : 1,
         interOpNumThreads: 1,
         logSeverityLevel: 3,
+        // Threads that spin while they wait double the time of a gradient if other programs need the processors.
+        extra: { session: { intra_op: { allow_spinning: '0' } } },
         ...(kept.length > 0 && {
           preferredOutputLocation: Object.fromEntries(kept.map((output) => [output.name, 'gpu-buffer'])),
         }),

@@ -1,43 +1,39 @@
 /** Opens an engine (a backend that computes gradients) by its name, such as `cpu` or `cuda`. */
 import util from 'node:util'
-import type { Engine } from './engine.ts'
+import { loadPackage } from './added-engines.ts'
+import { type Engine, type EngineName, engineLabels } from './engine.ts'
+import { attempt, engineError } from './errors.ts'
+import { describeMissingEngine } from './missing-software.ts'
 import { onnxruntimeEngine } from './onnxruntime.ts'
+import { trainingThreads } from './threads.ts'
 
 /**
- * The engines (backends that compute gradients) by name, with their labels in logs and reports.
- * - `tensorflow` needs the package `@tensorflow/tfjs-node-gpu`.
- * - `tfjs` runs TensorFlow.js in plain JavaScript. Too slow for training.
- * - `check` lets TensorFlow.js differentiate the model, to verify the other engines' gradients. Too slow for training.
+ * @param threads the number of threads of the engine `cpu`
+ * @throws MODEL_ENGINE_FAILED
  */
-export const engineLabels = {
-  cpu: 'onnxruntime on cpu',
-  cuda: 'onnxruntime on cuda',
-  webgpu: 'onnxruntime on webgpu',
-  wasm: 'onnxruntime on wasm',
-  tensorflow: 'tfjs on tensorflow',
-  tfjs: 'tfjs on cpu',
-  check: 'the gradient of tfjs',
-} as const
-
-export type EngineName = keyof typeof engineLabels
-
-/** @throws MODEL_ENGINE_FAILED, or the error of a package that cannot be loaded */
-export async function openEngine(name: EngineName): Promise<Engine> {
+export async function openEngine(name: EngineName, threads = trainingThreads()): Promise<Engine> {
+  const reason = describeMissingEngine(name)
+  if (reason !== undefined)
+    throw engineError({ code: 'MODEL_ENGINE_FAILED', engine: engineLabels[name], reason })
+  // CUDA otherwise numbers the cards by their speed, and would not take the one that `findGraphicsCards` lists first.
+  if (name === 'cuda' || name === 'tensorflow') process.env.CUDA_DEVICE_ORDER ??= 'PCI_BUS_ID'
   switch (name) {
     case 'cpu':
     case 'cuda':
     case 'webgpu':
     case 'wasm':
-      return onnxruntimeEngine({ device: name })
-    case 'tensorflow': {
-      restoreIsNullOrUndefined()
-      // A variable hides the package name from the compiler, because the package is optional.
-      const packageName: string = '@tensorflow/tfjs-node-gpu'
-      await import(packageName)
-      const { openTfjs, tfjsEngine } = await import('./tfjs.ts')
-      await openTfjs('tensorflow')
-      return tfjsEngine()
-    }
+      return onnxruntimeEngine({ device: name, threads })
+    case 'tensorflow':
+      return attempt(engineLabels[name], async () => {
+        restoreUtilities()
+        // TensorFlow otherwise reserves almost all memory of the card, and logs to stderr, which has medoid's log.
+        process.env.TF_FORCE_GPU_ALLOW_GROWTH ??= 'true'
+        process.env.TF_CPP_MIN_LOG_LEVEL ??= '2'
+        const { openTfjs, tfjsEngine } = await import('./tfjs.ts')
+        loadPackage(name)
+        await openTfjs('tensorflow')
+        return tfjsEngine()
+      })
     case 'tfjs':
     case 'check': {
       await import('@tensorflow/tfjs-backend-cpu')
@@ -50,9 +46,8 @@ export async function openEngine(name: EngineName): Promise<Engine> {
   }
 }
 
-/** Restores a function of `node:util` that tfjs-node 4.22 needs. Node.js 23 removed this function. */
-function restoreIsNullOrUndefined(): void {
-  if ('isNullOrUndefined' in util) return
-  const value = (candidate: unknown) => candidate === null || candidate === undefined
-  Object.defineProperty(util, 'isNullOrUndefined', { value, configurable: true })
+/** tfjs-node 4.22 needs two functions of `node:util`. Node.js 23 removed the first, and warns of the second. */
+function restoreUtilities(): void {
+  const isNullOrUndefined = (value: unknown) => value === null || value === undefined
+  Object.assign(util, { isNullOrUndefined, isArray: Array.isArray })
 }

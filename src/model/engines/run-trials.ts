@@ -4,12 +4,11 @@
  */
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
-import { totalmem } from 'node:os'
 import { formatBytes } from '../../util/format-bytes.ts'
+import { memoryLimit } from '../../util/memory-limit.ts'
 import { siblingModule } from '../../util/module-file.ts'
-import type { GradientTask } from './engine.ts'
+import type { EngineName, GradientTask } from './engine.ts'
 import { engineError } from './errors.ts'
-import type { EngineName } from './open-engine.ts'
 import type { Trial, TrialFeed, TrialRequest } from './trial.ts'
 
 export interface TrialLimits {
@@ -20,7 +19,7 @@ export interface TrialLimits {
   readonly seconds?: number
   /**
    * Memory limit for the process, in bytes.
-   * @default half of the memory of this machine
+   * @default half of the memory of this machine or container
    */
   readonly maxBytes?: number
 }
@@ -63,13 +62,13 @@ export async function runTrials(
 /** Sends a task to the child process. Each message is copied, so the input tensors go one at a time to save memory. */
 async function sendTask(
   child: ChildProcess,
-  { graph, feeds }: GradientTask,
-  rest: Omit<TrialRequest, 'graph'>,
+  { graph, feeds, frozen }: GradientTask,
+  rest: Omit<TrialRequest, 'graph' | 'frozen'>,
 ): Promise<void> {
   const send = (message: TrialFeed | TrialRequest) =>
     new Promise<void>((resolve) => child.send(message, () => resolve()))
   for (const feed of feeds) await send(feed)
-  await send({ graph, ...rest })
+  await send({ graph, frozen, ...rest })
 }
 
 interface ProcessResult {
@@ -82,7 +81,7 @@ interface ProcessResult {
 async function runProcess(
   task: GradientTask,
   engines: readonly EngineName[],
-  { seconds = 120, maxBytes = totalmem() / 2, signal, module }: TrialOptions,
+  { seconds = 120, maxBytes = memoryLimit() / 2, signal, module }: TrialOptions,
 ): Promise<ProcessResult> {
   const child = fork(module ?? siblingModule(import.meta.url, 'trial-process'), {
     serialization: 'advanced',

@@ -13,10 +13,11 @@ import { type DeviceProgram, ResidentTensors } from './resident.ts'
 import { registerTfjsGradients } from './tfjs-gradients.ts'
 import { dataTypeOf, operations } from './tfjs-operations.ts'
 
+// Otherwise TensorFlow.js recommends another package, and warns of the copy of itself that tfjs-node-gpu loads.
+tf.enableProdMode()
+
 /** Activates a backend of TensorFlow.js in this thread. The backend's package must already be imported. */
 export async function openTfjs(backend: string): Promise<void> {
-  // Without this call, TensorFlow.js prints a recommendation to install another package.
-  tf.enableProdMode()
   if (!(await tf.setBackend(backend))) throw new Error(`tfjs cannot start its backend ${backend}`)
 }
 
@@ -30,6 +31,7 @@ export function tfjsEngine(): Engine {
   return {
     name,
     keepsTensors: true,
+    isOnCpu: Reflect.get(tf.backend(), 'isUsingGpuDevice') !== true,
     compile: async (graph, options) => resident.attach(programOf(name, graph), options?.frozen),
   }
 }

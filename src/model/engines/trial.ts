@@ -6,9 +6,9 @@ import { Worker } from 'node:worker_threads'
 import { isCodedError } from '../../util/coded-error.ts'
 import { siblingModule } from '../../util/module-file.ts'
 import type { Graph, Tensor } from '../graph/graph.ts'
-import type { Engine, GradientTask, NamedTensors } from './engine.ts'
-import { describeMissingSoftware } from './graphics-cards.ts'
-import type { EngineName } from './open-engine.ts'
+import type { Engine, EngineName, GradientTask, NamedTensors } from './engine.ts'
+import { openDeviceFiles } from './graphics-cards.ts'
+import { describeMissingSoftware } from './missing-software.ts'
 
 /**
  * An input tensor for the process that benchmarks engines. To save memory, each tensor is sent in a separate message,
@@ -18,6 +18,7 @@ export type TrialFeed = readonly [name: string, tensor: Tensor]
 
 export interface TrialRequest {
   readonly graph: Graph
+  readonly frozen: GradientTask['frozen']
   /** The engines to measure. The gradients of all engines are compared with the gradient of the first engine. */
   readonly engines: readonly EngineName[]
   /** Memory limit, in bytes. A process that exceeds it is ended. */
@@ -38,6 +39,10 @@ export interface EngineMeasurement {
   readonly difference: number
   /** The Euclidean norm of the gradient of each parameter, by the parameter's name. */
   readonly lengths: ReadonlyMap<string, number>
+  /** See `Engine.isOnCpu`. */
+  readonly isOnCpu: boolean
+  /** The device files that the engine opened. */
+  readonly files: readonly string[]
 }
 
 export interface TrialFailure {
@@ -56,13 +61,13 @@ export function serveTrials(open: (name: EngineName) => Promise<Engine>): void {
       feeds.set(...message)
       return
     }
-    const { graph, engines, maxBytes } = message
+    const { graph, frozen, engines, maxBytes } = message
     new Worker(siblingModule(import.meta.url, 'trial-guard'), {
       workerData: { parent: process.ppid, maxBytes },
     }).unref()
     let expected: NamedTensors | undefined
     for (const name of engines) {
-      const { trial, gradients } = await tryEngine(name, open, { graph, feeds }, expected)
+      const { trial, gradients } = await tryEngine(name, open, { graph, feeds, frozen }, expected)
       expected ??= gradients
       // Wait until the result is sent, because the next engine blocks this thread.
       await new Promise((resolve) => process.send?.(trial, resolve))
@@ -79,14 +84,21 @@ async function tryEngine(
   expected: NamedTensors | undefined,
 ): Promise<{ readonly trial: Trial; readonly gradients?: NamedTensors }> {
   try {
-    const { gradients, milliseconds } = await timeGradient(await open(engine), task)
+    const before = openDeviceFiles()
+    const opened = await open(engine)
+    const { gradients, ofSeries, milliseconds, files: after } = await timeGradient(opened, task)
     const lengths = new Map(Array.from(gradients, ([name, gradient]) => [name, lengthOf(gradient)]))
+    const difference = expected
+      ? Math.max(...[gradients, ...ofSeries].map((one) => differenceOf(one, expected)))
+      : 0
+    const files = [...after].flatMap(([fd, path]) => (before.get(fd) === path ? [] : path))
     return {
-      trial: { engine, milliseconds, difference: expected ? differenceOf(gradients, expected) : 0, lengths },
+      trial: { engine, milliseconds, difference, lengths, isOnCpu: opened.isOnCpu ?? false, files },
       gradients,
     }
   } catch (error) {
-    return { trial: { engine, reason: describeMissingSoftware(engine) ?? reasonOf(error) } }
+    const reason = reasonOf(error)
+    return { trial: { engine, reason: describeMissingSoftware(engine, reason) ?? reason } }
   }
 }
 
@@ -94,24 +106,39 @@ const maxRuns = 5
 /** Measuring stops once the runs together have taken this many milliseconds. */
 const enoughMs = 1000
 
-async function timeGradient(engine: Engine, { graph, feeds }: GradientTask) {
-  const program = await engine.compile(graph)
+async function timeGradient(engine: Engine, { graph, feeds, frozen }: GradientTask) {
+  const kept = new Map([...feeds].filter(([name]) => frozen?.has(name)))
+  const program = await engine.compile(graph, { frozen: kept })
   // The first run is not measured, because it also allocates memory and, on some engines, compiles.
-  const outputs = await program.run(feeds)
+  const gradients = gradientsIn(await program.run(feeds))
   const times: number[] = []
   for (let total = 0; times.length < maxRuns && total < enoughMs; total += times.at(-1) ?? 0) {
     const start = performance.now()
     await program.run(feeds)
     times.push(performance.now() - start)
   }
+  const files = openDeviceFiles()
   await program.close()
-  const gradients = new Map(
+  const ofSeries: NamedTensors[] = []
+  if (engine.keepsTensors) {
+    // Local steps run as a series, which the engine may compute in another way.
+    const series = await engine.compile(graph, { frozen: kept })
+    await series.runSeries?.({
+      shared: new Map([...feeds].filter(([name]) => name.startsWith('parameter/'))),
+      batches: [feeds],
+      onOutputs: (outputs) => ofSeries.push(gradientsIn(outputs)),
+    })
+    await series.close()
+  }
+  return { gradients, ofSeries, milliseconds: Math.min(...times), files }
+}
+
+const gradientsIn = (outputs: NamedTensors): NamedTensors =>
+  new Map(
     Array.from(outputs).flatMap(([name, tensor]) =>
       name.startsWith('gradient/') ? [[name.slice('gradient/'.length), tensor] as const] : [],
     ),
   )
-  return { gradients, milliseconds: Math.min(...times) }
-}
 
 function differenceOf(found: NamedTensors, expected: NamedTensors): number {
   let [distance, length] = [0, 0]

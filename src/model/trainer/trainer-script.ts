@@ -123,7 +123,11 @@ export class TrainerScript {
    */
   static async start(options: TrainerScriptOptions): Promise<TrainerScript> {
     options.signal.throwIfAborted()
-    const folder = await mkdtemp(join(tmpdir(), 'medoid-trainer-'))
+    if (process.platform === 'win32') throw modelError({ code: 'MODEL_TRAINER_NEEDS_UNIX' })
+    // The path of a socket has at most 103 bytes on macOS, and 107 on Linux.
+    const folder = await mkdtemp(
+      join(Buffer.byteLength(tmpdir()) <= 70 ? tmpdir() : '/tmp', 'medoid-trainer-'),
+    )
     const server = createServer()
     let script: TrainerScript | undefined
     try {

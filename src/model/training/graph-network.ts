@@ -4,7 +4,6 @@
  */
 import type { LogitLayout } from '../../data/logit-layout.ts'
 import type { Samples } from '../../data/samples.ts'
-import { groupConsecutive } from '../../util/group-consecutive.ts'
 import type { Engine, GradientTask, NamedTensors } from '../engines/engine.ts'
 import { flatten, type Layout, layoutOf, unflatten } from '../flatten.ts'
 import { freezeNormalisation } from '../graph/fixed-layers.ts'
@@ -20,6 +19,7 @@ import {
 } from '../graph/training.ts'
 import { type Batch, batchFeeds, inputsOf, outputShapeOf, requireFloat32, type Signatures } from './feeds.ts'
 import { withLogits } from './final-activation.ts'
+import { groupConsecutive } from './group-consecutive.ts'
 import { type Compiled, Programs } from './programs.ts'
 import { type StepRule, stepGraph } from './step-graph.ts'
 
@@ -216,7 +216,11 @@ export class GraphNetwork {
       ...this.#taskFor(purposes.gradient, samples),
       dropout: false,
     })
-    return { graph, feeds: this.gradientFeeds(graph, samples, this.initialParameters()) }
+    return {
+      graph,
+      feeds: this.gradientFeeds(graph, samples, this.initialParameters()),
+      frozen: new Set(this.#frozen.keys()),
+    }
   }
 
   /** Returns the graph that `gradient` runs for batches like `samples`, for callers that rewrite it. */

@@ -1,14 +1,10 @@
 /** Opens a model on the fastest engine of this machine. */
 import type { Samples } from '../../data/samples.ts'
-import {
-  type ComparisonOptions,
-  chooseEngine,
-  type EngineChoice,
-  type EngineResult,
-} from '../engines/choose-engine.ts'
+import { type ComparisonOptions, chooseEngine, type EngineResult } from '../engines/choose-engine.ts'
+import { engineLabels } from '../engines/engine.ts'
 import { findGraphicsCards } from '../engines/graphics-cards.ts'
 import { onnxruntimeEngine } from '../engines/onnxruntime.ts'
-import { engineLabels, openEngine } from '../engines/open-engine.ts'
+import { openEngine } from '../engines/open-engine.ts'
 import { GraphNetwork, type GraphNetworkOptions } from './graph-network.ts'
 
 export interface OpenedNetwork {
@@ -49,11 +45,11 @@ export async function openNetwork(
 export async function openBuiltIn(
   options: Omit<GraphNetworkOptions, 'engine'>,
   readBatch: () => Promise<Samples>,
-  choice: EngineChoice = 'auto',
+  { choice = 'auto', threads }: ComparisonOptions = {},
 ): Promise<OpenedNetwork> {
   const isCpu = choice === 'cpu' || (choice === 'auto' && findGraphicsCards().length === 0)
-  if (!isCpu && choice !== 'wasm') return openNetwork(options, await readBatch(), { choice })
+  if (!isCpu && choice !== 'wasm') return openNetwork(options, await readBatch(), { choice, threads })
   const name = isCpu ? 'cpu' : 'wasm'
-  const network = new GraphNetwork({ ...options, engine: await openEngine(name) })
+  const network = new GraphNetwork({ ...options, engine: await openEngine(name, threads) })
   return { network, engines: [{ engine: engineLabels[name] }] }
 }

@@ -92,7 +92,7 @@ type NetworkOptions = Omit<LearnerOptions, 'data' | 'privacy'> & { readonly data
  * @throws MODEL_*
  */
 export async function openNetworkFor(
-  { model, backend, selection, loss, seed, batch, data }: NetworkOptions,
+  { model, backend, threads, selection, loss, seed, batch, data }: NetworkOptions,
   { train, settings }: OpenedSamples,
 ): Promise<{ readonly network: GraphNetwork; readonly engines: readonly EngineResult[] }> {
   const graph = await openModelFor({ model, seed }, train)
@@ -106,8 +106,8 @@ export async function openNetworkFor(
     seed,
   }
   return isModelFile(model)
-    ? openNetwork(options, await readBatch(), { choice: backend })
-    : openBuiltIn(options, readBatch, backend)
+    ? openNetwork(options, await readBatch(), { choice: backend, threads })
+    : openBuiltIn(options, readBatch, { choice: backend, threads })
 }
 
 interface FitOptions extends Pick<LearnerOptions, 'selection'> {

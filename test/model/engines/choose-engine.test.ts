@@ -44,6 +44,40 @@ test('an engine that is fatal, wrong or slow is not used, and each has its reaso
   assert.deepEqual(lengths, new Map([['w', 1]]))
 })
 
+test('an engine that computes on the CPU claims no card, and trains only if the user names it', async (t) => {
+  process.env.TENSORFLOW_ON_CPU = '1'
+  t.after(() => delete process.env.TENSORFLOW_ON_CPU)
+  const cards: GraphicsCard[] = [
+    { name: 'Test card', engines: ['tensorflow', 'webgpu'], files: ['/dev/nvidiactl'] },
+  ]
+  const resultsOf = async (choice: 'auto' | 'tensorflow') =>
+    (await compare({ cards, choice })).engines.map(({ engine, card: name, reason }) => [engine, name, reason])
+  const unused = [
+    'tfjs on tensorflow',
+    'Test card',
+    'it computes on the CPU; install CUDA 11.2 and cuDNN 8.1',
+  ]
+  assert.deepEqual(await resultsOf('auto'), [
+    ['onnxruntime on cpu', undefined, undefined],
+    unused,
+    ['onnxruntime on webgpu', 'Test card', "it computes on the CPU; install the card's Vulkan driver"],
+  ])
+  assert.deepEqual((await resultsOf('tensorflow')).slice(1), [
+    ['tfjs on tensorflow', undefined, undefined],
+    unused,
+  ])
+})
+
+test('WebGPU claims the card whose device file it has opened', {
+  skip: process.platform !== 'linux',
+}, async () => {
+  const cards: GraphicsCard[] = [
+    { name: 'Unused card', engines: ['webgpu'], files: ['/dev/null'] },
+    { name: 'Used card', engines: ['webgpu'], files: ['/dev/zero'] },
+  ]
+  assert.equal((await compare({ cards })).engines[1]?.card, 'Used card')
+})
+
 test('a card that no program can use is explained', async () => {
   const { chosen, engines } = await compare({
     cards: [{ ...card, engines: ['cuda'], obstacle: 'no driver' }],

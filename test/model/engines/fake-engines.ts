@@ -1,6 +1,6 @@
 /** The process of choose-engine.test.ts: engines that are fast, slow, wrong, greedy or fatal. */
-import type { CompiledGraph, Engine } from '../../../src/model/engines/engine.ts'
-import type { EngineName } from '../../../src/model/engines/open-engine.ts'
+import { openSync } from 'node:fs'
+import type { CompiledGraph, Engine, EngineName } from '../../../src/model/engines/engine.ts'
 import { serveTrials } from '../../../src/model/engines/trial.ts'
 
 const busy = (milliseconds: number) => {
@@ -29,7 +29,11 @@ const engines: Readonly<Record<EngineName, (x: number) => number>> = {
     process.abort()
   },
   tensorflow: () => 2,
-  webgpu: () => 1.01,
+  webgpu: () => {
+    // This stands for the device file of a card.
+    openSync('/dev/zero', 'r')
+    return 1.01
+  },
   wasm: () => 1,
   tfjs: () => 1,
   check: (x) => {
@@ -39,4 +43,9 @@ const engines: Readonly<Record<EngineName, (x: number) => number>> = {
   },
 }
 
-serveTrials(async (name) => engineOf(engines[name]))
+// With TENSORFLOW_ON_CPU, that engine is right, but has fallen back to the CPU.
+const isOnCpu = process.env.TENSORFLOW_ON_CPU !== undefined
+
+serveTrials(async (name) =>
+  name === 'tensorflow' && isOnCpu ? { ...engineOf(() => 1), isOnCpu } : engineOf(engines[name]),
+)

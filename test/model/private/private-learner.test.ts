@@ -168,3 +168,12 @@ test('a record that cannot be read or is not finite counts as 0, and an empty ba
   assert.deepEqual([found.skipped, expected.skipped], [2 / 150, 0])
   assert.ok((await stepOn(samples.train, 1e-15)).gradient.every((x) => x === 0))
 })
+
+test('a private learner takes no steps on a device, where they would have no clipping and no noise', async (t) => {
+  const data = { source: await tableOf(t, rows), samples: table }
+  // TensorFlow.js keeps tensors between runs, as the engines for a GPU do.
+  const onDevice = { backend: 'tfjs', momentum: 0.9 } as const
+  assert.ok((await open(t, data, { ...onDevice, privacy: undefined })).takeSteps)
+  const learner = await open(t, data, onDevice)
+  assert.deepEqual([learner.takeSteps, learner.summary.takesSteps], [undefined, undefined])
+})

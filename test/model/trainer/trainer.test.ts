@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdir, mkdtemp, rm } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -253,4 +253,14 @@ test("the package's warnings, and a failure after the end, are kept for the repo
   const [ofPackage, ofEnd] = trainer.warnings.all.map(({ message }) => message)
   assert.equal(ofPackage, 'MODEL_TRAINER_WARNING: The trainer warns: Look.')
   assert.match(ofEnd ?? '', /^MODEL_TRAINER_BAD_END.*exit code 4/)
+})
+
+test('a script connects although the temporary folder has too long a path for a socket', async (t) => {
+  const before = tmpdir()
+  process.env.TMPDIR = join(folder, 'x'.repeat(120))
+  t.after(() => Object.assign(process.env, { TMPDIR: before }))
+  await mkdir(tmpdir())
+  const { trainer } = await open(lineTrainer(0))
+  assert.equal(trainer.dimension, 2)
+  await trainer.close()
 })

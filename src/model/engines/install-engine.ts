@@ -1,0 +1,111 @@
+/** Downloads an engine. A failed download changes nothing, because the engine gets its place only when it is whole. */
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync } from 'node:fs'
+import { chmod, cp, mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import {
+  type AddedEngine,
+  addedEngines,
+  cudaProviderOf,
+  engineDirectory,
+  ownPackage,
+  versionOf,
+} from './added-engines.ts'
+import { engineError } from './errors.ts'
+import { canHaveCuda, noCuda } from './missing-software.ts'
+
+/**
+ * Installs an engine into `engineDirectory`. Returns false if it was already there.
+ *
+ * @throws MODEL_ENGINE_NOT_ADDED
+ */
+export async function installEngine(engine: AddedEngine, signal: AbortSignal): Promise<boolean> {
+  const directory = engineDirectory(engine)
+  if (existsSync(directory)) return false
+  let partial: string | undefined
+  try {
+    await mkdir(dirname(directory), { recursive: true })
+    partial = await mkdtemp(`${directory}.partial-`)
+    await { cuda: addCuda, tensorflow: addTensorflow }[engine](partial, signal)
+    // The peer may run as another user.
+    await chmod(partial, 0o755)
+    await rename(partial, directory)
+    return true
+  } catch (cause) {
+    signal.throwIfAborted()
+    const reason = cause instanceof Error ? cause.message : String(cause)
+    const isDenied = /^(?:EACCES|EPERM|EROFS)/.test(reason)
+    const remedy = isDenied
+      ? 'Run the command as the user who installed medoid, or set MEDOID_ENGINES to a directory of your own'
+      : `Behind a proxy, set HTTPS_PROXY. Or run the command on another machine, and copy its directory to ${directory}`
+    throw engineError(
+      { code: 'MODEL_ENGINE_NOT_ADDED', engine, reason, ...(reason !== noCuda && { remedy }) },
+      { cause },
+    )
+  } finally {
+    if (partial !== undefined) await rm(partial, { recursive: true, force: true })
+  }
+}
+
+/** The runtime looks for CUDA's provider only beside itself. So this copies the runtime, and lets it fetch the provider. */
+async function addCuda(directory: string, signal: AbortSignal): Promise<void> {
+  if (!canHaveCuda) throw new Error(noCuda)
+  const own = `${ownPackage(addedEngines.cuda)}`
+  const copy = join(directory, 'node_modules', addedEngines.cuda)
+  const isForeign = (path: string) => /\/bin\/napi-v6\/(?!linux(?:\/x64|$))/.test(path)
+  await cp(own, copy, { recursive: true, dereference: true, filter: (path) => !isForeign(path) })
+  const common = 'onnxruntime-common'
+  await cp(`${ownPackage(common)}`, join(directory, 'node_modules', common), {
+    recursive: true,
+    dereference: true,
+  })
+  const { HTTPS_PROXY, https_proxy, NO_PROXY, no_proxy } = process.env
+  await run(process.execPath, [join(copy, 'script/install.js')], directory, signal, {
+    GLOBAL_AGENT_HTTPS_PROXY: HTTPS_PROXY ?? https_proxy,
+    GLOBAL_AGENT_NO_PROXY: NO_PROXY ?? no_proxy,
+    ...process.env,
+    ONNXRUNTIME_NODE_INSTALL: 'true',
+    // The script's own dependencies are not copied.
+    NODE_PATH: dirname(own),
+  })
+  if (!existsSync(cudaProviderOf(copy))) throw new Error('the download ended early')
+}
+
+async function addTensorflow(directory: string, signal: AbortSignal): Promise<void> {
+  const name = addedEngines.tensorflow
+  // npm 12 runs only the install scripts that package.json allows. This package's script downloads libtensorflow.
+  const manifest = {
+    dependencies: { [name]: versionOf('tensorflow') },
+    allowScripts: { [name]: true, 'core-js': false },
+  }
+  await writeFile(join(directory, 'package.json'), JSON.stringify(manifest))
+  // `npx` passes on its own settings, among them the project's directory.
+  const flags = ['--prefix', '.', '--ignore-scripts=false', '--no-audit', '--no-fund', '--loglevel=error']
+  await run('npm', ['install', ...flags], directory, signal, process.env)
+  if (!existsSync(join(directory, 'node_modules', name, 'lib/napi-v8/tfjs_binding.node')))
+    throw new Error('npm did not build its native binding')
+}
+
+/** Runs a program. If it fails, throws the first error that it printed. */
+async function run(
+  program: string,
+  parameters: readonly string[],
+  cwd: string,
+  signal: AbortSignal,
+  env: NodeJS.ProcessEnv,
+): Promise<void> {
+  // On Windows, npm is a batch file.
+  const shell = program === 'npm' && process.platform === 'win32'
+  const child = spawn(program, parameters, { cwd, env, signal, shell, stdio: ['ignore', 'ignore', 'pipe'] })
+  let output = ''
+  child.stderr.setEncoding('utf8').on('data', (text: string) => {
+    output = (output + text).slice(-65_536)
+  })
+  const [code, killedBy] = await once(child, 'close')
+  if (code === 0) return
+  const printed =
+    /^(?:npm error )?\w*Error(?: \[\w+\])?: (.+)$/m.exec(output) ??
+    /^npm error (?!code|path)(.+)$/m.exec(output)
+  throw new Error(printed?.[1] ?? `the installer ended with ${killedBy ?? `exit code ${code}`}`)
+}

@@ -1,0 +1,87 @@
+/** Tells which software an engine lacks on this machine, and how to install it. */
+import { spawnSync } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { binariesOf, cudaProviderOf, findPackage } from './added-engines.ts'
+import type { EngineName } from './engine.ts'
+
+const isLinux = process.platform === 'linux'
+
+/** What the prebuilt library of @tensorflow/tfjs-node-gpu needs. Without them it computes on the CPU. */
+export const tensorflowNeeds = 'CUDA 11.2 and cuDNN 8.1'
+
+export const noCuda = 'onnxruntime supports CUDA only on Linux with an x64 processor'
+export const canHaveCuda = isLinux && process.arch === 'x64'
+
+/** Returns the remedy if the engine's own files are not installed. */
+export function describeMissingEngine(engine: EngineName): string | undefined {
+  if (engine === 'tensorflow')
+    return findPackage(engine)
+      ? undefined
+      : `it is not installed; run: medoid install tensorflow. It needs ${tensorflowNeeds}`
+  if (engine !== 'cuda') return undefined
+  if (!canHaveCuda) return noCuda
+  return existsSync(cudaProviderOf(`${findPackage(engine)}`))
+    ? undefined
+    : 'it is not installed; run: medoid install cuda'
+}
+
+/** Returns the remedy if medoid was installed without onnxruntime's libraries for this platform. */
+export const describeMissingBinaries = (): string | undefined =>
+  existsSync(binariesOf(`${findPackage('cuda')}`))
+    ? undefined
+    : `this installation has no library for ${process.platform} on ${process.arch}; run npm ci and npm pack on such a machine, and install that file`
+
+/**
+ * Returns what `engine` is missing on this machine and how to install it; undefined if nothing is known to be missing.
+ *
+ * @param failure the message with which the engine failed
+ */
+export function describeMissingSoftware(engine: EngineName, failure = ''): string | undefined {
+  if (engine === 'cuda') {
+    const list = () =>
+      spawnSync('ldd', [cudaProviderOf(`${findPackage(engine)}`)], { encoding: 'utf8' }).stdout
+    return describeMissingEngine(engine) ?? describeMissingCuda(`${list()}\n${failure}`)
+  }
+  if (engine !== 'webgpu') return describeMissingEngine(engine)
+  if (isLinux && process.arch !== 'x64')
+    return 'onnxruntime supports WebGPU on Linux only with an x64 processor'
+  if (isLinux && lacksLibrary('libvulkan.so.1'))
+    return 'libvulkan.so.1 is not installed; on Debian and Ubuntu, run: apt install libvulkan1'
+  return /Failed to get a WebGPU adapter/.test(failure)
+    ? "WebGPU finds no graphics card; install the card's Vulkan driver, and check it with vulkaninfo"
+    : undefined
+}
+
+/**
+ * Returns the advice for the libraries that CUDA's provider lacks. The versions are those in the libraries' names.
+ *
+ * @param text the output of `ldd` for the provider, and the loader's errors for libraries that it opens later
+ */
+export function describeMissingCuda(text: string): string | undefined {
+  const found = text.matchAll(
+    /\b(lib(?!onnxruntime)[\w-]+\.so[.\d]*)(?: => not found|: cannot open shared object)/g,
+  )
+  const missing = [...new Set(Array.from(found, ([, name = '']) => name))]
+  if (missing.length === 0) return undefined
+  // Other libraries count differently: CUDA 13 has libcufft.so.12 and libcurand.so.10.
+  const cuda = /\blib(?:cudart|cublas|cublasLt)\.so\.(\d+)/.exec(text)?.[1]
+  const toolkit = cuda === undefined ? 'CUDA' : `CUDA ${cuda}`
+  const packages = missing.map((name) => {
+    if (name.startsWith('libcudnn'))
+      return `cuDNN${name.replace(/.*\.so\.?(\d*).*/, ' $1').trimEnd()} for ${toolkit}`
+    if (name.startsWith('libcuda.')) return "NVIDIA's driver"
+    return /^lib(?:cu|nv)/.test(name) ? toolkit : name
+  })
+  const list = new Intl.ListFormat('en-GB')
+  return `${list.format(missing)} cannot be found; install ${list.format(new Set(packages))}, or add the folder with them to LD_LIBRARY_PATH`
+}
+
+/** `process.dlopen` always throws, because the library is no addon of Node.js, but its message names a missing file. */
+function lacksLibrary(library: string): boolean {
+  try {
+    process.dlopen({ exports: {} }, library)
+  } catch (error) {
+    return /cannot open shared object file/.test(String(error))
+  }
+  return false
+}
