@@ -164,7 +164,14 @@ export function castTensor(tensor: BatchTensor, type: SampleElementType): BatchT
 export function takeRows(tensor: BatchTensor, indices: ArrayLike<number>): BatchTensor {
   const [, ...shape] = tensor.shape
   const taken = emptyTensor({ name: tensor.name, type: tensor.type, shape }, indices.length)
-  for (let row = 0; row < indices.length; row++) copyRow(tensor, Number(indices[row]), taken, row)
+  const length = elementsPerSample({ shape })
+  const [from, to] = [tensor.data as Float32Array, taken.data as Float32Array]
+  // Rows that follow each other are copied at once.
+  for (let row = 0, end = 1; row < indices.length; row = end++) {
+    const first = Number(indices[row])
+    while (indices[end] === first + end - row) end++
+    to.set(from.subarray(first * length, (first + end - row) * length), row * length)
+  }
   return taken
 }
 

@@ -96,6 +96,15 @@ const reduction: Rule = (call, x) => {
   const axes = reducedAxes(call).map((axis) => axis + 1)
   // A reduction without axes would reduce all axes, also that of the records.
   if (axes.length === 0) return undefined
+  const { shape } = x.value
+  // The backward pass sums over the batch of one, which a runtime does slowly.
+  if (call.operation === 'ReduceSum' && axes.every((axis) => shape[axis] === 1)) {
+    const isKept = intOf(call, 'keepdims', 1) === 1
+    return call.b.reshape(
+      x.value,
+      shape.filter((_, axis) => isKept || !axes.includes(axis)),
+    )
+  }
   return repeat(call, [x.value, call.b.numbers('int64', axes)])
 }
 
