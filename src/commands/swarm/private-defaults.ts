@@ -6,7 +6,7 @@ import { shareOfMnist } from './privacy-forecast.ts'
 
 export const defaultEpsilon = 3
 
-export const privateRule = 'history>clamp'
+export const privateRule = 'history'
 
 /** Noise grows with the square root of the number of parameters, so this model of MNIST is smaller than `mlp`. */
 export const privateMnistModel = 'mlp:hidden=16'
