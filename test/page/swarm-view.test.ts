@@ -35,3 +35,12 @@ test("a member's published accuracy appears in its row, and does not change the 
   assert.deepEqual(view?.members[1]?.figures, { accuracy: 0.01 })
   assert.equal(view?.figures.accuracy, status.evaluation?.accuracy)
 })
+
+test('the summary of a private swarm says what has been spent, rounded up', () => {
+  const plan = { limit: 3, budget: 5, delta: 1e-5, unit: 'sample', steps: 1, plannedSteps: 2, noise: 1 }
+  const privacy = { ...plan, epsilon: 1.231, total: 2, isDeclared: false, ledger: 'a.ledger' }
+  assert.match(
+    viewSwarm(sampleSwarm(40, { privacy }))?.summary ?? '',
+    /Privacy of peer 1: epsilon 1\.24 of 3 spent in this run, 2\.00 of 5 in all runs/,
+  )
+})

@@ -17,6 +17,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { parseAttack } from '../../src/attack/parse-attack.ts'
 import type { KnownSwarm } from '../../src/daemon/membership/find-swarm.ts'
 import { openPrivacy } from '../../src/daemon/start/open-privacy.ts'
 import { completeOptions, type DaemonOptions } from '../../src/daemon/start/options.ts'
@@ -24,7 +25,7 @@ import type { PrivacyStatus } from '../../src/daemon/status/status.ts'
 import { resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
 import { formatSwarmDescription } from '../../src/daemon/swarm/swarm-file.ts'
 import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
-import { wrapLearner } from '../../src/model/learner.ts'
+import { type Learner, wrapLearner } from '../../src/model/learner.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
 import { accountFor, type GaussianSteps } from '../../src/privacy/accountant.ts'
 import { Cleanup } from '../../src/util/cleanup.ts'
@@ -48,7 +49,7 @@ interface Start extends Partial<DaemonOptions> {
   /** The gradients that the protocol asks for. @default more than any run has */
   readonly asks?: number
   readonly isMember?: boolean
-  readonly during?: (status: PrivacyStatus) => Promise<unknown>
+  readonly during?: (status: PrivacyStatus, learner: Learner) => Promise<unknown>
 }
 
 /** A machine with one data set. `releases` is what really left it, as seen from below the ledger. */
@@ -79,8 +80,12 @@ async function site(t: TestContext) {
       let computed = 0
       const inner = quadraticLearner({ center: new Float32Array(1), schedule: { kind: 'constant', rate: 1 } })
       const gradient = async () => new Float32Array([++computed])
-      const learner = privacy.guard(wrapLearner(inner, { gradient }), counts ?? [100, 200])
-      await during?.(privacy.status() ?? assert.fail())
+      const unpaid = {
+        evaluate: () => assert.fail('fails on a test record'),
+        takeSteps: () => assert.fail('unpaid'),
+      }
+      const learner = privacy.guard(wrapLearner(inner, { gradient, ...unpaid }), counts ?? [100, 200])
+      await during?.(privacy.status() ?? assert.fail(), learner)
       for (let step = 1; step <= asks; step++) await learner.gradient({ step })
       releases.push({ sampling, noise, steps: computed })
       if (computed > 0 && counts === undefined) releases.push({ sampling: 1, noise: countNoise, steps: 1 })
@@ -293,4 +298,23 @@ test('files that an earlier swarm has left in the state directory are not there 
   for (const name of ['data-facts.json', 'first-model.onnx']) await writeFile(at(`state/${name}`), 'old')
   await start(swarm, { asks: 0 })
   assert.deepEqual(await readdir(at('state')), ['privacy.json'])
+})
+
+test('a protocol has no way to train beside the paid gradients, and a failing measurement does not end the run', async (t) => {
+  const { start } = await site(t)
+  const during = async (_: PrivacyStatus, learner: Learner) => {
+    const methods = Object.entries(learner).flatMap(([name, value]) =>
+      typeof value === 'function' ? name : [],
+    )
+    assert.deepEqual(methods.sort(), ['apply', 'close', 'evaluate', 'gradient', 'load', 'parameters'])
+    assert.equal((await learner.evaluate()).samples, 0)
+  }
+  await start(swarm, { during })
+})
+
+test('an attack that trains without noise is refused on data with a ledger', async (t) => {
+  const { start } = await site(t)
+  await start(swarm, { asks: 2 })
+  const attack = { kind: parseAttack('in-noise'), colluders: [] }
+  await assert.rejects(start(swarm, { attack, isMember: true }), { code: 'PRIVACY_NOT_OFFERED' })
 })

@@ -5,10 +5,12 @@ import {
   readPrivacyChoices,
   requireNoPromise,
 } from '../../daemon/start/privacy-choices.ts'
+import { readMembership } from '../../daemon/state/state-directory.ts'
 import { privacyTarget, protectedUnit } from '../../daemon/swarm/private-swarm.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import { recordsOf } from '../../model/private/records.ts'
 import { openSamples } from '../../model/training/open-training.ts'
+import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
 import { Ledger } from '../../privacy/ledger.ts'
 import { locateLedger } from '../../privacy/open-ledger.ts'
 import { planRun } from '../../privacy/spending.ts'
@@ -49,6 +51,13 @@ export async function checkPrivacy(
   const budget = found?.budgetFor(flags.budget) ?? flags.budget ?? target.epsilon
   const ledger = found?.budget === budget ? found : Ledger.draft(path, budget)
   say('ok', `${formatEpsilon(ledger.spent)} of the budget of ${ledger.budget} is spent, according to ${path}`)
+  const document = (await readMembership(flags.data))?.document
+  const begun = document && ledger.runOf(swarmIdOf(document))
+  if (begun && begun.charged < begun.steps)
+    return say(
+      'ok',
+      `the run in ${flags.data} has paid for ${begun.charged} of ${begun.steps} steps, and can go on`,
+    )
   ledger.requireRoomFor(planRun({ ...target, swarm: 'a new run', unit: protectedUnit(swarm.settings) }))
 }
 
