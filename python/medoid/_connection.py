@@ -14,6 +14,8 @@ from ._environment import say, warn
 VERSION = 1
 
 _DEFAULT_ROUNDS = 10
+#: The requests to train in a round of a private swarm, by default.
+_PRIVATE_STEPS = 10
 
 
 class AbortedError(ConnectionError):
@@ -23,6 +25,18 @@ class AbortedError(ConnectionError):
         super().__init__(reason)
         #: medoid's error code, such as `DAEMON_OTHER_FIRST_MODEL`.
         self.code = reason.partition(":")[0]
+
+
+class Privacy(TypedDict):
+    """How a private script must train until its next answer."""
+
+    sampling: float
+    noise: float
+    clip: float
+    #: The noised number of records.
+    records: float
+    #: The number of gradients that medoid has paid for.
+    steps: int
 
 
 class Request(TypedDict, total=False):
@@ -36,6 +50,7 @@ class Request(TypedDict, total=False):
     member: int
     name: str
     reason: str
+    privacy: Privacy
 
 
 class Report(TypedDict):
@@ -147,12 +162,16 @@ class Alone:
         self._rounds = int(rounds)
         self._round = 0
         self._evaluates = False
+        self._privacy: Privacy | None = None
         self._requests = self._run()
 
     def _run(self) -> Iterator[Request]:
         for step in range(self._rounds + 1):
             self._round = step
-            if step > 0:
+            if step > 0 and self._privacy is not None:
+                for _ in range(_PRIVATE_STEPS):
+                    yield {"kind": "train", "step": step, "steps": self._rounds, "privacy": self._privacy}
+            elif step > 0:
                 yield {"kind": "train", "step": step, "steps": self._rounds}
             if self._evaluates:
                 yield {"kind": "evaluate"}
@@ -164,6 +183,10 @@ class Alone:
             "To train in a swarm, start it with medoid up --trainer."
         )
         self._evaluates = bool(hello["evaluates"])
+        records = hello.get("records")
+        if isinstance(records, int):
+            say("Alone, private_gradient adds no noise: this model is not private.")
+            self._privacy = {"sampling": 0.1, "noise": 0, "clip": 1, "records": records, "steps": 1}
         with tempfile.TemporaryFile() as file:
             file.truncate(size)
             return os.dup(file.fileno())
@@ -180,7 +203,8 @@ class Alone:
     def answer(self, report: Report) -> None:
         metrics = report["metrics"].items()
         figures = [f"{name} {'not finite' if value is None else format(value, '.4g')}" for name, value in metrics]
-        say(", ".join([f"round {self._round} of {self._rounds} {report['kind']}", *figures]))
+        if figures or self._privacy is None:
+            say(", ".join([f"round {self._round} of {self._rounds} {report['kind']}", *figures]))
         if report["nanOutput"]:
             warn("The model's output contains NaN. Check the data, or lower the learning rate.")
 

@@ -13,7 +13,7 @@ _LIGHTNING_MODULES = ("lightning.pytorch.core.module", "pytorch_lightning.core.m
 
 
 class NanWatch:
-    """The hooks exist only between `start` and `stop`, and copies, pickles and scripts of the module never have them."""
+    """The hooks exist only between `start` and `stop`, and no copy, pickle or script of the module has them."""
 
     def __init__(self, modules: Iterable[nn.Module]) -> None:
         self._modules = {id(one): one for module in modules for one in _callable_parts(module)}.values()

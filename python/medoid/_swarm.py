@@ -4,13 +4,20 @@ from __future__ import annotations
 
 import math
 from pathlib import Path
-from typing import Callable, Mapping, Sequence, SupportsFloat
+from typing import TYPE_CHECKING, Callable, Mapping, Sequence, SupportsFloat
 
 from . import _environment
 from ._connection import Report, map_memory
 from ._exchange import Exchange
 from ._kinds import model_of
+from ._model import is_instance
 from ._ranks import connect, rank_and_count
+
+if TYPE_CHECKING:
+    import torch
+
+    from ._clipping import Batch, Records
+    from ._private import PrivateModule
 
 Evaluate = Callable[[], Mapping[str, SupportsFloat]]
 
@@ -25,6 +32,7 @@ def join(
     exchange: Sequence[str] = (),
     local: Sequence[str] = (),
     check_output: bool = True,
+    private_records: int | None = None,
 ) -> Swarm:
     """Connects to medoid, with the first model. Under torchrun, every rank calls it.
 
@@ -35,8 +43,12 @@ def join(
     exchange: names of tensors to exchange although they look frozen or constant. A `*` matches any text.
     local: names of tensors that each member keeps for itself.
     check_output: whether to look for NaN in the output of a module.
+    private_records: the number of training records. With it, the script promises to train only by
+        `Swarm.private_gradient`. A private swarm needs this, and any other swarm refuses it.
     """
-    return Swarm(model, evaluate, exchange=exchange, local=local, check_output=check_output)
+    return Swarm(
+        model, evaluate, exchange=exchange, local=local, check_output=check_output, private_records=private_records
+    )
 
 
 class Swarm:
@@ -50,6 +62,7 @@ class Swarm:
         exchange: Sequence[str] = (),
         local: Sequence[str] = (),
         check_output: bool = True,
+        private_records: int | None = None,
     ) -> None:
         #: The current round, from 1. It is 0 before the first one.
         self.round: int = 0
@@ -61,7 +74,9 @@ class Swarm:
         self.state_directory: Path = _environment.state_directory
         #: The path of `--dataset`, if it was given.
         self.dataset: Path | None = _environment.dataset
-        self._model = model_of(model, check_output)
+        self._records = private_records
+        self._private = None if private_records is None else _private_model(model, private_records)
+        self._model = self._private or model_of(model, check_output)
         self._evaluate = evaluate
         self._patterns = exchange, local
         self._is_leader = rank_and_count()[0] == 0
@@ -76,6 +91,8 @@ class Swarm:
         frozen = self._exchange.frozen_digest() if self._is_leader else None
         if frozen is not None:
             hello["frozen"] = frozen
+        if self._private is not None:
+            hello.update(private=True, records=self._records)
         self._connection = connect()
         size = self._exchange.size
         self._memory = memoryview(map_memory(self._connection.greet(hello, size), size))
@@ -108,11 +125,27 @@ class Swarm:
                 self.rounds = request.get("steps", self.rounds)
                 self.member = request.get("member", self.member)
                 self.name = request.get("name", self.name)
+                if self._private is not None:
+                    if "privacy" not in request:
+                        raise RuntimeError("The script is private, but the swarm is not. Use medoid init --private.")
+                    self._private.allow(request["privacy"])
                 self._is_training = True
                 return True
             metrics = self._measure()
             self._answer("evaluated", metrics.pop("samples", 0), metrics)
         return False
+
+    def private_gradient(self, loss_of_one_record: Callable[[Batch], torch.Tensor], dataset: Records) -> None:
+        """Sets `grad` of the model's parameters to one step of DP-SGD. Call it once after each `receive`.
+
+        It draws a secret batch, clips each record's gradient, and adds noise. It returns no loss: that has no noise.
+
+        loss_of_one_record: gets a batch of one record, as from a `DataLoader`, calls the model, and returns the loss.
+        dataset: all training records, such as a `TensorDataset`.
+        """
+        if self._private is None:
+            raise RuntimeError("private_gradient needs medoid.join(model, private_records=len(dataset)).")
+        self._private.set_gradient(loss_of_one_record, dataset)
 
     def send(self, samples: SupportsFloat = 0, **metrics: SupportsFloat) -> None:
         """Sends the trained model, with the number of samples and with metrics such as `loss=0.3`."""
@@ -147,6 +180,21 @@ class Swarm:
         if kind == "trained":
             self._exchange.store(self._memory)
         self._connection.answer(report)
+
+
+def _private_model(model: object, records: int) -> PrivateModule:
+    if type(records) is not int or records < 1:
+        raise ValueError(f"private_records is {records!r}. Set it to the number of training records.")
+    if not is_instance(model, "torch.nn", "Module"):
+        raise TypeError(f"A private script cannot train a {type(model).__name__}. Pass a PyTorch module.")
+    if rank_and_count()[1] > 1:
+        raise RuntimeError("A private script cannot have several ranks. Start it without torchrun.")
+    from torch import nn
+
+    from ._private import PrivateModule
+
+    assert isinstance(model, nn.Module)
+    return PrivateModule(model, records)
 
 
 def _number(name: str, value: SupportsFloat) -> float:

@@ -3,6 +3,7 @@
 import type { Figures } from '../data/metrics.ts'
 import { modelError } from './errors.ts'
 import type { Layout } from './flatten.ts'
+import type { ScriptPrivacy } from './trainer/messages.ts'
 
 export interface GradientOptions {
   /** The learning step, counted from 1. The step and the learner's seed determine the samples of the batch. */
@@ -90,6 +91,10 @@ export interface ExternalLearner extends Learner {
   readonly firstModel: string
   /** More that must be the same for all members. Absent in a swarm whose settings have no `scriptModel`. */
   readonly script?: ScriptModel | undefined
+  /** Whether the process declares that it trains only by the private mechanism. */
+  readonly isPrivate?: boolean | undefined
+  /** Sends the result of `choose` with every later request to train. `choose` gets the true number of records. */
+  readonly keepPrivate?: ((choose: (records: number) => ScriptPrivacy) => Promise<void>) | undefined
   /** Tells the process its member's number, once the roster is known. Resolves when it can train. */
   setMember?(member: number): Promise<void>
   /**

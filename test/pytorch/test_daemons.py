@@ -72,3 +72,13 @@ def test_the_example_for_lightning_learns_beside_an_attacker(tmp_path):
     report = json.loads((tmp_path / "report.json").read_text())
     accuracies = [peer["accuracy"] for peer in report["peers"] if peer["honest"]]
     assert len(accuracies) == 3 and min(accuracies) > 0.9
+
+
+def test_the_private_example_learns_beside_an_attacker_and_spends_its_epsilon(tmp_path):
+    medoid(tmp_path, "init", "swarm.yaml", "--private", "--set=privacy.epsilon=8", "--set=training.steps=10")
+    trainer = f"--trainer='{sys.executable}' '{ROOT}/examples/trainer/train_private.py'"
+    options = ["--attack=sign-flip", "--no-page", "--report=report.json"]
+    done = medoid(tmp_path, "rehearse", "--swarm=swarm.yaml", trainer, *options)
+    assert done.returncode == 0, done
+    honest = [peer for peer in json.loads((tmp_path / "report.json").read_text())["peers"] if peer["honest"]]
+    assert len(honest) == 3 and all(peer["accuracy"] > 0.5 and 7.99 < peer["epsilon"] <= 8 for peer in honest)

@@ -42,7 +42,7 @@ export async function startMember(
   member: RehearsalMember,
   { options, threads, onLine }: StartMemberOptions,
 ): Promise<MemberProcess> {
-  const { data, dataset, attack, number, name } = member
+  const { data, dataset, ledger, attack, number, name } = member
   const child = spawn(
     process.execPath,
     [
@@ -59,6 +59,7 @@ export async function startMember(
       ],
       ...['--no-page', '--log', 'json', '--report', reportPath(member)],
       ...(dataset === undefined ? [] : ['--dataset', dataset]),
+      ...(ledger === undefined ? [] : ['--ledger', ledger]),
       ...(attack === undefined ? [] : ['--attack', attack]),
     ],
     {

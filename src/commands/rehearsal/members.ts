@@ -2,7 +2,7 @@
 import { mkdtemp, rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { forEachAttacker, parseAttack, splitAttacks } from '../../attack/parse-attack.ts'
-import { keyPath } from '../../daemon/state/state-directory.ts'
+import { keyPath, publicLedgerPath } from '../../daemon/state/state-directory.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
@@ -22,6 +22,8 @@ export interface RehearsalMember {
   /** The state directory. */
   readonly data: string
   readonly dataset: string | undefined
+  /** The ledger of a private script without `dataset`, for which the daemon cannot find one. */
+  readonly ledger?: string | undefined
   /** The attack, as on the command line. Undefined for an honest member. */
   readonly attack: string | undefined
 }
@@ -32,6 +34,8 @@ export interface MemberChoices {
   readonly datasets: readonly string[]
   /** The attack of each attacker. The attackers are the last members. */
   readonly attacks: readonly string[]
+  /** The command of the training script, if there is one. */
+  readonly trainer?: string | undefined
 }
 
 /**
@@ -40,7 +44,7 @@ export interface MemberChoices {
  */
 export async function createMembers(
   root: string,
-  { swarm, datasets, attacks }: MemberChoices,
+  { swarm, datasets, attacks, trainer }: MemberChoices,
 ): Promise<RehearsalMember[]> {
   const roles = listRosterRoles(swarm.roles)
   const keys = await Promise.all(
@@ -58,6 +62,12 @@ export async function createMembers(
         const data = join(root, `peer-${number}`)
         await rename(directory, data)
         const attack = i < honest ? undefined : attacks[i - honest]
+        const skipsNoise = attack !== undefined && !isScriptPath(attack) && parseAttack(attack).skipsNoise
+        const needsLedger =
+          trainer !== undefined &&
+          swarm.settings.privacy !== undefined &&
+          datasets[i] === undefined &&
+          !skipsNoise
         return {
           peer,
           number,
@@ -65,6 +75,7 @@ export async function createMembers(
           role: roles[i] ?? '',
           data,
           dataset: datasets[i],
+          ...(needsLedger && { ledger: publicLedgerPath(data) }),
           attack,
         }
       }),

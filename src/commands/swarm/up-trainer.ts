@@ -140,7 +140,8 @@ async function start(
 /**
  * Fills in the settings that a founder with a training script may leave out of the swarm file:
  * - `model` (the number of parameters), `firstModel` and `scriptModel` come from the script.
- * - The protocol gets defaults that suit a script, such as one local step per round.
+ * - The protocol gets defaults that suit a script, such as one local step per round. Not so in a private swarm, where
+ *   each request to train is one step that the ledger pays for.
  */
 function withModelOf(
   { dimension, firstModel: found, script }: Pick<ExternalLearner, 'dimension' | 'firstModel' | 'script'>,
@@ -149,6 +150,10 @@ function withModelOf(
   const model = typeof settings.model === 'number' ? settings.model : dimension
   const firstModel = settings.firstModel === 'any' ? found : settings.firstModel
   const scriptModel = script && { ...script, buffers: Math.min(script.buffers, model) }
-  const agreement = { ...settings.agreement, protocol: withTrainerDefaults(settings.agreement.protocol) }
+  const { protocol } = settings.agreement
+  const agreement = {
+    ...settings.agreement,
+    protocol: settings.privacy ? protocol : withTrainerDefaults(protocol),
+  }
   return resolveSwarm({ ...settings, model, firstModel, scriptModel, agreement })
 }

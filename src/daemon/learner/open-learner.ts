@@ -17,7 +17,7 @@ import type {
   LearnerSummary,
   LocalLearner,
 } from '../../model/learner-options.ts'
-import { isPrivateLearner } from '../../model/private/own-learner.ts'
+import { startPrivate } from '../../model/private/own-learner.ts'
 import { startLearner } from '../../model/thread/worker-learner.ts'
 import { withMomentumAt } from '../../model/training/momentum.ts'
 import { peersWithRole } from '../../protocols/roles.ts'
@@ -97,10 +97,7 @@ export async function openLearner(
   const { swarm, learner, privacy } = options
   const opened = await openUnguarded(options, context)
   if (swarm.settings.privacy === undefined) return opened
-  const counts =
-    privacy && learner && isPrivateLearner(learner)
-      ? await learner.startPrivate(privacy.mechanism)
-      : opened.counts
+  const counts = privacy && learner ? await startPrivate(learner, privacy.mechanism) : opened.counts
   if (privacy === undefined || counts === undefined)
     throw new Error('a private swarm needs a private learner')
   return { ...opened, learner: privacy.guard(opened.learner, counts) }

@@ -82,6 +82,8 @@ export function tolerateSlowTrainer(
     firstModel,
     layout,
     script,
+    isPrivate: learner.isPrivate,
+    keepPrivate: learner.keepPrivate?.bind(learner),
     ...(learner.readParameters && { readParameters: learner.readParameters.bind(learner) }),
   }
 }

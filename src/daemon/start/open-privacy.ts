@@ -1,6 +1,7 @@
 /** Before a peer asks to join, makes sure that the run keeps the member's promise, and opens the ledger of its data. */
 import { rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { isExternal } from '../../model/learner.ts'
 import { type Bookmark, placesOf, writeBookmark } from '../../privacy/bookmarks.ts'
 import { accessing, privacyError } from '../../privacy/errors.ts'
 import { Ledger } from '../../privacy/ledger.ts'
@@ -37,6 +38,13 @@ export async function openPrivacy(
   const noiseless = withoutNoise(settings)
   if (target === undefined || noiseless === undefined) {
     await requireNoPromise(options, choices)
+    if (options.learner && isExternal(options.learner) && options.learner.isPrivate)
+      throw privacyError({
+        code: 'PRIVACY_NOT_OFFERED',
+        subject: 'The swarm has no section privacy',
+        cause: 'the script declares itself private',
+        remedy: 'Take part only in a swarm from medoid init --private',
+      })
     return undefined
   }
   if (options.attack?.kind.skipsNoise) {

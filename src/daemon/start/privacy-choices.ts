@@ -27,7 +27,7 @@ export interface PrivacyChoices extends LedgerSearch {
 /** @throws SWARM_BAD_VALUE, PRIVACY_LEDGER_DAMAGED, PRIVACY_LEDGER_FAILED */
 export async function readPrivacyChoices(options: PrivacyOptions): Promise<PrivacyChoices> {
   const { data, learner, ledger, isMember } = options
-  requireInRange('--epsilon', options.epsilon, epsilonRange.max)
+  requireEpsilon(options.epsilon)
   requireInRange('--budget', options.budget, maxBudget)
   const given = options.dataset
   const isPublic = given === 'mnist' || (given === undefined && learner === undefined)
@@ -47,6 +47,11 @@ export async function readPrivacyChoices(options: PrivacyOptions): Promise<Priva
 }
 
 const maxBudget = 1000
+
+/** @throws SWARM_BAD_VALUE */
+export function requireEpsilon(epsilon: number | undefined): void {
+  requireInRange('--epsilon', epsilon, epsilonRange.max)
+}
 
 function requireInRange(field: string, value: number | undefined, max: number): void {
   if (value === undefined || (value >= epsilonRange.min && value <= max)) return
@@ -106,7 +111,10 @@ export function checkPrivateMember(
   if (publishMetrics) throw refuse('--publish-metrics, whose figures have no noise', 'Leave it out')
   if (ledger === false) throw refuse('--no-ledger', 'Leave it out')
   if (learner !== undefined && !isPrivateLearner(learner))
-    throw refuse('a script or a learner that adds no noise', 'Let medoid train the model, as an ONNX file')
+    throw refuse(
+      'a script or a learner that adds no noise',
+      'Train by swarm.private_gradient (docs/TRAINER.md), or let medoid train the model as an ONNX file',
+    )
   if (learner === undefined && dataset !== undefined && settings.task.data === 'mnist')
     throw refuse('--dataset with task.data: mnist', 'Leave it out, or ask the founder for task.data: own')
   const found = protectedUnit(settings)

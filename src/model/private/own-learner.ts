@@ -1,5 +1,7 @@
-import type { Learner } from '../learner.ts'
-import type { MechanismSettings } from './options.ts'
+import { isExternal, type Learner } from '../learner.ts'
+import { Mechanism } from './mechanism.ts'
+import type { MechanismSettings, RealPrivacy } from './options.ts'
+import { recordsOf } from './records.ts'
 
 /**
  * Your own learner for a private swarm. The daemon charges its ledger before it calls `gradient`, but cannot see what
@@ -15,6 +17,29 @@ export interface PrivateLearner extends Learner {
   startPrivate(settings: MechanismSettings): Promise<readonly number[]>
 }
 
-export function isPrivateLearner(learner: Learner): learner is PrivateLearner {
-  return 'startPrivate' in learner
+const hasStart = (learner: Learner): learner is PrivateLearner => 'startPrivate' in learner
+
+/** Whether a user's learner or script declares that it keeps the mechanism. */
+export function isPrivateLearner(learner: Learner): boolean {
+  return hasStart(learner) || (isExternal(learner) && learner.isPrivate === true)
+}
+
+/**
+ * Tells a user's learner or script how to train, and returns its noised counts. A script's count is drawn here, so
+ * that it is drawn once in a run, however often the script starts.
+ */
+export async function startPrivate(
+  learner: Learner,
+  settings: RealPrivacy,
+): Promise<readonly number[] | undefined> {
+  if (hasStart(learner)) return learner.startPrivate(settings)
+  if (!isExternal(learner) || !learner.isPrivate) return undefined
+  const { sampling, noise, clip } = settings
+  let counts: readonly number[] | undefined
+  await learner.keepPrivate?.((records) => {
+    const mechanism = new Mechanism(settings, { records: recordsOf(records) })
+    counts = mechanism.counts
+    return { sampling, noise, clip, records: mechanism.size, steps: 1 }
+  })
+  return counts
 }

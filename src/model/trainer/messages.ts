@@ -44,6 +44,10 @@ const scriptMessage = z.discriminatedUnion('kind', [
       .string()
       .regex(/^[0-9a-f]{64}$/)
       .optional(),
+    /** Whether the script trains only as the field `privacy` of `train` says. */
+    private: z.boolean().default(false),
+    /** The number of a private script's training records. It stays on this machine. */
+    records: z.int().min(1).optional(),
   }),
   /** The script has written the initial model to the shared memory. */
   z.object({ kind: z.literal('ready') }),
@@ -74,14 +78,28 @@ export interface ScriptRunFacts {
   readonly dataset?: string | undefined
 }
 
+/** How a private script must train until its next answer. docs/TRAINER.md has the formula. */
+export interface ScriptPrivacy {
+  readonly sampling: number
+  readonly noise: number
+  readonly clip: number
+  /** The noised number of records. */
+  readonly records: number
+  /** The number of gradients that have been paid for. */
+  readonly steps: number
+}
+
 /** A message from medoid to the script. */
 export type TrainerRequest =
   /** Map the file `memory` into your memory, write the first model to it, and answer `ready`. */
   | { readonly kind: 'welcome'; readonly version: number; readonly memory: string; readonly bytes: number }
   /** Train the model in the shared memory, and write the result back there. */
-  | ({ readonly kind: 'train'; readonly step: number; readonly round: number } & Partial<
-      Pick<ScriptRunFacts, 'steps' | 'member' | 'name'>
-    >)
+  | ({
+      readonly kind: 'train'
+      readonly step: number
+      readonly round: number
+      readonly privacy?: ScriptPrivacy
+    } & Partial<Pick<ScriptRunFacts, 'steps' | 'member' | 'name'>>)
   /** Evaluate the model in the shared memory. */
   | { readonly kind: 'evaluate' }
   /** The run has ended. The shared memory contains the final model. */

@@ -22,6 +22,9 @@ export interface Stretch {
 /** PyTorch's names for the statistics of normalisation layers. They are buffers unless the script says otherwise. */
 const statisticsPattern = /(?:^|\.)running_(?:mean|var)$/
 
+export const isBuffer = ({ name, buffer }: Hello['tensors'][number]): boolean =>
+  buffer ?? statisticsPattern.test(name)
+
 /**
  * Returns the places of the tensors, or as text the reason why the list is invalid.
  *
@@ -36,9 +39,9 @@ export function placeTensors({ tensors, frozen = 'none' }: Hello, isPlain: boole
   if (!(dimension > 0 && dimension <= maxTrainerParameters))
     return `the model has ${dimension} parameters, not 1 to ${maxTrainerParameters}`
 
-  const isBuffer = tensors.map(({ name, buffer }) => !isPlain && (buffer ?? statisticsPattern.test(name)))
-  const buffers = shared.filter((_, i) => isBuffer[i])
-  const ordered = [...shared.filter((_, i) => !isBuffer[i]), ...buffers]
+  const areBuffers = tensors.map((tensor) => !isPlain && isBuffer(tensor))
+  const buffers = shared.filter((_, i) => areBuffers[i])
+  const ordered = [...shared.filter((_, i) => !areBuffers[i]), ...buffers]
   const stretches: Stretch[] = []
   for (const slot of ordered) {
     const last = stretches.at(-1)

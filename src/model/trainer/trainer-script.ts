@@ -18,6 +18,7 @@ import {
   maxMessageLength,
   parseScriptMessage,
   type ScriptMessage,
+  type ScriptPrivacy,
   splitLines,
   type TrainerReport,
   type TrainerRequest,
@@ -25,7 +26,7 @@ import {
 } from './messages.ts'
 import { type EnvironmentOptions, pythonFolder, scriptEnvironment } from './script-environment.ts'
 import { ScriptOutput } from './script-output.ts'
-import { placeTensors, type ScriptTensors } from './script-tensors.ts'
+import { isBuffer, placeTensors, type ScriptTensors } from './script-tensors.ts'
 import { SharedModel } from './shared-model.ts'
 import { endWithThisProcess } from './watchdog.ts'
 
@@ -72,6 +73,8 @@ export class TrainerScript {
   tensors: ScriptTensors = { layout: [], dimension: 0, script: undefined, stretches: [] }
   /** Whether the script can evaluate a model. */
   evaluates = false
+  /** The number of training records, if the script declares itself private. */
+  privateRecords: number | undefined
   readonly #options: TrainerScriptOptions
   readonly #child: ChildProcess
   readonly #output: ScriptOutput
@@ -159,14 +162,13 @@ export class TrainerScript {
    */
   train<T>(
     model: Float32Array,
-    step: number,
-    round: number,
+    request: { readonly step: number; readonly round: number; readonly privacy?: ScriptPrivacy },
     take: (training: Training) => Promise<T>,
   ): Promise<T> {
     return this.#inTurn(async () => {
       const { run } = this.#options
       const facts = run && { steps: run.steps, member: run.member, name: run.name }
-      const report = await this.#ask(model, { kind: 'train', step, round, ...facts }, 'trained')
+      const report = await this.#ask(model, { kind: 'train', ...request, ...facts }, 'trained')
       return take({ report, hasMoved: await this.#checkModel(model), read: (into) => this.#read(0, into) })
     })
   }
@@ -257,6 +259,9 @@ export class TrainerScript {
       throw this.#fail(badMessage(`the script speaks version ${hello.version}, and medoid ${trainerVersion}`))
     const tensors = placeTensors(hello, this.#options.isPlain ?? false)
     if (typeof tensors === 'string') throw this.#fail(badMessage(tensors))
+    if (hello.private && (hello.records === undefined || hello.tensors.some(isBuffer)))
+      throw this.#fail(badMessage('a private script must state its records, and must exchange no buffers'))
+    this.privateRecords = hello.private ? hello.records : undefined
     this.tensors = tensors
     this.evaluates = hello.evaluates
     this.#aborts = hello.aborts

@@ -18,7 +18,7 @@ import { modelError } from '../errors.ts'
 import { type Layout, requireLength } from '../flatten.ts'
 import type { Evaluation, ExternalLearner, GradientOptions, ScriptModel } from '../learner.ts'
 import { CurrentModel } from './current-model.ts'
-import type { TrainerReport } from './messages.ts'
+import type { ScriptPrivacy, TrainerReport } from './messages.ts'
 import { chosenIdentity, type EnvironmentOptions } from './script-environment.ts'
 import type { ScriptTensors } from './script-tensors.ts'
 import { ScriptWarnings } from './script-warnings.ts'
@@ -95,6 +95,7 @@ export class Trainer implements ExternalLearner {
   readonly dimension: number
   readonly script: ScriptModel | undefined
   readonly warnings: ScriptWarnings
+  readonly isPrivate: boolean
   readonly #context: TrainerContext
   readonly #model: CurrentModel
   /** Resolves with the running script. During a restart, it resolves when the new script is ready. */
@@ -105,6 +106,7 @@ export class Trainer implements ExternalLearner {
   #isClosed = false
   #lastReport: TrainerReport = { samples: 0, metrics: {}, nanOutput: false }
   #lastStep = 0
+  #privacy: ScriptPrivacy | undefined
   /** The script's result for the last `gradient`, until the model changes. */
   #trained: Float32Array | undefined
 
@@ -114,6 +116,7 @@ export class Trainer implements ExternalLearner {
     this.script = script.tensors.script
     this.firstModel = digestOf(script.tensors, model)
     this.warnings = context.warnings
+    this.isPrivate = script.privateRecords !== undefined
     this.#context = context
     this.#model = new CurrentModel(model)
     this.#pauseMs = context.pauseMs
@@ -140,8 +143,13 @@ export class Trainer implements ExternalLearner {
     await this.#script
   }
 
-  gradient(options: GradientOptions): Promise<Float32Array> {
-    return this.#train(options, (training, start) => this.#gradientOf(training, start))
+  async keepPrivate(choose: (records: number) => ScriptPrivacy): Promise<void> {
+    this.#privacy = choose((await this.#script).privateRecords ?? 0)
+  }
+
+  async gradient(options: GradientOptions): Promise<Float32Array> {
+    const gradient = await this.#train(options, (training, start) => this.#gradientOf(training, start))
+    return gradient ?? new Float32Array(this.dimension)
   }
 
   descend(options: GradientOptions, isLate: () => boolean): Promise<Float32Array | undefined> {
@@ -154,11 +162,13 @@ export class Trainer implements ExternalLearner {
     })
   }
 
+  /** Returns undefined if a private script fails: another try would be a step that nobody has paid for. */
   async #train<T>(
     { step, round = step }: GradientOptions,
     take: (training: Training, start: TrainingStart) => Promise<T>,
-  ): Promise<T> {
+  ): Promise<T | undefined> {
     const { signal } = this.#context.scriptOptions
+    const privacy = this.#privacy
     for (;;) {
       signal.throwIfAborted()
       this.#idle = undefined
@@ -167,7 +177,7 @@ export class Trainer implements ExternalLearner {
       const { version } = this.#model
       try {
         return await this.#model.read((before, release) =>
-          script.train(before, step, round, (training) => {
+          script.train(before, { step, round, ...(privacy && { privacy }) }, (training) => {
             // If the script has failed meanwhile, a restart is under way.
             if (!script.hasFailed) this.#idle = script
             this.#record(training, step, round)
@@ -177,6 +187,7 @@ export class Trainer implements ExternalLearner {
       } catch (error) {
         // If the script has failed, `#restart` starts a new one, so try again. Pass all other errors on.
         if (this.#isClosed || signal.aborted || !isCodedError(error)) throw error
+        if (privacy !== undefined) return undefined
       }
     }
   }
@@ -309,7 +320,12 @@ export class Trainer implements ExternalLearner {
   async #startAgain(): Promise<TrainerScript> {
     const script = await TrainerScript.start(this.#context.scriptOptions)
     const { tensors } = script
-    if (describe(tensors) !== describe(this) || tensors.script?.frozen !== this.script?.frozen) {
+    const isPrivate = script.privateRecords !== undefined
+    if (
+      isPrivate !== this.isPrivate ||
+      describe(tensors) !== describe(this) ||
+      tensors.script?.frozen !== this.script?.frozen
+    ) {
       await script.stop()
       throw modelError({ code: 'MODEL_TRAINER_OTHER_MODEL' })
     }

@@ -1,0 +1,26 @@
+/**
+ * A script that declares itself private, over the plain protocol of docs/TRAINER.md. It appends each request to train to
+ * the file `requests` in its state directory, and dies at the third. With the argument `buffer`, it lists a buffer.
+ */
+import { appendFileSync, readFileSync } from 'node:fs'
+import { connect } from 'node:net'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+
+const requests = join(process.env.MEDOID_STATE ?? '', 'requests')
+const socket = connect(process.env.MEDOID_SOCKET ?? '')
+const send = (message: object) => socket.write(`${JSON.stringify(message)}\n`)
+const tensors = [{ name: 'weight', shape: [2], buffer: process.argv[2] === 'buffer' }]
+send({ kind: 'hello', version: 1, tensors, private: true, records: 1000 })
+for await (const line of createInterface({ input: socket })) {
+  const { kind } = JSON.parse(line)
+  if (kind === 'end') break
+  if (kind === 'train') {
+    appendFileSync(requests, `${line}\n`)
+    if (readFileSync(requests, 'utf8').split('\n').length === 4) process.exit(1)
+  }
+  send(
+    kind === 'welcome' ? { kind: 'ready' } : { kind: 'trained', samples: 1000, metrics: { accuracy: 0.125 } },
+  )
+}
+socket.end()
