@@ -1,6 +1,7 @@
 /** The command line: parses the arguments, calls a command, and returns its exit code. */
 import { readFileSync } from 'node:fs'
 import { Command, CommanderError, Help, type Option } from 'commander'
+import { declareAudit } from './commands/audit/declare.ts'
 import * as models from './commands/models/declare.ts'
 import * as research from './commands/research/declare.ts'
 import type { CommandContext } from './commands/shared/declaration.ts'
@@ -15,6 +16,7 @@ const declarations = [
   swarm.declareCheck,
   swarm.declareDoctor,
   swarm.declareInstall,
+  declareAudit,
   models.declareData,
   swarm.declareUp,
   swarm.declareStatus,

@@ -102,7 +102,7 @@ const subfolders: Readonly<Record<string, readonly string[]>> = {
   ],
   data: ['kinds', 'folders', 'parts', 'tables', 'values', 'sampling', 'formats'],
   lab: ['conformance', 'report', 'run', 'scenario'],
-  commands: ['swarm', 'rehearsal', 'models', 'research', 'verdict', 'shared'],
+  commands: ['audit', 'swarm', 'rehearsal', 'models', 'research', 'verdict', 'shared'],
   gar: ['threads', 'rules', 'kernels'],
 }
 

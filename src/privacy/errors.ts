@@ -30,6 +30,8 @@ export type PrivacyProblem =
   | { readonly code: 'PRIVACY_LEDGER_DAMAGED'; readonly path: string; readonly reason: string }
   | { readonly code: 'PRIVACY_LEDGER_IN_USE'; readonly ledger: string }
   | { readonly code: 'PRIVACY_LEDGER_FAILED'; readonly path: string; readonly reason: string }
+  | { readonly code: 'PRIVACY_NOT_AUDITABLE'; readonly reason: string }
+  | { readonly code: 'PRIVACY_AUDIT_FAILED'; readonly failed: readonly string[] }
 
 export const privacySentences: Sentences<PrivacyProblem> = {
   PRIVACY_UNSUPPORTED: ({ subject, remedy }) => `A private swarm cannot use ${subject}. ${remedy}.`,
@@ -58,6 +60,10 @@ export const privacySentences: Sentences<PrivacyProblem> = {
     `Another peer is using the ledger ${ledger}, and so the same data. Wait until it has ended.`,
   PRIVACY_LEDGER_FAILED: ({ path, reason }) =>
     `The file ${path} cannot be read or written: ${reason}. Nothing is trained without a ledger. Repair the disk or the permissions, or choose another place with --ledger FILE.`,
+  PRIVACY_NOT_AUDITABLE: ({ reason }) =>
+    `This swarm cannot be audited: ${reason}. The audit needs a file from medoid init --private, with a model that medoid can train here.`,
+  PRIVACY_AUDIT_FAILED: ({ failed }) =>
+    `The audit refutes the claimed privacy (${failed.join(', ')}). Do not train on private records, and report this output as SECURITY.md says.`,
 }
 
 export const privacyError = createErrorFactory(privacySentences)

@@ -134,6 +134,8 @@ export interface Protocol {
   readonly recommendsClamp?: boolean
   /** The gradients in a round of robust local steps. Only that protocol allows `privacy` and the rule `history`. */
   readonly localSteps?: number
+  /** The bits of each value in an update of robust local steps. */
+  readonly updateBits?: 1 | 4 | 8
   /** Whether the protocol uses the setting `profile`, which selects the number of exchanges in a step. */
   readonly hasProfiles?: boolean
   /**

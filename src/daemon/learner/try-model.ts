@@ -1,7 +1,12 @@
 /** Tests whether this machine can train a swarm's model on its own data, without joining the swarm. */
 import { openLocalData } from '../../data/open-data.ts'
 import { combineSummaries } from '../../data/shared-facts.ts'
-import type { BackendChoice, LearnerData, LearnerSummary } from '../../model/learner-options.ts'
+import type {
+  BackendChoice,
+  LearnerData,
+  LearnerOptions,
+  LearnerSummary,
+} from '../../model/learner-options.ts'
 import { startLearner } from '../../model/thread/worker-learner.ts'
 import { firstModelPath } from '../state/state-directory.ts'
 import { withoutNoise } from '../swarm/private-swarm.ts'
@@ -23,27 +28,29 @@ export interface TryModelOptions {
  *
  * @throws MODEL_*, DATA_*, DAEMON_NO_DATASET, DAEMON_WRONG_BACKEND
  */
-export async function tryModel(
-  swarm: ResolvedSwarm,
-  { directory, dataset, backend, signal }: TryModelOptions,
-): Promise<LearnerSummary> {
-  const settled = await makeFirstModel(swarm, { data: directory, dataset, signal })
-  const isFile = swarm.modelKind === 'file'
-  const learner = await startLearner(
-    {
-      ...trainingOptions(settled),
-      model: isFile ? firstModelPath(directory) : `${settled.settings.model}`,
-      backend: requiredBackend(settled, backend),
-      data: isFile ? await dataWithFacts(settled, dataset) : dataSource(settled, dataset),
-      privacy: withoutNoise(settled.settings),
-    },
-    { signal },
-  )
+export async function tryModel(swarm: ResolvedSwarm, options: TryModelOptions): Promise<LearnerSummary> {
+  const learner = await startLearner(await founderLearnerOptions(swarm, options), { signal: options.signal })
   try {
     await learner.gradient({ step: 1 })
     return learner.summary
   } finally {
     await learner.close()
+  }
+}
+
+/** Prepares the model as a founder does, and returns the options of a learner that trains it without noise. */
+export async function founderLearnerOptions(
+  swarm: ResolvedSwarm,
+  { directory, dataset, backend, signal }: TryModelOptions,
+): Promise<LearnerOptions> {
+  const settled = await makeFirstModel(swarm, { data: directory, dataset, signal })
+  const isFile = swarm.modelKind === 'file'
+  return {
+    ...trainingOptions(settled),
+    model: isFile ? firstModelPath(directory) : `${settled.settings.model}`,
+    backend: requiredBackend(settled, backend),
+    data: isFile ? await dataWithFacts(settled, dataset) : dataSource(settled, dataset),
+    privacy: withoutNoise(settled.settings),
   }
 }
 

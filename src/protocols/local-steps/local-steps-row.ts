@@ -34,6 +34,7 @@ export const localStepsRow = protocolRow(
       rules: ['rule', 'modelRule'],
       recommendsClamp: true,
       localSteps: local,
+      updateBits: bits,
       canStream: true,
       recovery: {
         kind: 'catch-up',
