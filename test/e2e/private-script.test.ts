@@ -1,6 +1,7 @@
 /** A real daemon of a private swarm, with a script. test/pytorch has the real mechanism. */
 import assert from 'node:assert/strict'
-import { spawnSync } from 'node:child_process'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -17,26 +18,31 @@ const plain = {
   agreement: { protocol: 'local-steps' },
 }
 const settings = { ...plain, privacy: { epsilon: 3 } }
+const options = ['--swarm=swarm.yaml', '--data=state', '--dataset=records', '--report=report.json']
+const quiet = ['--listen=/ip4/127.0.0.1/tcp/0', '--no-page', '--threads=1']
 
-async function up(t: TestContext, swarm: object, trainer: string) {
+async function site(t: TestContext, swarm: object) {
   const cwd = await mkdtemp(join(tmpdir(), 'medoid-private-script-'))
   t.after(() => rm(cwd, { recursive: true }))
   await writeFile(join(cwd, 'swarm.yaml'), JSON.stringify(swarm))
   await writeFile(join(cwd, 'records'), '')
-  const options = ['--data=state', '--dataset=records', '--report=report.json', '--no-page', '--threads=1']
-  const { status, stdout, stderr } = spawnSync(
-    process.execPath,
-    [
-      pathOf('../../src/cli.ts'),
-      'up',
-      '--swarm=swarm.yaml',
-      '--listen=/ip4/127.0.0.1/tcp/0',
-      ...options,
-      `--trainer=${trainer}`,
-    ],
-    { cwd, encoding: 'utf8', env: { ...process.env, MEDOID_LEDGERS: join(cwd, 'ledgers') } },
-  )
-  return { status, output: stdout + stderr, read: (name: string) => readFile(resolve(cwd, name), 'utf8') }
+  /** Runs the daemon until it ends, and kills it if its script hangs. */
+  const up = async (trainer: string) => {
+    const child = spawn(
+      process.execPath,
+      [pathOf('../../src/cli.ts'), 'up', ...options, ...quiet, `--trainer=${trainer}`],
+      { cwd, signal: t.signal, env: { ...process.env, MEDOID_LEDGERS: join(cwd, 'ledgers') } },
+    )
+    let output = ''
+    for (const stream of [child.stdout, child.stderr])
+      stream.on('data', (text) => {
+        output += text
+        if (output.includes('trainer: hanging')) child.kill('SIGKILL')
+      })
+    const [status] = await once(child, 'close')
+    return { status, output }
+  }
+  return { up, read: (name: string) => readFile(resolve(cwd, name), 'utf8') }
 }
 
 const parseLines = (text: string) =>
@@ -45,17 +51,25 @@ const parseLines = (text: string) =>
     .split('\n')
     .map((line) => JSON.parse(line))
 
-test('a script that dies gets no unpaid step and no second count, and its figures are not saved', async (t) => {
-  const { status, output, read } = await up(t, settings, script)
+test('a script gets no unpaid step and no second count, after its own death and that of its daemon', async (t) => {
+  const { up, read } = await site(t, settings)
+  // The script dies at its third request, and hangs at its fifth. So half a round is paid and lost.
+  assert.match((await up(script)).output, /the trainer runs again/)
+  const { status, output } = await up(script)
   assert.equal(status, 0, output)
-  assert.match(output, /the trainer runs again/)
+  assert.match(output, /PRIVACY_STEPS_SPENT/)
   const { privacy } = JSON.parse(await read('report.json'))
   assert.deepEqual([privacy.isDeclared, privacy.steps, privacy.plannedSteps], [true, 30, 30])
   const [, { counts, noise }] = parseLines(await read(privacy.ledger))
   assert.ok(counts[0] !== 1000 && Math.abs(counts[0] - 1000) < 60)
+  const requests = parseLines(await read('state/requests'))
   assert.deepEqual(
-    parseLines(await read('state/requests')).map((request) => request.privacy),
-    new Array(30).fill({ sampling: 0.1, noise, clip: 1, records: counts[0], steps: 1 }),
+    requests.map((request) => request.privacy),
+    new Array(25).fill({ sampling: 0.1, noise, clip: 1, records: counts[0], steps: 1 }),
+  )
+  assert.deepEqual(
+    requests.slice(0, 6).map(({ step }) => step),
+    [1, 2, 3, 4, 5, 1],
   )
   assert.doesNotMatch(await read('state/model.safetensors'), /0\.125/)
 })
@@ -66,7 +80,8 @@ test('a script and a swarm must both be private, and a private script has no buf
     [plain, script, /PRIVACY_NOT_OFFERED/],
     [settings, `${script} buffer`, /MODEL_TRAINER_BAD_MESSAGE.*no buffers/],
   ] as const) {
-    const { status, output, read } = await up(t, swarm, trainer)
+    const { up, read } = await site(t, swarm)
+    const { status, output } = await up(trainer)
     assert.equal(status, 1)
     assert.match(output, error)
     await assert.rejects(read('state/requests'), { code: 'ENOENT' })

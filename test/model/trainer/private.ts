@@ -1,6 +1,7 @@
 /**
  * A script that declares itself private, over the plain protocol of docs/TRAINER.md. It appends each request to train to
- * the file `requests` in its state directory, and dies at the third. With the argument `buffer`, it lists a buffer.
+ * the file `requests` in its state directory, dies at the third, and hangs at the fifth. With the argument `buffer`, it
+ * lists a buffer.
  */
 import { appendFileSync, readFileSync } from 'node:fs'
 import { connect } from 'node:net'
@@ -17,7 +18,12 @@ for await (const line of createInterface({ input: socket })) {
   if (kind === 'end') break
   if (kind === 'train') {
     appendFileSync(requests, `${line}\n`)
-    if (readFileSync(requests, 'utf8').split('\n').length === 4) process.exit(1)
+    const count = readFileSync(requests, 'utf8').split('\n').length - 1
+    if (count === 3) process.exit(1)
+    if (count === 5) {
+      console.log('hanging')
+      continue
+    }
   }
   send(
     kind === 'welcome' ? { kind: 'ready' } : { kind: 'trained', samples: 1000, metrics: { accuracy: 0.125 } },
