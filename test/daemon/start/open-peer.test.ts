@@ -20,7 +20,7 @@ test('a peer that uses protocols for members is blamed only after the members ar
   const [refused, blamed] = [Promise.withResolvers<unknown>(), Promise.withResolvers<unknown>()]
   const log = {
     ...silentLog,
-    info: (_: string, fields?: object) => refused.resolve(fields),
+    info: (_: string, fields: object = {}) => 'code' in fields && refused.resolve(fields),
     warn: (_: string, fields?: object) => blamed.resolve(fields),
   }
   const options = { data, origin: { kind: 'resume' }, listen: ['/ip4/127.0.0.1/tcp/0'], log } as const
