@@ -140,7 +140,7 @@ async function addRows(
 }
 
 async function oneByOne(network: GraphNetwork, engine: Engine, single: Graph): Promise<Clipper> {
-  const program = await engine.compile(single)
+  const program = await engine.compile(single, { frozen: network.frozen })
   const gradient = new Float32Array(network.dimension)
   const into = network.gradientTensors(gradient)
   return {
@@ -170,7 +170,7 @@ async function inChunks(
   const chunk = Math.ceil(wanted / Math.ceil(wanted / most))
   const graph = clippingGraph(single, chunk)
   if (graph === undefined) return undefined
-  const program = await engine.compile(graph)
+  const program = await engine.compile(graph, { frozen: network.frozen })
   const signatures = {
     ...graph,
     inputs: graph.inputs.filter(({ name }) => name !== 'weights' && name !== 'clip'),

@@ -121,7 +121,7 @@ export class GraphNetwork {
   readonly #computed: Graph
   readonly #options: GraphNetworkOptions
   /** The large untrained tensors, by their names as inputs. All compiled programs share one copy. */
-  readonly #frozen: NamedTensors
+  readonly frozen: NamedTensors
   readonly #programs: Programs
 
   /** @throws MODEL_NO_PARAMETERS, MODEL_ONNX_UNSUPPORTED */
@@ -141,10 +141,10 @@ export class GraphNetwork {
     const names = new Set(trained.map(({ name }) => name))
     const others = [...model.initializers].filter(([name]) => !names.has(name))
     this.storedStatistics = new Map(others.filter(([name]) => statistics.has(name)))
-    this.#frozen = asInputs(
+    this.frozen = asInputs(
       others.filter(([name, { data }]) => data.length > maxConstantLength && !statistics.has(name)),
     )
-    this.#programs = new Programs(options.engine, this.#frozen)
+    this.#programs = new Programs(options.engine, this.frozen)
     this.estimatesStatistics = normalisations.some(
       (node) => options.batchStatistics ?? intOf(node, 'training_mode', 0) === 1,
     )
@@ -203,7 +203,7 @@ export class GraphNetwork {
     const carried = Object.entries(vectors).flatMap(([kind, flat]) =>
       flat.length > 0 ? [...this.#named(kind, flat)] : [],
     )
-    const shared = new Map([...this.#frozen, ...asInputs(this.storedStatistics), ...carried])
+    const shared = new Map([...this.frozen, ...asInputs(this.storedStatistics), ...carried])
     return this.#runAll(purpose, shared, batches, onStep)
   }
 
@@ -219,7 +219,7 @@ export class GraphNetwork {
     return {
       graph,
       feeds: this.gradientFeeds(graph, samples, this.initialParameters()),
-      frozen: new Set(this.#frozen.keys()),
+      frozen: new Set(this.frozen.keys()),
     }
   }
 
@@ -305,7 +305,7 @@ export class GraphNetwork {
 
   /** Returns all inputs `parameter/NAME`. */
   #weights(parameters: Float32Array, statistics = this.storedStatistics): NamedTensors {
-    return new Map([...this.#named('parameter', parameters), ...this.#frozen, ...asInputs(statistics)])
+    return new Map([...this.#named('parameter', parameters), ...this.frozen, ...asInputs(statistics)])
   }
 
   #run(purpose: Purpose, weights: NamedTensors, batch: Batch, into?: NamedTensors): Promise<NamedTensors> {
@@ -371,7 +371,7 @@ export class GraphNetwork {
 
   #taskFor(purpose: Purpose, samples: Samples): TrainingTask {
     const { loss, batchStatistics, dropout, seed } = this.#options
-    const frozen = Array.from(this.#frozen.keys(), (name) => name.slice('parameter/'.length))
+    const frozen = Array.from(this.frozen.keys(), (name) => name.slice('parameter/'.length))
     return {
       inputs: this.#shapesOf(samples),
       loss,
