@@ -1,7 +1,8 @@
 /**
  * Prints the accuracy of private swarms on MNIST under attack. docs/RESULTS.md has the table.
  *
- *     npx node bench/privacy/mnist.ts [--records N]... [--epsilon E|none]... [--seed N]... [--keep FILE]
+ *     npx node bench/privacy/mnist.ts [--records N]... [--epsilon E|none]... [--column NAME]... [--seed N]...
+ *       [--keep FILE]
  */
 import { parseArgs } from 'node:util'
 import { accuracyOf } from './digits.ts'
@@ -12,6 +13,7 @@ const { values } = parseArgs({
     records: { type: 'string', multiple: true, default: ['8570', '2000'] },
     epsilon: { type: 'string', multiple: true, default: ['none', '8', '3', '1'] },
     seed: { type: 'string', multiple: true, default: ['11', '12', '13'] },
+    column: { type: 'string', multiple: true },
     keep: { type: 'string' },
   },
 })
@@ -43,7 +45,7 @@ for (const [records, epsilon, rule, measured] of rows) {
     const run = baselines.includes(column) ? { rule: column } : { rule, attack: column }
     const measure = (seed: number) => accuracyOf(records, epsilon, { ...run, seed })
     row.push(
-      measured.includes(column)
+      measured.includes(column) && (values.column?.includes(column) ?? true)
         ? await cells.mean(`${records}, ${epsilon}, ${rule}, ${column}`, measure)
         : '',
     )

@@ -75,7 +75,7 @@ async function printRows(folder: string, records: number): Promise<void> {
   write('test.csv', shuffled.slice(0, tested))
   write('train.csv', shuffled.slice(tested, tested + members * records))
   for (const epsilon of [undefined, 8, 3, 1]) {
-    const rule = epsilon === undefined ? 'arc>fill>caf>clamp' : 'history>clamp'
+    const rule = epsilon === undefined ? 'arc>fill>caf>clamp' : 'history'
     const settings: Partial<Run> = {
       data,
       model: 'table:layers=0',
