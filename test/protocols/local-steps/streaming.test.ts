@@ -57,6 +57,7 @@ const cases: Record<string, () => Partial<ProtocolSwarm>> = {
   'a rule that starts from the own model': () => ({ rule: 'centeredclipping' }),
   'a rule without a plan': () => ({ rule: 'midpoint' }),
   buffers: () => ({ options: { buffers: 7, combine } }),
+  'a rule with a memory, and buffers': () => ({ rule: 'history>clamp', options: { buffers: 7, combine } }),
   'a member that is alone': () => ({ n: 1, f: 0 }),
   'equivocation and agreements in between': () => {
     const protocol = 'local-steps:local=1,every=2'
