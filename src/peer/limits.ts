@@ -377,8 +377,8 @@ export const maxGossipQueueBytes = 16 << 20
 export const gossipTargets = 8
 
 /**
- * An announcement counts as new for this many seconds. If h of n members are honest, all of them fail to list it to a
- * given member with a probability below exp(-`gossipTargets` * `gossipHeartbeats` * (h - 1) / n).
+ * An announcement counts as new for this many seconds. If h of n members have it, all of them fail to list it to a
+ * given member with a probability below exp(-`gossipTargets` * `gossipHeartbeats` * h / n).
  */
 export const gossipHeartbeats = 3
 

@@ -68,7 +68,7 @@ const limits = z
       wholeSetting(1, 64).default(4),
     ),
     inlineBytes: setting(
-      'The largest payload that travels inside its announcement, in bytes. Members fetch larger ones separately.',
+      'The largest payload that travels inside its announcement, in bytes. Members fetch larger ones separately. medoid init writes 65536.',
       wholeSetting(0, 524_288).default(16_384),
     ),
     readyTimeoutMs: setting(
