@@ -79,7 +79,7 @@ class Daemon {
   }
 
   async #bytesIn(): Promise<number> {
-    return (await askStatus(this.data))?.bytesIn ?? Number.NaN
+    return (await askStatus(this.data).catch(() => undefined))?.bytesIn ?? Number.NaN
   }
 
   #read(): Omit<Usage, 'bytesIn'> {
@@ -122,6 +122,12 @@ async function measure(n: number) {
     const address = await addressOf(founder)
     for (let i = 1; i < n; i++) daemons.push(new Daemon(join(folder, `${i}`), ['--join', address]))
     await Promise.all(daemons.map(({ measured }) => measured))
+    const { members = [] } = (await askStatus(daemons.at(-1)?.data ?? '').catch(() => undefined)) ?? {}
+    const relayed = members.filter(({ route }) => route === 'relayed').length
+    if (relayed > 0)
+      console.error(
+        `The machine is overloaded: a member has ${relayed} relayed connections, whose bytes count twice.`,
+      )
     const { protocol, plan } = await readSwarmFile(file)
     const payload = protocol.cost(plan, warmUp + 1).bytes / n
     const at = async (mark: number) => {

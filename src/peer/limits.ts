@@ -382,6 +382,12 @@ export const gossipTargets = 8
  */
 export const gossipHeartbeats = 3
 
+/** How long this peer waits for the sender's own copy of a listed announcement, before it requests one. */
+export const gossipRequestDelayMs: Milliseconds = 500
+
+/** Maximum number of ids from one member that wait for `gossipRequestDelayMs`. gossipsub requests no more in a second. */
+export const maxListedIds = 5_000
+
 /**
  * Maximum number of payload bytes in the announcements that gossipsub keeps for requests. Beyond it, the oldest
  * announcements lose their payloads, and a member that requests one of them pulls the payload.

@@ -157,3 +157,26 @@ export function cachedMessagesOf(gossip: object): { data: Uint8Array }[] {
   const entries = fieldOf<Map<string, object>>(gossip, 'mcache', 'msgs')
   return Array.from(entries.values(), (entry) => fieldOf(entry, 'message'))
 }
+
+/** A peer's list of the ids of its new messages in one topic (IHAVE). */
+export interface ListedIds {
+  readonly topicID?: string
+  readonly messageIDs: readonly Uint8Array[]
+}
+
+/**
+ * Passes the lists of ids that `gossip` receives to `onListed` instead. Returns the function by which `gossip` requests
+ * those of the listed messages that it lacks.
+ */
+export function interceptListedIds(
+  gossip: object,
+  onListed: (peer: string, lists: readonly ListedIds[]) => void,
+): (peer: string, lists: readonly ListedIds[]) => Promise<void> {
+  type Handle = (peer: string, control: { readonly ihave: readonly ListedIds[] }) => Promise<void>
+  const handle = fieldOf<Handle>(gossip, 'handleControlMessage').bind(gossip)
+  replaceField<Handle>(gossip, 'handleControlMessage', () => (peer, control) => {
+    onListed(peer, fieldOf(control, 'ihave'))
+    return handle(peer, { ...control, ihave: [] })
+  })
+  return (peer, ihave) => handle(peer, { ihave })
+}

@@ -8,8 +8,17 @@ import {
 import type { Connection, Libp2p, PeerId, Stream, Topology } from '@libp2p/interface'
 import type { Milliseconds } from '../../mesh/mesh.ts'
 import { sha256 } from '../../util/digest.ts'
+import { copyBytes } from '../../util/typed-array.ts'
+import { interceptListedIds, type ListedIds } from '../base/internals.ts'
 import { openConnection } from '../base/stream-io.ts'
-import { gossipHeartbeats, gossipTargets, maxGossipQueueBytes, maxGossipRpcBytes } from '../limits.ts'
+import {
+  gossipHeartbeats,
+  gossipRequestDelayMs,
+  gossipTargets,
+  maxGossipQueueBytes,
+  maxGossipRpcBytes,
+  maxListedIds,
+} from '../limits.ts'
 import type { Gater } from '../network/gater.ts'
 
 export interface MembersGossipsubOptions {
@@ -21,8 +30,8 @@ export interface MembersGossipsubOptions {
 
 /** Returns the gossip service for `createLibp2p`. */
 export function membersGossipsub({ openTopics, gater, gossipTimeoutMs }: MembersGossipsubOptions) {
-  return (components: GossipSubComponents): GossipSub =>
-    gossipsub(gossipsubOptions(openTopics))({
+  return (components: GossipSubComponents): GossipSub => {
+    const gossip = gossipsub(gossipsubOptions(openTopics))({
       privateKey: components.privateKey,
       peerId: components.peerId,
       peerStore: components.peerStore,
@@ -30,6 +39,31 @@ export function membersGossipsub({ openTopics, gater, gossipTimeoutMs }: Members
       logger: components.logger,
       registrar: membersRegistrar(components, gater, gossipTimeoutMs),
     })
+    delayRequests(gossip, openTopics)
+    return gossip
+  }
+}
+
+/**
+ * Makes `gossip` wait before it requests listed messages. When a busy peer reads its sockets again, it often sees a
+ * list before the sender's own copy. It would then download that message once more from every member that lists it.
+ */
+function delayRequests(gossip: GossipSub, openTopics: ReadonlySet<string>): void {
+  const waiting = new Map<string, ListedIds[]>()
+  const request = interceptListedIds(gossip, (peer, lists) => {
+    const listed = waiting.get(peer) ?? []
+    for (const { topicID = '', messageIDs } of lists)
+      // The copy lets go of the frame.
+      for (const id of openTopics.has(topicID) ? messageIDs : [])
+        if (id.length === messageIdBytes && listed.length < maxListedIds)
+          listed.push({ topicID, messageIDs: [copyBytes(id)] })
+    if (listed.length === 0 || waiting.has(peer)) return
+    waiting.set(peer, listed)
+    setTimeout(() => {
+      waiting.delete(peer)
+      void request(peer, listed)
+    }, gossipRequestDelayMs).unref()
+  })
 }
 
 /** The length of a message id. A collision of ids takes about 2^80 hashes. */
