@@ -19,10 +19,13 @@ export interface MemberProcess extends RehearsalMember {
   readonly ended: Promise<number | string>
 }
 
-/** Settings of V8 and glibc that trade speed for memory, because all peers share one machine (docs/LARGE-MODELS.md). */
-const lessMemory = {
-  options: ['--optimize-for-size', '--no-sparkplug'],
-  environment: { MALLOC_ARENA_MAX: '1', MALLOC_MMAP_THRESHOLD_: '131072' },
+/**
+ * Settings of V8 and glibc for peers that share one machine. No processor is idle, so helper threads do not speed up
+ * garbage collection. The initial size avoids the full collections of a heap that is still growing.
+ */
+const sharedMachine = {
+  options: ['--single-threaded-gc', '--initial-old-space-size=128'],
+  environment: { MALLOC_ARENA_MAX: '1' },
 }
 
 export interface StartMemberOptions {
@@ -46,7 +49,7 @@ export async function startMember(
   const child = spawn(
     process.execPath,
     [
-      ...[...lessMemory.options, fileURLToPath(siblingModule(import.meta.url, '../../cli'))],
+      ...[...sharedMachine.options, fileURLToPath(siblingModule(import.meta.url, '../../cli'))],
       ...[
         'up',
         ...options,
@@ -65,7 +68,7 @@ export async function startMember(
     {
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
       env: {
-        ...lessMemory.environment,
+        ...sharedMachine.environment,
         // PyTorch, MKL and OpenBLAS read this variable.
         OMP_NUM_THREADS: `${threads}`,
         // Every torchrun would otherwise listen on port 29500.

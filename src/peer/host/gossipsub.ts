@@ -52,8 +52,8 @@ function delayRequests(gossip: GossipSub, openTopics: ReadonlySet<string>): void
   const waiting = new Map<string, ListedIds[]>()
   const request = interceptListedIds(gossip, (peer, lists) => {
     const listed = waiting.get(peer) ?? []
+    // The copy lets go of the frame.
     for (const { topicID = '', messageIDs } of lists)
-      // The copy lets go of the frame.
       for (const id of openTopics.has(topicID) ? messageIDs : [])
         if (id.length === messageIdBytes && listed.length < maxListedIds)
           listed.push({ topicID, messageIDs: [copyBytes(id)] })
