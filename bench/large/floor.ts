@@ -51,5 +51,6 @@ export function measureFloor(d: number, n: number, directory: string) {
 
 /** @param python an interpreter that has PyTorch */
 export function measureGloo(d: number, n: number, python: string): number {
-  return Number.parseFloat(execFileSync(python, [pathOf('gloo.py'), `${d}`, `${n}`], { encoding: 'utf8' }))
+  const output = execFileSync(python, [pathOf('gloo.py'), `${d}`, `${n}`], { encoding: 'utf8' })
+  return Number(/seconds: ([\d.e-]+)/.exec(output)?.[1])
 }

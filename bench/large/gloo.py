@@ -1,5 +1,6 @@
-"""Prints the processor seconds that one process spends on PyTorch's gloo all_reduce. Arguments: parameters, processes."""
+"""Prints one process's processor seconds for PyTorch's gloo all_reduce. Arguments: parameters, processes."""
 
+import multiprocessing
 import os
 import sys
 import tempfile
@@ -7,7 +8,6 @@ import time
 
 import torch
 import torch.distributed as dist
-from torch.multiprocessing.spawn import spawn
 
 REPEATS = 3
 
@@ -21,11 +21,12 @@ def measure(rank: int, parameters: int, processes: int, folder: str) -> None:
     for _ in range(REPEATS):
         dist.all_reduce(vector)
     if rank == 0:
-        print((time.process_time() - start) / REPEATS)
+        print(f"seconds: {(time.process_time() - start) / REPEATS}", flush=True)
     dist.destroy_process_group()
 
 
 if __name__ == "__main__":
     os.environ["GLOO_SOCKET_IFNAME"] = "lo"
-    with tempfile.TemporaryDirectory() as directory:
-        spawn(measure, args=(int(sys.argv[1]), int(sys.argv[2]), directory), nprocs=int(sys.argv[2]))
+    count = int(sys.argv[2])
+    with tempfile.TemporaryDirectory() as directory, multiprocessing.get_context("fork").Pool(count) as pool:
+        pool.starmap(measure, [(rank, int(sys.argv[1]), count, directory) for rank in range(count)], chunksize=1)

@@ -116,9 +116,11 @@ async function runSwarm(): Promise<void> {
 function figuresOf(member: number) {
   const samples = samplesOf(member)
   const report: DaemonReport = JSON.parse(read(`${member}.json`))
-  const isKilled = values['kill-after'] !== undefined && member === n - 1
-  // The first round also allocates and compiles, and is left out.
-  const ends = isKilled ? [] : samples.filter(({ event }) => event === 'round')
+  // The first round also allocates and compiles, and is left out. So are the rounds in which a member may be away.
+  const lastMeasured = Number(values['kill-after'] ?? rounds)
+  const marks = samples.filter(({ event }) => event === 'round')
+  const ends = marks.filter(({ step }) => step <= lastMeasured)
+  const closing = marks.find(({ step }) => step === rounds)
   const [first, last, exit] = [ends[0], ends.at(-1), samples.at(-1)]
   const between = (key: 'cpu' | 'mainCpu' | 'seconds' | 'bytesIn' | 'step', from?: Sample, to?: Sample) =>
     from && to ? to[key] - from[key] : Number.NaN
@@ -134,8 +136,8 @@ function figuresOf(member: number) {
     'peak MB': most('peakBytes') / 1e6,
     'stall s': most('stall'),
     'stall CPU s': most('stallCpu'),
-    'closing CPU s': between('cpu', last, closed),
-    'closing kB': between('bytesIn', last, exit) / 1e3,
+    'closing CPU s': between('cpu', closing, closed),
+    'closing kB': between('bytesIn', closing, exit) / 1e3,
     'kB beside updates': ((exit?.bytesIn ?? 0) - rounds * (n - 1) * updateBytes(d, { bits: 4 })) / 1e3,
     missed: report.members.reduce((sum, { missed }) => sum + missed, 0),
     faults: report.faults.length,
