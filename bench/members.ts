@@ -51,7 +51,7 @@ class Daemon {
   constructor(data: string, origin: readonly string[]) {
     this.data = data
     const options = ['--data', data, '--listen', '/ip4/127.0.0.1/tcp/0', '--backend', 'cpu', '--threads', '1']
-    const quiet = ['--no-page', '--no-baseline', '--log', 'json', '--log-level', 'debug']
+    const quiet = ['--no-page', '--log', 'json', '--log-level', 'debug']
     const child = spawn(process.execPath, [cli, 'up', ...origin, ...options, ...quiet], {
       stdio: ['ignore', 'ignore', 'pipe'],
     })
@@ -128,8 +128,9 @@ async function measure(n: number) {
       console.error(
         `The machine is overloaded: a member has ${relayed} relayed connections, whose bytes count twice.`,
       )
-    const { protocol, plan } = await readSwarmFile(file)
-    const payload = protocol.cost(plan, warmUp + 1).bytes / n
+    const { protocol, plan, modelKind } = await readSwarmFile(file)
+    // The size of a model file is not known before the founder has made it.
+    const payload = modelKind === 'file' ? Number.NaN : protocol.cost(plan, warmUp + 1).bytes / n
     const at = async (mark: number) => {
       const usages = daemons.flatMap(({ marks }) => marks[mark] ?? [])
       return {
@@ -176,7 +177,7 @@ const rows = figures.map(({ n, until, startMs, roundMs, overPayload, megabytes }
   (startMs / 1000).toFixed(2),
   roundMs.toFixed(1),
   (roundMs / firstMs).toFixed(2),
-  overPayload.toFixed(2),
+  Number.isNaN(overPayload) ? '' : overPayload.toFixed(2),
   megabytes.toFixed(0),
 ])
 console.log(alignColumns([header, ...rows]).join('\n'))
