@@ -3,7 +3,8 @@
  *
  *     npx node bench/pictures.ts [--python python3] [--pictures 512] [--rounds 3]
  *
- * Both read the same generated JPEG files of 500 x 375 pixels, and take turns. The medians are compared. Needs torchvision.
+ * Both read the same generated JPEG files of 500 x 375 pixels, and take turns. The medians are compared, by
+ * elapsed time and by processor time, which other load disturbs less. Needs torchvision.
  * On more than four cores, set UV_THREADPOOL_SIZE to their number, as the command medoid does.
  */
 import { spawn } from 'node:child_process'
@@ -32,8 +33,9 @@ const batch = 64
 const cores = availableParallelism()
 const settings = dataSettings.parse({ height: 224, width: 224, channels: 3, holdout: 0 })
 const folder = await mkdtemp(join(tmpdir(), 'medoid-bench-'))
-const rates = new Map<string, number[]>()
-const record = (name: string, rate: number) => rates.set(name, [...(rates.get(name) ?? []), rate])
+/** The seconds and the processor seconds of each pass. */
+const passes = new Map<string, number[][]>()
+const record = (name: string, times: number[]) => passes.set(name, [...(passes.get(name) ?? []), times])
 
 try {
   const bytes = await writePictures()
@@ -46,16 +48,19 @@ try {
   for (let round = 0; round < Number(flags.rounds); round++) {
     for (const filter of ['lanczos', 'bilinear']) {
       torch.stdin.write(`${filter}\n`)
-      record(`PyTorch, ${filter}`, Number((await lines.next()).value))
+      record(`PyTorch, ${filter}`, `${(await lines.next()).value}`.split(' ').map(Number))
     }
     await measure({}, 'medoid, first use', 'medoid, from memory')
     await measure({ memoryBytes: 0 }, 'medoid, first use, written to disk', 'medoid, from disk')
   }
   torch.stdin.end()
   console.log(`${count} files of ${Math.round(bytes / 1000)} kB, batches of ${batch}, ${cores} cores`)
-  for (const name of rates.keys()) {
-    const ratio = (median(name) / median('PyTorch, lanczos')).toFixed(2)
-    console.log(`${name.padEnd(36)} ${median(name).toFixed(0).padStart(6)} pictures a second, ratio ${ratio}`)
+  for (const name of passes.keys()) {
+    const figures = ['second', 'processor second'].map((unit, clock) => {
+      const ratio = median('PyTorch, lanczos', clock) / median(name, clock)
+      return `${(count / median(name, clock)).toFixed(0).padStart(5)} a ${unit} (ratio ${ratio.toFixed(2)})`
+    })
+    console.log(name.padEnd(35), ...figures)
   }
 } finally {
   await rm(folder, { recursive: true })
@@ -93,9 +98,10 @@ async function measure(options: { readonly memoryBytes?: number }, ...names: str
   const data = await openLocalData(settings, folder, options)
   const { train } = await data.open(data.summary)
   for (const [step, name] of names.entries()) {
-    const start = performance.now()
+    const [start, before] = [performance.now(), process.cpuUsage()]
     await readAll(train, step)
-    record(name, (1000 * count) / (performance.now() - start))
+    const { user, system } = process.cpuUsage(before)
+    record(name, [(performance.now() - start) / 1e3, (user + system) / 1e6])
   }
   await data.close()
 }
@@ -112,7 +118,11 @@ async function readAll(train: Dataset, step: number): Promise<void> {
   }
 }
 
-function median(name: string): number {
-  const sorted = rates.get(name)?.toSorted((a, b) => a - b) ?? []
+function median(name: string, clock: number): number {
+  const sorted =
+    passes
+      .get(name)
+      ?.map((times) => Number(times[clock]))
+      .sort((a, b) => a - b) ?? []
   return sorted[Math.floor(sorted.length / 2)] ?? Number.NaN
 }
