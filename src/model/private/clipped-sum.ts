@@ -6,7 +6,6 @@
  * (`clipping-graph.ts`). The slow way runs the ordinary graph once for each record, and clips in float64.
  */
 import { type Samples, takeRows } from '../../data/samples.ts'
-import { isCodedError } from '../../util/coded-error.ts'
 import type { CompiledGraph, Engine } from '../engines/engine.ts'
 import { graphError } from '../graph/errors.ts'
 import type { Graph, Tensor } from '../graph/graph.ts'
@@ -39,7 +38,7 @@ export interface ClippedSum {
   readonly chunk: number
   /**
    * Returns the sum of g / max(C, |g|) over the records' gradients g. A record counts as 0 if its gradient is not
-   * finite, or if the engine fails on it: an error would reveal the record. `skipped` counts these records, and must not
+   * finite, or if anything fails on it: an error would reveal the record. `skipped` counts these records, and must not
    * leave the member. Wait for each sum before you start the next one.
    */
   sum(samples: Samples, step: ClippingStep): Promise<{ readonly sum: Float64Array; readonly skipped: number }>
@@ -127,10 +126,7 @@ async function addRows(
     return skipped
   }
   if (rows.length === 0 || rows.length > clipper.chunk) return inParts(clipper.chunk)
-  const finite = await clipper.add(sum, samples, rows, step).catch((error: unknown) => {
-    if (isCodedError(error, 'MODEL_ENGINE_FAILED')) return rows
-    throw error
-  })
+  const finite = await clipper.add(sum, samples, rows, step).catch(() => rows)
   if (finite === undefined) return 0
   // The chunk is computed again without these records, because 0 x NaN is NaN.
   if (finite.length < rows.length)

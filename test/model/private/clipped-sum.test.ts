@@ -96,7 +96,13 @@ for (const oneByOne of [false, true]) {
       (w, x) => w.linear('dense', w.node('Flatten', [w.node('Gather', [w.table('table', 30, 2), x])]), 12, 3),
       tokens,
     )
+    // NaN has no int64, so this record fails before it reaches the engine.
+    const whole = written((w, x) => w.linear('dense', w.node('Cast', [x], { to: { int: 1 } }), 4, 3), {
+      ...numbers,
+      type: 'int64',
+    })
     for (const [options, value] of [
+      [{ ...whole, format: dense.format }, Number.NaN],
       [dense, Number.NaN],
       [dense, Number.POSITIVE_INFINITY],
       [lookUp, 30],
