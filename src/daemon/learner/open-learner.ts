@@ -5,7 +5,7 @@
 import { dirname } from 'node:path'
 import type { Attack } from '../../attack/parse-attack.ts'
 import { type DataSettings, mnistSettings } from '../../data/data-settings.ts'
-import type { DataSummary } from '../../data/shared-facts.ts'
+import { type DataSummary, emptySummary } from '../../data/shared-facts.ts'
 import type { Member, PeerId } from '../../mesh/mesh.ts'
 import { type ModelShape, modelShape, writeModel } from '../../model/files/model-file.ts'
 import { isExternal, type Learner, wrapLearner } from '../../model/learner.ts'
@@ -265,7 +265,11 @@ export function completeDataSource(swarm: ResolvedSwarm, dataset: string | undef
 
 function localData(options: OpenLearnerOptions): LearnerData {
   const { swarm, dataset, commonTest, file, attack } = options
-  const { source, samples, facts } = file ?? { ...dataSource(swarm, dataset), facts: undefined }
+  // Without facts, a learner takes those of its own data, and saves them with the model.
+  const { source, samples, facts } = file ?? {
+    ...dataSource(swarm, dataset),
+    facts: swarm.settings.privacy && emptySummary,
+  }
   return { source, commonTest, samples, facts, ...shareOf(options), poison: attack?.kind.poison }
 }
 

@@ -1,9 +1,13 @@
 import assert from 'node:assert/strict'
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import sharp from 'sharp'
+import { learnerOptions } from '../../../src/daemon/learner/open-learner.ts'
+import { resolveSwarm } from '../../../src/daemon/swarm/resolve-swarm.ts'
 import { type Dataset, subsetOf } from '../../../src/data/samples.ts'
+import type { PeerId } from '../../../src/mesh/mesh.ts'
 import { createLearner } from '../../../src/model/create/create-learner.ts'
 import type { LearnerData, LearnerOptions } from '../../../src/model/learner-options.ts'
 import { openPrivateGradients, openPrivateNetwork } from '../../../src/model/private/private-learner.ts'
@@ -81,6 +85,34 @@ test('the weight prior and the saved files depend on the noised counts, and not 
     return Promise.all(names.map((name) => readFile(join(source, name))))
   }
   assert.deepEqual(await savedFrom(rows), await savedFrom([...rows.slice(40), '7,c,new']))
+})
+
+test("a model that needs no first model's file is saved without the member's own classes", async (t) => {
+  const swarm = resolveSwarm({
+    model: 'mlp',
+    task: { data: 'own' },
+    data: { classes: ['a', 'b'], holdout: 0 },
+    agreement: { protocol: 'local-steps' },
+    privacy: { epsilon: 3 },
+  })
+  assert.equal(swarm.modelKind, 'reference')
+  const self = 'self' as PeerId
+  const members = [{ peer: self, role: swarm.protocol.trainer }]
+  const savedFrom = async (classes: readonly string[]) => {
+    const dataset = await folderWith(t, {})
+    for (const name of classes) {
+      await mkdir(join(dataset, name))
+      const create = { width: 28, height: 28, channels: 3, background: 'grey' } as const
+      await sharp({ create }).toFile(join(dataset, name, '1.png'))
+    }
+    const { data, ...options } = learnerOptions({ swarm, members, self, backend: 'cpu', dataset })
+    const privacy = { ...exact, counts: [4, 5], heldOutKey: 'key' }
+    await (await open(t, data, { ...options, privacy })).save(dataset, {})
+    return Promise.all(['model.onnx', 'model.safetensors'].map((name) => readFile(join(dataset, name))))
+  }
+  const [without, withRare] = [await savedFrom(['a', 'b']), await savedFrom(['a', 'b', 'kuru'])]
+  assert.ok(!Buffer.concat(withRare).includes('kuru'), 'the class of one picture is in the model')
+  assert.ok(Buffer.concat(withRare).equals(Buffer.concat(without)))
 })
 
 async function valuesOf(data: Dataset): Promise<number[]> {
