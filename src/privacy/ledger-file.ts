@@ -13,6 +13,8 @@ const positive = z.number().positive()
 const headSchema = z.object({
   kind: z.literal('ledger'),
   budget: positive,
+  /** Whether the budget is only the epsilon of the run that created the ledger. */
+  isDefault: z.boolean().exactOptional(),
   /** The secret that decides which records are held out for testing. */
   key: z.string().regex(/^[0-9a-f]{64}$/),
 })

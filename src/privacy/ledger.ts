@@ -6,7 +6,13 @@ import { randomBytes } from 'node:crypto'
 import { sha256, toHex } from '../util/digest.ts'
 import { formatEpsilon } from '../util/format-epsilon.ts'
 import { privacyError } from './errors.ts'
-import { appendEntry, type LedgerContents, type LedgerEntry, writeEmptyLedger } from './ledger-file.ts'
+import {
+  appendEntry,
+  type LedgerContents,
+  type LedgerEntry,
+  type LedgerHead,
+  writeEmptyLedger,
+} from './ledger-file.ts'
 import {
   type BudgetTerms,
   type ChargedRun,
@@ -34,8 +40,12 @@ export class Ledger {
   }
 
   /** @throws PRIVACY_LEDGER_FAILED */
-  static async create(path: string, budget: number, key = toHex(randomBytes(32))): Promise<Ledger> {
-    return new Ledger(path, await writeEmptyLedger(path, { kind: 'ledger', budget, key }))
+  static async create(
+    path: string,
+    budget: Pick<LedgerHead, 'budget' | 'isDefault'>,
+    key = toHex(randomBytes(32)),
+  ): Promise<Ledger> {
+    return new Ledger(path, await writeEmptyLedger(path, { kind: 'ledger', ...budget, key }))
   }
 
   /** Returns the ledger that `create` would write, to ask it what fits. It must not be charged. */
@@ -73,11 +83,14 @@ export class Ledger {
   }
 
   /**
-   * Returns the budget of a member that asks for `wanted`.
+   * Returns the budget of a member that asks for `wanted`, in a run at `epsilon`. A default budget stems from a start that
+   * may have been broken off, so it follows a smaller epsilon until anything is charged.
    *
    * @throws PRIVACY_BUDGET_FIXED if it differs, and anything has been charged
    */
-  budgetFor(wanted = this.budget): number {
+  budgetFor(wanted: number | undefined, epsilon: number): number {
+    if (wanted === undefined)
+      return this.length === 0 && this.#contents.head.isDefault ? Math.min(this.budget, epsilon) : this.budget
     if (wanted === this.budget || this.length === 0) return wanted
     throw privacyError({ code: 'PRIVACY_BUDGET_FIXED', ledger: this.path, budget: this.budget })
   }

@@ -132,6 +132,19 @@ test('an epsilon that was given before the first round, or lowered later, holds 
   assert.ok(spent() <= epsilon + 0.001)
 })
 
+test('a start that has charged nothing leaves its budget only if the member chose it', async (t) => {
+  for (const [budget, expected] of [
+    [undefined, 1],
+    [20, 20],
+  ] as const) {
+    const { start } = await site(t)
+    const lax = { ...swarm, privacy: { epsilon: 20 } }
+    await start(lax, { asks: 0 })
+    await start(lax, { budget, asks: 0 })
+    assert.equal((await start(lax, { epsilon: 1 })).budget, expected)
+  }
+})
+
 test('a further run finds the ledger from any state directory, by any name of the data', async (t) => {
   const { at, start } = await site(t)
   await start(swarm, { ledger: at('own.ledger') })
@@ -165,12 +178,17 @@ test('a swarm without privacy is refused by every option, and on data with a led
   await start(swarm, { asks: 0 })
   for (const given of [{}, { data: at('fresh') }, { data: at('fresh'), dataset: at('records/a.csv') }])
     await assert.rejects(start(plain, given), { code: 'PRIVACY_NOT_OFFERED' })
-  await assert.rejects(start(plain, { ledger: false }), /trains without noise/)
+  // A member of an ordinary swarm may return with other data than it joined with.
+  const member = { data: at('fresh'), isMember: true }
+  await assert.rejects(start(plain, member), { code: 'PRIVACY_NOT_OFFERED' })
+  for (const given of [{}, member])
+    await assert.rejects(start(plain, { ...given, ledger: false }), /trains without noise/)
 })
 
 test('settings and options that would send something without noise are refused', async (t) => {
   const { start } = await site(t)
   const learner = quadraticLearner({ center: new Float32Array(1), schedule: { kind: 'constant', rate: 1 } })
+  const declared = Object.assign(wrapLearner(learner, {}), { startPrivate: async () => [1] })
   const unsupported: readonly (readonly [SwarmInput, Start?])[] = [
     [{ agreement: { protocol: 'learn' } }],
     [{ agreement: { protocol: 'local-sgd' } }],
@@ -183,6 +201,7 @@ test('settings and options that would send something without noise are refused',
     [{}, { publishMetrics: true }],
     [{}, { ledger: false }],
     [{ model: 1 }, { learner }],
+    [{ data: { ...data, group: 'patient' } }, { learner: declared, unit: 'patient' }],
   ]
   for (const [change, given] of unsupported)
     await assert.rejects(start({ ...swarm, ...change }, given), { code: 'PRIVACY_UNSUPPORTED' })

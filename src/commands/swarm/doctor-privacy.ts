@@ -48,7 +48,7 @@ export async function checkPrivacy(
   for (const warning of forecast?.warnings ?? []) say('warning', warning)
   if (choices.dataset === undefined) return
   const { path, ledger: found } = await locateLedger(choices)
-  const budget = found?.budgetFor(flags.budget) ?? flags.budget ?? target.epsilon
+  const budget = found?.budgetFor(flags.budget, target.epsilon) ?? flags.budget ?? target.epsilon
   const ledger = found?.budget === budget ? found : Ledger.draft(path, budget)
   say('ok', `${formatEpsilon(ledger.spent)} of the budget of ${ledger.budget} is spent, according to ${path}`)
   const document = (await readMembership(flags.data))?.document

@@ -61,9 +61,10 @@ export async function openPrivacy(
   if (located.ledger === undefined && options.isMember)
     throw privacyError({ code: 'PRIVACY_LEDGER_MISSING', ledger: located.path, namedBy: data })
   const found = located.ledger
-  const budget = found?.budgetFor(options.budget) ?? options.budget ?? target.epsilon
-  const ledger =
-    found?.budget === budget ? found : await Ledger.create(located.path, budget, found?.heldOutKey)
+  const budget = found?.budgetFor(options.budget, target.epsilon) ?? options.budget ?? target.epsilon
+  const isDefault = options.budget === undefined
+  const isKept = found?.budget === budget && (isDefault || found.length > 0)
+  const ledger = isKept ? found : await Ledger.create(located.path, { budget, isDefault }, found?.heldOutKey)
   const mark = await openBookmarks(ledger, located, { choices, data, log })
 
   const stored = ledger.runOf(swarm.id)

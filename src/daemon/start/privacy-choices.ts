@@ -81,9 +81,8 @@ export async function requireNoPromise(
     })
   }
   if (options.ledger === false || fallback !== undefined) return
-  // A member that was admitted without a ledger made its choice then.
   const known: FoundBookmark | undefined =
-    remembered ?? (dataset === undefined || options.isMember ? undefined : await findBookmark(dataset))
+    remembered ?? (dataset === undefined ? undefined : await findBookmark(dataset))
   if (known === undefined) return
   const remedy = 'To give up the privacy that the ledger has kept so far, add --no-ledger'
   throw privacyError({
@@ -118,6 +117,11 @@ export function checkPrivateMember(
   if (learner === undefined && dataset !== undefined && settings.task.data === 'mnist')
     throw refuse('--dataset with task.data: mnist', 'Leave it out, or ask the founder for task.data: own')
   const found = protectedUnit(settings)
+  if (learner !== undefined && found !== 'sample')
+    throw refuse(
+      `a script or a learner, which does not know that each ${found} is one record`,
+      'Let medoid train the model, or ask the founder for a swarm that a script has founded',
+    )
   if (unit !== undefined && found !== unitOfGroup(unit))
     throw privacyError({ code: 'PRIVACY_OTHER_UNIT', found, expected: unitOfGroup(unit) })
 }
