@@ -2,6 +2,7 @@
 import { relative } from 'node:path'
 import { printable } from '../util/coded-error.ts'
 import { dataError } from './errors.ts'
+import type { ArrayFile } from './formats/array-file.ts'
 import type { StoreOptions } from './formats/byte-source.ts'
 import { arrayInputs } from './kinds/array-data.ts'
 import { findInputArrays } from './kinds/labelled-arrays.ts'
@@ -61,20 +62,27 @@ async function* arrayParts(
   options: NewDataOptions,
 ): AsyncGenerator<UnlabelledSamples, void, undefined> {
   const parts = await findInputArrays(path, settings.target, { ...options, ...settings })
-  for (const arrays of parts) {
-    const pictures = settings.kind === 'images' ? storedPictures(arrays, settings, path, readOnce) : undefined
-    const inputs = pictures ? pictureInputs(pictures, settings, facts) : arrayInputs(arrays, settings)
-    const close = async () => {
-      for (const array of arrays) await array.close()
+  const close = async (arrays: readonly ArrayFile[]) => {
+    for (const array of arrays) await array.close()
+  }
+  let yielded = 0
+  try {
+    for (const arrays of parts) {
+      const pictures =
+        settings.kind === 'images' ? storedPictures(arrays, settings, path, readOnce) : undefined
+      const inputs = pictures ? pictureInputs(pictures, settings, facts) : arrayInputs(arrays, settings)
+      const { file = path, name = '', shape = [] } = arrays[0] ?? {}
+      // Each part counts its rows from 1, so its name must tell it from the others, as in `all.npz:x_test:1`.
+      const sharesFile = parts.some((other) => other !== arrays && other[0]?.file === file)
+      const prefix = [...(file === path ? [] : [relative(path, file)]), ...(sharesFile ? [name] : [])]
+      yielded += 1
+      yield {
+        samples: unlabelled(inputs, shape[0] ?? 0, () => close(arrays)),
+        nameOf: (index) => [...prefix, index + 1].join(':'),
+      }
     }
-    const { file = path, name = '', shape = [] } = arrays[0] ?? {}
-    // Each part counts its rows from 1, so its name must tell it from the others, as in `all.npz:x_test:1`.
-    const sharesFile = parts.some((other) => other !== arrays && other[0]?.file === file)
-    const prefix = [...(file === path ? [] : [relative(path, file)]), ...(sharesFile ? [name] : [])]
-    yield {
-      samples: unlabelled(inputs, shape[0] ?? 0, close),
-      nameOf: (index) => [...prefix, index + 1].join(':'),
-    }
+  } finally {
+    await close(parts.slice(yielded).flat())
   }
 }
 

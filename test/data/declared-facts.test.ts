@@ -4,8 +4,10 @@ import { mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { differencesFromFacts } from '../../src/data/compare-facts.ts'
 import { parseDataSettings } from '../../src/data/data-settings.ts'
 import { declaredFacts } from '../../src/data/declared-facts.ts'
+import { openLocalData } from '../../src/data/open-data.ts'
 import { openSamples } from '../../src/model/training/open-training.ts'
 
 const table = { kind: 'table', target: 'ill', classes: ['no', 'yes'], holdout: 0 } satisfies Given
@@ -43,4 +45,21 @@ test('facts that contradict the other settings are refused, with the column', ()
       message,
     })
   assert.equal(declaredFacts(parseDataSettings(table)), undefined)
+})
+
+test('declared columns are found in any spelling, and a member is told of codes that the levels lack', async () => {
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'medoid-facts-'))
+  const source = join(folder.path, 'a.csv')
+  await writeFile(source, 'Age,PAIN,ill\n70,1,no\n80,2,yes\n40,3,no\n')
+  const settings = parseDataSettings({ ...table, scales: { age: [60, 20] }, levels: { pain: ['1', '2'] } })
+  const facts = declaredFacts(settings) ?? assert.fail()
+  const data = await openLocalData(settings, source)
+  const { inputs } = await (await data.open(facts)).train.read([0, 1, 2])
+  await data.close()
+  assert.deepEqual(
+    inputs.map(({ data }) => data.join()),
+    ['0.5,1,-1', '1,2,0'],
+  )
+  const signed = { ...settings, inputs: ['age', 'pain'] }
+  assert.match(differencesFromFacts(data, facts, signed).join(), /categories "3" of "pain": data.levels/)
 })

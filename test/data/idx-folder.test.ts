@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { existsSync, readdirSync, readlinkSync, realpathSync } from 'node:fs'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -6,7 +7,9 @@ import { test } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import { parseDataSettings } from '../../src/data/data-settings.ts'
 import { openLocalData } from '../../src/data/open-data.ts'
-import { combineSummaries } from '../../src/data/shared-facts.ts'
+import { combineSummaries, emptySummary } from '../../src/data/shared-facts.ts'
+import { openNewData } from '../../src/data/unlabelled-data.ts'
+import { type Files, save } from './saved-files.ts'
 
 /** An IDX file of zeros. All sizes are below 256. */
 function idx(shape: readonly number[]): Buffer {
@@ -31,3 +34,49 @@ for (const [separator, ending] of [
     assert.deepEqual([sets.train.size, sets.test?.size], [5, 3])
     await data.close()
   })
+
+const digits = {
+  'train-images-idx3-ubyte': idx([5, 28, 28]),
+  'train-labels-idx1-ubyte': idx([5]),
+  't10k-images-idx3-ubyte': idx([3, 28, 28]),
+  't10k-labels-idx1-ubyte': idx([3]),
+}
+
+test('a file beside the .gz from which it was unpacked counts once, as in the folders of torchvision', async () => {
+  const packed = Object.entries(digits).map(([name, bytes]) => [`${name}.gz`, gzipSync(bytes)])
+  const folder = await save({ ...digits, ...Object.fromEntries(packed) })
+  for (const reading of [1, 2] as const) {
+    const settings = parseDataSettings({ reading })
+    const data = await openLocalData(settings, folder)
+    await data.close()
+    assert.deepEqual([data.train.samples, data.test?.samples], [5, 3])
+    const sizes: number[] = []
+    for await (const { samples } of openNewData({ settings, facts: data.summary }, folder, assert.fail)) {
+      sizes.push(samples.size)
+      await samples.close()
+    }
+    assert.deepEqual(sizes, [5, 3])
+  }
+})
+
+test('refused arrays of pictures leave no file open', async () => {
+  const openFiles = (folder: string) =>
+    readdirSync('/proc/self/fd')
+      .map((name) => `/proc/self/fd/${name}`)
+      .filter((link) => existsSync(link) && readlinkSync(link).startsWith(realpathSync(folder)))
+  const settings = parseDataSettings()
+  const cases: readonly (readonly [string, Files])[] = [
+    ['DATA_BAD_ARRAYS', { 'train-labels-idx1-ubyte': idx([4]) }],
+    ['DATA_BAD_PICTURES', { 'train-images-idx3-ubyte': idx([5, 28]) }],
+    ['DATA_BAD_PICTURES', { 't10k-images-idx3-ubyte': idx([3, 28]) }],
+  ]
+  for (const [code, files] of cases) {
+    const folder = await save({ ...digits, ...files })
+    await assert.rejects(openLocalData(settings, folder), { code })
+    assert.deepEqual(openFiles(folder), [])
+  }
+  const folder = await save({ ...digits, 'train-images-idx3-ubyte': idx([5, 28]) })
+  const parts = openNewData({ settings, facts: emptySummary }, folder, assert.fail)
+  await assert.rejects(parts.next(), { code: 'DATA_BAD_PICTURES' })
+  assert.deepEqual(openFiles(folder), [])
+})

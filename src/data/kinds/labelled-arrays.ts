@@ -8,7 +8,7 @@ import { dataError } from '../errors.ts'
 import { listSome } from '../findings.ts'
 import { type ArrayFile, joinRows, openArrays } from '../formats/array-file.ts'
 import type { StoreOptions } from '../formats/byte-source.ts'
-import { arrayPattern, requireFiles } from '../parts/find-files.ts'
+import { arrayPattern, type FoundFiles, requireFiles } from '../parts/find-files.ts'
 import { isFirstReading, type Reading } from '../reading.ts'
 import { isTestName, partNamed } from '../values/part-names.ts'
 
@@ -23,6 +23,14 @@ export interface FoundArrays {
   close(): Promise<void>
 }
 
+/** Leaves out a `.gz` file beside its unpacked copy. torchvision keeps both. */
+async function requireArrayFiles(path: string, reading: Reading): Promise<FoundFiles> {
+  const { train, test } = await requireFiles(path, arrayPattern, 'put .npy, .npz or IDX files there', reading)
+  const copies = new Set([...train, ...test].map((file) => `${file}.gz`))
+  const isNoCopy = (file: string) => !copies.has(file)
+  return { train: train.filter(isNoCopy), test: test.filter(isNoCopy) }
+}
+
 /**
  * Finds the arrays at `path`, which is a file or a directory.
  * - Test data are recognised by the name of the array or file, such as `x_test` or `t10k-images-idx3-ubyte`.
@@ -35,7 +43,7 @@ export async function findArrays(
   target: string,
   options: StoreOptions & Reading,
 ): Promise<FoundArrays> {
-  const found = await requireFiles(path, arrayPattern, 'put .npy, .npz or IDX files there', options)
+  const found = await requireArrayFiles(path, options)
   const opened: ArrayFile[] = []
   const close = async () => {
     for (const array of opened) await array.close()
@@ -75,7 +83,7 @@ export async function findInputArrays(
   target: string,
   options: StoreOptions & Reading,
 ): Promise<ArrayFile[][]> {
-  const { train, test } = await requireFiles(path, arrayPattern, 'put .npy, .npz or IDX files there', options)
+  const { train, test } = await requireArrayFiles(path, options)
   const arrays: ArrayFile[] = []
   let parts: ArrayFile[][] = []
   try {
@@ -133,11 +141,16 @@ const testWords = (array: string, reading: Reading) =>
 
 /** Joins the arrays that have the same name in several files, such as one `.npz` file for each year. */
 function joinFiles(arrays: readonly ArrayFile[], reading: Reading): ArrayFile[] {
-  return isFirstReading(reading) ? [...arrays] : joinGroups(Map.groupBy(arrays, ({ name }) => name))
+  return isFirstReading(reading) ? [...arrays] : joinArrays(arrays, (name) => name)
 }
 
-/** @throws DATA_BAD_ARRAYS */
-function joinGroups(groups: ReadonlyMap<string, readonly ArrayFile[]>): ArrayFile[] {
+/** Joins the arrays for which `nameOf` gives the same name. @throws DATA_BAD_ARRAYS */
+function joinArrays(arrays: readonly ArrayFile[], nameOf: (name: string) => string): ArrayFile[] {
+  // NumPy calls the first unnamed array of every archive arr_0, so only its shape tells inputs from labels.
+  const groups = Map.groupBy(arrays, ({ name, shape }) =>
+    /^arr_\d+$/.test(name) ? `${name} [${shape.slice(1)}]` : nameOf(name),
+  )
+  requireEqualParts(groups)
   return [...groups].map(([name, group]) => {
     const joined = joinRows(group)
     if (joined !== undefined) return joined
@@ -149,13 +162,24 @@ function joinGroups(groups: ReadonlyMap<string, readonly ArrayFile[]>): ArrayFil
   })
 }
 
+/** Equal totals would hide that the labels of one file have slipped against its inputs. */
+function requireEqualParts(groups: ReadonlyMap<string, readonly ArrayFile[]>): void {
+  const rowsOf = (group: readonly ArrayFile[]) => group.map(({ shape }) => shape[0]).join(' + ')
+  for (const [parts, alike] of Map.groupBy(groups, ([, group]) => group.length)) {
+    if (parts === 1 || new Set(alike.map(([, group]) => rowsOf(group))).size === 1) continue
+    const found = alike.map(([name, group]) => `${name} (${rowsOf(group)})`).join('; ')
+    const reason = `the parts of its arrays do not have the same number of rows: ${found}; take each file's inputs and labels from one data set`
+    throw dataError({ code: 'DATA_BAD_ARRAYS', path: alike[0]?.[1][0]?.file ?? '', reason })
+  }
+}
+
 /** Joins the arrays of several test sets, such as MedMNIST's `val_images` and `test_images`. */
 function joinParts(arrays: readonly ArrayFile[], reading: Reading): ArrayFile[] {
   if (isFirstReading(reading)) return [...arrays]
   const sorted = arrays.toSorted((a, b) =>
     testWords(a.name, reading).localeCompare(testWords(b.name, reading), 'en'),
   )
-  return joinGroups(Map.groupBy(sorted, ({ name }) => inputName(name, reading)))
+  return joinArrays(sorted, (name) => inputName(name, reading))
 }
 
 const labelName = /(?:^|_)(?:y|labels?|targets?)(?:_|$)/i

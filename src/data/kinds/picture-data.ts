@@ -122,8 +122,13 @@ async function openParts(
 ): Promise<{ readonly train: Part; readonly test?: Part }> {
   if ((await findFiles(path, arrayPattern, settings)).train.length > 0) {
     const arrays = await findArrays(path, settings.target, options)
-    const train = await partOfArrays(arrays.train, settings, options)
-    return { train, ...(arrays.test && { test: await partOfArrays(arrays.test, settings, options) }) }
+    try {
+      const train = await partOfArrays(arrays.train, settings, options)
+      return { train, ...(arrays.test && { test: await partOfArrays(arrays.test, settings, options) }) }
+    } catch (error) {
+      await arrays.close()
+      throw error
+    }
   }
   const found = await findPictures(path, settings, options)
   const part = await partOfFiles(found.train, settings, options)

@@ -17,8 +17,14 @@ export interface SurveyOptions {
 }
 
 /** Returns the columns whose cells are names, even if they look like numbers. */
-export function textColumns({ categories, exact = [], target, predict }: DataSettings): string[] {
-  return [...categories, ...exact, ...(predict === 'class' ? [target] : [])]
+export function textColumns({
+  categories,
+  exact = [],
+  levels = {},
+  target,
+  predict,
+}: DataSettings): string[] {
+  return [...categories, ...exact, ...Object.keys(levels), ...(predict === 'class' ? [target] : [])]
 }
 
 /**

@@ -41,9 +41,12 @@ export function expectedColumns({
   inputs = [],
   categories = [],
   exact = [],
+  scales,
+  levels,
   group,
 }: TableOptions): string[] {
-  return [...new Set([target, ...inputs, ...categories, ...exact, group])].filter(
+  const declared = Object.keys({ ...scales, ...levels })
+  return [...new Set([target, ...inputs, ...categories, ...exact, ...declared, group])].filter(
     (name) => name !== undefined,
   )
 }

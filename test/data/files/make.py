@@ -56,6 +56,8 @@ for version in [(1, 0), (2, 0), (3, 0)]:
 np.save("objects.npy", np.array([{}, 1], dtype=object))
 np.savez("pairs.npz", x=grid.astype("<f4"), label=np.array([1, 0]))
 rows = np.arange(9, dtype="<f4").reshape(3, 3)
+np.savez("unnamed-inputs.npz", grid.astype("<f4"))
+np.savez("unnamed-labels.npz", np.array([1, 0]))
 np.savez("parts.npz", x_train=rows[:2], x_test=rows[2:])
 np.savez_compressed("pairs-compressed.npz", x=np.asfortranarray(grid.astype(">f8")), label=np.array(["cat", "dog"]))
 

@@ -103,3 +103,29 @@ test('archives with the same arrays are one data set, and predict names each sam
   assert.equal(await namedSamples(parts, 'all.npz'), 'x_train:1=0 x_train:2=3 x_test:1=6')
   assert.match(await namedSamples(parts), /^all\.npz:x_train:1=0 .* all\.npz:x_test:1=6$/)
 })
+
+test('inputs and labels may be in two archives without names, where NumPy calls both arr_0', async () => {
+  const [inputs, labels] = [await fixture('unnamed-inputs.npz'), await fixture('unnamed-labels.npz')]
+  const files = { 'train-imgs.npz': inputs, 'train-labels.npz': labels }
+  const tests = { 'test-imgs.npz': inputs, 'test-labels.npz': labels }
+  const { train, test } = await readSaved({ ...files, ...tests }, { kind: 'arrays', target: 'label' })
+  const rows = [
+    [0, 1, 2, '1'],
+    [3, 4, 5, '0'],
+  ]
+  assert.deepEqual([train, test], [rows, rows])
+})
+
+test('files are not joined if only their totals of inputs and labels agree', async () => {
+  const npy = (...values: number[]) => encodeNpy(Float32Array.from(values))
+  const files = {
+    'a/x.npy': npy(1, 2, 3),
+    'a/label.npy': npy(0, 1),
+    'b/x.npy': npy(4),
+    'b/label.npy': npy(0, 1),
+  }
+  await assert.rejects(readSaved(files, { kind: 'arrays', target: 'label' }), {
+    code: 'DATA_BAD_ARRAYS',
+    message: /same number of rows: label \(2 \+ 2\); x \(3 \+ 1\)/,
+  })
+})
