@@ -5,7 +5,7 @@
  *     npx node examples/own-data/fine-tune.ts
  *
  * The example first makes the pretrained weights. Yours can be any `state_dict` in a safetensors file. For an ONNX file with LoRA
- * adapters, write `train: ['*lora*']`, as bench/memory.ts does.
+ * adapters, write `train: ['*lora*']`, as bench/lora/task.ts does.
  */
 import { join } from 'node:path'
 import { writePictures } from './picture-folders.ts'
