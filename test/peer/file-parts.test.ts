@@ -74,3 +74,10 @@ test('a wrong part costs one more download, and only its sender is blamed', asyn
     80,
   )
 })
+
+test('the founder finishes the parts of three members that stop, while nobody else has the file', async () => {
+  const [stopped, waiting] = [{ msPerMegabyte: 1e9 }, { fromMs: 1e9 }]
+  const { seconds, sent } = await join([{}, stopped, stopped, stopped, ...Array(11).fill(waiting)])
+  assert.equal(sent[0], 40)
+  assert.ok(seconds < 80, `${seconds} s`)
+})

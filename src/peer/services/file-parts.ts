@@ -24,7 +24,11 @@ export interface SentPart extends FilePart {
   readonly stop: AbortController
 }
 
-/** Returns the file, and who has sent each part. Rejects only when the signal aborts. */
+/**
+ * Returns the file, and who has sent each part. Rejects only when the signal aborts.
+ *
+ * @param peers the first takes over stopped parts even after `maxRequests`, so that the others cannot use up its requests
+ */
 export function fetchInParts(
   peers: readonly PeerId[],
   { maxBytes: bytes, signal: parent, ...request }: FileRequest,
@@ -42,11 +46,11 @@ export function fetchInParts(
   }
 
   /** Returns a part for a member that has last sent `speed` bytes a millisecond; undefined if it must look again. */
-  const takePart = async (peer: PeerId, speed: number, signal: AbortSignal) => {
+  const takePart = async (peer: PeerId, speed: number, maySplit: boolean, signal: AbortSignal) => {
     if (parts.length === 0) return assign(peer, 0, bytes)
     const part = largest()
     const { length, end } = part
-    if (left(part) >= Math.max(2 * minPartBytes, bytes / (4 * peers.length)))
+    if (maySplit && left(part) >= Math.max(2 * minPartBytes, bytes / (4 * peers.length)))
       part.end -= Math.floor(left(part) / 2)
     else {
       await clock.sleep(watchMs, { signal })
@@ -65,8 +69,8 @@ export function fetchInParts(
         fetchFile(peer, { ...request, maxBytes: bytes, part, signal })
       // An empty part arrives once the member has the file.
       await fetchPart({ bytes: file, length: bytes, end: bytes }, signal)
-      for (let requests = 0, speed = 0; requests < maxRequests && !signal.aborted; ) {
-        const part = await takePart(peer, speed, signal)
+      for (let requests = 0, speed = 0; (requests < maxRequests || peer === peers[0]) && !signal.aborted; ) {
+        const part = await takePart(peer, speed, requests < maxRequests, signal)
         if (part === undefined) continue
         requests += 1
         const startedAt = clock.now()
