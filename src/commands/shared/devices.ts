@@ -3,6 +3,7 @@
  * process that tries the engines, and a training script all read.
  */
 import { findGraphicsCards, type GraphicsCard } from '../../model/engines/graphics-cards.ts'
+import { requestedThreads } from '../../model/engines/threads.ts'
 import type { BackendChoice } from '../../model/learner-options.ts'
 import { commandError } from './errors.ts'
 
@@ -27,7 +28,8 @@ export function applyDeviceFlags<Flags extends DeviceFlags>(
 ): Flags {
   const { gpu, threads, backend, trainer } = flags
   // A script sets its own number of threads.
-  if (threads !== undefined && trainer === undefined) env.OMP_NUM_THREADS ??= `${threads}`
+  if (threads !== undefined && trainer === undefined)
+    env.OMP_NUM_THREADS = `${Math.min(threads, requestedThreads(env))}`
   if (gpu === undefined) return flags
   if (!['auto', 'cuda', 'tensorflow'].includes(backend))
     throw commandError({ code: 'COMMAND_CONFLICT', options: `--gpu and --backend ${backend}` })
