@@ -88,6 +88,8 @@ export type AnyOwnRule = FunctionRule | GeneratorRule
 export function anyOwnRule(options: GeneratorRule): PipelineWithOldNames
 export function anyOwnRule(options: AnyOwnRule): ReadyRule & Partial<AnyPipeline>
 export function anyOwnRule(options: AnyOwnRule): ReadyRule {
+  // A copy would lose the methods of a class.
+  if (!('run' in options)) return ownRule(options)
   const { run, ...plain } = options
   if (run === undefined) return ownRule(plain as OwnRule)
   return withOldMethods(

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { formatSwarmDescription, readSwarmFile } from '../../../src/daemon/swarm/swarm-file.ts'
+import { ownRule } from '../../../src/index.ts'
 import { folderOf } from '../releases.ts'
 
 const storedPath = (name: string) => folderOf('f7370257', 'stored', name)
@@ -15,4 +16,16 @@ test('its swarm file gives the settings that it signed, so the swarm keeps its i
   const { model, firstModel } = signed
   const agreement = { ...settings.agreement, protocol: 'local-steps:local=1' }
   assert.deepEqual(JSON.parse(formatSwarmDescription({ ...settings, model, firstModel, agreement })), signed)
+})
+
+test('a rule of your own may be an instance of a class', () => {
+  class Pick {
+    readonly name = 'pick'
+    readonly #place = 1
+    aggregate(vectors: readonly Float32Array[]) {
+      return vectors[this.#place] ?? assert.fail()
+    }
+  }
+  const vectors = [1, 7, 3].map((x) => Float32Array.of(x))
+  assert.deepEqual(ownRule(new Pick()).aggregate(vectors, 1), Float32Array.of(7))
 })
