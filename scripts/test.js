@@ -12,7 +12,7 @@ import { resolve } from 'node:path'
 const [suite = 'unit', ...words] = process.argv.slice(2)
 const listed = (name) => new Set(globSync(readFileSync(`test/suites/${name}.txt`, 'utf8').trim().split('\n')))
 const lists = {
-  e2e: new Set(globSync('test/e2e/*.test.ts')),
+  e2e: new Set(globSync('test/e2e/**/*.test.ts')),
   separate: listed('separate'),
   slow: listed('slow'),
 }

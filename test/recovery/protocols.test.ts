@@ -36,7 +36,9 @@ for (const name of swarmNames.filter((name) => !covered.includes(name)))
         machine.start()
         await swarm.learnTogether(machines)
       }
-      assert.ok(Number(swarm.at(-1).life.gradients[0]?.model[0]) > 0.15, 'it has the model of the others')
+      // A worker of Kardam starts with whichever model of the server arrives first, also that of step 2, which is at 0.1.
+      const least = name === 'kardam' ? 0.05 : 0.15
+      assert.ok(Number(swarm.at(-1).life.gradients[0]?.model[0]) > least, 'it has the model of the others')
 
       // After a restart in the last block, only the trained model is left to get.
       await swarm.until(() => swarm.at(-1).step >= 25)

@@ -22,7 +22,7 @@ test('unused files are freed, and a file in use stays readable until the end', a
   assert.throws(() => loadBytes(kept), /closed/)
 })
 
-test('files leave no name behind, and a failure of the disk is reported with a code', () => {
+test('files leave no name behind, and a failure of the disk is reported with a code', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'medoid-scratch-'))
   const failures: Error[] = []
   const scratch = new ScratchFiles(directory, (error) => failures.push(error))
@@ -31,5 +31,5 @@ test('files leave no name behind, and a failure of the disk is reported with a c
   rmdirSync(directory)
   assert.throws(() => scratch.create(), { code: 'DAEMON_CANNOT_STREAM' })
   assert.equal(failures.length, 1)
-  scratch.close()
+  await scratch.close()
 })
