@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
-import { readTensorFile } from '../../src/model/files/model-file.ts'
-import { folderOf, restoreDirectory } from '../releases/releases.ts'
-import { assertNoFaults, MedoidProcess, readReport, temporaryDirectory } from './daemons.ts'
+import { readTensorFile } from '../../../src/model/files/model-file.ts'
+import { folderOf, restoreDirectory } from '../../releases/releases.ts'
+import { assertNoFaults, MedoidProcess, readReport, temporaryDirectory } from '../daemons.ts'
 
 const pathOf = (name: string) => fileURLToPath(new URL(name, import.meta.url))
 const local = ['--listen', '/ip4/127.0.0.1/tcp/0', '--no-page']
@@ -13,7 +13,7 @@ test('a run that f7370257 stopped after round 4 goes on, with its swarm file and
   const directory = await temporaryDirectory()
   const data = ['founder', 'peer-1', 'peer-2', 'peer-3'].map((name) => join(directory, '.medoid', name))
   for (const [i, path] of data.entries()) await restoreDirectory('f7370257', `stopped/${i + 1}`, path)
-  const trainer = `"${process.execPath}" "${pathOf('../releases/f7370257/trainer.ts')}"`
+  const trainer = `"${process.execPath}" "${pathOf('../../releases/f7370257/trainer.ts')}"`
   const up = (path = '', ...words: string[]) =>
     new MedoidProcess(
       directory,
@@ -46,7 +46,7 @@ test('a run that f7370257 finished gives the same error on the same table, and i
   const directory = await temporaryDirectory()
   const data = join(directory, 'finished')
   await restoreDirectory('f7370257', 'finished', data)
-  const table = pathOf('../../examples/own-data/wages.csv')
+  const table = pathOf('../../../examples/own-data/wages.csv')
   const evaluate = new MedoidProcess(directory, 'evaluate', data, table, '--json')
   await evaluate.succeeds()
   // Both figures are those that f7370257 printed.

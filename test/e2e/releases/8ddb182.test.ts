@@ -2,19 +2,19 @@ import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { checkStateFormat, stateFormat } from '../../src/daemon/state/format.ts'
-import * as medoid from '../../src/index.ts'
-import { idxFile, writeDigits } from '../releases/8ddb182/digits.ts'
-import { restoreDirectory } from '../releases/releases.ts'
-import { MedoidProcess, temporaryDirectory } from './daemons.ts'
+import { checkStateFormat, stateFormat } from '../../../src/daemon/state/format.ts'
+import * as medoid from '../../../src/index.ts'
+import { idxFile, writeDigits } from '../../releases/8ddb182/digits.ts'
+import { restoreDirectory } from '../../releases/releases.ts'
+import { MedoidProcess, temporaryDirectory } from '../daemons.ts'
 
 const listen = '/ip4/127.0.0.1/tcp/0'
 
 test('a run goes on from the key and the model of 8ddb182, and no daemon loads src/compat', async (t) => {
   const { NODE_OPTIONS = '' } = process.env
-  process.env.NODE_OPTIONS = `${NODE_OPTIONS} --import ${new URL('../releases/refuse-compat.ts', import.meta.url)}`
+  process.env.NODE_OPTIONS = `${NODE_OPTIONS} --import ${new URL('../../releases/refuse-compat.ts', import.meta.url)}`
   t.after(() => Object.assign(process.env, { NODE_OPTIONS }))
-  const library = spawnSync(process.execPath, [join(import.meta.dirname, '../../src/index.ts')])
+  const library = spawnSync(process.execPath, [join(import.meta.dirname, '../../../src/index.ts')])
   assert.match(`${library.stderr}`, /compat\/\S+ was loaded/)
 
   const directory = await temporaryDirectory()

@@ -4,9 +4,9 @@ import { existsSync } from 'node:fs'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import type { RehearsalReport } from '../../src/commands/rehearsal/report.ts'
-import type { DaemonReport } from '../../src/daemon/status/status.ts'
-import { MedoidProcess, temporaryDirectory } from './daemons.ts'
+import type { RehearsalReport } from '../../../src/commands/rehearsal/report.ts'
+import type { DaemonReport } from '../../../src/daemon/status/status.ts'
+import { MedoidProcess, temporaryDirectory } from '../daemons.ts'
 
 test('a rehearsal reports its epsilon and charges no ledger, and a real run charges the one of its data', async () => {
   const directory = await temporaryDirectory()

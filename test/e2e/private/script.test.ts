@@ -7,10 +7,10 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
-import { nodeTrainer } from '../model/trainer/line-trainer.ts'
+import { nodeTrainer } from '../../model/trainer/line-trainer.ts'
 
 const pathOf = (name: string) => fileURLToPath(new URL(name, import.meta.url))
-const script = `${JSON.stringify(process.execPath)} ${JSON.stringify(pathOf('../model/trainer/private.ts'))}`
+const script = `${JSON.stringify(process.execPath)} ${JSON.stringify(pathOf('../../model/trainer/private.ts'))}`
 const plain = {
   n: 1,
   f: 0,
@@ -30,7 +30,7 @@ async function site(t: TestContext, swarm: object) {
   const up = async (trainer: string) => {
     const child = spawn(
       process.execPath,
-      [pathOf('../../src/cli.ts'), 'up', ...options, ...quiet, `--trainer=${trainer}`],
+      [pathOf('../../../src/cli.ts'), 'up', ...options, ...quiet, `--trainer=${trainer}`],
       { cwd, signal: t.signal, env: { ...process.env, MEDOID_LEDGERS: join(cwd, 'ledgers') } },
     )
     let output = ''
