@@ -11,6 +11,6 @@ test('protocol ids contain the wire version', () => {
 
 test('each roster has a topic of its own', () => {
   const [a, b] = [new Uint8Array(32).fill(1), new Uint8Array(32).fill(2)]
-  assert.equal(topicOf(a), `medoid/${wireVersion}/${'01'.repeat(32)}`)
+  assert.equal(topicOf(a), `medoid/${wireVersion}/unsigned/${'01'.repeat(32)}`)
   assert.notEqual(topicOf(a), topicOf(b))
 })
