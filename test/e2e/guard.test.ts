@@ -41,7 +41,7 @@ test('what makes no sense is a usage error with a code, and no stack trace', asy
     [['up', '--swarm', 'nowhere.yaml'], /^SWARM_UNREADABLE: .*medoid init nowhere\.yaml/],
     [['up', '--join', 'localhost:4001', '--data', 'd'], /^PEER_BAD_ADDRESS: /],
     [['up', '--swarm', 'a', '--join', 'b'], /^COMMAND_CONFLICT: /],
-    [['up', '--data', 'empty'], /^DAEMON_NOTHING_TO_RUN: /],
+    [['up', '--data', 'empty'], /^DAEMON_NOTHING_TO_RUN: /m],
     [['up', '--attack', 'rudeness'], /^ATTACK_UNKNOWN: /],
     [['init', 'swarm.yaml', '--set', 'n=0'], /^SWARM_BAD_VALUE: n is 0 /],
     [['init', 'swarm.yaml', '--set', 'n'], /^COMMAND_BAD_OPTION: /],

@@ -64,7 +64,7 @@ test('each script gets its number and its data, and the rehearsal ends with its 
     assert.ok(Number(metrics.threads) >= 1)
   }
   const kept = await readdir(join(directory, '.medoid/rehearsal/run-1/peer-2'))
-  assert.deepEqual(kept.sort(), ['model.safetensors', 'notes.txt'])
+  assert.deepEqual(kept.sort(), ['format.json', 'model.safetensors', 'notes.txt'])
   assert.deepEqual((await readdir(join(directory, '.medoid/founder'))).sort(), ['.in-use', 'identity.key'])
 })
 
