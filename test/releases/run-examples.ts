@@ -7,7 +7,16 @@
  * its arms for two steps. An example that lacks a data set or a program ends with code 2, and counts as skipped.
  */
 import { execFileSync, spawnSync } from 'node:child_process'
-import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -40,6 +49,8 @@ function install(): void {
     '--prefer-offline',
     ...globSync(join(project, '*.tgz')),
   )
+  // Two examples write pictures with sharp. The package keeps its own copy to itself.
+  symlinkSync(join(clone, 'node_modules/sharp'), join(project, 'node_modules/sharp'))
 }
 
 /**
