@@ -8,8 +8,11 @@ export const defaultEpsilon = 3
 
 export const privateRule = 'history'
 
-/** Noise grows with the square root of the number of parameters, so this model of MNIST is smaller than `mlp`. */
-export const privateMnistModel = 'mlp:hidden=16'
+/**
+ * Noise grows with the square root of the number of parameters, so this model of MNIST is linear. With a hidden layer of
+ * 16 units, the attack `alie` hides enough in the noise to cost three points of accuracy.
+ */
+export const privateMnistModel = 'table:layers=0'
 
 /** A linear model: the tables of a hospital are rarely large enough for more parameters. */
 export const privateTableModel = 'table:layers=0'
