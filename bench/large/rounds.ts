@@ -5,7 +5,7 @@
  *     npm run bench:rounds -- [--parameters 10e6] [--members 4] [--rounds 5] [--python PATH] [--kill-after ROUND]
  *
  * `--python` names an interpreter with PyTorch, for gloo. `--kill-after` kills one daemon after this round, and starts it again.
- * `--clone` measures another built clone, `--set` changes a setting, `--profile` writes a daemon's profile to a folder.
+ * `--clone` measures another built clone, `--set` changes a setting, `--profile` writes the daemons' profiles to a folder.
  * Exits with 1 unless all daemons finish with the same model and blame nobody.
  */
 import { execFileSync, spawn } from 'node:child_process'
@@ -48,8 +48,7 @@ const samplesOf = (member: number): Sample[] =>
     .map((line) => JSON.parse(line))
 
 function startDaemon(member: number, origin: readonly string[]) {
-  const profile =
-    values.profile && member === 1 ? ['--cpu-prof', '--cpu-prof-dir', resolve(values.profile)] : []
+  const profile = values.profile ? ['--cpu-prof', '--cpu-prof-dir', resolve(values.profile, `${member}`)] : []
   const trainer = `"${process.execPath}" "${pathOf('trainer.ts')}" ${d} ${member}`
   const up = ['up', ...origin, '--data', `${member}`, '--report', `${member}.json`, '--trainer', trainer]
   const log = openSync(inside(`${member}.log`), 'a')

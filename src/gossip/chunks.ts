@@ -10,7 +10,7 @@
 
 import { createHash } from 'node:crypto'
 import { sha256, sha256Bytes } from '../util/digest.ts'
-import { type BytesOrFile, readBytes } from '../util/stored-data.ts'
+import { type BytesOrFile, readBytes, readBytesLater } from '../util/stored-data.ts'
 import { concat, encodeU64 } from './byte-fields.ts'
 import { prefixes } from './wire.ts'
 
@@ -45,6 +45,11 @@ export function chunkAt(payload: BytesOrFile, index: number): Uint8Array {
   return readBytes(payload, index * chunkBytes, (index + 1) * chunkBytes)
 }
 
+/** Like `chunkAt`, but a busy disk does not stall the event loop. */
+export function loadChunk(payload: BytesOrFile, index: number): Promise<Uint8Array> {
+  return readBytesLater(payload, index * chunkBytes, (index + 1) * chunkBytes)
+}
+
 /** The hash of one chunk. `pieces` are the bytes of the chunk, first to last. */
 export function hashChunk(pieces: Iterable<Uint8Array>): Uint8Array {
   const hash = createHash('sha256')
@@ -75,7 +80,7 @@ export async function hashLargePayload(payload: BytesOrFile): Promise<ChunkHashe
   const parts: ChunkHashes[] = []
   for (let i = 0; i < chunkCount(payload.byteLength); i++) {
     if (i > 0 && i % 8 === 0) await new Promise<void>((resolve) => setImmediate(resolve))
-    parts.push(hashChunk([chunkAt(payload, i)]))
+    parts.push(hashChunk([await loadChunk(payload, i)]))
   }
   return concat(...parts)
 }

@@ -1,6 +1,7 @@
 /** The learner: the interface between protocols and training. Gradients and parameters are flat vectors. */
 
 import type { Figures } from '../data/metrics.ts'
+import type { StoredBytes } from '../util/stored-data.ts'
 import { modelError } from './errors.ts'
 import type { Layout } from './flatten.ts'
 import type { ScriptPrivacy } from './trainer/messages.ts'
@@ -23,6 +24,14 @@ export interface StepsOptions {
   readonly step: number
   /** Once it is aborted, the call leaves out the remaining batches and resolves. */
   readonly signal?: AbortSignal | undefined
+}
+
+export interface LoadOptions {
+  /**
+   * Lets the learner keep the vector instead of a copy. The caller must not change it until a later `load` has resolved,
+   * and never if the learner has declared it frozen by then. @default false
+   */
+  readonly isLent?: boolean
 }
 
 export interface Evaluation {
@@ -70,8 +79,12 @@ export interface Learner {
   readonly takeSteps?: ((options: StepsOptions) => Promise<void>) | undefined
   /** Returns a copy of the parameters, as one flat vector. A learner may fill and return `into` instead of a new vector. */
   parameters(into?: Float32Array): Promise<Float32Array>
+  /** Calls `use` with the parameters where they are, such as in a script's shared memory. `use` must not change them, or call the learner. */
+  readonly readInPlace?:
+    | (<T>(use: (parameters: Float32Array | StoredBytes) => Promise<T>) => Promise<T>)
+    | undefined
   /** Replaces the parameters. */
-  load(parameters: Float32Array): Promise<void>
+  load(parameters: Float32Array, options?: LoadOptions): Promise<void>
   /**
    * Evaluates the model on at most `samples` test samples, the same ones at every call.
    * @default all test samples
@@ -100,6 +113,7 @@ export interface ExternalLearner extends Learner {
   /**
    * Does `apply(await gradient(options), ...)` without a vector for the gradient, and returns undefined. If the process
    * answers too late, or after a change of the parameters, the method leaves them as they are and returns the gradient.
+   * `apply` takes over the memory of that vector.
    */
   descend?(options: GradientOptions, isLate: () => boolean): Promise<Float32Array | undefined>
   /** Calls `use` with the parameters, without a copy. `use` must not change them. */
@@ -120,7 +134,8 @@ export function isExternal(learner: Learner): learner is ExternalLearner {
 
 /**
  * Returns a learner with the methods in `changes`. All other methods are those of `learner`. If `gradient` or `apply`
- * changes, the result lacks `learner.takeSteps`, which would bypass the change.
+ * changes, the result lacks `learner.takeSteps`, which would bypass the change. The same holds for `parameters` and
+ * `readInPlace`.
  */
 export function wrapLearner(learner: Learner, changes: Partial<Omit<Learner, 'dimension'>>): Learner {
   return {
@@ -128,7 +143,8 @@ export function wrapLearner(learner: Learner, changes: Partial<Omit<Learner, 'di
     gradient: (options) => learner.gradient(options),
     apply: (direction, step) => learner.apply(direction, step),
     parameters: (into) => learner.parameters(into),
-    load: (parameters) => learner.load(parameters),
+    readInPlace: changes.parameters ? undefined : learner.readInPlace?.bind(learner),
+    load: (parameters, options) => learner.load(parameters, options),
     evaluate: (options) => learner.evaluate(options),
     close: () => learner.close(),
     takeSteps: changes.gradient || changes.apply ? undefined : learner.takeSteps?.bind(learner),

@@ -1,5 +1,5 @@
 import type { DaemonStatus } from '../daemon/status/status.ts'
-import { formatEpsilon } from '../util/format-epsilon.ts'
+import { formatEpsilon } from '../util/format.ts'
 
 /** Says what a member has spent, for the page and the terminal. */
 export function privacyText(privacy: NonNullable<DaemonStatus['privacy']>): string {

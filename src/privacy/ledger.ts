@@ -4,7 +4,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import { sha256, toHex } from '../util/digest.ts'
-import { formatEpsilon } from '../util/format-epsilon.ts'
+import { formatEpsilon } from '../util/format.ts'
 import { privacyError } from './errors.ts'
 import {
   appendEntry,

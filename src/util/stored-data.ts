@@ -2,7 +2,8 @@
  * Bytes and vectors that are kept out of memory and read block by block. docs/LARGE-MODELS.md explains when they are
  * used.
  */
-import { type BlockPass, finishPass, withPauses } from './block-pass.ts'
+import type { BlockPass } from './block-pass.ts'
+import type { FilePlace } from './open-file.ts'
 import { bytesOf, copyInto } from './typed-array.ts'
 
 /** Bytes in a file. They stay readable until this object is garbage-collected. */
@@ -12,12 +13,21 @@ export interface StoredBytes {
   readonly isFinite: boolean
   /** Fills `into` with the bytes from `offset` on. */
   read(offset: number, into: Uint8Array): void
+  /** Like `read`, but a busy disk does not stall the event loop. */
+  readLater?(offset: number, into: Uint8Array): Promise<void>
+  /** For a file outside the scratch space: with this, a pass can read it on another thread. Its owner says for how long. */
+  readonly place?: FilePlace
 }
 
 /** A file that is written once, from its start to its end. */
 export interface ScratchFile extends StoredBytes {
   /** Appends `piece` to the file. The length of every piece but the last must be a multiple of 4. */
   append(piece: Uint8Array): void
+  /**
+   * Like `append`, but a busy disk does not stall the event loop. The pieces, which may have any lengths, count as one.
+   * They are copied at once, and can be read from the file when the promise resolves.
+   */
+  appendLater(pieces: Iterable<Uint8Array>, byteLength: number): Promise<void>
 }
 
 /** A file of fixed length for finite float32 values. It may be overwritten. */
@@ -79,6 +89,11 @@ export function storedVector(bytes: StoredBytes): StoredVector {
   }
 }
 
+/** The bytes of a model that is in memory or in a file. */
+export function contentOf(model: Float32Array | StoredBytes): BytesOrFile {
+  return model instanceof Float32Array ? bytesOf(model) : model
+}
+
 /** Fills `into` with the bytes of `content` from `offset` on. */
 export function readInto(content: BytesOrFile, offset: number, into: Uint8Array): void {
   if (content instanceof Uint8Array) copyInto(content.subarray(offset, offset + into.length), into)
@@ -91,6 +106,14 @@ export function readBytes(content: BytesOrFile, from: number, to: number): Uint8
   const bytes = new Uint8Array(Math.min(to, content.byteLength) - from)
   content.read(from, bytes)
   return bytes
+}
+
+/** Like `readBytes`, but a busy disk does not stall the event loop. */
+export async function readBytesLater(content: BytesOrFile, from: number, to: number): Promise<Uint8Array> {
+  if (content instanceof Uint8Array || content.readLater === undefined) return readBytes(content, from, to)
+  const bytes = Buffer.allocUnsafeSlow(Math.min(to, content.byteLength) - from)
+  await content.readLater(from, bytes)
+  return bytesOf(bytes)
 }
 
 /** All of `content` in memory. */
@@ -117,24 +140,22 @@ export function blockReader(vector: Vector, length = readLength): (from: number)
   }
 }
 
-const storePass: BlockPass<{ readonly scratch: ScratchSpace; readonly bytes: Uint8Array }, StoredBytes> = {
-  name: 'store',
-  *run({ scratch, bytes }) {
-    const file = scratch.create()
-    for (let from = 0; from < bytes.length; from += 4 * readLength) {
-      if (from > 0) yield
-      file.append(bytes.subarray(from, from + 4 * readLength))
-    }
-    return file
-  },
-}
-
 /** Copies `bytes` to a new file. */
 export function storeBytes(scratch: ScratchSpace, bytes: Uint8Array): StoredBytes {
-  return finishPass(storePass, { scratch, bytes })
+  const file = scratch.create()
+  file.append(bytes)
+  return file
 }
 
+const storedAtOnce = 2 ** 20
+
 /** Like `storeBytes`, for a whole model. `bytes` must not change meanwhile. */
-export function storeWithPauses(scratch: ScratchSpace, bytes: Uint8Array): Promise<StoredBytes> {
-  return withPauses(storePass.run({ scratch, bytes }))
+export async function storeWithPauses(scratch: ScratchSpace, bytes: Uint8Array): Promise<StoredBytes> {
+  if (bytes.length <= storedAtOnce) return storeBytes(scratch, bytes)
+  const file = scratch.create()
+  for (let from = 0; from < bytes.length; from += storedAtOnce) {
+    const piece = bytes.subarray(from, from + storedAtOnce)
+    await file.appendLater([piece], piece.length)
+  }
+  return file
 }

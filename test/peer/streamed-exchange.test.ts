@@ -21,10 +21,10 @@ async function open(t: TestContext, onRead: (offset: number) => void = () => {})
   const scratch = scratchFor(t)
   const create = () => {
     const file = scratch.create()
-    const { read } = file
-    file.read = (offset, into) => {
+    const { readLater = assert.fail() } = file
+    file.readLater = async (offset, into) => {
       onRead(offset)
-      read(offset, into)
+      await readLater(offset, into)
     }
     return file
   }

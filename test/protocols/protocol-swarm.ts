@@ -54,6 +54,7 @@ export interface ProtocolSwarm {
   readonly attackers?: ReadonlyMap<number, Attacker>
   /** Replaces the mesh of each honest member. */
   readonly honestMesh?: (mesh: Mesh) => Mesh
+  readonly honestLearner?: (learner: Learner) => Learner
   /** Options of the run beside the plan. */
   readonly options?: Partial<RunOptions>
   /** Also receives the trace, so that a failing test can show its last lines. */
@@ -102,7 +103,7 @@ export async function runProtocol(swarm: ProtocolSwarm): Promise<ProtocolRun> {
   const first = protocol.servers.length
   const learners = roles.map((_, position) => {
     const learner = learnerOf(swarm, protocol, position - first)
-    return attackers.get(position)?.learner?.(learner) ?? learner
+    return attackers.get(position)?.learner?.(learner) ?? swarm.honestLearner?.(learner) ?? learner
   })
   const over = new AbortController()
   const take = async (position: number): Promise<readonly StepReport[]> => {

@@ -1,7 +1,7 @@
 /** The output of a rehearsal: its first line, a live table of the members, and the result. */
 import type { DaemonStatus } from '../../daemon/status/status.ts'
 import { printable } from '../../util/coded-error.ts'
-import { formatEpsilon } from '../../util/format-epsilon.ts'
+import { formatEpsilon } from '../../util/format.ts'
 import { describeActivity } from '../shared/progress-line.ts'
 import { alignColumns } from '../shared/terminal.ts'
 import { verdictLines } from '../verdict/verdict.ts'

@@ -10,7 +10,7 @@ import {
 import { drawComparison } from '../../lab/report/comparison-pictures.ts'
 import { curvesCsv, summarise, summaryCsv } from '../../lab/report/summary.ts'
 import { readScenarioFile } from '../../lab/scenario/scenario-file.ts'
-import { formatBytes } from '../../util/format-bytes.ts'
+import { formatBytes } from '../../util/format.ts'
 import { alignColumns } from '../shared/terminal.ts'
 import { type Presentation, type SimulateContext, type SimulateFlags, simulateScenario } from './simulate.ts'
 

@@ -22,7 +22,7 @@ import { type ReachableAddress, reachOf } from '../../peer/network/address-scope
 import { requestDialBacks } from '../../peer/network/dial-back.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import { isCodedError } from '../../util/coded-error.ts'
-import { formatBytes } from '../../util/format-bytes.ts'
+import { formatBytes } from '../../util/format.ts'
 import { type OriginFlags, readOrigin } from '../shared/options.ts'
 import { type NetworkFlags, readNetwork } from './network-options.ts'
 

@@ -8,7 +8,7 @@ import { countTimes, type MemberView, viewFormerMembers, viewMember } from '../.
 import { privacyText } from '../../page/privacy-text.ts'
 import { formatInvitation } from '../../peer/network/invitation.ts'
 import { isCodedError } from '../../util/coded-error.ts'
-import { formatBytes } from '../../util/format-bytes.ts'
+import { formatBytes } from '../../util/format.ts'
 import { stateRoot } from '../shared/choices.ts'
 import { printEarlierRuns } from '../shared/earlier-runs.ts'
 import { describeActivity, evaluationText, shortPeer, swarmLine } from '../shared/progress-line.ts'

@@ -80,7 +80,8 @@ export class ExchangedModels implements ModelSource {
       ...{ from, codec: streamedF32(dimension), quorum, signal },
       wait: { policy: 'quorum' },
     })
-    const { vector } = await combineGathered(mesh, gathered, { rule, f, own: own.parameters, combine })
+    const into = mesh.scratch && new Float32Array(mesh.scratch.allocate(4 * dimension))
+    const { vector } = await combineGathered(mesh, gathered, { rule, f, own: own.parameters, combine, into })
     return { step, parameters: vector }
   }
 

@@ -118,12 +118,12 @@ class Recovery {
       else if (decision.is === 'adopt') {
         await this.#adopt(decision.step)
         if (rules.isDone) {
-          await learner.load(this.#model.parameters)
+          await learner.load(this.#model.parameters, { isLent: true })
           return
         }
       } else if (decision.is === 'learn') {
         this.#setModel((await source.refresh?.(this.#model, this.#signal)) ?? this.#model)
-        await learner.load(this.#model.parameters)
+        await learner.load(this.#model.parameters, { isLent: true })
         onLearn(decision.step, this.#catchUps)
         this.#catchUps = 0
         const interruption = yield* this.#learnFrom(decision.step)

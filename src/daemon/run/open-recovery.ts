@@ -120,7 +120,7 @@ export async function openRecovery(
     saved = await fetchLatestModel(swarm.plan.dimension, { mesh, fetchFile, f: settings.f, signal })
   }
   if (saved !== undefined) {
-    await learner.load(saved.parameters)
+    await learner.load(saved.parameters, { isLent: true })
     tracker.setStep(saved.step)
   }
   let latest = saved ?? { step: 0, parameters: await learner.parameters(buffer) }

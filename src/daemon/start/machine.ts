@@ -1,6 +1,6 @@
 /** Checks whether this machine has enough memory and disk space for the model of a swarm. */
 import { statfs } from 'node:fs/promises'
-import { formatBytes } from '../../util/format-bytes.ts'
+import { formatBytes } from '../../util/format.ts'
 import { memoryLimit } from '../../util/memory-limit.ts'
 import { daemonError } from '../errors.ts'
 

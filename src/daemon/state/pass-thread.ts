@@ -1,7 +1,7 @@
 /** The main thread's side of pass-worker.ts. */
 import { Worker } from 'node:worker_threads'
 import { siblingModule } from '../../util/module-file.ts'
-import type { PassReply, PassRequest } from './scratch-io.ts'
+import type { PassReply, PassRequest } from './pass-messages.ts'
 
 export class PassThread {
   // The passes keep almost nothing on the heap.

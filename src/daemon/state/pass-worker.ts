@@ -3,16 +3,15 @@ import { runInNewContext } from 'node:vm'
 import { parentPort } from 'node:worker_threads'
 import { combineStoredInto, reduceStored, subtractFrom } from '../../gar/threads/stored-passes.ts'
 import { keepsOwnModelPass } from '../../protocols/local-steps/coarse-positions.ts'
-import { applyUpdatePass, digestPass, encodeUpdatePass } from '../../protocols/local-steps/update-passes.ts'
-import { type BlockPass, finishPass } from '../../util/block-pass.ts'
 import {
-  type FileReference,
-  type PassReply,
-  type PassRequest,
-  readScratch,
-  replaceObjects,
-  writeScratch,
-} from './scratch-io.ts'
+  applyUpdatePass,
+  digestPass,
+  encodeUpdatePass,
+  updateFaultPass,
+} from '../../protocols/local-steps/update-passes.ts'
+import { type BlockPass, finishPass } from '../../util/block-pass.ts'
+import { readPlace, writeAt } from '../../util/open-file.ts'
+import { type FileReference, type PassReply, type PassRequest, replaceObjects } from './pass-messages.ts'
 
 const passes: readonly BlockPass<unknown, unknown>[] = [
   applyUpdatePass,
@@ -22,15 +21,16 @@ const passes: readonly BlockPass<unknown, unknown>[] = [
   keepsOwnModelPass,
   reduceStored,
   subtractFrom,
+  updateFaultPass,
 ]
 
 function openReference(value: object) {
   if (!('descriptor' in value)) return undefined
-  const { descriptor, byteLength } = value as FileReference
+  const file = value as FileReference
   return {
-    byteLength,
-    read: (offset: number, into: Uint8Array) => readScratch(descriptor, offset, into),
-    write: (offset: number, piece: Uint8Array) => writeScratch(descriptor, offset, piece),
+    byteLength: file.byteLength,
+    read: (offset: number, into: Uint8Array) => readPlace(file, offset, into),
+    write: (offset: number, piece: Uint8Array) => writeAt(file.descriptor, offset, piece),
   }
 }
 

@@ -3,30 +3,27 @@
  *
  * Each file is unlinked as soon as it is open, so its space is freed even if the process is killed. A file has no
  * single owner: the inbox, pulls by other members and a running rule may all use it. It is therefore closed when its
- * object is garbage-collected. Reads and writes are synchronous: they are short, and usually reach only the operating
- * system's cache. Passes over whole files run on a thread of their own.
+ * object is garbage-collected. Payloads on their way from or to the network go through the thread pool, because a
+ * busy disk can hold up a single write for a second. Passes over whole files run on a thread of their own.
  */
 import { randomUUID } from 'node:crypto'
 import { close, openSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import { type BlockPass, withPauses } from '../../util/block-pass.ts'
-import type { ReservedFile, ScratchFile, ScratchSpace } from '../../util/stored-data.ts'
-import { allFinite, copyBytes } from '../../util/typed-array.ts'
+import { readAt, readAtLater, writeAt, writeAtLater } from '../../util/open-file.ts'
+import type { ReservedFile, ScratchFile, ScratchSpace, StoredBytes } from '../../util/stored-data.ts'
+import { allFinite, copyBytes, copyInto } from '../../util/typed-array.ts'
 import { daemonError } from '../errors.ts'
+import { Collector } from './collector.ts'
+import { type FileReference, replaceObjects } from './pass-messages.ts'
 import { PassThread } from './pass-thread.ts'
-import { type FileReference, readScratch, replaceObjects, writeScratch } from './scratch-io.ts'
 
-/**
- * Garbage collection is forced after this many new bytes or new files. A temporary file is freed only when its
- * JavaScript object is collected. These objects are tiny, so the disk could fill up before the collector runs by
- * itself.
- */
-const collectAfter = { bytes: 2 ** 29, files: 256 }
-
-/** Garbage collection is also forced before this much memory is allocated, so that its predecessor is gone. */
+/** Garbage collection is forced before this much memory is allocated, so that its predecessor is gone. */
 const largeAllocationBytes = 2 ** 24
+
+/** At most this many pieces of 1 MiB wait for the disk. Further ones are written at once, which slows the network down. */
+const maxWaitingPieces = 48
+const pieceBytes = 2 ** 20
 
 export class ScratchFiles implements ScratchSpace {
   readonly #directory: string
@@ -36,20 +33,18 @@ export class ScratchFiles implements ScratchSpace {
   readonly #descriptorOf = new WeakMap<object, number>()
   /** The inputs of unfinished passes. Their files must stay open. */
   readonly #inUse = new Set<unknown>()
+  /** The reads and writes in the thread pool, each with its file, which must stay open. */
+  readonly #pending = new Map<Promise<void>, StoredBytes>()
+  /** Memory for pieces that wait for the disk. */
+  readonly #spare: Uint8Array[] = []
   #thread: PassThread | undefined
-  readonly #collectGarbage: () => void
-  #added = { bytes: 0, files: 0 }
+  readonly #collector = new Collector()
   #isClosed = false
 
   /** @param onFailure called with the error DAEMON_CANNOT_STREAM just before a failed file operation throws */
   constructor(directory: string, onFailure: (error: Error) => void) {
     this.#directory = directory
     this.#onFailure = onFailure
-    setFlagsFromString('--expose-gc')
-    // Otherwise the buffers of the network start a full collection after every 64 MB. Only Node 24 is known to have the flag.
-    if (process.versions.v8.startsWith('13.6.'))
-      setFlagsFromString('--external-memory-accounted-in-global-limit')
-    this.#collectGarbage = runInNewContext('gc')
   }
 
   /** The number of temporary files that are still open, and so occupy disk space. */
@@ -59,35 +54,46 @@ export class ScratchFiles implements ScratchSpace {
 
   create(): ScratchFile {
     const descriptor = this.#attempt(() => this.#open())
+    /** Counts `piece` as the end of the file, and returns its offset. */
+    const extend = (piece: Uint8Array) => {
+      file.byteLength += piece.length
+      file.isFinite &&= hasFiniteFloats(piece)
+      this.#collector.countStored(piece.length)
+      this.#collector.countMoved(piece.length)
+      return file.byteLength - piece.length
+    }
     const file = {
       byteLength: 0,
       isFinite: true,
-      append: (piece: Uint8Array) => {
-        this.#attempt(() => writeScratch(descriptor, file.byteLength, piece))
-        file.byteLength += piece.length
-        file.isFinite &&= hasFiniteFloats(piece)
-        this.#added.bytes += piece.length
+      append: (piece: Uint8Array) => this.#attempt(() => writeAt(descriptor, extend(piece), piece)),
+      appendLater: async (pieces: Iterable<Uint8Array>, byteLength: number): Promise<void> => {
+        const memory =
+          (byteLength <= pieceBytes && this.#spare.pop()) || new Uint8Array(Math.max(byteLength, pieceBytes))
+        const joined = joinInto(memory, pieces)
+        if (this.#pending.size >= maxWaitingPieces) file.append(joined)
+        else await this.#later(file, () => writeAtLater(descriptor, extend(joined), joined))
+        if (this.#spare.length < 8) this.#spare.push(memory)
       },
-      read: (offset: number, into: Uint8Array) => this.#attempt(() => readScratch(descriptor, offset, into)),
+      ...this.#readersOf(descriptor, (): StoredBytes => file),
     }
     return this.#register(file, descriptor)
   }
 
   reserve(byteLength: number): ReservedFile {
     const descriptor = this.#attempt(() => this.#open())
-    this.#added.bytes += byteLength
+    this.#collector.countStored(byteLength)
     const file: ReservedFile = {
       byteLength,
       isFinite: true,
-      read: (offset, into) => this.#attempt(() => readScratch(descriptor, offset, into)),
-      write: (offset, piece) => this.#attempt(() => writeScratch(descriptor, offset, piece)),
+      write: (offset, piece) => this.#attempt(() => writeAt(descriptor, offset, piece)),
+      ...this.#readersOf(descriptor, () => file),
     }
     return this.#register(file, descriptor)
   }
 
   allocate(byteLength: number): SharedArrayBuffer {
     if (byteLength >= largeAllocationBytes) {
-      this.#collectGarbage()
+      this.#collector.collectAll()
       this.#thread?.collectGarbage()
     }
     return new SharedArrayBuffer(byteLength)
@@ -96,8 +102,11 @@ export class ScratchFiles implements ScratchSpace {
   async run<Input, Output>(pass: BlockPass<Input, Output>, input: Input): Promise<Output> {
     let isShared = true
     const sent = replaceObjects(input, (value): FileReference | undefined => {
+      const { byteLength, place } = value as StoredBytes
+      if (place !== undefined) return { ...place, byteLength }
       const descriptor = this.#descriptorOf.get(value)
-      if (descriptor !== undefined) return { descriptor, byteLength: (value as ReservedFile).byteLength }
+      if (descriptor !== undefined)
+        return { descriptor, parts: [{ start: 0, end: byteLength, at: 0 }], byteLength }
       const isVector = value instanceof Float32Array || value instanceof Uint8Array
       if (isVector ? !(value.buffer instanceof SharedArrayBuffer) : 'read' in value) isShared = false
       return undefined
@@ -118,6 +127,7 @@ export class ScratchFiles implements ScratchSpace {
   async close(): Promise<void> {
     this.#isClosed = true
     if (this.#thread !== undefined) await this.#thread.close()
+    await Promise.allSettled(this.#pending.keys())
     await Promise.all([...this.#descriptors].map((descriptor) => this.#free(descriptor)))
   }
 
@@ -127,12 +137,24 @@ export class ScratchFiles implements ScratchSpace {
     return file
   }
 
-  #open(): number {
-    if (this.#added.bytes >= collectAfter.bytes || this.#added.files >= collectAfter.files) {
-      this.#added = { bytes: 0, files: 0 }
-      this.#collectGarbage()
+  #readersOf(descriptor: number, file: () => StoredBytes): Pick<StoredBytes, 'read' | 'readLater'> {
+    return {
+      read: (offset, into) => this.#attempt(() => readAt(descriptor, offset, into)),
+      readLater: (offset, into) => {
+        this.#collector.countMoved(into.length)
+        return this.#later(file(), () => readAtLater(descriptor, offset, into))
+      },
     }
-    this.#added.files += 1
+  }
+
+  async #later(file: StoredBytes, work: () => Promise<void>): Promise<void> {
+    const pending = this.#attempt(work)
+    this.#pending.set(pending, file)
+    await pending.catch((cause) => this.#fail(cause)).finally(() => this.#pending.delete(pending))
+  }
+
+  #open(): number {
+    this.#collector.beforeNewFile()
     const path = join(this.#directory, `scratch-${randomUUID()}`)
     const descriptor = openSync(path, 'wx+', 0o600)
     this.#descriptors.add(descriptor)
@@ -151,12 +173,25 @@ export class ScratchFiles implements ScratchSpace {
     try {
       return work()
     } catch (cause) {
-      const reason = cause instanceof Error ? cause.message : String(cause)
-      const error = daemonError({ code: 'DAEMON_CANNOT_STREAM', data: this.#directory, reason }, { cause })
-      this.#onFailure(error)
-      throw error
+      this.#fail(cause)
     }
   }
+
+  #fail(cause: unknown): never {
+    const reason = cause instanceof Error ? cause.message : String(cause)
+    const error = daemonError({ code: 'DAEMON_CANNOT_STREAM', data: this.#directory, reason }, { cause })
+    this.#onFailure(error)
+    throw error
+  }
+}
+
+function joinInto(memory: Uint8Array, pieces: Iterable<Uint8Array>): Uint8Array {
+  let length = 0
+  for (const piece of pieces) {
+    copyInto(piece, memory.subarray(length))
+    length += piece.length
+  }
+  return memory.subarray(0, length)
 }
 
 function hasFiniteFloats(bytes: Uint8Array): boolean {

@@ -3,7 +3,7 @@
  * makes it independently.
  */
 import { modelTag } from '../../protocols/tags.ts'
-import { formatBytes } from '../../util/format-bytes.ts'
+import { formatBytes } from '../../util/format.ts'
 import type { ResolvedSwarm } from './resolve-swarm.ts'
 
 /** The options of `runDaemon` that decide whether received vectors are kept on disk instead of in memory. */

@@ -5,7 +5,7 @@
 import { adversarialOrder, type DeliveryOrder, randomOrder } from '../../sim/asynchronous-transport.ts'
 import { constant, exponential, type Latency, logNormal, uniform } from '../../sim/links.ts'
 import { memberName, type SimOptions } from '../../sim/world.ts'
-import { formatBytes } from '../../util/format-bytes.ts'
+import { formatBytes } from '../../util/format.ts'
 import type { ArmSettings } from '../scenario/scenario-schema.ts'
 
 /**

@@ -4,7 +4,7 @@
  */
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
-import { formatBytes } from '../../util/format-bytes.ts'
+import { formatBytes } from '../../util/format.ts'
 import { memoryLimit } from '../../util/memory-limit.ts'
 import { siblingModule } from '../../util/module-file.ts'
 import type { EngineName, GradientTask } from './engine.ts'

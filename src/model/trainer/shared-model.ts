@@ -6,6 +6,8 @@ import { randomUUID } from 'node:crypto'
 import { type FileHandle, open, rm, statfs } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { readPlace } from '../../util/open-file.ts'
+import type { StoredBytes } from '../../util/stored-data.ts'
 import { bytesOf } from '../../util/typed-array.ts'
 import type { Stretch } from './script-tensors.ts'
 
@@ -62,6 +64,18 @@ export class SharedModel {
       }
     }
     return true
+  }
+
+  /** Returns the model, which must be finite, without a copy. It can be read until `close`. */
+  inPlace(stretches: readonly Stretch[]): StoredBytes {
+    const parts = stretches.map(({ start, end, shared }) => ({
+      start: 4 * start,
+      end: 4 * end,
+      at: 4 * shared,
+    }))
+    const place = { descriptor: this.#file.fd, parts }
+    const byteLength = parts.at(-1)?.end ?? 0
+    return { byteLength, isFinite: true, place, read: (offset, into) => readPlace(place, offset, into) }
   }
 
   /**

@@ -12,6 +12,7 @@ import { createServer, type Server, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { CodedError } from '../../util/coded-error.ts'
+import type { StoredBytes } from '../../util/stored-data.ts'
 import { allFinite } from '../../util/typed-array.ts'
 import { modelError } from '../errors.ts'
 import {
@@ -47,13 +48,18 @@ export interface TrainerScriptOptions extends EnvironmentOptions {
   readonly signal: AbortSignal
 }
 
-/** The answer to a training. The trained model is finite, and still in the shared memory. */
-export interface Training {
+/** A finite model in the shared memory. The next request to the script overwrites it. */
+export interface ScriptResult {
+  readonly bytes: StoredBytes
+  /** Copies the model to `into`. */
+  read(into: Float32Array): Promise<Float32Array>
+}
+
+/** The answer to a training. */
+export interface Training extends ScriptResult {
   readonly report: TrainerReport
   /** Whether the script has changed a parameter. Running statistics also change if the optimiser never takes a step. */
   readonly hasMoved: boolean
-  /** Copies the trained model to `into`. */
-  read(into: Float32Array): Promise<Float32Array>
 }
 
 /** The number of coordinates that are checked at a time. */
@@ -75,6 +81,8 @@ export class TrainerScript {
   evaluates = false
   /** The number of training records, if the script declares itself private. */
   privateRecords: number | undefined
+  /** Runs before `stop` frees the shared memory. */
+  beforeFreeing: (() => Promise<unknown>) | undefined
   readonly #options: TrainerScriptOptions
   readonly #child: ChildProcess
   readonly #output: ScriptOutput
@@ -169,7 +177,9 @@ export class TrainerScript {
       const { run } = this.#options
       const facts = run && { steps: run.steps, member: run.member, name: run.name }
       const report = await this.#ask(model, { kind: 'train', ...request, ...facts }, 'trained')
-      return take({ report, hasMoved: await this.#checkModel(model), read: (into) => this.#read(0, into) })
+      const hasMoved = await this.#checkModel(model)
+      const bytes = (this.#memory as SharedModel).inPlace(this.tensors.stretches)
+      return take({ report, hasMoved, bytes, read: (into) => this.#read(0, into) })
     })
   }
 
@@ -243,6 +253,7 @@ export class TrainerScript {
     await this.#closed.promise
     // A script may exit while its last answer is read.
     await this.#lastCall
+    await this.beforeFreeing?.()
     await this.#memory?.close()
     this.#memory = undefined
   }
@@ -281,7 +292,8 @@ export class TrainerScript {
    */
   #inTurn<T>(call: () => Promise<T>): Promise<T> {
     const result = this.#lastCall.then(call)
-    this.#lastCall = result.catch(() => {})
+    // Without its value, which may be a whole model.
+    this.#lastCall = Promise.allSettled([result]).then(() => {})
     return result
   }
 

@@ -10,13 +10,14 @@
  */
 import { createHash } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { copyVector, inSlices } from '../../util/block-pass.ts'
+import { inSlices } from '../../util/block-pass.ts'
 import { type CodedError, isCodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
+import type { StoredBytes } from '../../util/stored-data.ts'
 import { freeArray } from '../../util/typed-array.ts'
 import { modelError } from '../errors.ts'
 import { type Layout, requireLength } from '../flatten.ts'
-import type { Evaluation, ExternalLearner, GradientOptions, ScriptModel } from '../learner.ts'
+import type { Evaluation, ExternalLearner, GradientOptions, LoadOptions, ScriptModel } from '../learner.ts'
 import { CurrentModel } from './current-model.ts'
 import type { ScriptPrivacy, TrainerReport } from './messages.ts'
 import { chosenIdentity, type EnvironmentOptions } from './script-environment.ts'
@@ -109,6 +110,8 @@ export class Trainer implements ExternalLearner {
   #privacy: ScriptPrivacy | undefined
   /** The script's result for the last `gradient`, until the model changes. */
   #trained: Float32Array | undefined
+  /** The gradients that `descend` has returned. */
+  readonly #late = new WeakSet<Float32Array>()
 
   constructor(script: TrainerScript, model: Float32Array, context: TrainerContext) {
     this.layout = script.tensors.layout
@@ -148,16 +151,25 @@ export class Trainer implements ExternalLearner {
   }
 
   async gradient(options: GradientOptions): Promise<Float32Array> {
-    const gradient = await this.#train(options, (training, start) => this.#gradientOf(training, start))
+    const gradient = await this.#train(options, async ({ read }, { before, version }) => {
+      const after = await read(new Float32Array(this.dimension))
+      const gradient = await subtractInto(new Float32Array(this.dimension), before, after)
+      this.#trained = version === this.#model.version ? after : undefined
+      return gradient
+    })
     return gradient ?? new Float32Array(this.dimension)
   }
 
   descend(options: GradientOptions, isLate: () => boolean): Promise<Float32Array | undefined> {
     return this.#train(options, async (training, start) => {
-      if (isLate() || start.version !== this.#model.version) return this.#gradientOf(training, start)
-      start.release()
       this.#trained = undefined
-      await this.#model.change(training.read)
+      if (isLate() || start.version !== this.#model.version) {
+        const after = await training.read(new Float32Array(this.dimension))
+        this.#late.add(after)
+        return subtractInto(after, start.before, after)
+      }
+      start.release()
+      await this.#model.adopt(training)
       return undefined
     })
   }
@@ -202,21 +214,11 @@ export class Trainer implements ExternalLearner {
     this.warnings.addReport(report, round)
   }
 
-  async #gradientOf({ read }: Training, { before, version }: TrainingStart): Promise<Float32Array> {
-    const after = await read(new Float32Array(this.dimension))
-    const gradient = new Float32Array(this.dimension)
-    await inSlices(this.dimension, (from, to) => {
-      for (let i = from; i < to; i++) gradient[i] = (before[i] as number) - (after[i] as number)
-    })
-    this.#trained = version === this.#model.version ? after : undefined
-    return gradient
-  }
-
   async apply(direction: Float32Array): Promise<void> {
     requireLength(direction, this.dimension)
     const trained = this.#trained
     this.#trained = undefined
-    await this.#model.change((model, before) => {
+    const write = (model: Float32Array, before: Float32Array) => {
       const after = trained ?? before
       return inSlices(model.length, (from, to) => {
         for (let i = from; i < to; i++) {
@@ -225,22 +227,27 @@ export class Trainer implements ExternalLearner {
           model[i] = isOwn ? (after[i] as number) : (before[i] as number) - (direction[i] as number)
         }
       })
-    })
+    }
+    await this.#model.change(write, this.#late.delete(direction) ? direction : undefined)
     if (trained !== undefined) freeArray(trained)
   }
 
-  parameters(into?: Float32Array): Promise<Float32Array> {
-    return this.#model.read((model) => copyVector(model, into))
+  parameters(into: Float32Array = new Float32Array(this.dimension)): Promise<Float32Array> {
+    return this.#model.copyTo(into)
+  }
+
+  readInPlace<T>(use: (parameters: Float32Array | StoredBytes) => Promise<T>): Promise<T> {
+    return this.#model.readInPlace(use)
   }
 
   readParameters<T>(use: (parameters: Float32Array) => Promise<T>): Promise<T> {
     return this.#model.read((model) => use(model))
   }
 
-  async load(parameters: Float32Array): Promise<void> {
+  async load(parameters: Float32Array, { isLent = false }: LoadOptions = {}): Promise<void> {
     requireLength(parameters, this.dimension)
     this.#trained = undefined
-    await this.#model.change((into) => copyVector(parameters, into))
+    await this.#model.replace(parameters, isLent)
   }
 
   /**
@@ -288,6 +295,8 @@ export class Trainer implements ExternalLearner {
 
   #adopt(script: TrainerScript): void {
     this.#idle = script
+    // Reading moves the model out of the shared memory. If the script has destroyed that, its last training is lost.
+    script.beforeFreeing = () => this.#model.read(async () => {}).catch(() => {})
     script.watch((error) => {
       this.#idle = undefined
       this.#script = this.#restart(script, error)
@@ -343,6 +352,13 @@ export class Trainer implements ExternalLearner {
     log.warn(message, { ...fields, restartsInMs: pauseMs })
     await sleep(pauseMs, undefined, { signal }).catch(() => signal.throwIfAborted())
   }
+}
+
+async function subtractInto(into: Float32Array, a: Float32Array, b: Float32Array): Promise<Float32Array> {
+  await inSlices(into.length, (from, to) => {
+    for (let i = from; i < to; i++) into[i] = (a[i] as number) - (b[i] as number)
+  })
+  return into
 }
 
 function evaluationOf(

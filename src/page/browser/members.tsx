@@ -1,5 +1,5 @@
 /** The members of a swarm: their state, what the rule did with their vectors, and their faults. */
-import { formatBytes } from '../../util/format-bytes.ts'
+import { formatBytes } from '../../util/format.ts'
 import { countTimes, type MemberView } from '../member-view.ts'
 import type { SwarmView } from '../swarm-view.ts'
 import { formatFigure, labelOf, metricsOf, percent } from './format.ts'

@@ -1,6 +1,6 @@
 /** Shows a swarm's activity, the quality of its model, and the influence of each member on the rule's result. */
 import type { ComponentChildren } from 'preact'
-import { formatBytes } from '../../util/format-bytes.ts'
+import { formatBytes } from '../../util/format.ts'
 import { countTimes } from '../member-view.ts'
 import type { PlottedPoint, ShownVerdict } from '../page-state.ts'
 import type { SwarmView } from '../swarm-view.ts'

@@ -205,6 +205,7 @@ export async function fetchPayload(transfer: Transfer, options: FetchOptions): P
   let { chunkTimeoutMs } = limits
   let wasSlow = false
 
+  const whenWritten = (payload: Payload) => transfer.written.then(() => payload)
   const pullFrom = async (server: PeerId): Promise<void> => {
     pulling.add(server)
     const outcome = await pull(server, transfer, chunkTimeoutMs, until)
@@ -227,13 +228,13 @@ export async function fetchPayload(transfer: Transfer, options: FetchOptions): P
       // If a pull takes longer than the head start, the next server gets twice the head start. So on a busy machine
       // only a few pulls of one payload run at the same time.
       if (!(await endsWithin(headStartMs, pullFrom(server), until))) headStartMs *= 2
-      if (transfer.complete !== undefined) return transfer.complete
+      if (transfer.complete !== undefined) return whenWritten(transfer.complete)
       signal.throwIfAborted()
     }
     // Pulls that are still running continue during the pause. A server that did not have the payload may have it after
     // the pause.
     if (!until.aborted) await Promise.race([pause(pauseMs), isOver])
-    if (transfer.complete !== undefined) return transfer.complete
+    if (transfer.complete !== undefined) return whenWritten(transfer.complete)
     signal.throwIfAborted()
     if (wasSlow) chunkTimeoutMs *= 2
     wasSlow = false

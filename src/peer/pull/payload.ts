@@ -13,7 +13,6 @@ import {
 } from '../../gossip/chunks.ts'
 import type { Step } from '../../mesh/mesh.ts'
 import { sha256Bytes } from '../../util/digest.ts'
-import { lazy } from '../../util/lazy.ts'
 import type { BytesOrFile, ScratchFile, ScratchSpace } from '../../util/stored-data.ts'
 import { copyBytes } from '../../util/typed-array.ts'
 
@@ -94,6 +93,7 @@ export class Transfer {
   #duplicates = 0
   #maxDuplicates = 4
   readonly #scratch: ScratchSpace | undefined
+  #written: Promise<unknown> = Promise.resolve()
   #payload: (Payload & { readonly bytes: Uint8Array | ScratchFile }) | undefined
 
   /**
@@ -112,9 +112,14 @@ export class Transfer {
     return this.#nextChunk
   }
 
-  /** The payload. Undefined until all chunks are stored. */
+  /** The payload. Undefined until all chunks have arrived. Await `written` before reading it. */
   get complete(): Payload | undefined {
     return this.#nextChunk === this.#chunkCount ? this.#payload : undefined
+  }
+
+  /** Resolves when the chunks that have arrived are in the payload's file. */
+  get written(): Promise<unknown> {
+    return this.#written
   }
 
   /**
@@ -155,8 +160,11 @@ export class Transfer {
     if (chunk.byteLength !== Math.min(chunkBytes, this.envelope.byteLength - offset)) return false
     if (!sameBytes(hashChunk(chunk), hashAt(hashes, index))) return false
     if (index < this.#nextChunk) return true
-    if ('append' in bytes) bytes.append(joinPieces(chunk))
-    else
+    if ('append' in bytes) {
+      this.#written = Promise.all([this.#written, bytes.appendLater(chunk, chunk.byteLength)])
+      // A download that is given up does not wait for its file.
+      this.#written.catch(() => {})
+    } else
       for (const piece of chunk) {
         bytes.set(piece, offset)
         offset += piece.byteLength
@@ -164,16 +172,4 @@ export class Transfer {
     this.#nextChunk += 1
     return true
   }
-}
-
-const joined = lazy(() => new Uint8Array(chunkBytes))
-
-/** Returns the bytes of a chunk in one array, which the next call overwrites. New arrays would keep the collector busy. */
-function joinPieces(chunk: Uint8ArrayList): Uint8Array {
-  let offset = 0
-  for (const piece of chunk) {
-    joined().set(piece, offset)
-    offset += piece.byteLength
-  }
-  return joined().subarray(0, offset)
 }

@@ -6,7 +6,7 @@
 import { setTimeout } from 'node:timers/promises'
 import type { Connection, Stream } from '@libp2p/interface'
 import { pipe } from 'it-pipe'
-import { chunkAt, chunkCount } from '../../gossip/chunks.ts'
+import { chunkCount, loadChunk } from '../../gossip/chunks.ts'
 import {
   type AskRequest,
   decodeRequest,
@@ -157,11 +157,11 @@ export class PullServer {
    * control is not enough: a malicious client can grant a huge receive window, or reset the stream while pieces are
    * still queued.
    */
-  async *#paced(pieces: Iterable<Uint8Array>, payload: Payload, stream: Stream, connection: Connection) {
+  async *#paced(pieces: AsyncIterable<Uint8Array>, payload: Payload, stream: Stream, connection: Connection) {
     const peer: PeerId = connection.remotePeer.toString()
     const sent = this.#sent.get(payload) ?? new Map<PeerId, number>()
     this.#sent.set(payload, sent)
-    for (const piece of pieces) {
+    for await (const piece of pieces) {
       while (stream.status === 'open' && unsentBytes(connection) > maxPayloadBacklogBytes)
         await setTimeout(backlogPauseMs)
       const before = sent.get(peer) ?? 0
@@ -191,13 +191,13 @@ export class PullServer {
  * at a time, so that a slow client ties up little memory. Stops early if this peer discards the payload, because the
  * payload's memory may then be reused.
  */
-function* answerPieces(
+async function* answerPieces(
   { bytes, hashes, isForgotten = () => false }: Payload,
   firstChunk: number,
-): Generator<Uint8Array, void> {
+): AsyncGenerator<Uint8Array, void> {
   yield* framePieces(encodeAnswer('here', hashes), pieceBytes)
   for (let i = firstChunk; i < chunkCount(bytes.byteLength); i++)
-    for (const piece of framePieces(chunkAt(bytes, i), pieceBytes, !(bytes instanceof Uint8Array))) {
+    for (const piece of framePieces(await loadChunk(bytes, i), pieceBytes, !(bytes instanceof Uint8Array))) {
       if (isForgotten()) return
       yield piece
     }

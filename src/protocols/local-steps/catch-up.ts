@@ -1,7 +1,7 @@
 /** Brings a member of robust local steps to the others' step and model, after an absence or a slow round. */
 import type { Step } from '../../mesh/mesh.ts'
 import { withChildSignal } from '../../util/signal.ts'
-import { agreeIfDue, approachOthers, catchUpMs, chooseModel, type LocalStepsRun } from './round.ts'
+import { agreeIfDue, approachOthers, catchUpMs, chooseModel, type LocalStepsRun, loadModel } from './round.ts'
 
 export interface RoundStart {
   readonly step: Step
@@ -20,7 +20,7 @@ export async function catchUp(
   own: Float32Array,
   isBehind: boolean,
 ): Promise<RoundStart> {
-  const { mesh, learner, positions, timer, options } = run
+  const { mesh, positions, options } = run
   const { f, firstStep = 1 } = options
   const isOvertaken = ({ step }: RoundStart) => positions.stepReachedBy(f + 1) > step + 1
   mesh.advance(next)
@@ -31,12 +31,12 @@ export async function catchUp(
   // The agreement after the previous step belongs to this step, so the others may be waiting for this member.
   if (start.step !== firstStep || firstStep === 1 || start.isInHurry) return start
   const w = (await agreeIfDue(run, firstStep - 1, start.w))?.after ?? start.w
-  await timer.compute(() => learner.load(w))
+  await loadModel(run, w)
   return { ...start, w }
 }
 
 async function joinOthers(run: LocalStepsRun, from: RoundStart): Promise<RoundStart> {
-  const { mesh, learner, positions, timer, options } = run
+  const { mesh, positions, timer, options } = run
   // The others are still in the step that they have reached. This member joins them there, without local
   // steps. If it went one step further, groups of members could overtake each other for ever.
   const reached = Math.min(options.steps, positions.stepReachedBy(options.f + 1))
@@ -45,7 +45,7 @@ async function joinOthers(run: LocalStepsRun, from: RoundStart): Promise<RoundSt
   mesh.advance(step)
   if (!(await timer.exchange(() => waitForPositions(run, step - 1)))) return { step, w: from.w, isInHurry }
   const w = await chooseModel(run, step - 1, async () => from.w, await approachOthers(run, step - 1, from.w))
-  await timer.compute(() => learner.load(w))
+  await loadModel(run, w)
   return { step, w, isInHurry }
 }
 

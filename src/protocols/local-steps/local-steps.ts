@@ -42,6 +42,7 @@ import {
   exchangePositions,
   type LocalStepsOptions,
   type LocalStepsRun,
+  loadModel,
   takeLocalSteps,
 } from './round.ts'
 import { RuleMemory } from './rule-memory.ts'
@@ -86,13 +87,13 @@ export async function* localSteps(
       // 4. Move towards the positions.
       const round = await approachOthers(run, step, w, memory)
       // While streaming, the result has taken the place of `u`. The learner still has that model.
-      const trained = async () => (models && u === round.after ? learner.parameters(models.take(u)) : u)
+      const trained = async () => (u && u !== round.after ? u : learner.parameters(models?.take(round.after)))
       // A member that is alone has nothing to combine, so it need not accept the rounding of its update.
       w = mesh.members.length === 1 ? await trained() : await chooseModel(run, step, trained, round)
 
       const model = await agreeIfDue(run, step, w)
       w = model?.after ?? w
-      await timer.compute(() => learner.load(w))
+      await loadModel(run, w)
       models?.report(w)
       yield { step, gradient: round, model, parameters: w, times: timer.take() }
     }

@@ -1,7 +1,9 @@
 /**
  * The memory of a member that streams. Two vectors take turns: one holds the model of the last report, which the daemon
- * saves and returns to. The other holds the trained model, then the rule's result, and then the next model.
+ * saves and returns to. The other holds the rule's result, and then the next model. Before that it holds the trained
+ * model, unless the learner lets that be read in place.
  */
+import type { Learner } from '../../model/learner.ts'
 import type { ScratchSpace } from '../../util/stored-data.ts'
 import { isFrozen } from '../../util/typed-array.ts'
 
@@ -9,6 +11,7 @@ export class ModelBuffers {
   readonly #scratch: ScratchSpace
   #buffers: Float32Array[]
   #reported: Float32Array
+  #lent: Float32Array | undefined
 
   /** @param model the model before the first round. Its memory is reused after the first report, if threads share it */
   constructor(scratch: ScratchSpace, model: Float32Array) {
@@ -17,10 +20,10 @@ export class ModelBuffers {
     this.#buffers = model.buffer instanceof SharedArrayBuffer ? [model] : []
   }
 
-  /** Returns a vector with arbitrary content that is not the reported model, not frozen, and none of `inUse`. */
+  /** Returns a vector with arbitrary content that is not reported, not lent, not frozen, and none of `inUse`. */
   take(...inUse: readonly Float32Array[]): Float32Array {
     this.#buffers = this.#buffers.filter((buffer) => !isFrozen(buffer))
-    const free = this.#buffers.find((buffer) => buffer !== this.#reported && !inUse.includes(buffer))
+    const free = this.#buffers.find((buffer) => this.isOwn(buffer) && !inUse.includes(buffer))
     if (free !== undefined) return free
     const added = this.allocate()
     this.#buffers.push(added)
@@ -29,12 +32,18 @@ export class ModelBuffers {
 
   /** Whether the protocol may overwrite `model`. */
   isOwn(model: Float32Array): boolean {
-    return model !== this.#reported && this.#buffers.includes(model)
+    return model !== this.#reported && model !== this.#lent && this.#buffers.includes(model)
   }
 
   /** Returns a vector that is never reused. */
   allocate(): Float32Array {
     return new Float32Array(this.#scratch.allocate(this.#reported.byteLength))
+  }
+
+  /** Loads `model` into the learner, which may keep the vector itself. */
+  async lend(model: Float32Array, learner: Learner): Promise<void> {
+    await learner.load(model, { isLent: true })
+    this.#lent = model
   }
 
   /** Keeps `model` unchanged until the next call. Gives up a third vector, which only catching up needs. */

@@ -10,9 +10,10 @@
  * A process that has lost its position starts again from the initial model, which all members know.
  */
 import { type Decoder, decodeDelivery } from '../../mesh/codec.ts'
+import type { FaultKind } from '../../mesh/fault.ts'
 import type { Mesh, PeerId, Step, TagPattern } from '../../mesh/mesh.ts'
 import { abortable } from '../../util/signal.ts'
-import type { Vector } from '../../util/stored-data.ts'
+import type { StoredBytes, Vector } from '../../util/stored-data.ts'
 import { fetchPosition, positionTags } from './fetch-position.ts'
 import { StoredPositions } from './stored-positions.ts'
 import type { UpdateFormat } from './update-passes.ts'
@@ -86,7 +87,7 @@ export class PublishedPositions {
   }
 
   /** Returns this member's update towards `model`, which is valid until the next call; undefined if it is not finite. */
-  encodeMove(model: Float32Array): Promise<Uint8Array | undefined> {
+  encodeMove(model: Float32Array | StoredBytes): Promise<Uint8Array | undefined> {
     return this.#inTurn(async () => {
       const base = this.#positionOf(this.#mesh.self)
       const update = this.#files
@@ -183,8 +184,9 @@ export class PublishedPositions {
       for (const due of this.#dueUpdates(peer, step)) {
         signal.throwIfAborted()
         const next = this.#takeEncoded(due) ?? (await files.move(due.base, due.update))
+        const fault = next === undefined ? await files.faultOf(due.update) : undefined
         const old = this.#positionOf(peer)
-        const unused = this.#accept(due, next) ? old : next
+        const unused = this.#accept(due, next, fault) ? old : next
         if (unused !== undefined && (unused === next || this.#readers === 0)) files.release(unused)
       }
   }
@@ -204,10 +206,14 @@ export class PublishedPositions {
   }
 
   /** Makes `next`, the result of an update, the sender's position. Returns false if it is invalid or outdated. */
-  #accept({ peer, step, base, update }: DueUpdate, next: Position | undefined): boolean {
+  #accept(
+    { peer, step, base, update }: DueUpdate,
+    next: Position | undefined,
+    fault: FaultKind = 'CODEC_NOT_FINITE',
+  ): boolean {
     this.#updates.get(peer)?.delete(step)
     if (next?.digest !== update.after) {
-      const kind = next === undefined ? 'CODEC_NOT_FINITE' : 'AGREEMENT_WRONG_PAYLOAD'
+      const kind = next === undefined ? fault : 'AGREEMENT_WRONG_PAYLOAD'
       this.#mesh.blame({ peer, kind, tag: { ...updateTags, step } })
       return false
     }

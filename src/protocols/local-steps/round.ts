@@ -10,6 +10,7 @@ import type { Mesh, Milliseconds, Step } from '../../mesh/mesh.ts'
 import type { Learner } from '../../model/learner.ts'
 import { finishPass } from '../../util/block-pass.ts'
 import { withChildSignal } from '../../util/signal.ts'
+import type { StoredBytes } from '../../util/stored-data.ts'
 import { averagingWait } from '../averaging-guard.ts'
 import type { RunOptions } from '../protocol.ts'
 import { difference, subtractBlock } from '../vectors.ts'
@@ -48,12 +49,14 @@ export const catchUpMs: Milliseconds = 60_000
 /**
  * Trains on `local` batches without communication, and returns the resulting model. All these batches use the same
  * learning rate. The learner itself applies momentum.
+ *
+ * Returns undefined if this member streams and can read the model in place.
  */
 export async function takeLocalSteps(
   { learner, timer, models, options }: LocalStepsRun,
   step: Step,
   w: Float32Array,
-): Promise<Float32Array> {
+): Promise<Float32Array | undefined> {
   const { local, batch, onProgress, signal } = options
   reportWork(onProgress, { step, phase: updateTags.phase, doing: 'compute' })
   const batches = Array.from({ length: local }, (_, i) => ({
@@ -70,19 +73,30 @@ export async function takeLocalSteps(
         signal.throwIfAborted()
         await learner.apply(await learner.gradient(next), step)
       }
-    return learner.parameters(models?.take(w))
+    return models && learner.readInPlace ? undefined : learner.parameters(models?.take(w))
   })
+}
+
+/** Makes `w` the learner's model. */
+export function loadModel({ learner, timer, models }: LocalStepsRun, w: Float32Array): Promise<void> {
+  return timer.compute(() => (models ? models.lend(w, learner) : learner.load(w)))
 }
 
 /**
  * Publishes the move of this member's position towards its trained model `u`, and applies the moves of the others.
  * Returns false if this member is left behind.
  *
+ * @param u undefined if the model must be read in place
  * @throws AGREEMENT_DIVERGED
  */
-export async function exchangePositions(run: LocalStepsRun, step: Step, u: Float32Array): Promise<boolean> {
-  const { positions, timer } = run
-  const update = await positions.encodeMove(u)
+export async function exchangePositions(
+  run: LocalStepsRun,
+  step: Step,
+  u: Float32Array | undefined,
+): Promise<boolean> {
+  const { learner, positions, timer } = run
+  const encode = (model: Float32Array | StoredBytes) => positions.encodeMove(model)
+  const update = await (u ? encode(u) : learner.readInPlace?.(encode))
   if (update === undefined) throw agreementError({ code: 'AGREEMENT_DIVERGED', step, phase: 'model' })
   return (
     (await timer.exchange(() => exchangeUpdates(run, step, update))) &&

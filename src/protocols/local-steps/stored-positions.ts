@@ -1,5 +1,7 @@
 /** Positions in files. These are the operations of updates.ts, on another thread and with a fixed set of files. */
+import type { FaultKind } from '../../mesh/fault.ts'
 import {
+  contentOf,
   type ReservedFile,
   type ScratchSpace,
   type StoredBytes,
@@ -11,6 +13,7 @@ import {
   encodeUpdatePass,
   type Move,
   type UpdateFormat,
+  updateFaultPass,
 } from './update-passes.ts'
 import { type EncodedUpdate, type Position, type Update, updateBytes, withDigests } from './updates.ts'
 
@@ -36,17 +39,22 @@ export class StoredPositions {
   }
 
   /** Like `encodeUpdate`. The next call overwrites the payload. */
-  async encode(position: Position, model: Float32Array): Promise<EncodedUpdate | undefined> {
+  async encode(position: Position, model: Float32Array | StoredBytes): Promise<EncodedUpdate | undefined> {
     const payload = this.#payload
     const moved = await this.#fill(position, (move) =>
-      this.#scratch.run(encodeUpdatePass, { ...move, model, payload }),
+      this.#scratch.run(encodeUpdatePass, { ...move, model: contentOf(model), payload }),
     )
     return moved && withDigests(payload, position, moved)
   }
 
-  /** Like `movePosition`. */
+  /** Like `movePosition`. Also returns undefined if a value of the update is invalid. */
   move(position: Position, { payload }: Update): Promise<Position | undefined> {
     return this.#fill(position, (move) => this.#scratch.run(applyUpdatePass, { ...move, payload }))
+  }
+
+  /** Returns what is wrong with the values of an update, if anything. */
+  faultOf({ payload }: Update): Promise<FaultKind | undefined> {
+    return this.#scratch.run(updateFaultPass, { payload, dimension: this.#dimension, format: this.#format })
   }
 
   /** Keeps the file of `position` unchanged for good, because another member may download it. */

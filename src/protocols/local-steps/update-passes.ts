@@ -36,29 +36,30 @@ export interface Move {
   readonly target: Uint8Array | ReservedFile
 }
 
-/** Applies a valid update. Returns the digest of the new position; undefined if that position is not finite. */
+/**
+ * Applies an update of the right length. Returns the digest of the new position; undefined if a value of the update is
+ * invalid, or if that position is not finite.
+ */
 export const applyUpdatePass: BlockPass<Move & { readonly payload: BytesOrFile }, string | undefined> = {
   name: 'apply update',
   run: ({ payload, ...move }) =>
-    moveBlocks(move, (block) => {
-      readBlock(payload, block)
-      return true
-    }),
+    moveBlocks(move, (block) => readBlock(payload, block, move.format) === undefined),
 }
 
 /** Writes the update that moves the position to `model` into `payload`, except its header. Returns like `applyUpdatePass`. */
 export const encodeUpdatePass: BlockPass<
-  Move & { readonly model: Float32Array; readonly payload: Uint8Array },
+  Move & { readonly model: BytesOrFile; readonly payload: Uint8Array },
   string | undefined
 > = {
   name: 'encode update',
   run: ({ model, payload, ...move }) =>
     moveBlocks(move, ({ from, length, isBuffers, content, ranges }, position) => {
-      const values = bytesOf(model.subarray(from, from + length))
-      if (isBuffers) copyInto(values, content)
-      else {
+      if (isBuffers) {
+        readInto(model, 4 * from, content)
+        if (!allFinite(blockMemory().row(0, length))) return false
+      } else {
         const difference = blockMemory().row(2, length)
-        copyInto(values, bytesOf(difference))
+        readInto(model, 4 * from, bytesOf(difference))
         blockMemory().subtract(difference, position, difference)
         if (!quantiseInto(difference, move.format.bits, content, blockMemory().simd)) return false
       }
@@ -88,19 +89,19 @@ export const digestPass: BlockPass<{ readonly bytes: BytesOrFile }, string> = {
 }
 
 /** Checks all scales, levels and buffers of an update of the right length, without decoding it. */
-export function updateFault(
-  payload: BytesOrFile,
-  dimension: number,
-  format: UpdateFormat,
-): FaultKind | undefined {
-  for (const block of blocksOf(dimension, format)) {
-    readBlock(payload, block)
-    const { length, isBuffers, content } = block
-    if (isBuffers && !allFinite(blockMemory().row(0, length))) return 'CODEC_NOT_FINITE'
-    const fault = isBuffers ? undefined : quantisedFault(content, length, format.bits, blockMemory().simd)
-    if (fault !== undefined) return fault
-  }
-  return undefined
+export const updateFaultPass: BlockPass<
+  { readonly payload: BytesOrFile; readonly dimension: number; readonly format: UpdateFormat },
+  FaultKind | undefined
+> = {
+  name: 'check update',
+  *run({ payload, dimension, format }) {
+    for (const block of blocksOf(dimension, format)) {
+      const fault = readBlock(payload, block, format)
+      if (fault !== undefined) return fault
+      yield
+    }
+    return undefined
+  },
 }
 
 /** Consecutive coordinates that are all parameters or all buffers. */
@@ -132,12 +133,19 @@ function* blocksOf(dimension: number, { bits, buffers = 0 }: UpdateFormat): Gene
   }
 }
 
-function readBlock(payload: BytesOrFile, { content, ranges }: UpdateBlock): void {
+/** Fills the block's `content`. Returns its fault, if it is invalid. */
+function readBlock(
+  payload: BytesOrFile,
+  { length, isBuffers, content, ranges }: UpdateBlock,
+  { bits }: UpdateFormat,
+): FaultKind | undefined {
   for (const { vectorOffset, sliceOffset, size } of ranges)
     readInto(payload, updateHeaderBytes + vectorOffset, content.subarray(sliceOffset, sliceOffset + size))
+  if (isBuffers) return allFinite(blockMemory().row(0, length)) ? undefined : 'CODEC_NOT_FINITE'
+  return quantisedFault(content, length, bits, blockMemory().simd)
 }
 
-/** @param fill sets the block's `content`, given the block of the old position. Returns false if it cannot */
+/** @param fill sets the block's `content`, given the block of the old position. Returns false unless the content is valid */
 function* moveBlocks(
   { position, format, target }: Move,
   fill: (block: UpdateBlock, position: Float32Array) => boolean,
@@ -150,8 +158,7 @@ function* moveBlocks(
     const moved = memory.row(isBuffers ? 0 : 1, length)
     if (!isBuffers) readInto(position, 4 * from, bytesOf(moved))
     if (!fill(block, moved)) return undefined
-    if (!(isBuffers ? allFinite(moved) : addQuantised(moved, content, format.bits, memory.simd)))
-      return undefined
+    if (!isBuffers && !addQuantised(moved, content, format.bits, memory.simd)) return undefined
     hash.update(bytesOf(moved))
     if (target instanceof Uint8Array) copyInto(bytesOf(moved), target.subarray(4 * from))
     else target.write(4 * from, bytesOf(moved))

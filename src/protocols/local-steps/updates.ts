@@ -12,7 +12,13 @@
 import type { Decoded, Decoder } from '../../mesh/codec.ts'
 import { finishPass } from '../../util/block-pass.ts'
 import { fromHex, sha256, sha256Bytes, toHex } from '../../util/digest.ts'
-import { type BytesOrFile, readBytes, type Vector } from '../../util/stored-data.ts'
+import {
+  type BytesOrFile,
+  contentOf,
+  readBytes,
+  type StoredBytes,
+  type Vector,
+} from '../../util/stored-data.ts'
 import { bytesOf, copyBytes, declareFrozen } from '../../util/typed-array.ts'
 import { quantisedBytes } from './quantisation.ts'
 import {
@@ -20,11 +26,11 @@ import {
   encodeUpdatePass,
   type Move,
   type UpdateFormat,
-  updateFault,
+  updateFaultPass,
   updateHeaderBytes,
 } from './update-passes.ts'
 
-/** An update whose values are all valid. */
+/** An update of the right length. If it is in memory, its values are valid. */
 export interface Update {
   /** Digests of the sender's position before and after the change. */
   readonly before: string
@@ -50,17 +56,20 @@ export function updateBytes(dimension: number, { bits, buffers = 0 }: UpdateForm
 }
 
 /**
- * Returns a decoder that validates every value of an update, but leaves the update quantised. The result is cached for
- * each payload.
+ * Returns a decoder that leaves an update quantised. It validates every value of an update in memory. The values in a
+ * file are validated by the pass that applies them, off this thread. The result is cached for each payload.
  */
 export function updateDecoder(dimension: number, format: UpdateFormat): Decoder<Update> {
   const known = new WeakMap<BytesOrFile, Decoded<Update>>()
   const check = (received: BytesOrFile): Decoded<Update> => {
     if (received.byteLength !== updateBytes(dimension, format)) return { fault: 'CODEC_WRONG_LENGTH' }
-    const fault = updateFault(received, dimension, format)
+    const isInMemory = received instanceof Uint8Array
+    const fault = isInMemory
+      ? finishPass(updateFaultPass, { payload: received, dimension, format })
+      : undefined
     if (fault !== undefined) return { fault }
     // The mesh reuses the memory of payloads.
-    const payload = received instanceof Uint8Array ? copyBytes(received) : received
+    const payload = isInMemory ? copyBytes(received) : received
     const digestAt = (offset: number) => toHex(readBytes(payload, offset, offset + sha256Bytes))
     return { value: { before: digestAt(0), after: digestAt(sha256Bytes), payload } }
   }
@@ -78,12 +87,12 @@ export function updateDecoder(dimension: number, format: UpdateFormat): Decoder<
  */
 export function encodeUpdate(
   position: Position,
-  model: Float32Array,
+  model: Float32Array | StoredBytes,
   format: UpdateFormat,
 ): EncodedUpdate | undefined {
-  const payload = new Uint8Array(updateBytes(model.length, format))
+  const payload = new Uint8Array(updateBytes(model.byteLength / 4, format))
   const moved = fillPosition(position, format, (move) =>
-    finishPass(encodeUpdatePass, { ...move, model, payload }),
+    finishPass(encodeUpdatePass, { ...move, model: contentOf(model), payload }),
   )
   return moved && withDigests(payload, position, moved)
 }

@@ -8,7 +8,12 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { startTrainer, type TrainerOptions } from '../../../src/model/trainer/trainer.ts'
+import { digestPass } from '../../../src/protocols/local-steps/update-passes.ts'
+import { sha256, toHex } from '../../../src/util/digest.ts'
 import { createLog, silentLog } from '../../../src/util/log.ts'
+import { contentOf } from '../../../src/util/stored-data.ts'
+import { bytesOf, isFrozen } from '../../../src/util/typed-array.ts'
+import { scratchFor } from '../../scratch.ts'
 import { lineTrainer, nodeTrainer, normalisedTrainer } from './line-trainer.ts'
 
 const folder = await mkdtemp(join(tmpdir(), 'medoid-test-'))
@@ -96,6 +101,52 @@ test('a step in place whose script returns NaN is repeated from the same model',
     await trainer.close()
   }
   assert.deepEqual(models[1], models[0])
+})
+
+test('another thread reads the trained model in the shared memory, with the buffers last', async (t) => {
+  const scratch = scratchFor(t)
+  const { trainer } = await open(normalisedTrainer({ change: 30, variance: 5 }))
+  const lent = Float32Array.of(1, 2, 3)
+  await trainer.load(lent, { isLent: true })
+  assert.equal(await trainer.readInPlace(async (model) => model), lent)
+  await trainer.descend({ step: 1 }, () => false)
+  const digest = await trainer.readInPlace((model) => {
+    assert.ok('place' in model)
+    return scratch.run(digestPass, { bytes: contentOf(model) })
+  })
+  assert.equal(digest, toHex(sha256(bytesOf(Float32Array.of(31, 1, 5)))))
+
+  // The next training starts from that model, and a stopped script does not take the result with it.
+  await trainer.descend({ step: 2 }, () => false)
+  await trainer.abort()
+  assert.deepEqual(await trainer.parameters(), Float32Array.of(61, 0, 5))
+  assert.deepEqual(lent, Float32Array.of(1, 2, 3))
+  assert.ok(!isFrozen(lent))
+})
+
+test('a lent model is frozen if a late training still needs it, and no lent model is changed', async () => {
+  const { trainer } = await open(normalisedTrainer({ change: 30, variance: 5 }))
+  const [first, second] = [Float32Array.of(1, 2, 3), Float32Array.of(100, 200, 5)]
+  await trainer.load(first, { isLent: true })
+  const late = trainer.descend({ step: 1 }, () => false)
+  await setImmediate()
+  await trainer.load(second, { isLent: true })
+  assert.deepEqual([isFrozen(first), isFrozen(second)], [true, false])
+  await trainer.apply((await late) ?? assert.fail())
+  assert.deepEqual(await trainer.parameters(), Float32Array.of(130, 199, 7))
+  assert.deepEqual([first, second], [Float32Array.of(1, 2, 3), Float32Array.of(100, 200, 5)])
+  await trainer.close()
+})
+
+test('a request that waits behind a training does not overwrite its result', async () => {
+  const { trainer } = await open(normalisedTrainer({ change: 30, variance: 5 }))
+  await trainer.descend({ step: 1 }, () => false)
+  await trainer.load(Float32Array.of(1, 2, 3))
+  const calls = [trainer.descend({ step: 2 }, () => false), trainer.descend({ step: 3 }, () => false)]
+  const [, second] = await Promise.all(calls)
+  assert.deepEqual(second, Float32Array.of(-30, 1, -2))
+  assert.deepEqual(await trainer.parameters(), Float32Array.of(31, 1, 5))
+  await trainer.close()
 })
 
 const faults = {

@@ -8,6 +8,7 @@ import type { StepReport } from '../../../src/agreement/step-report.ts'
 import { ScratchFiles } from '../../../src/daemon/state/scratch-files.ts'
 import type { Mesh } from '../../../src/mesh/mesh.ts'
 import { wrapMesh } from '../../../src/mesh/wrap-mesh.ts'
+import { type Learner, wrapLearner } from '../../../src/model/learner.ts'
 import { ModelBuffers } from '../../../src/protocols/local-steps/model-buffers.ts'
 import { PublishedPositions } from '../../../src/protocols/local-steps/positions.ts'
 import { storedPositionAt } from '../../../src/protocols/local-steps/stored-positions.ts'
@@ -37,6 +38,19 @@ function streaming(mesh: Mesh, taken = { files: 0, buffers: 0 }) {
     run: async (pass, input) => finishPass(pass, input),
   }
   return wrapMesh(mesh, { scratch })
+}
+
+/** Like a script's trainer, lets its model be read in place, and relies on a lent vector until the next is loaded. */
+function borrowing(learner: Learner): Learner {
+  let lent: readonly [Float32Array, Float32Array] | undefined
+  return wrapLearner(learner, {
+    readInPlace: async (use) => use(storeBytes(files, bytesOf(await learner.parameters()))),
+    load(model, options) {
+      if (lent !== undefined) assert.deepEqual(...lent)
+      lent = options?.isLent ? [model, model.slice()] : undefined
+      return learner.load(model)
+    },
+  })
 }
 
 const dimension = 300
@@ -82,16 +96,18 @@ const cases: Record<string, () => Partial<ProtocolSwarm>> = {
 
 for (const [name, settings] of Object.entries(cases))
   test(`streaming changes no bit of any round: ${name}`, async () => {
-    const run = async (honestMesh: (mesh: Mesh) => Mesh) => {
+    const run = async (more: Partial<ProtocolSwarm>) => {
       const rounds: string[] = []
       const isEnough = ({ step, parameters, gradient }: StepReport) => {
         rounds.push(`${step} ${gradient?.spreadBefore.toPrecision(5)} ${parameters}`)
         return false
       }
-      const { models } = await runProtocol({ ...base, ...settings(), honestMesh, isEnough })
+      const { models } = await runProtocol({ ...base, ...settings(), ...more, isEnough })
       return { models, rounds: rounds.sort() }
     }
-    assert.deepEqual(await run(streaming), await run((mesh) => mesh))
+    const inMemory = await run({})
+    assert.deepEqual(await run({ honestMesh: streaming }), inMemory)
+    assert.deepEqual(await run({ honestMesh: streaming, honestLearner: borrowing }), inMemory)
   })
 
 test('a member takes n + 1 files for positions, and memory for two models and an update, however long the run', async () => {

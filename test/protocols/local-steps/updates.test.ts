@@ -6,6 +6,7 @@ import { ScratchFiles } from '../../../src/daemon/state/scratch-files.ts'
 import { blockMemory, rowLength } from '../../../src/gar/kernels/block-memory.ts'
 import { type Bits, dequantise, quantise } from '../../../src/protocols/local-steps/quantisation.ts'
 import { StoredPositions, storedPositionAt } from '../../../src/protocols/local-steps/stored-positions.ts'
+import type { UpdateFormat } from '../../../src/protocols/local-steps/update-passes.ts'
 import {
   encodeUpdate,
   movePosition,
@@ -123,13 +124,28 @@ for (const bits of [1, 4, 8] as const) {
   })
 }
 
-test('an update in a file with NaN in its last block is refused as a whole', () => {
+test('an update in a file with NaN in its last block is refused as a whole', async () => {
   const { payload } = encodeUpdate(positionAt(first), model, { bits: 4 }) ?? assert.fail()
   new DataView(payload.buffer).setFloat32(64 + 4 * Math.floor(d / 256), Number.NaN, true)
-  assert.deepEqual(updateDecoder(d, { bits: 4 }).decodeStored?.(storeBytes(scratch, payload)), {
-    fault: 'CODEC_NOT_FINITE',
-  })
+  assert.equal(await faultInFile(payload, { bits: 4 }), 'CODEC_NOT_FINITE')
 })
+
+test('an update in a file is refused for a level or a scale that is finite, but out of range', async () => {
+  const { payload } = encodeUpdate(positionAt(first), model, { bits: 4 }) ?? assert.fail()
+  const firstLevel = 64 + 4 * Math.ceil(d / 256)
+  assert.equal(await faultInFile(payload.with(firstLevel, 0x08), { bits: 4 }), 'CODEC_OUT_OF_RANGE')
+  new DataView(payload.buffer).setFloat32(64, -1, true)
+  assert.equal(await faultInFile(payload, { bits: 4 }), 'CODEC_OUT_OF_RANGE')
+})
+
+/** Requires that the update in `payload` moves no position in a file, and returns its fault. */
+async function faultInFile(payload: Uint8Array, format: UpdateFormat) {
+  const files = new StoredPositions(scratch, d, format)
+  const update = validValue(updateDecoder(d, format).decodeStored?.(storeBytes(scratch, payload)))
+  const start = await storedPositionAt(storeBytes(scratch, bytesOf(first)), scratch)
+  assert.equal(await files.move(start, update), undefined)
+  return files.faultOf(update)
+}
 
 for (const buffers of [1, 301, 302, rowLength + 400, d])
   test(`${buffers} buffers arrive unrounded, and leave the rounding of the parameters as it is`, async () => {
@@ -147,9 +163,11 @@ for (const buffers of [1, 301, 302, rowLength + 400, d])
     assert.equal(moved.digest, update.after)
   })
 
-test('an update with a buffer that is not finite is refused', () => {
+test('an update with a buffer that is not finite is refused', async () => {
   const format = { bits: 4, buffers: 2 } as const
   const { payload } = encodeUpdate(positionAt(first), model, format) ?? assert.fail()
   new DataView(payload.buffer).setFloat32(payload.length - 4, Number.NEGATIVE_INFINITY, true)
   assert.deepEqual(updateDecoder(d, format).decode(payload), { fault: 'CODEC_NOT_FINITE' })
+  assert.equal(await faultInFile(payload, format), 'CODEC_NOT_FINITE')
+  assert.equal(encodeUpdate(positionAt(first), model.with(d - 1, Number.NaN), format), undefined)
 })

@@ -1,26 +1,5 @@
-/** Reads and writes a scratch file by its descriptor, which all threads of the process share. */
-import { readSync, writeSync } from 'node:fs'
-
-const maxBytesAtOnce = 2 ** 30
-
-export function readScratch(descriptor: number, offset: number, into: Uint8Array): void {
-  for (let done = 0; done < into.length; ) {
-    const count = readSync(
-      descriptor,
-      into,
-      done,
-      Math.min(into.length - done, maxBytesAtOnce),
-      offset + done,
-    )
-    if (count === 0) throw new Error(`a file ends at byte ${offset + done}`)
-    done += count
-  }
-}
-
-export function writeScratch(descriptor: number, offset: number, piece: Uint8Array): void {
-  for (let done = 0; done < piece.length; )
-    done += writeSync(descriptor, piece, done, Math.min(piece.length - done, maxBytesAtOnce), offset + done)
-}
+/** What the main thread and the thread of the passes send each other. */
+import type { FilePlace } from '../../util/open-file.ts'
 
 /** Copies plain data, and replaces each object for which `replace` returns something. Typed arrays are not copied. */
 export function replaceObjects(value: unknown, replace: (value: object) => unknown): unknown {
@@ -32,8 +11,7 @@ export function replaceObjects(value: unknown, replace: (value: object) => unkno
 }
 
 /** A file, as it is sent to the thread of the passes. */
-export interface FileReference {
-  readonly descriptor: number
+export interface FileReference extends FilePlace {
   readonly byteLength: number
 }
 

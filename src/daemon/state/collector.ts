@@ -1,0 +1,50 @@
+/**
+ * Starts garbage collections for a peer that streams. V8 schedules them by the JavaScript heap, which is tiny beside
+ * the files and buffers that its objects keep alive.
+ */
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+
+/** A temporary file is freed only when its object is collected, so the disk could fill up before that happens by itself. */
+const fullAfter = { bytes: 2 ** 29, files: 256 }
+
+/**
+ * Each byte on the network leaves about three in short-lived buffers. Collecting these while they are young takes a
+ * millisecond. Otherwise they pile up, and V8 marks the whole heap again and again.
+ */
+const youngAfterBytes = 2 ** 22
+
+export class Collector {
+  readonly #collect: (options?: { readonly type: 'minor' }) => void
+  #added = { bytes: 0, files: 0 }
+  #moved = 0
+
+  constructor() {
+    setFlagsFromString('--expose-gc')
+    // By default the limit of a small heap is so close to its size that V8 begins one full collection after another.
+    setFlagsFromString('--heap-growing-percent=200')
+    this.#collect = runInNewContext('gc')
+  }
+
+  collectAll(): void {
+    this.#added = { bytes: 0, files: 0 }
+    this.#collect()
+  }
+
+  beforeNewFile(): void {
+    if (this.#added.bytes >= fullAfter.bytes || this.#added.files >= fullAfter.files) this.collectAll()
+    this.#added.files += 1
+  }
+
+  countStored(bytes: number): void {
+    this.#added.bytes += bytes
+  }
+
+  /** Counts bytes on their way between a file and the network. */
+  countMoved(bytes: number): void {
+    this.#moved += bytes
+    if (this.#moved < youngAfterBytes) return
+    this.#moved = 0
+    this.#collect({ type: 'minor' })
+  }
+}
