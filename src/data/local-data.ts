@@ -3,7 +3,7 @@
  * data's owner (the survey), and access to the samples.
  */
 import type { Finding } from './findings.ts'
-import type { StoreOptions } from './formats/byte-source.ts'
+import type { CacheOptions } from './kinds/picture-cache.ts'
 import type { Reading } from './reading.ts'
 import type { Dataset } from './samples.ts'
 import type { DataSummary } from './shared-facts.ts'
@@ -69,7 +69,7 @@ export interface LocalData {
   close(): Promise<void>
 }
 
-export interface LocalDataOptions extends Reading, StoreOptions {
+export interface LocalDataOptions extends Reading, CacheOptions {
   /** Whether to read every sample to the end, and to look for duplicates, as `medoid data` does. @default false */
   readonly isThorough?: boolean
 }

@@ -38,6 +38,8 @@ export interface LearnerData extends Partial<DataShare> {
   readonly source: string
   /** The directory for data that do not fit into memory, such as decoded pictures. @default that for temporary files */
   readonly scratch?: string | undefined
+  /** The disk space that the run needs for its own files. Decoded pictures leave it free. @default 0 */
+  readonly reservedBytes?: number | undefined
   /** The path of a test set that all members share. It is used in addition to this member's own test data. */
   readonly commonTest?: string | undefined
   /**

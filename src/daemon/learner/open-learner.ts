@@ -46,6 +46,8 @@ export interface OpenLearnerOptions {
   /** The file or directory with test samples that all members have. */
   readonly commonTest?: string | undefined
   readonly calibration?: boolean | undefined
+  /** The disk space that the run needs for its own files. */
+  readonly reservedBytes?: number | undefined
   /** The model file; absent if members do not receive the model as a file. */
   readonly file?: FileModel | undefined
   /** Required in a private swarm. */
@@ -264,13 +266,21 @@ export function completeDataSource(swarm: ResolvedSwarm, dataset: string | undef
 }
 
 function localData(options: OpenLearnerOptions): LearnerData {
-  const { swarm, dataset, commonTest, file, attack } = options
+  const { swarm, dataset, commonTest, file, attack, reservedBytes } = options
   // Without facts, a learner takes those of its own data, and saves them with the model.
   const { source, samples, facts } = file ?? {
     ...dataSource(swarm, dataset),
     facts: swarm.settings.privacy && emptySummary,
   }
-  return { source, commonTest, samples, facts, ...shareOf(options), poison: attack?.kind.poison }
+  return {
+    source,
+    commonTest,
+    samples,
+    facts,
+    reservedBytes,
+    ...shareOf(options),
+    poison: attack?.kind.poison,
+  }
 }
 
 /** Returns this member's share of the training samples. */

@@ -27,6 +27,7 @@ import { memberNumber } from '../membership/member-number.ts'
 import { type RosterService, rosterChanged } from '../membership/roster-service.ts'
 import { handoverFiles } from '../recovery/handover.ts'
 import { recordStartBeforePublishing } from '../recovery/start-record.ts'
+import { mostDisk } from '../start/machine.ts'
 import { openMesh } from '../start/open-mesh.ts'
 import type { PeerContext } from '../start/open-peer.ts'
 import { checkBeforeStart, modelMetadata } from '../start/preflight.ts'
@@ -270,6 +271,7 @@ async function loadLearner(run: Run, term: Term): Promise<OpenedLearner> {
       self: identity.peer,
       file,
       share: shareIn(term.roster, run),
+      reservedBytes: mostDisk(swarm, options),
       privacy: run.privacy,
     },
     { cleanup, signal },

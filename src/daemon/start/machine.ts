@@ -3,6 +3,8 @@ import { statfs } from 'node:fs/promises'
 import { formatBytes } from '../../util/format-bytes.ts'
 import { memoryLimit } from '../../util/memory-limit.ts'
 import { daemonError } from '../errors.ts'
+import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
+import { isStreaming, type StreamingChoice, streamedBytes } from '../swarm/streaming.ts'
 
 /** The resources of this machine, in bytes. */
 export interface Machine {
@@ -31,6 +33,10 @@ const leastMemory = (dimension: number) => 4 * bytesPerParameter * dimension
  * The minimum disk space for a run: room for the first model, the checkpoint, the trained model and a temporary copy.
  */
 const leastDisk = (dimension: number) => 4 * bytesPerParameter * dimension
+
+/** Estimates the most disk space that a run takes: its models, and the vectors that it streams under attack. */
+export const mostDisk = (swarm: ResolvedSwarm, choice: StreamingChoice): number =>
+  leastDisk(swarm.plan.dimension) + (isStreaming(swarm, choice) ? streamedBytes(swarm).underAttack : 0)
 
 /** The memory in bytes that a peer uses even if its model is tiny. */
 const baseMemory = 300e6

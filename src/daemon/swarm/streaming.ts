@@ -46,15 +46,23 @@ export function streamingWarning(
   if (!isWanted(swarm, choice)) return undefined
   const part = obstacle(swarm, choice)
   if (part !== undefined) return `${part} cannot stream, so the vectors of members stay in memory`
+  const { needed, underAttack } = streamedBytes(swarm)
+  if (freeDisk >= underAttack) return undefined
+  return `the vectors of members need about ${formatBytes(needed)} of disk, or ${formatBytes(underAttack)} under attack, and ${formatBytes(freeDisk)} are free. Make room`
+}
+
+/** Estimates the disk space that the members' vectors take at a peer that streams. */
+export function streamedBytes(swarm: ResolvedSwarm): {
+  readonly needed: number
+  readonly underAttack: number
+} {
   const { protocol, plan, window, settings } = swarm
   const { steps } = settings.training
   const inWindow =
     ((window + 2) * protocol.cost(plan, Math.max(1, steps - 1)).bytes) / Math.max(1, plan.n - 1)
   // Beside the messages of ordinary steps: positions, the closing exchanges, and files that are not freed yet.
   const needed = inWindow + 3 * exchangeBytes(swarm)
-  const underAttack = needed + plan.f * attackerBytes(swarm)
-  if (freeDisk >= underAttack) return undefined
-  return `the vectors of members need about ${formatBytes(needed)} of disk, or ${formatBytes(underAttack)} under attack, and ${formatBytes(freeDisk)} are free. Make room`
+  return { needed, underAttack: needed + plan.f * attackerBytes(swarm) }
 }
 
 /** Estimates how many more bytes this peer may have to keep on disk if one member attacks. */

@@ -10,10 +10,12 @@ import type { Pixels } from './pictures.ts'
 export interface CacheOptions extends StoreOptions {
   /** Maximum size of the temporary file. @default half of the space that is free when it is created */
   readonly diskBytes?: number
+  /** Disk space that the run needs later. The default size of the file leaves it free. @default 0 */
+  readonly reservedBytes?: number
 }
 
-/** The file stops growing when less than this is free, because checkpoints and other members need the disk too. */
-const reserveBytes = 2 ** 32
+/** The file leaves this much free beside `reservedBytes`, because other programs need the disk too. */
+const spareBytes = 2 ** 32
 /** The free space is measured again after this many bytes. */
 const measuredBytes = 2 ** 26
 /** Linux's number for tmpfs, whose files take memory. */
@@ -41,8 +43,9 @@ export class PictureCache {
     memoryBytes = 2 ** 29,
     scratch = tmpdir(),
     diskBytes = Number.POSITIVE_INFINITY,
+    reservedBytes = 0,
   }: CacheOptions) {
-    this.#options = { memoryBytes, scratch, diskBytes }
+    this.#options = { memoryBytes, scratch, diskBytes, reservedBytes }
   }
 
   /** Returns undefined if the picture is not kept. The caller must not change the pixels. */
@@ -94,10 +97,10 @@ export class PictureCache {
   async #measureLimit(before: Promise<number> | undefined): Promise<number> {
     const { type, bavail, bsize } = await statfs(this.#options.scratch)
     const free = type === tmpfsType ? 0 : bavail * bsize
-    const { diskBytes } = this.#options
+    const { diskBytes, reservedBytes } = this.#options
     // A size that the caller has chosen needs no estimate.
     if (Number.isFinite(diskBytes)) return before ?? diskBytes
-    return Math.min((await before) ?? free / 2, this.#diskBytes + free - reserveBytes)
+    return Math.min((await before) ?? free / 2, this.#diskBytes + free - reservedBytes - spareBytes)
   }
 
   async close(): Promise<void> {

@@ -44,11 +44,15 @@ export async function openSamples(
     facts: shared,
     heldOutKey,
     scratch,
-  }: Pick<LearnerData, 'scratch' | 'source' | 'commonTest' | 'samples' | 'facts' | 'heldOutKey'>,
+    reservedBytes = 0,
+  }: Pick<
+    LearnerData,
+    'scratch' | 'reservedBytes' | 'source' | 'commonTest' | 'samples' | 'facts' | 'heldOutKey'
+  >,
   parsed?: DataSettings,
 ): Promise<OpenedSamples> {
   const settings = parsed ?? (await import('../../data/data-settings.ts')).parseDataSettings(samples)
-  const options = scratch === undefined ? {} : { scratch }
+  const options = { reservedBytes, ...(scratch !== undefined && { scratch }) }
   const data = await openLocalData(
     heldOutKey === undefined ? settings : { ...settings, holdout: 0 },
     source,

@@ -6,6 +6,7 @@ import {
   learnerOptions,
   requiredBackend,
 } from '../../../src/daemon/learner/open-learner.ts'
+import { mostDisk } from '../../../src/daemon/start/machine.ts'
 import { resolveSwarm, resolveUncheckedSwarm } from '../../../src/daemon/swarm/resolve-swarm.ts'
 import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
 import { isCodedError } from '../../../src/util/coded-error.ts'
@@ -119,4 +120,12 @@ test("a trainer must start from the founder's first model", () => {
   assert.throws(() => checkLearner(resolveSwarm({ model: 3, firstModel: 'b'.repeat(64) }), trainer), {
     code: 'DAEMON_OTHER_FIRST_MODEL',
   })
+})
+
+test('the data leave disk space for the models, and for the vectors of members under streaming', () => {
+  const swarm = resolveSwarm({ n: 8, f: 1, model: 1e8 })
+  assert.equal(mostDisk(swarm, { stream: false }), 16e8)
+  const reservedBytes = mostDisk(swarm, {})
+  assert.ok(reservedBytes > 15e9, `${reservedBytes}`)
+  assert.equal(options({}, { reservedBytes }).reservedBytes, reservedBytes)
 })

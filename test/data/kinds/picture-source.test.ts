@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
 import { readdirSync, readlinkSync, realpathSync, statSync } from 'node:fs'
+import files from 'node:fs/promises'
+import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
@@ -62,6 +64,21 @@ test('pictures for which the disk has no room, or which it fails to take, are de
     assert.deepEqual(decoded.slice(5), again)
     await source.close()
   }
+})
+
+test('the file of pictures leaves the reserved space free', async (t) => {
+  const scratch = await save({})
+  const reservedBytes = 5e10
+  t.mock.method(files, 'statfs', async () => ({ type: 0, bavail: reservedBytes + 2 ** 32 + 9, bsize: 1 }))
+  syncBuiltinESMExports()
+  t.after(() => {
+    t.mock.restoreAll()
+    syncBuiltinESMExports()
+  })
+  const { source, decoded, read } = counted({ memoryBytes: 0, reservedBytes, scratch })
+  for (const index of [0, 1, 2, 3, 0, 1, 2, 3]) await read([index])
+  assert.deepEqual(decoded.slice(4), [2, 3])
+  await source.close()
 })
 
 test('a prefetched batch is under way before the event loop turns, and needs no cache', async () => {
