@@ -1,6 +1,6 @@
 // Removes from node_modules what medoid never loads on this platform. `npm pack` bundles the dependencies as they are
 // afterwards, so an installation gets the versions of package-lock.json, and downloads nothing.
-import { globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
@@ -26,6 +26,8 @@ for (const { files, keep } of unneeded)
 // cuda` runs it on demand. The script of protobufjs only prints a hint.
 for (const name of ['onnxruntime-node', 'protobufjs']) {
   const path = join(modules, name, 'package.json')
+  // pnpm puts only direct dependencies here.
+  if (!existsSync(path)) continue
   const { scripts, ...manifest } = JSON.parse(readFileSync(path, 'utf8'))
   if (scripts === undefined) continue
   // A new file, because some package managers link the old one to their store.
