@@ -91,6 +91,8 @@ export interface Progress {
   readonly waitingFor: readonly PeerId[]
   /** Whether the deadline has passed without a quorum of answers, so that the step cannot go on. */
   readonly stalled: boolean
+  /** During a stall, the number of answers that the exchange needs. @default n - f */
+  readonly quorum?: number
 }
 
 export type OnProgress = ((progress: Progress) => void) | undefined
@@ -105,7 +107,15 @@ export function waitingCallback(
 ): Pick<CollectOptions<unknown>, 'onWaiting'> {
   if (onProgress === undefined) return {}
   return {
-    onWaiting: (waitingFor, stalled) => onProgress({ step, phase, doing: 'exchange', waitingFor, stalled }),
+    onWaiting: (waitingFor, stalled, quorum) =>
+      onProgress({
+        step,
+        phase,
+        doing: 'exchange',
+        waitingFor,
+        stalled,
+        ...(quorum !== undefined && { quorum }),
+      }),
   }
 }
 

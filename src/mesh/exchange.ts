@@ -74,9 +74,9 @@ export interface CollectOptions<T> {
   readonly maySkip?: boolean
   /**
    * Called repeatedly while the exchange waits, for example after a message arrives. `stalled` is true if the deadline
-   * has passed without a quorum.
+   * has passed without a quorum. `quorum` is then the number of values needed.
    */
-  readonly onWaiting?: (waitingFor: readonly PeerId[], stalled: boolean) => void
+  readonly onWaiting?: (waitingFor: readonly PeerId[], stalled: boolean, quorum?: number) => void
   readonly signal: AbortSignal
 }
 
@@ -169,6 +169,7 @@ export async function collect<T>(
         onWaiting?.(
           senders.filter((peer) => !received.has(peer)),
           true,
+          quorum,
         )
       else onWaiting?.(awaited(), false)
     }

@@ -1,4 +1,5 @@
 /** Situations in which a swarm could stand still. */
+import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { returningSwarms } from '../virtual/schedule.ts'
@@ -6,6 +7,22 @@ import { deadlineMs, simulateDaemons, type VirtualSwarm } from '../virtual/swarm
 
 const play = (scenario: (swarm: VirtualSwarm) => Promise<void>) =>
   simulateDaemons(1, scenario, { cheapCrypto: true })
+
+for (const [protocol, needed] of [
+  ['local-steps:local=1', 3],
+  ['learn', 4],
+] as const)
+  test(`under ${protocol}, a stall of five members names the ${needed} that it needs`, () =>
+    play(async (swarm) => {
+      const members = await swarm.gather({ n: 5, f: 1, agreement: { protocol, rule: 'trmean' } })
+      await swarm.learnTogether(members)
+      for (const machine of members.splice(needed)) machine.kill()
+      await swarm.learnTogether(members)
+      await swarm.learnTogether(members)
+      members.pop()?.kill()
+      await swarm.until(() => swarm.at(0).status?.stalled)
+      assert.match(swarm.at(0).life.log, new RegExp(`DAEMON_STALLED .* fewer than ${needed} members answer`))
+    }))
 
 // DRACO has only 2f + 1 workers. Under GuanYu, servers do not see each other's messages to the workers.
 for (const name of ['draco', 'guanyu'] as const)

@@ -8,16 +8,17 @@ interface Waiting {
   readonly step: Step
   readonly waitingFor: readonly string[]
   readonly stalled: boolean
+  readonly quorum?: number
 }
 
 /**
  * Returns a function that logs when the swarm stalls and when it continues.
  *
- * @param least the number of members that must answer before a step can end
+ * @param usual the number of members that must answer before a step can end, unless the exchange names its quorum
  */
-export function stallLogger(log: Log, least: number): (waiting: Waiting) => void {
+export function stallLogger(log: Log, usual: number): (waiting: Waiting) => void {
   let wasStalled = false
-  return ({ step, waitingFor, stalled }) => {
+  return ({ step, waitingFor, stalled, quorum: least = usual }) => {
     if (stalled && !wasStalled)
       log.warn(...logLineOf(daemonError({ code: 'DAEMON_STALLED', step, missing: waitingFor, least })))
     if (wasStalled && !stalled) log.info('the swarm goes on', { step })
