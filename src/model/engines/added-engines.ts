@@ -27,9 +27,9 @@ export function findPackage(engine: AddedEngine): string | undefined {
   return existsSync(added) ? added : ownPackage(addedEngines[engine])
 }
 
-/** Returns the directory of a package that medoid can import; undefined if it is not installed. */
-export function ownPackage(name: string): string | undefined {
-  const folders = createRequire(import.meta.url).resolve.paths(name) ?? []
+/** Returns the directory of a package that medoid, or the file `importer`, can import; undefined if it is not installed. */
+export function ownPackage(name: string, importer: string = import.meta.url): string | undefined {
+  const folders = createRequire(importer).resolve.paths(name) ?? []
   return folders.map((folder) => join(folder, name)).find((path) => existsSync(join(path, 'package.json')))
 }
 

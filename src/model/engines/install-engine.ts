@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
-import { chmod, cp, mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises'
+import { chmod, cp, mkdir, mkdtemp, realpath, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import {
   type AddedEngine,
@@ -12,6 +12,7 @@ import {
   ownPackage,
   versionOf,
 } from './added-engines.ts'
+import { type CudaDigests, checkDownload, cudaDigests } from './cuda-digest.ts'
 import { engineError } from './errors.ts'
 import { canHaveCuda, noCuda } from './missing-software.ts'
 
@@ -20,14 +21,18 @@ import { canHaveCuda, noCuda } from './missing-software.ts'
  *
  * @throws MODEL_ENGINE_NOT_ADDED
  */
-export async function installEngine(engine: AddedEngine, signal: AbortSignal): Promise<boolean> {
+export async function installEngine(
+  engine: AddedEngine,
+  signal: AbortSignal,
+  digests: CudaDigests = cudaDigests,
+): Promise<boolean> {
   const directory = engineDirectory(engine)
   if (existsSync(directory)) return false
   let partial: string | undefined
   try {
     await mkdir(dirname(directory), { recursive: true })
     partial = await mkdtemp(`${directory}.partial-`)
-    await { cuda: addCuda, tensorflow: addTensorflow }[engine](partial, signal)
+    await (engine === 'cuda' ? addCuda(partial, signal, digests) : addTensorflow(partial, signal))
     // The peer may run as another user.
     await chmod(partial, 0o755)
     await rename(partial, directory)
@@ -48,28 +53,43 @@ export async function installEngine(engine: AddedEngine, signal: AbortSignal): P
   }
 }
 
+/** The runtime's installer checks no digest, and deletes its download. This module makes it keep the file. */
+const keepDownload = 'data:text/javascript,import fs from "node:fs"; fs.rmSync = () => {}'
+
 /** The runtime looks for CUDA's provider only beside itself. So this copies the runtime, and lets it fetch the provider. */
-async function addCuda(directory: string, signal: AbortSignal): Promise<void> {
+async function addCuda(directory: string, signal: AbortSignal, digests: CudaDigests): Promise<void> {
   if (!canHaveCuda) throw new Error(noCuda)
-  const own = `${ownPackage(addedEngines.cuda)}`
+  // Under pnpm, the package is a link, and its dependencies are beside the target.
+  const own = await realpath(`${ownPackage(addedEngines.cuda)}`)
   const copy = join(directory, 'node_modules', addedEngines.cuda)
   const isForeign = (path: string) => /\/bin\/napi-v6\/(?!linux(?:\/x64|$))/.test(path)
   await cp(own, copy, { recursive: true, dereference: true, filter: (path) => !isForeign(path) })
   const common = 'onnxruntime-common'
-  await cp(`${ownPackage(common)}`, join(directory, 'node_modules', common), {
+  await cp(`${ownPackage(common, join(own, 'package.json'))}`, join(directory, 'node_modules', common), {
     recursive: true,
     dereference: true,
   })
   const { HTTPS_PROXY, https_proxy, NO_PROXY, no_proxy } = process.env
-  await run(process.execPath, [join(copy, 'script/install.js')], directory, signal, {
-    GLOBAL_AGENT_HTTPS_PROXY: HTTPS_PROXY ?? https_proxy,
-    GLOBAL_AGENT_NO_PROXY: NO_PROXY ?? no_proxy,
-    ...process.env,
-    ONNXRUNTIME_NODE_INSTALL: 'true',
-    // The script's own dependencies are not copied.
-    NODE_PATH: dirname(own),
-  })
+  const download = join(directory, 'download')
+  await mkdir(download)
+  await run(
+    process.execPath,
+    ['--import', keepDownload, join(copy, 'script/install.js')],
+    directory,
+    signal,
+    {
+      GLOBAL_AGENT_HTTPS_PROXY: HTTPS_PROXY ?? https_proxy,
+      GLOBAL_AGENT_NO_PROXY: NO_PROXY ?? no_proxy,
+      ...process.env,
+      ONNXRUNTIME_NODE_INSTALL: 'true',
+      // The script's own dependencies are not copied.
+      NODE_PATH: dirname(own),
+      TMPDIR: download,
+    },
+  )
   if (!existsSync(cudaProviderOf(copy))) throw new Error('the download ended early')
+  await checkDownload(download, digests[versionOf('cuda')])
+  await rm(download, { recursive: true })
 }
 
 async function addTensorflow(directory: string, signal: AbortSignal): Promise<void> {

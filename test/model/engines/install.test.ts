@@ -1,6 +1,7 @@
 /** `medoid install cuda` downloads through a proxy. The proxy here forwards nothing, and plays the NuGet feed itself. */
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
+import { hash } from 'node:crypto'
 import { once } from 'node:events'
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -13,6 +14,8 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { cudaProviderOf, versionOf } from '../../../src/model/engines/added-engines.ts'
+import { cudaDigests } from '../../../src/model/engines/cuda-digest.ts'
+import { installEngine } from '../../../src/model/engines/install-engine.ts'
 import { canHaveCuda } from '../../../src/model/engines/missing-software.ts'
 import { selfSignedCertificate } from '../../../src/peer/network/certificate.ts'
 
@@ -26,10 +29,11 @@ for (const name of ['cuda', 'shared', 'tensorrt'])
     Buffer.from(`no real ${name}`),
   )
 
+const bytes: Buffer = archive.toBuffer()
+
 let download: 'refused' | 'cut off' | 'whole' = 'refused'
 const feed = createTlsServer(selfSignedCertificate(), ({ url = '', socket }, response) => {
   const resources = [{ '@type': 'PackageBaseAddress/3.0.0', '@id': 'https://feed.invalid/' }]
-  const bytes: Buffer = archive.toBuffer()
   if (url.endsWith('.json'))
     response
       .setHeader('content-type', 'application/json')
@@ -51,14 +55,15 @@ after(async () => {
   await rm(engines, { recursive: true })
 })
 
+const env = {
+  PATH: process.env.PATH,
+  NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE,
+  MEDOID_ENGINES: engines,
+  HTTPS_PROXY: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`,
+  NODE_TLS_REJECT_UNAUTHORIZED: '0',
+}
+
 function medoid(...words: string[]): Promise<{ readonly failed: boolean; readonly text: string }> {
-  const env = {
-    PATH: process.env.PATH,
-    NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE,
-    MEDOID_ENGINES: engines,
-    HTTPS_PROXY: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`,
-    NODE_TLS_REJECT_UNAUTHORIZED: '0',
-  }
   const cli = fileURLToPath(new URL('../../../src/cli.ts', import.meta.url))
   return new Promise((resolve) =>
     execFile(process.execPath, [cli, ...words], { env }, (error, stdout, stderr) =>
@@ -67,9 +72,13 @@ function medoid(...words: string[]): Promise<{ readonly failed: boolean; readonl
   )
 }
 
-test('a failed download leaves nothing, and a whole one gives the runtime its provider', {
+test('the pinned runtime has a digest', () => {
+  assert.equal(Buffer.from(cudaDigests[version] ?? '', 'base64').length, 64)
+})
+
+test('a failed or changed download leaves nothing, and a whole one gives the runtime its provider', {
   skip: !canHaveCuda,
-}, async () => {
+}, async (t) => {
   const vectors = fileURLToPath(new URL('../../vectors/gradients', import.meta.url))
   const before = await medoid('conformance', vectors, '--engine', 'cuda')
   assert.match(before.text, /^MODEL_ENGINE_FAILED: .*run: medoid install cuda\./)
@@ -80,8 +89,18 @@ test('a failed download leaves nothing, and a whole one gives the runtime its pr
     assert.deepEqual(readdirSync(engines), [])
   }
   download = 'whole'
-  assert.match((await medoid('install', 'cuda')).text, /^Installed\.$/m)
+  const changed = await medoid('install', 'cuda')
+  assert.ok(
+    changed.failed && /MODEL_ENGINE_NOT_ADDED: .*damaged or was changed/.test(changed.text),
+    changed.text,
+  )
+  assert.deepEqual(readdirSync(engines), [])
+  // The installer inherits this environment, and must not get a real proxy or an exception from the mock.
+  process.env = env
+  assert.ok(await installEngine('cuda', t.signal, { [version]: hash('sha512', bytes, 'base64') }))
+  assert.match((await medoid('install', 'cuda')).text, /^It is already installed\.$/m)
   const directory = join(engines, `cuda-${version}`)
+  assert.deepEqual(readdirSync(directory), ['node_modules'])
   const provider = cudaProviderOf(join(directory, 'node_modules/onnxruntime-node'))
   assert.equal(readFileSync(provider, 'utf8'), 'no real cuda')
   assert.equal(statSync(directory).mode & 0o777, 0o755)
