@@ -1,6 +1,7 @@
 /** The learner in its thread, against the same learner in this one. */
 
 import assert from 'node:assert/strict'
+import { hash } from 'node:crypto'
 import { after, test } from 'node:test'
 import { Worker } from 'node:worker_threads'
 import { createLearner } from '../../src/model/create/create-learner.ts'
@@ -19,6 +20,8 @@ const options: LearnerOptions = {
   optimiser: { kind: 'sgd', momentum: 0, weightDecay: 1e-3 },
   momentum: 0.9,
 }
+
+const digestOf = (vector: Float32Array) => hash('sha256', vector)
 
 /** Creates a learner on this thread, and closes it when the test ends. */
 async function openLearner(options: LearnerOptions) {
@@ -230,4 +233,26 @@ test('local steps on a device run in the thread, and an abort ends them early', 
   } finally {
     await there.close()
   }
+})
+
+test('a model of 2^20 parameters takes its local steps in the thread, and an abort ends them early', async () => {
+  const large: LearnerOptions = { ...options, model: 'mlp:hidden=1319', batch: 2, data: { source: 'mnist' } }
+  const here = await openLearner(large)
+  const there = await startLearner(large)
+  after(() => there.close())
+  assert.ok(there.dimension >= 2 ** 20 && !there.summary.takesSteps)
+  const takeSteps = there.takeSteps ?? assert.fail('every gradient would be copied between the threads')
+  const batches = Array.from({ length: 200_000 }, (_, i) => ({ step: i + 1 }))
+  // The learning rate is that of the round, not that of the batch.
+  await takeSteps({ batches: batches.slice(0, 3), step: 5 })
+  for (const batch of batches.slice(0, 3)) await here.apply(await here.gradient(batch), 5)
+  const expected = digestOf(await here.parameters())
+  assert.equal(digestOf(await there.parameters()), expected)
+  await takeSteps({ batches, step: 6, signal: AbortSignal.abort() })
+  assert.equal(digestOf(await there.parameters()), expected)
+  // These steps would take an hour.
+  const stop = new AbortController()
+  const steps = takeSteps({ batches, step: 6, signal: stop.signal })
+  stop.abort()
+  await steps
 })
