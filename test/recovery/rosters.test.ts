@@ -119,7 +119,14 @@ for (const protocol of ['learn', 'local-steps', 'local-steps-every'] as const) {
 
   test(`under ${protocol}, all members finish if an attacker is removed after some have finished`, () =>
     simulateDaemons(1, async (swarm) => {
-      const settings = { ...returningSwarms[protocol], synchrony: { deadlineMs }, training: { steps: 3 } }
+      // Under local steps, an equivocator's updates may be unusable. So the others must be enough without it.
+      const size = protocol === 'learn' ? { n: 4, f: 1 } : { n: 7, f: 2 }
+      const settings = {
+        ...returningSwarms[protocol],
+        ...size,
+        synchrony: { deadlineMs },
+        training: { steps: 3 },
+      }
       await swarm.gather(settings, 'equivocate')
       const findWitness = () => swarm.honest.find(({ status }) => status?.roster?.equivocators.length)
       await swarm.until(findWitness)
@@ -130,7 +137,7 @@ for (const protocol of ['learn', 'local-steps', 'local-steps-every'] as const) {
       const { learner } = swarm.honest.find((one) => one !== slow)?.life ?? assert.fail()
       const trained = await learner.parameters()
       slow.gradientMs = 80
-      assert.match(await slow.members('remove', swarm.at(3).id), /^decided/m)
+      assert.match(await slow.members('remove', swarm.at(-1).id), /^decided/m)
       await swarm.finish()
       assert.deepEqual(await learner.parameters(), trained)
     }))
