@@ -1,5 +1,9 @@
 /** The record of runs: what it keeps of a long run, and how it goes on after a restart. */
 import assert from 'node:assert/strict'
+import fs from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { formatCsv } from '../../src/page/figures.ts'
 import type { FiguresByName } from '../../src/page/page-state.ts'
@@ -46,4 +50,18 @@ test('a swarm continues its run until it has ended, and figures of one step beco
     formatCsv(record.read(1)?.points ?? []),
     'curve,step,time,loss,spread\n"krum, ""alie""",1,1970-01-01T00:00:00.000Z,2,3\n',
   )
+})
+
+test('the record uses a write-ahead log on a local disk, and none on NFS', (t) => {
+  using folder = fs.mkdtempDisposableSync(join(tmpdir(), 'medoid-record-'))
+  t.after(syncBuiltinESMExports)
+  const hasLog = (type: number) => {
+    const { mock } = t.mock.method(fs, 'statfsSync', () => ({ type }))
+    syncBuiltinESMExports()
+    using record = new RunRecord(join(folder.path, `${type}`))
+    mock.restore()
+    record.begin(run)
+    return fs.existsSync(join(folder.path, `${type}-wal`))
+  }
+  assert.deepEqual([hasLog(0xef53), hasLog(0x6969)], [true, false])
 })
