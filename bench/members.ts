@@ -33,6 +33,7 @@ const warmUp = 3
 
 /** What a daemon had used when it completed a round. */
 interface Usage {
+  readonly atMs: number
   readonly cpuMs: number
   readonly rssBytes: number
   /** The bytes that it had received. The status is read a moment later than the processor time. */
@@ -84,7 +85,11 @@ class Daemon {
 
   #read(): Omit<Usage, 'bytesIn'> {
     const fields = readFileSync(`/proc/${this.child.pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? []
-    return { cpuMs: 10 * (Number(fields[11]) + Number(fields[12])), rssBytes: 4096 * Number(fields[21]) }
+    return {
+      atMs: performance.now(),
+      cpuMs: 10 * (Number(fields[11]) + Number(fields[12])),
+      rssBytes: 4096 * Number(fields[21]),
+    }
   }
 }
 
@@ -134,6 +139,7 @@ async function measure(n: number) {
     const at = async (mark: number) => {
       const usages = daemons.flatMap(({ marks }) => marks[mark] ?? [])
       return {
+        atMs: mean(usages.map(({ atMs }) => atMs)),
         cpuMs: mean(usages.map(({ cpuMs }) => cpuMs)),
         rssBytes: mean(usages.map(({ rssBytes }) => rssBytes)),
         bytesIn: mean(await Promise.all(usages.map(({ bytesIn }) => bytesIn))),
@@ -147,6 +153,7 @@ async function measure(n: number) {
         until: warmUp + rounds * (i + 1),
         startMs: mean(daemons.map(({ startMs }) => startMs)),
         roundMs: (after.cpuMs - before.cpuMs) / rounds,
+        rate: (1000 * rounds) / (after.atMs - before.atMs),
         overPayload: (after.bytesIn - before.bytesIn) / rounds / payload,
         megabytes: after.rssBytes / 1e6,
       })
@@ -168,15 +175,17 @@ const header = [
   'start, CPU s',
   'round, CPU ms',
   'over first row',
+  'rounds a second',
   'bytes / payload',
   'RSS, MB',
 ]
-const rows = figures.map(({ n, until, startMs, roundMs, overPayload, megabytes }) => [
+const rows = figures.map(({ n, until, startMs, roundMs, rate, overPayload, megabytes }) => [
   `${n}`,
   `${until}`,
   (startMs / 1000).toFixed(2),
   roundMs.toFixed(1),
   (roundMs / firstMs).toFixed(2),
+  rate.toFixed(2),
   Number.isNaN(overPayload) ? '' : overPayload.toFixed(2),
   megabytes.toFixed(0),
 ])

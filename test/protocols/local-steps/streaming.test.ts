@@ -9,6 +9,7 @@ import { ScratchFiles } from '../../../src/daemon/state/scratch-files.ts'
 import type { Mesh } from '../../../src/mesh/mesh.ts'
 import { wrapMesh } from '../../../src/mesh/wrap-mesh.ts'
 import { type Learner, wrapLearner } from '../../../src/model/learner.ts'
+import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
 import { ModelBuffers } from '../../../src/protocols/local-steps/model-buffers.ts'
 import { PublishedPositions } from '../../../src/protocols/local-steps/positions.ts'
 import { storedPositionAt } from '../../../src/protocols/local-steps/stored-positions.ts'
@@ -126,6 +127,18 @@ test('the reported model and a frozen one are never handed out again', () => {
   declareFrozen(second)
   models.report(first)
   assert.ok(![first, second].includes(models.take()))
+})
+
+test('a model that was lent while catching up is kept beside the reported one, until the next is lent', async () => {
+  const learner = quadraticLearner({ center: new Float32Array(2), schedule: { kind: 'constant', rate: 1 } })
+  const reported = new Float32Array(files.allocate(8))
+  const models = new ModelBuffers(files, reported)
+  const lent = models.take()
+  await models.lend(lent, learner)
+  const next = models.take()
+  assert.ok(![reported, lent].includes(next) && !models.isOwn(lent))
+  await models.lend(next, learner)
+  assert.equal(models.take(), lent)
 })
 
 test('later updates overwrite neither a position that a member has asked for, nor one that the rule reads', async () => {
