@@ -91,7 +91,7 @@ export interface HostLimits {
    */
   readonly strangerGraceMs: Milliseconds
   /**
-   * How long this peer waits for a gossip stream to a newly connected member, before it retries the setup.
+   * How often this peer checks that it has a gossip stream to a connected member. Without one, it retries the setup.
    * @default 3,000 ms
    */
   readonly gossipTimeoutMs: Milliseconds

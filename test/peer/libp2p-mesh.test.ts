@@ -205,6 +205,38 @@ test('gossip moves to another connection when its own breaks', async () => {
   await stop(nodes)
 })
 
+test('gossip stays on its stream beside a second connection, and gets a new one after a reset', async (t) => {
+  const keys = await newKeys(2)
+  const options = { describe, hostLimits: { gossipTimeoutMs: 50 } }
+  const nodes = await Promise.all(keys.map((key) => startNode(key, rosterOf(keys), options)))
+  t.after(() => stop(nodes))
+  const [alice, bob] = nodes as [Node, Node]
+  const stream = () =>
+    alice.host.node
+      .getConnections()
+      .flatMap(({ streams }) => streams)
+      .find(({ direction, protocol }) => direction === 'outbound' && protocol.startsWith('/meshsub/'))
+  await connect(alice.host, bob.host)
+  await Promise.all(nodes.map(({ host }) => inGossip(host, 1)))
+  // A setup that was slower than the checks may still be repeated. So wait for a stream that outlasts several checks.
+  const lastingStream = async () => {
+    for (;;) {
+      const found = stream()
+      await alice.mesh.clock.sleep(500)
+      if (found !== undefined && found === stream()) return found
+    }
+  }
+  const first = await lastingStream()
+  const identified = nodes.map(({ host }) => once(host.node, 'peer:identify'))
+  await bob.host.node.dial(alice.host.node.getMultiaddrs(), { force: true })
+  await Promise.all(identified)
+  assert.equal(await lastingStream(), first)
+
+  first.abort(new Error('the stream breaks'))
+  assert.notEqual(await lastingStream(), first)
+  await Promise.all(nodes.map(({ host }) => inGossip(host, 1)))
+})
+
 test('a private payload cannot be pulled by other members that know its digest', async () => {
   const keys = (await newKeys(3)) as [Key, Key, Key]
   const roster = rosterOf(keys)

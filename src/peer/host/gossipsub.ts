@@ -5,12 +5,11 @@ import {
   type GossipsubOpts,
   gossipsub,
 } from '@chainsafe/libp2p-gossipsub'
-import type { Connection, Libp2p, PeerId, Stream, Topology } from '@libp2p/interface'
+import type { Topology } from '@libp2p/interface'
 import type { Milliseconds } from '../../mesh/mesh.ts'
 import { sha256 } from '../../util/digest.ts'
 import { copyBytes } from '../../util/typed-array.ts'
 import { interceptListedIds, type ListedIds } from '../base/internals.ts'
-import { openConnection } from '../base/stream-io.ts'
 import {
   gossipHeartbeats,
   gossipRequestDelayMs,
@@ -20,6 +19,7 @@ import {
   maxListedIds,
 } from '../limits.ts'
 import type { Gater } from '../network/gater.ts'
+import { keepGossipStreams } from './gossip-streams.ts'
 
 export interface MembersGossipsubOptions {
   /** The topics that this peer is subscribed to. */
@@ -136,35 +136,13 @@ function membersRegistrar(
   gater: Gater,
   gossipTimeoutMs: Milliseconds,
 ): Registrar {
+  const options = { node: connectionManager, gater, timeoutMs: gossipTimeoutMs }
+  // gossipsub registers the same topology for each version of its protocol.
+  const wrapped = new Map<Topology, Topology>()
   const forMembers = (topology: Topology): Topology => {
-    const onConnect = async (peer: PeerId, connection: Connection): Promise<void> => {
-      if (!gater.isMember(peer.toString())) return
-      await topology.onConnect?.(peer, connection)
-      setTimeout(() => void repair(peer, connection), gossipTimeoutMs).unref()
-    }
-    /**
-     * Restarts gossip with `peer`, unless `connection` has an open outgoing gossip stream.
-     *
-     * This works around a bug in version 17 of gossipsub, which opens its stream only once, when a peer connects. If
-     * the connection breaks at that moment, gossipsub holds on to the dead stream and never opens another.
-     */
-    const repair = async (peer: PeerId, connection: Connection): Promise<void> => {
-      if (connection.status !== 'open' || gossipStreams(connection, 'outbound').length > 0) return
-      for (const stream of gossipStreams(connection, 'inbound'))
-        stream.abort(new Error('gossip is set up again'))
-      await topology.onDisconnect?.(peer)
-      await onConnect(peer, connection)
-    }
-    return {
-      ...topology,
-      onConnect,
-      // libp2p reports a disconnection late. If the member is connected again by then, its new gossip streams must stay
-      // open.
-      async onDisconnect(peer) {
-        const connection = openConnection(connectionManager, peer)
-        await (connection === undefined ? topology.onDisconnect?.(peer) : repair(peer, connection))
-      },
-    }
+    const kept = wrapped.get(topology) ?? keepGossipStreams(topology, options)
+    wrapped.set(topology, kept)
+    return kept
   }
   return {
     handle: (protocol, handler, options) => registrar.handle(protocol, gater.membersOnly(handler), options),
@@ -178,21 +156,4 @@ function membersRegistrar(
     getMiddleware: (protocol) => registrar.getMiddleware(protocol),
     getTopologies: (protocol) => registrar.getTopologies(protocol),
   }
-}
-
-/**
- * Whether this peer has an open gossip stream to `peer`. Checks the connections directly, because gossipsub keeps
- * streams even after their connection has closed.
- */
-export function hasGossipStream(node: Pick<Libp2p, 'getConnections'>, peer: PeerId): boolean {
-  return node
-    .getConnections(peer)
-    .some((connection) => connection.status === 'open' && gossipStreams(connection, 'outbound').length > 0)
-}
-
-function gossipStreams({ streams }: Connection, direction: Stream['direction']): readonly Stream[] {
-  return streams.filter(
-    (stream) =>
-      stream.direction === direction && stream.status === 'open' && stream.protocol.startsWith('/meshsub/'),
-  )
 }

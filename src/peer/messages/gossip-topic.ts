@@ -9,7 +9,7 @@ import type { ValidationEffects } from '../../gossip/validate.ts'
 import { topicOf } from '../../gossip/wire.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { cachedMessagesOf } from '../base/internals.ts'
-import { hasGossipStream } from '../host/gossipsub.ts'
+import { hasGossipStream } from '../host/gossip-streams.ts'
 import type { Host } from '../host/host.ts'
 import { maxCachedGossipBytes } from '../limits.ts'
 
