@@ -2,7 +2,7 @@
  * The `data` section of a swarm file. It defines what a sample is, for all members. It contains no paths: each member
  * chooses its own directory, so a founder cannot make other machines open files.
  */
-import { z } from 'zod'
+import * as z from 'zod'
 import {
   choiceSetting,
   describeAllowed,

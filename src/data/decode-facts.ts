@@ -2,7 +2,7 @@
  * Validates and decodes descriptions of data: the statistics that other members send (`DataSummary`), and the format of
  * the samples that a model file stores (`SampleFormat`). shared-facts.ts encodes them.
  */
-import { z } from 'zod'
+import * as z from 'zod'
 import { dataSettings } from './data-settings.ts'
 import { type DataSummary, maxSummaryBytes, maxTermLength, type SampleFormat } from './shared-facts.ts'
 

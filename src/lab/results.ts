@@ -6,7 +6,7 @@
  * Results of other scenarios stay in the file.
  */
 import { appendFile, open, readFile } from 'node:fs/promises'
-import { z } from 'zod'
+import * as z from 'zod'
 import { writeFileAtomic } from '../util/write-file.ts'
 import { scenarioError } from './errors.ts'
 import type { MeasuredContraction, WorkCounts } from './run-measurements.ts'

@@ -5,7 +5,7 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { join, resolve, sep } from 'node:path'
-import { z } from 'zod'
+import * as z from 'zod'
 import { sha256, toHex } from '../util/digest.ts'
 import { writeFileAtomic } from '../util/write-file.ts'
 import { accessing, privacyError } from './errors.ts'

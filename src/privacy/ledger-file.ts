@@ -3,7 +3,7 @@
  * itself and all earlier lines, so that a changed or lost line is noticed.
  */
 import { open, readFile, stat, truncate } from 'node:fs/promises'
-import { z } from 'zod'
+import * as z from 'zod'
 import { canonicalJson, type Json, sha256, toHex } from '../util/digest.ts'
 import { writeFileAtomic } from '../util/write-file.ts'
 import { accessing, privacyError } from './errors.ts'

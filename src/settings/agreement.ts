@@ -1,5 +1,5 @@
 /** Defines and resolves the sections `agreement` and `synchrony` of swarm files and scenarios. */
-import { z } from 'zod'
+import * as z from 'zod'
 import { profiles } from '../agreement/profile.ts'
 import { type AgreementRule, parseAgreementRule } from '../agreement/rule.ts'
 import type { ProtocolPlan } from '../protocols/protocol.ts'

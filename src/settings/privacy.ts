@@ -1,5 +1,5 @@
 /** The optional section `privacy`, which swarm files and scenarios share. */
-import { z } from 'zod'
+import * as z from 'zod'
 import { numberSetting, setting } from '../util/settings-table.ts'
 
 /** The least and the greatest epsilon of a run. */

@@ -2,7 +2,7 @@
  * The parts of the settings `task`, `model` and `evaluation` that swarm files and scenarios share. The other parts
  * differ: for example, a scenario names the path of its data, but in a real swarm each peer names its own.
  */
-import { z } from 'zod'
+import * as z from 'zod'
 import { builtInModels } from '../model/built-in/built-in-models.ts'
 import { numberAboveSetting, setting, wholeSetting } from '../util/settings-table.ts'
 

@@ -1,5 +1,5 @@
 /** The section `training`, which swarm files and scenarios share. */
-import { z } from 'zod'
+import * as z from 'zod'
 import type { LearnerOptions } from '../model/learner-options.ts'
 import type { LearningRateSchedule } from '../model/schedule.ts'
 import {

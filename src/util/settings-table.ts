@@ -2,7 +2,7 @@
  * Tables of settings, with the type, bounds, default and meaning of each setting. A settings file is checked against
  * the table. The error messages and the documentation are made from the table too.
  */
-import { z } from 'zod'
+import * as z from 'zod'
 
 /** Maps the schema of a setting to a description of its allowed values, such as `a whole number from 1 to 256`. */
 const allowedTexts = z.registry<{ readonly allowed: string }>()

@@ -1,5 +1,5 @@
 /** Reads the logs of a rehearsal's members. It selects the lines for the user, and finds out why a member failed. */
-import { z } from 'zod'
+import * as z from 'zod'
 import { printable } from '../../util/coded-error.ts'
 import type { RehearsalMember } from './members.ts'
 

@@ -1,7 +1,7 @@
 /** The file of `medoid init --facts`, which `medoid data --draft` drafts. */
 import { readFile } from 'node:fs/promises'
 import { parse, stringify } from 'yaml'
-import { z } from 'zod'
+import * as z from 'zod'
 import { reasonOf } from '../../util/coded-error.ts'
 import { commandError } from '../shared/errors.ts'
 

@@ -4,7 +4,7 @@
  */
 import { readFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import { z } from 'zod'
+import * as z from 'zod'
 import { checkStateFormat } from '../../daemon/state/format.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { commandError } from '../shared/errors.ts'

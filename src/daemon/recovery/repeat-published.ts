@@ -6,7 +6,7 @@
  * treat as an attack.
  */
 import { basename, dirname } from 'node:path'
-import { z } from 'zod'
+import * as z from 'zod'
 import type { Mesh } from '../../mesh/mesh.ts'
 import { formatTag } from '../../mesh/tag.ts'
 import { wrapMesh } from '../../mesh/wrap-mesh.ts'

@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { z } from 'zod'
+import * as z from 'zod'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { daemonError } from '../errors.ts'
 import { parseJson, readIfExists } from './stored-file.ts'

@@ -1,6 +1,6 @@
 /** Reads the model from which a peer continues after a restart. */
 import { open } from 'node:fs/promises'
-import { z } from 'zod'
+import * as z from 'zod'
 import { modelShape, readModel } from '../../model/files/model-file.ts'
 import { safetensorsParts } from '../../model/files/safetensors.ts'
 import { unflatten } from '../../model/flatten.ts'

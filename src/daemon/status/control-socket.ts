@@ -8,7 +8,7 @@
 
 import { once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
-import { z } from 'zod'
+import * as z from 'zod'
 import type { Proposal } from '../../peer/membership/roster-change.ts'
 import { CodedError, isCodedError } from '../../util/coded-error.ts'
 import { daemonError } from '../errors.ts'

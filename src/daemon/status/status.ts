@@ -2,7 +2,7 @@
  * The status of a daemon, and its report at the end of a run. The control socket and `medoid status --json`
  * return the status.
  */
-import { z } from 'zod'
+import * as z from 'zod'
 
 /** This peer's statistics on an agreement: one or more rounds in which members exchange and aggregate vectors. */
 const agreement = z.object({

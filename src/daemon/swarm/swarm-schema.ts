@@ -3,7 +3,7 @@
  * files are checked against this table. docs/SETTINGS.md and the comments in new swarm files are generated from
  * the table.
  */
-import { z } from 'zod'
+import * as z from 'zod'
 import { dataSettings } from '../../data/data-settings.ts'
 import { maxMembers } from '../../peer/limits.ts'
 import { rolePattern } from '../../peer/membership/roster.ts'

@@ -1,5 +1,5 @@
 /** Compares the privacy accountant with the epsilons of published accountants. */
-import { z } from 'zod'
+import * as z from 'zod'
 import { accountFor } from '../../privacy/accountant.ts'
 import { parseCaseFile } from './read-cases.ts'
 

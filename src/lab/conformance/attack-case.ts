@@ -2,7 +2,7 @@
  * Runs conformance cases of attacks. The input is the honest vectors, the answer is the vector that an attacker sends.
  */
 
-import { z } from 'zod'
+import * as z from 'zod'
 import { attackTable } from '../../attack/attack-table.ts'
 import { alieZ } from '../../attack/hidden-attacks.ts'
 import { parseAttack } from '../../attack/parse-attack.ts'

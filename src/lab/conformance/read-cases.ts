@@ -5,7 +5,7 @@
 
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { z } from 'zod'
+import * as z from 'zod'
 import { conformanceError } from './errors.ts'
 
 const maxText = 200

@@ -3,7 +3,7 @@
  * parameters as the papers do, and give plain numbers where medoid uses formulas such as `n-f-2`.
  */
 
-import { z } from 'zod'
+import * as z from 'zod'
 import type { ExtraInputs } from '../../gar/gar.ts'
 import type { Random } from '../../util/prng.ts'
 import { type Case, readParameter } from './read-cases.ts'

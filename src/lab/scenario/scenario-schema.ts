@@ -2,7 +2,7 @@
  * Defines the settings of one simulated run. Settings that also exist in swarm files have the same meaning here.
  * Checks, error messages and docs/SETTINGS.md are derived from these definitions.
  */
-import { z } from 'zod'
+import * as z from 'zod'
 import type { AgreementRule } from '../../agreement/rule.ts'
 import type { Attack } from '../../attack/parse-attack.ts'
 import { dataSettings } from '../../data/data-settings.ts'

@@ -2,7 +2,7 @@
  * The messages between medoid and a user's training script. Each message is a line of JSON. docs/TRAINER.md
  * describes them.
  */
-import { z } from 'zod'
+import * as z from 'zod'
 
 /** The version of this protocol. A script with another version is refused. */
 export const trainerVersion = 1

@@ -4,7 +4,7 @@
  */
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { z } from 'zod'
+import * as z from 'zod'
 import type { Engine, NamedTensors } from '../engines/engine.ts'
 import { sizeOf, type Tensor } from '../graph/graph.ts'
 import type { Loss } from '../graph/losses.ts'

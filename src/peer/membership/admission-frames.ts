@@ -15,7 +15,7 @@
  */
 
 import type { Stream } from '@libp2p/interface'
-import { z } from 'zod'
+import * as z from 'zod'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { abortable } from '../../util/signal.ts'
 import { isInvalidFrame, isTruncatedFrame, receiveFrames, sendFrame } from '../base/stream-io.ts'

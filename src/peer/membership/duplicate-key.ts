@@ -10,7 +10,7 @@
  */
 import { randomUUID } from 'node:crypto'
 import type { Connection } from '@libp2p/interface'
-import { z } from 'zod'
+import * as z from 'zod'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { systemClock } from '../base/system.ts'
 import type { Host } from '../host/host.ts'

@@ -1,7 +1,7 @@
 /**
  * A roster change and its proof, in the form in which they are sent and stored. `roster-history.ts` checks the proofs.
  */
-import { z } from 'zod'
+import * as z from 'zod'
 import { maxSignedBytes } from '../../gossip/announcement.ts'
 import { prefixes } from '../../gossip/wire.ts'
 import { canonicalJson, sha256, toHex } from '../../util/digest.ts'

@@ -10,7 +10,7 @@
  */
 
 import type { Connection } from '@libp2p/interface'
-import { z } from 'zod'
+import * as z from 'zod'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { toHex } from '../../util/digest.ts'
 import { abortable } from '../../util/signal.ts'

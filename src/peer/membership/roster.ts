@@ -6,7 +6,7 @@
  * members are the same. So messages that were signed in an earlier run are not valid in a later run.
  */
 import { randomBytes } from 'node:crypto'
-import { z } from 'zod'
+import * as z from 'zod'
 import type { Member, PeerId } from '../../mesh/mesh.ts'
 import { canonicalJson, sha256 } from '../../util/digest.ts'
 import { peerError } from '../errors.ts'

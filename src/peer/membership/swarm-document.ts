@@ -3,7 +3,7 @@
  * and the founder's peer id. So a joiner that knows the id recognises the right document, no matter which peer sends
  * it. `daemon/swarm/swarm-file.ts` reads the description.
  */
-import { z } from 'zod'
+import * as z from 'zod'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import { peerError } from '../errors.ts'

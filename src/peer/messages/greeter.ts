@@ -9,7 +9,7 @@
  *     {"roster":"<64 hex digits>","from":17,"shown":"<base64>","again":true}
  */
 import type { Connection, Stream } from '@libp2p/interface'
-import { z } from 'zod'
+import * as z from 'zod'
 import { decodeAnnouncement, encodeAnnouncement, signatureOf } from '../../gossip/announcement.ts'
 import type { VerifySignature } from '../../gossip/validate.ts'
 import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'

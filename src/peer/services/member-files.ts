@@ -12,7 +12,7 @@
  */
 import type { Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
-import { z } from 'zod'
+import * as z from 'zod'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { abortable } from '../../util/signal.ts'
 import { LeakyBucket } from '../base/leaky-bucket.ts'

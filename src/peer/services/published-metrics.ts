@@ -8,7 +8,7 @@
  *     {"step":12,"accuracy":0.93,"loss":0.21,"samples":400,"metrics":{"auc":0.98}}
  */
 import type { Connection, PeerId as Libp2pPeerId, Stream } from '@libp2p/interface'
-import { z } from 'zod'
+import * as z from 'zod'
 import { protocolId } from '../../gossip/wire.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
 import {
