@@ -3,6 +3,7 @@
  *
  * A data set may be larger than the memory, because `read` loads only the requested samples.
  */
+import { indicesBelow } from '../util/typed-array.ts'
 import { dataError } from './errors.ts'
 
 export type SampleElementType = 'float32' | 'int32' | 'int64'
@@ -114,7 +115,8 @@ export async function readClasses({ size, target, readTargets }: Dataset): Promi
       'samples have no class, which balanced batches and unequal shares need; set training.batches and task.split to auto'
     throw dataError({ code: 'DATA_BAD_TARGET', target: target?.name ?? '', reason })
   }
-  const targets = await readTargets(Uint32Array.from({ length: size }, (_, i) => i))
+  const targets = await readTargets(indicesBelow(size))
+  if (targets?.type === 'int32' && targets.data.length === size) return targets.data
   return Int32Array.from({ length: size }, (_, i) => Number(targets?.data[i]))
 }
 
@@ -166,6 +168,10 @@ export function takeRows(tensor: BatchTensor, indices: ArrayLike<number>): Batch
   const taken = emptyTensor({ name: tensor.name, type: tensor.type, shape }, indices.length)
   const length = elementsPerSample({ shape })
   const [from, to] = [tensor.data as Float32Array, taken.data as Float32Array]
+  if (length === 1) {
+    for (let row = 0; row < indices.length; row++) to[row] = from[indices[row] as number] as number
+    return taken
+  }
   // Rows that follow each other are copied at once.
   for (let row = 0, end = 1; row < indices.length; row = end++) {
     const first = Number(indices[row])
@@ -215,7 +221,8 @@ export function memoryDataset({ inputs, target }: MemoryColumns): Dataset {
  * data set closes `dataset`.
  */
 export function subsetOf(dataset: Dataset, rows: Uint32Array): Dataset {
-  const placesOf = (indices: ArrayLike<number>) => Uint32Array.from(indices, (index) => Number(rows[index]))
+  const placesOf = (indices: ArrayLike<number>) =>
+    new Uint32Array(indices).map((index) => rows[index] as number)
   return {
     size: rows.length,
     inputs: dataset.inputs,

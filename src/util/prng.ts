@@ -3,6 +3,7 @@
  * numbers, which it selects by names. So if one part draws an additional number, the numbers of all other parts stay
  * the same.
  */
+import { indicesBelow } from './typed-array.ts'
 
 /** A stream of random numbers. */
 export interface Random {
@@ -25,7 +26,7 @@ export function seededRandom(seed: number, ...names: readonly (string | number)[
 
 /** A random permutation of the integers from 0 to `length - 1` (Fisher-Yates). */
 export function permutation(length: number, random: Random): Uint32Array {
-  const order = Uint32Array.from({ length }, (_, i) => i)
+  const order = indicesBelow(length)
   for (let i = length - 1; i > 0; i--) {
     const j = random.below(i + 1)
     const moved = order[i] as number

@@ -1,5 +1,12 @@
 /** Helpers for typed arrays. */
 
+/** Returns 0, 1, ..., `length` - 1. `Uint32Array.from` with a function takes several times as long. */
+export function indicesBelow(length: number): Uint32Array {
+  const indices = new Uint32Array(length)
+  for (let i = 0; i < length; i++) indices[i] = i
+  return indices
+}
+
 /** Whether `vector` has no NaN and no infinity. */
 export function allFinite(vector: Float32Array | Float64Array): boolean {
   // x - x is 0 if x is finite and NaN otherwise. So a sum finds bad values without a branch in the loop. The loop has

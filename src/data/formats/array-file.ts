@@ -1,6 +1,5 @@
 /** Reads single rows of arrays in `.npy`, `.npz` and IDX files. */
 import { createInflateRaw } from 'node:zlib'
-import { openPromise as openZip } from 'yauzl'
 import { isCodedError } from '../../util/coded-error.ts'
 import { dataError, printableReason } from '../errors.ts'
 import {
@@ -54,6 +53,7 @@ function nameOf(file: string): string {
 async function openNpz(source: ByteSource, options: StoreOptions): Promise<ArrayFile[]> {
   const { file } = source
   const arrays: ArrayFile[] = []
+  const { openPromise: openZip } = await import('yauzl')
   try {
     const zip = await openZip(file)
     // `zip.close` returns before the file is closed. A failure to close is reported as an error event.

@@ -11,7 +11,7 @@ import { Readable, type Transform } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { createGunzip } from 'node:zlib'
 import { isCodedError } from '../../util/coded-error.ts'
-import { freeArray } from '../../util/typed-array.ts'
+import { freeArray, indicesBelow } from '../../util/typed-array.ts'
 import { dataError, printableReason } from '../errors.ts'
 
 export interface ByteSource {
@@ -100,9 +100,11 @@ export async function readRows(
   rowBytes: number,
   indices: ArrayLike<number>,
 ): Promise<Uint8Array> {
+  if (areConsecutive(indices) && indices.length * rowBytes <= chunkBytes)
+    return source.read((indices[0] ?? 0) * rowBytes, indices.length * rowBytes)
   const bytes = new Uint8Array(indices.length * rowBytes)
   const rowAt = (place: number | undefined) => Number(indices[place ?? 0])
-  const places = Uint32Array.from({ length: indices.length }, (_, i) => i)
+  const places = indicesBelow(indices.length)
   places.sort((a, b) => rowAt(a) - rowAt(b))
   const readGroup = async (group: Uint32Array) => {
     const first = rowAt(group[0])
@@ -131,6 +133,11 @@ export async function readRows(
   }
   await Promise.all(reads)
   return bytes
+}
+
+function areConsecutive(indices: ArrayLike<number>): boolean {
+  for (let i = 1; i < indices.length; i++) if (indices[i] !== (indices[0] as number) + i) return false
+  return true
 }
 
 /** Returns a part of `source`. Closing the part does not close `source`. */

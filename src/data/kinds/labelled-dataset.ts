@@ -1,4 +1,5 @@
 /** Data sets in which each sample has a class. The inputs may be of any kind. */
+import { indicesBelow } from '../../util/typed-array.ts'
 import { dataError } from '../errors.ts'
 import { type BatchTensor, type Dataset, subsetOf, type TensorSpec, takeRows } from '../samples.ts'
 import type { DataSummary } from '../shared-facts.ts'
@@ -37,7 +38,7 @@ export function classesOf(
  */
 export function labelledDataset(data: LabelledInputs, target: string, classes: readonly string[]): Dataset {
   const numberOf = new Map(classes.map((name, i) => [name, i]))
-  const numbers = Int32Array.from(data.labels, (label) => numberOf.get(label) ?? -1)
+  const numbers = new Int32Array(data.labels.map((label) => numberOf.get(label) ?? -1))
   const targets: BatchTensor = { name: target, type: 'int32', shape: [numbers.length], data: numbers }
   const all: Dataset = {
     size: numbers.length,
@@ -53,8 +54,9 @@ export function labelledDataset(data: LabelledInputs, target: string, classes: r
     ...(data.prefetch && { prefetch: data.prefetch }),
     close: () => data.close(),
   }
-  const known = Uint32Array.from(numbers.keys()).filter((row) => numbers[row] !== -1)
-  return known.length === all.size ? all : subsetOf(all, known)
+  if (!numbers.includes(-1)) return all
+  const known = indicesBelow(all.size).filter((row) => numbers[row] !== -1)
+  return subsetOf(all, known)
 }
 
 export function countLabels(labels: readonly string[]): Map<string, number> {

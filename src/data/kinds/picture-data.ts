@@ -1,5 +1,6 @@
 /** Data of kind `images`: pictures in folders, pictures that a table lists, and arrays of pixels such as MNIST's. */
 
+import { indicesBelow } from '../../util/typed-array.ts'
 import type { DataSettings } from '../data-settings.ts'
 import { dataError } from '../errors.ts'
 import { warningFinding } from '../findings.ts'
@@ -197,10 +198,7 @@ async function partOfArrays(
     const reason = `${target.name} (${target.shape.join(', ')}) has more than one class for each picture; for labels and masks set data.kind to arrays`
     throw dataError({ code: 'DATA_BAD_PICTURES', path: target.file, reason })
   }
-  const labels = textsOf(
-    await target.readRows(Uint32Array.from({ length: pictures.count }, (_, i) => i)),
-    target.format,
-  )
+  const labels = textsOf(await target.readRows(indicesBelow(pictures.count)), target.format)
   await target.close()
   const fingerprints = isThorough ? await fingerprintRows(inputs) : new Float64Array()
   return { source: pictures, labels, survey: surveyOf(labels, [], fingerprints) }

@@ -150,17 +150,17 @@ function dealByClass(
   }
   const order = permutation(labels.length, random)
   const shares: number[][] = Array.from({ length: members }, () => [])
-  let largest = 0
-  for (const label of labels) largest = Math.max(largest, label)
+  const byClass = Map.groupBy(order, (index) => labels[index] as number)
+  const largest = [...byClass.keys()].reduce((a, b) => Math.max(a, b), 0)
   for (let label = 0; label <= largest; label++) {
-    const ofClass = order.filter((index) => labels[index] === label)
+    const ofClass = byClass.get(label) ?? []
     const weights = dirichletShares(alpha, members, random)
     let cumulated = 0
     let start = 0
     shares.forEach((share, member) => {
       cumulated += Number(weights[member])
       const end = member === members - 1 ? ofClass.length : Math.round(cumulated * ofClass.length)
-      for (const index of ofClass.subarray(start, end)) share.push(index)
+      for (const index of ofClass.slice(start, end)) share.push(index)
       start = Math.max(start, end)
     })
   }

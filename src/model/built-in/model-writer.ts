@@ -183,7 +183,7 @@ export class ModelWriter {
         limit: maxBytes,
       })
     const random = seededRandom(this.#seed, 'weights', name)
-    const data = Float32Array.from({ length: sizeOf(shape) }, () => draw(random))
+    const data = new Float32Array(sizeOf(shape)).map(() => draw(random))
     this.#initializers.set(name, { type: 'float32', shape, data })
     return name
   }
