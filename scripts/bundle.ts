@@ -2,13 +2,13 @@
  * Compiles the sources to the JavaScript of dist/, as a few bundles. A daemon would otherwise spend more than a second
  * on loading about 1,500 modules.
  *
- * All entry points share their chunks. So the command line and a user's rule that imports `medoid/protocol` use the
- * same classes.
+ * The libraries and the command line share their chunks. So the command line and a user's rule that imports
+ * `medoid/protocol` use the same classes. A thread has bundles of its own, which are fewer and hold only what it needs.
  */
-import { globSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { globSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, posix, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { build, type Metafile, type Plugin } from 'esbuild'
+import { build, type Plugin } from 'esbuild'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
 const read = (path: string) => readFileSync(join(root, path), 'utf8')
@@ -19,15 +19,29 @@ const slashed = (path: string) => path.replaceAll('\\', '/')
  * code and no files of their own.
  */
 const bundled =
-  /^(?:libp2p|@libp2p\/.+|@chainsafe\/.+|@multiformats\/.+|it-.+|protons-runtime|uint8arraylist|commander|yaml|zod)$/
+  /^(?:libp2p|@libp2p\/.+|@chainsafe\/.+|@multiformats\/.+|it-.+|protons-runtime|uint8arraylist|commander|pino|yaml|zod)$/
+
+const libraries = ['src/index.ts', 'src/lab.ts', 'src/protocol.ts']
+
+/** These programs load modules of users, which may import the libraries. */
+const hostsOfUserCode = ['src/cli.ts', 'src/commands/research/run-process.ts']
 
 export async function bundleSources(): Promise<void> {
+  const started = startedModules().filter((file) => !hostsOfUserCode.includes(file))
+  const groups = [[...libraries, ...hostsOfUserCode], ...started.map((file) => [file])]
+  const inputs = await Promise.all(groups.map(bundleGroup))
+  writeFileSync(join(root, 'dist/BUNDLED-LICENSES.txt'), licensesOf(inputs.flat()))
+}
+
+/** Writes the bundles of entry points that share their chunks. Returns the paths of the bundled files. */
+async function bundleGroup(entryPoints: string[]): Promise<string[]> {
   const { metafile } = await build({
     absWorkingDir: root,
-    entryPoints: [...globSync('src/*.ts', { cwd: root }), ...startedModules()],
-    outbase: 'src',
-    outdir: 'dist',
-    chunkNames: 'chunks/[name]-[hash]',
+    entryPoints,
+    outdir: 'dist/chunks',
+    entryNames: '[name]',
+    // For each import of a `.js` file, Node.js consults package.json to learn whether it is a module.
+    outExtension: { '.js': '.mjs' },
     bundle: true,
     splitting: true,
     format: 'esm',
@@ -41,8 +55,32 @@ export async function bundleSources(): Promise<void> {
     banner: { js: "const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);" },
     plugins: [otherPackagesStayOutside, modulesKeepTheirUrls],
   })
-  writeFileSync(join(root, 'dist/BUNDLED-LICENSES.txt'), licensesOf(metafile))
+  for (const source of entryPoints) writeEntryPoint(source)
+  return Object.keys(metafile.inputs)
 }
+
+/**
+ * Writes dist/a/b.js for src/a/b.ts, which loads the bundle. A program first turns on Node's cache of compiled code.
+ * The cache is in dist/, because other users can write to its default place. If dist/ is read-only, there is no cache.
+ */
+function writeEntryPoint(source: string): void {
+  const path = builtPath(source)
+  const dist = posix.relative(posix.dirname(path), 'dist') || '.'
+  const bundle = `'${dist}/chunks/${posix.basename(source, '.ts')}.mjs'`
+  const program = [
+    "const { enableCompileCache, flushCompileCache } = process.getBuiltinModule('node:module')",
+    `enableCompileCache(import.meta.dirname + '/${dist}/compile-cache')`,
+    `await import(${bundle})`,
+    'flushCompileCache()',
+  ]
+  mkdirSync(join(root, path, '..'), { recursive: true })
+  writeFileSync(
+    join(root, path),
+    `${libraries.includes(source) ? `export * from ${bundle}` : program.join('\n')}\n`,
+  )
+}
+
+const builtPath = (source: string) => source.replace(/^src(.*)\.ts$/, 'dist$1.js')
 
 /** Returns the modules that run as threads or processes. Their starters name them by `siblingModule`. */
 function startedModules(): string[] {
@@ -51,7 +89,7 @@ function startedModules(): string[] {
       posix.join(slashed(file), `../${name}.ts`),
     ),
   )
-  return [...new Set(started)].filter((file) => posix.dirname(file) !== 'src')
+  return [...new Set(started)]
 }
 
 const isSource = (path: string) => slashed(relative(root, path)).startsWith('src/')
@@ -70,17 +108,14 @@ const modulesKeepTheirUrls: Plugin = {
   setup: (bundler) =>
     bundler.onLoad({ filter: /\.ts$/ }, ({ path }) => {
       if (!isSource(path)) return undefined
-      const built = slashed(relative(root, path)).replace(/^src(.*)\.ts$/, 'dist$1.js')
-      const url = `new URL('${built}', import.meta.resolve('medoid/package.json')).href`
+      const url = `new URL('../../${builtPath(slashed(relative(root, path)))}', import.meta.url).href`
       return { contents: readFileSync(path, 'utf8').replaceAll('import.meta.url', url), loader: 'ts' }
     }),
 }
 
 /** Returns the name, the version and the license of each package in the bundles. */
-function licensesOf({ inputs }: Metafile): string {
-  const folders = Object.keys(inputs).flatMap(
-    (file) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file) ?? [],
-  )
+function licensesOf(inputs: readonly string[]): string {
+  const folders = inputs.flatMap((file) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file) ?? [])
   const notices = [...new Set(folders)].sort().map((folder) => {
     const { name, version, license } = JSON.parse(read(`${folder}/package.json`)) as Record<string, string>
     const files = readdirSync(join(root, folder)).filter((file) =>

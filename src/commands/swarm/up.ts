@@ -1,5 +1,6 @@
 /** `medoid up`: runs one peer until its model is trained, and shows its progress. */
 import { spawn } from 'node:child_process'
+import { flushCompileCache } from 'node:module'
 import { parseAttack } from '../../attack/parse-attack.ts'
 import { runDaemon } from '../../daemon/daemon.ts'
 import type { AttackChoice } from '../../daemon/learner/attacker.ts'
@@ -82,6 +83,8 @@ const plainMs = 5_000
 const ownName = 'this peer'
 
 export async function up(typed: UpFlags, { stdout, stderr, signal }: UpContext): Promise<DaemonReport> {
+  // Node.js would save its compiled code only at the exit. The next peer on this machine may start before that.
+  flushCompileCache()
   const isResumed = typed.swarm === undefined && typed.join === undefined && typed.swarmId === undefined
   const origin = await readOrigin(typed)
   const given = isResumed && typed.data !== undefined ? await recallFlags(typed.data, typed) : typed
