@@ -1,13 +1,16 @@
 /** Users run the bundles of dist/, while all other tests run the sources. `npm test` builds them first. */
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { mkdir, mkdtempDisposable, readFile, symlink, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtempDisposable, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
 
 const clone = join(import.meta.dirname, '../..')
+
+/** This variable would move the cache of compiled code. */
+const env = { ...process.env, NODE_COMPILE_CACHE: undefined }
 
 /** Makes a user's project that has medoid among its packages. */
 async function project(files: Readonly<Record<string, string>>) {
@@ -16,7 +19,7 @@ async function project(files: Readonly<Record<string, string>>) {
   await symlink(clone, join(folder.path, 'node_modules/medoid'))
   for (const [name, text] of Object.entries(files)) await writeFile(join(folder.path, name), text)
   const node = async (...words: string[]) =>
-    (await promisify(execFile)(process.execPath, words, { cwd: folder.path })).stdout
+    (await promisify(execFile)(process.execPath, words, { cwd: folder.path, env })).stdout
   return { ...folder, node, medoid: (...words: string[]) => node(join(clone, 'bin/medoid.js'), ...words) }
 }
 
@@ -32,6 +35,15 @@ test('the entry points share their classes', async () => {
         try { refuse() } catch (error) { console.log(error instanceof CodedError) }`,
   })
   assert.equal(await user.node('program.mjs'), 'true\ntrue\n')
+})
+
+test('the command line caches its compiled code in dist/', async () => {
+  await using user = await project({})
+  const cache = join(clone, 'dist/compile-cache')
+  await rm(cache, { recursive: true, force: true, maxRetries: 3 })
+  await user.medoid('--version')
+  const entries = await readdir(cache, { recursive: true, withFileTypes: true })
+  assert.ok(entries.some((entry) => entry.isFile()))
 })
 
 test('a scenario that imports medoid runs in processes of the command line', async () => {
