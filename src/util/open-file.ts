@@ -46,6 +46,8 @@ export interface FilePlace {
 
 /** Fills `into` with the bytes of `place` from `offset` on. */
 export function readPlace({ descriptor, parts }: FilePlace, offset: number, into: Uint8Array): void {
+  const length = parts.at(-1)?.end ?? 0
+  if (offset + into.length > length) throw new Error(`a file ends at byte ${length}`)
   for (const { start, end, at } of parts) {
     const [from, to] = [Math.max(start, offset), Math.min(end, offset + into.length)]
     if (from < to) readAt(descriptor, at + from - start, into.subarray(from - offset, to - offset))

@@ -205,7 +205,7 @@ test('gossip moves to another connection when its own breaks', async () => {
   await stop(nodes)
 })
 
-test('gossip stays on its stream beside a second connection, and gets a new one after a reset', async (t) => {
+test('gossip stays on its stream beside a second connection, and recovers from a reset and a lost subscription', async (t) => {
   const keys = await newKeys(2)
   const options = { describe, hostLimits: { gossipTimeoutMs: 50 } }
   const nodes = await Promise.all(keys.map((key) => startNode(key, rosterOf(keys), options)))
@@ -235,6 +235,13 @@ test('gossip stays on its stream beside a second connection, and gets a new one 
   first.abort(new Error('the stream breaks'))
   assert.notEqual(await lastingStream(), first)
   await Promise.all(nodes.map(({ host }) => inGossip(host, 1)))
+
+  // What gossipsub does when a stream of an old connection fails, and identify then runs on the new connection.
+  const { gossip } = bob.host.node.services
+  const { peerId } = alice.host.node
+  Reflect.get(gossip, 'onPeerDisconnected').call(gossip, peerId)
+  Reflect.get(gossip, 'onPeerConnected').call(gossip, peerId, bob.host.node.getConnections()[0])
+  await inGossip(bob.host, 1)
 })
 
 test('a private payload cannot be pulled by other members that know its digest', async () => {

@@ -42,7 +42,7 @@ export function keepGossipStreams(
   const check = async (peer: PeerId, patience: number): Promise<void> => {
     const connection = connectionTo(peer)
     if (connection === undefined) return void timers.delete(peer.toString())
-    if (hasGossipStream(node, peer)) return checkLater(peer, 1)
+    if (hasGossipStream(node, peer) && !isForgotten(node, peer)) return checkLater(peer, 1)
     checkLater(peer, Math.min(patience, maxPatience))
     // The member then opens a new stream too, and repeats its subscriptions, which gossipsub forgets in the next line.
     for (const stream of gossipStreams(node, peer, 'inbound'))
@@ -73,8 +73,19 @@ export function keepGossipStreams(
  * streams even after their connection has closed.
  */
 export function hasGossipStream(node: Connections, peer: PeerId): boolean {
-  return gossipStreams(node, peer, 'outbound').some(({ writeStatus }) => writeStatus === 'writable')
+  return gossipStreams(node, peer, 'outbound').some(isWritable)
 }
+
+/**
+ * Whether gossipsub has dropped the subscriptions of `peer`, as it does when an old connection fails. It then closes
+ * only its own half of the member's stream, so the member notices nothing.
+ */
+function isForgotten(node: Connections, peer: PeerId): boolean {
+  const inbound = gossipStreams(node, peer, 'inbound')
+  return inbound.length > 0 && !inbound.some(isWritable)
+}
+
+const isWritable = ({ writeStatus }: Stream) => writeStatus === 'writable'
 
 function gossipStreams(node: Connections, peer: PeerId, direction: Stream['direction']): readonly Stream[] {
   const isOpen = ({ status }: Connection | Stream) => status === 'open'
