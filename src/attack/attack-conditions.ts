@@ -22,6 +22,8 @@ export interface AttackConditions {
    * or as secret shares.
    */
   readonly knowsHonestVectors: boolean
+  /** Whether members tell each other their sizes. */
+  readonly claimsSizes?: boolean
   /** The size of the mesh's window, in steps. The attack `stale` checks its parameter `age` against it. */
   readonly window: number
 }

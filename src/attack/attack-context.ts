@@ -1,6 +1,7 @@
 /** The knowledge that attackers share: about each other, and about the swarm. */
 import type { Delivery, Milliseconds, PeerId, Step, Tag, TagPattern } from '../mesh/mesh.ts'
 import { formatTag } from '../mesh/tag.ts'
+import type { UpdateControl } from '../mesh/update-control.ts'
 import type { AttackedRule } from './vector-attack.ts'
 
 export interface AttackContext {
@@ -30,6 +31,8 @@ export interface AttackContext {
    * @default messages of kind `value`
    */
   readonly isAttacked?: (tag: Tag) => boolean
+  /** Present under a protocol that sends updates of models. */
+  readonly updates?: UpdateControl | undefined
   /**
    * Returns the rule that honest peers apply in a phase (`gradient`, `model`). Attacks that search for the most harmful
    * vector evaluate this rule.

@@ -1,7 +1,7 @@
 /** Types and helpers for defining the built-in attacks (attack-table.ts). Each kind of attack has its own helper. */
 import type { Poison } from '../data/sampling/poison.ts'
 import type { Mesh } from '../mesh/mesh.ts'
-import type { ParameterSet, ParameterValues } from '../util/parameter.ts'
+import { type ParameterSet, type ParameterValues, whole, wordOr } from '../util/parameter.ts'
 import type { NoEffectReason } from './attack-conditions.ts'
 import type { AttackContext } from './attack-context.ts'
 import { forgingMesh, perRecipientForgingMesh } from './forging.ts'
@@ -22,6 +22,11 @@ export interface AttackRow {
    * own, so the simulator does not have to run their training or their protocol code.
    */
   readonly isForgedOnce: boolean
+  /**
+   * For an attack that tries vectors on the rule: when it needs `UpdateControl.shareHonestView`. The published searches
+   * take that view only under a rule that weighs sizes, so that their results under other rules stay reproducible.
+   */
+  readonly sharesView?: 'always' | 'with-sizes'
   /** Creates the attack from the values of all its parameters, such as `{ tau: 0.5 }`. */
   make(values: Readonly<Record<string, unknown>>): ConfiguredAttack
 }
@@ -89,6 +94,14 @@ function forging<P extends ParameterSet>(
     make: (values) => configure(values as ParameterValues<P>),
   }
 }
+
+/** Marks a built-in attack as one that tries vectors on the rule. */
+export function searching(row: AttackRow, sharesView: AttackRow['sharesView'] = 'with-sizes'): AttackRow {
+  return { ...row, sharesView }
+}
+
+/** The size that an attacker claims. parse-attack.ts gives the words their meaning. */
+export const claimParameter = wordOr('huge', ['huge', 'split', 'alternating'], whole(0, 2 ** 32 - 1, 0))
 
 /** Defines a built-in attack that forges a different vector for each recipient. */
 export function vectorPerRecipient<P extends ParameterSet>(

@@ -10,9 +10,11 @@
 import { between, number, oneOf, whole, wordOr } from '../util/parameter.ts'
 import {
   type AttackRow,
+  claimParameter,
   commonVector,
   individualVector,
   poisoningAttack,
+  searching,
   sendingAttack,
   vectorPerRecipient,
 } from './attack-row.ts'
@@ -43,6 +45,7 @@ import {
   reverseMean,
   uniformNoise,
 } from './simple-attacks.ts'
+import { drift, oppose, overshoot, sideways } from './steering-attacks.ts'
 import { boundedDeviation, edgeOfRange, forgeCoordinates, inNoise } from './targeted-attacks.ts'
 
 const maxWhole = 1_000_000_000
@@ -76,15 +79,19 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
     { tau: number(10) },
     ({ tau }) => fromAttackersVectors(reverseMean(tau)),
   ),
-  'opt-ipm': commonVector(
-    'sends -tau times the honest mean, and searches for the tau that harms the rule most (byzfl)',
-    {},
-    () => optimalIpm,
+  'opt-ipm': searching(
+    commonVector(
+      'sends -tau times the honest mean, and searches for the tau that harms the rule most (byzfl)',
+      {},
+      () => optimalIpm,
+    ),
   ),
-  'epfl-empire': commonVector(
-    'sends -tau times the honest mean, with the search of the EPFL attack suites for tau',
-    {},
-    () => epflEmpire,
+  'epfl-empire': searching(
+    commonVector(
+      'sends -tau times the honest mean, with the search of the EPFL attack suites for tau',
+      {},
+      () => epflEmpire,
+    ),
   ),
   alie: commonVector(
     'sends the honest mean plus (`down`: minus) tau standard deviations (A little is enough); `auto` computes tau from n ' +
@@ -106,15 +113,19 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
     { tau: number(1.035), ddof },
     ({ tau, ddof }) => fromAttackersVectors(alie(() => tau, ddof)),
   ),
-  'opt-alie': commonVector(
-    'sends the honest mean plus tau standard deviations, and searches for the tau that harms the rule most (byzfl)',
-    {},
-    () => optimalAlie,
+  'opt-alie': searching(
+    commonVector(
+      'sends the honest mean plus tau standard deviations, and searches for the tau that harms the rule most (byzfl)',
+      {},
+      () => optimalAlie,
+    ),
   ),
-  'epfl-little': commonVector(
-    'sends the honest mean plus tau standard deviations, with the search of the EPFL attack suites for tau',
-    {},
-    () => epflLittle,
+  'epfl-little': searching(
+    commonVector(
+      'sends the honest mean plus tau standard deviations, with the search of the EPFL attack suites for tau',
+      {},
+      () => epflLittle,
+    ),
   ),
   'min-max': commonVector(
     'sends a vector far from the honest mean, whose distance to every honest vector is at most the largest distance between two of them',
@@ -131,13 +142,47 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
     { target: wordOr('learned', ['learned'], whole(0, maxWhole, 0)), warmup: whole(1, maxWhole, 20) },
     ({ target, warmup }) => (target === 'learned' ? learningMimic(warmup) : mimic(target)),
   ),
-  'one-coordinate': commonVector(
-    'sends the honest mean plus `size` at one coordinate, or at all; `search` finds the size that harms the rule most',
-    {
-      size: wordOr('search', ['search'], number(0)),
-      at: wordOr('last', ['last', 'all'], whole(0, maxWhole, 0)),
-    },
-    ({ size, at }) => oneCoordinate(at, size === 'search' ? undefined : size),
+  'one-coordinate': searching(
+    commonVector(
+      'sends the honest mean plus `size` at one coordinate, or at all; `search` finds the size that harms the rule most',
+      {
+        size: wordOr('search', ['search'], number(0)),
+        at: wordOr('last', ['last', 'all'], whole(0, maxWhole, 0)),
+      },
+      ({ size, at }) => oneCoordinate(at, size === 'search' ? undefined : size),
+    ),
+  ),
+  oppose: searching(
+    commonVector(
+      'steers the result against the honest member `target`, counted from 0, or against the mean of `all`. `largest` has the largest size, or without sizes the longest vector. It searches for the strength that moves the rule furthest that way',
+      { target: wordOr('largest', ['largest', 'all'], whole(0, maxWhole, 0)) },
+      ({ target }) => oppose(target),
+    ),
+    'always',
+  ),
+  sideways: searching(
+    individualVector(
+      "steers the result up the loss of the attackers' data, at right angles to all honest vectors; searches like `oppose`",
+      {},
+      () => sideways,
+    ),
+    'always',
+  ),
+  drift: searching(
+    commonVector(
+      'steers the result along the honest standard deviations; searches like `oppose`',
+      {},
+      () => drift,
+    ),
+    'always',
+  ),
+  overshoot: searching(
+    commonVector(
+      'steers the result along the honest mean, to make the step too long; searches like `oppose`',
+      {},
+      () => overshoot,
+    ),
+    'always',
   ),
   'forge-coordinates': individualVector(
     'sends its own vector, with `value` in `count` coordinates from `at` on; a negative `at` counts from the end, and `at=-1,count=8` forges the last eight. Under local-steps, the attacker claims that these coordinates lie `value` below its model',
@@ -212,11 +257,13 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
     ({ scale }) => boundedDeviation(scale),
     'backdoor',
   ),
-  'edge-backdoor': individualVector(
-    'trains like `backdoor`, and pushes each coordinate towards the edge of the range that the clamp lets through, as far as the rule accepts',
-    {},
-    () => edgeOfRange,
-    'backdoor',
+  'edge-backdoor': searching(
+    individualVector(
+      'trains like `backdoor`, and pushes each coordinate towards the edge of the range that the clamp lets through, as far as the rule accepts',
+      {},
+      () => edgeOfRange,
+      'backdoor',
+    ),
   ),
   'in-noise': {
     ...individualVector(
@@ -226,7 +273,21 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
       'label-flip',
     ),
     skipsNoise: true,
+    sharesView: 'with-sizes',
   },
+  'false-size': sendingAttack(
+    'sends its honest update, and claims a false size',
+    { claim: claimParameter },
+    (mesh) => mesh,
+    {
+      noEffectReason:
+        () =>
+        ({ claimsSizes }) =>
+          claimsSizes
+            ? undefined
+            : 'members claim no sizes. Choose local-steps with the rule lenient, without fixed sizes',
+    },
+  ),
   silent: sendingAttack('sends nothing', {}, (mesh, _, context) => silentMesh(mesh, context)),
   withhold: sendingAttack(
     'sends its vector to the first `hearers` of the other members only',

@@ -26,8 +26,8 @@ export function forgingMesh(mesh: Mesh, make: () => VectorAttack, context: Attac
       aggregate: context.aggregateOf(phase),
     }
     phases.set(phase, { attack, aggregate })
-    const { view } = await observe(mesh, message, context)
-    const forged = attack({ ...view, aggregate })
+    const { view } = await observe(mesh, message, context, aggregate)
+    const forged = attack(view)
     await message.send(encodeVector(forged))
     if (allFinite(forged)) aggregate.remember?.([...view.honest, ...new Array(view.attackers).fill(forged)])
   })
@@ -60,19 +60,33 @@ async function observe(
   mesh: Mesh,
   message: InterceptedMessage,
   context: AttackContext,
+  rule = context.aggregateOf(message.tag.phase),
 ): Promise<Observation> {
   // Copies the vector before the first wait, because the protocol code may change it later.
   const own = decodeVector(message.payload)
-  const { colluders, sharedVectors } = context
+  const { colluders, sharedVectors, updates } = context
   sharedVectors?.add(message.tag, mesh.self, own)
   const vectors = await collectHonestVectors(mesh, message, context)
+  const { phase, step } = message.tag
+  const senders = vectors.length > 0 ? vectors.map(([peer]) => peer) : [mesh.self]
+  const sizes =
+    updates?.weighsSizes && phase === 'gradient'
+      ? [...senders, ...colluders].map((peer) => updates.sizeOf(peer, step))
+      : undefined
   const view: AttackView = {
     honest: vectors.length > 0 ? vectors.map(([, vector]) => vector) : [own],
+    sizes: sizes?.slice(0, senders.length),
     own,
     colluding: sharedVectors?.of(message.tag) ?? [own],
     attackers: colluders.size,
     rank: rankOf(mesh.self, colluders),
-    aggregate: context.aggregateOf(message.tag.phase),
+    aggregate: sizes
+      ? (tried) =>
+          rule(
+            tried,
+            tried.map((_, j) => sizes[j] ?? 0),
+          )
+      : rule,
     random: mesh.random,
   }
   return { view, vectors }

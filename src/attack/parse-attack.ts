@@ -1,6 +1,6 @@
 /**
  * Attacks as text: `ipm`, `ipm:tau=0.5`, `min-max:dev=sign,from=10`. The names are the keys of attack-table.ts. Every
- * attack that changes messages also takes a schedule: `from` and `every`.
+ * attack also takes `claim`, a false size. One that changes messages takes `rush`, and a schedule: `from` and `every`.
  */
 
 import type { Poison } from '../data/sampling/poison.ts'
@@ -9,7 +9,7 @@ import { wrapMesh } from '../mesh/wrap-mesh.ts'
 import { type ParameterSet, readParameters, splitName, whole } from '../util/parameter.ts'
 import type { NoEffectReason } from './attack-conditions.ts'
 import { type AttackContext, rankOf } from './attack-context.ts'
-import type { AttackRow } from './attack-row.ts'
+import { type AttackRow, claimParameter } from './attack-row.ts'
 import { attackTable } from './attack-table.ts'
 import { attackError } from './errors.ts'
 import type { Script } from './script.ts'
@@ -61,23 +61,40 @@ export function parseAttack(text: string): Attack {
   const { name, parameters } = splitName(text)
   const row = Object.hasOwn(attackTable, name) ? attackTable[name] : undefined
   if (row === undefined) throw attackError({ code: 'ATTACK_UNKNOWN', name, known: Object.keys(attackTable) })
-  const { values, schedule, written } = parseAttackParameters(name, row, parameters)
+  const { values, schedule, claim, rushMs, written } = parseAttackParameters(name, row, parameters)
   const attack = row.make(values)
   const { forge, forgeAtLearner = forge, noEffectReason } = attack
   return {
     name,
     text: written.length === 0 ? name : `${name}:${written.join(',')}`,
-    isForgedOnce: row.isForgedOnce && schedule === undefined,
+    isForgedOnce: row.isForgedOnce && schedule === undefined && rushMs === undefined,
     ...(row.poison === undefined ? {} : { poison: row.poison }),
     ...(row.skipsNoise && { skipsNoise: true }),
     ...(forge === undefined ? {} : { forge }),
     ...(forgeAtLearner === undefined ? {} : { forgeAtLearner }),
     ...(noEffectReason === undefined ? {} : { noEffectReason }),
     wrapMesh(mesh, context) {
-      const attacking = attack.wrapMesh?.(mesh, context) ?? mesh
-      return schedule === undefined ? attacking : attackOnSchedule(mesh, attacking, schedule, context)
+      const { updates, colluders } = context
+      const { from = 0, every = 1 } = schedule ?? {}
+      const attacksAt = (step: Step) => step >= from && (step + rankOf(mesh.self, colluders)) % every === 0
+      if (claim !== undefined)
+        updates?.claim((step, recipient) =>
+          attacksAt(step) ? claimedSize(claim, step, recipient) : undefined,
+        )
+      if (row.sharesView === 'always' || (row.sharesView && updates?.weighsSizes)) updates?.shareHonestView()
+      const attacking =
+        attack.wrapMesh?.(mesh, rushMs === undefined ? context : { ...context, rushMs }) ?? mesh
+      return schedule === undefined ? attacking : attackOnSchedule(mesh, attacking, attacksAt)
     },
   }
+}
+
+type Claim = NonNullable<ReturnType<typeof claimParameter.read>>
+
+/** `huge` is the largest size that an update can hold. `split` and `alternating` switch between that and 1. */
+function claimedSize(claim: Claim, step: Step, recipient: number): number {
+  if (typeof claim === 'number') return claim
+  return { huge: 0, split: recipient, alternating: step }[claim] % 2 === 0 ? 2 ** 32 - 1 : 1
 }
 
 /** The steps at which an attacker attacks. At all other steps it follows the protocol. */
@@ -88,21 +105,28 @@ interface AttackSchedule {
   readonly every: number
 }
 
-const scheduleParameters = { from: whole(1, 1_000_000_000, 1), every: whole(1, 1_000_000_000, 1) }
+const timingParameters = {
+  from: whole(1, 1_000_000_000, 1),
+  every: whole(1, 1_000_000_000, 1),
+  rush: whole(0, 1_000_000_000, 0),
+}
 
 interface ParsedAttackParameters {
   readonly values: Readonly<Record<string, unknown>>
   /** The steps at which to attack. Undefined if none were specified, in which case the attack runs at every step. */
   readonly schedule: AttackSchedule | undefined
+  readonly claim: Claim | undefined
+  /** Replaces `AttackContext.rushMs`. */
+  readonly rushMs: number | undefined
   /**
-   * The parameters to print, each as `name=value`. The attack's own parameters are always listed. The two parameters
-   * that schedule an attack, `from` and `every`, are listed only if the user wrote them.
+   * The parameters to print, each as `name=value`. The attack's own parameters are always listed. Those that
+   * all attacks share, such as `from`, are listed only if the user wrote them.
    */
   readonly written: readonly string[]
 }
 
 function parseAttackParameters(attack: string, row: AttackRow, text: string): ParsedAttackParameters {
-  const all = row.changesMessages ? { ...row.parameters, ...scheduleParameters } : row.parameters
+  const all = { ...row.parameters, ...(row.changesMessages && timingParameters), claim: claimParameter }
   const { values, given } = readParameters<ParameterSet>(all, text, (problem) => {
     if (problem.kind !== 'value')
       throw attackError({
@@ -118,6 +142,8 @@ function parseAttackParameters(attack: string, row: AttackRow, text: string): Pa
   return {
     values,
     schedule: isScheduled ? { from: Number(values.from), every: Number(values.every) } : undefined,
+    claim: given.has('claim') || 'claim' in row.parameters ? (values.claim as Claim) : undefined,
+    rushMs: given.has('rush') ? Number(values.rush) : undefined,
     written: Object.entries(all).flatMap(([name, { default: byDefault }]) =>
       given.has(name) || name in row.parameters ? [`${name}=${given.get(name) ?? byDefault}`] : [],
     ),
@@ -128,14 +154,7 @@ function parseAttackParameters(attack: string, row: AttackRow, text: string): Pa
  * Returns a mesh that sends through `attacking` at the steps of the schedule, and through `honest` at all other steps.
  * Both meshes belong to the same member.
  */
-function attackOnSchedule(
-  honest: Mesh,
-  attacking: Mesh,
-  { from, every }: AttackSchedule,
-  { colluders }: AttackContext,
-): AttackingMesh {
-  const rank = rankOf(honest.self, colluders)
-  const attacksAt = (step: Step) => step >= from && (step + rank) % every === 0
+function attackOnSchedule(honest: Mesh, attacking: Mesh, attacksAt: (step: Step) => boolean): AttackingMesh {
   const meshAt = (step: Step) => (attacksAt(step) ? attacking : honest)
   let current: Step = 0
   const mesh = wrapMesh(attacking, {

@@ -1,6 +1,6 @@
 /** Attacks that are each designed against one particular rule. */
 import { permutation } from '../util/prng.ts'
-import { meanVector, norm, type VectorAttack } from './vector-attack.ts'
+import { meanVector, norm, scalarProduct, type VectorAttack } from './vector-attack.ts'
 
 /**
  * A relative safety margin for the attack `antiCge`. Its forged vector must be slightly shorter than an honest one,
@@ -67,7 +67,9 @@ export function antiClustering(length: number): VectorAttack {
     const rays = honest.map(unit)
     const center = unit(meanVector(honest))
     // The edge of the larger cluster: its vector with the largest angle to the mean.
-    const start = largerGroup(rays).reduce((far, ray) => (dot(ray, center) < dot(far, center) ? ray : far))
+    const start = largerGroup(rays).reduce((far, ray) =>
+      scalarProduct(ray, center) < scalarProduct(far, center) ? ray : far,
+    )
     const theta = angle(start, center)
     // Each attacker turns further, by a little less than the smallest angle between two honest vectors.
     const turn = (rank + 1) * Math.max(0, smallestAngle(rays) - angleMargin - angleSlack)
@@ -107,11 +109,7 @@ function smallestAngle(rays: readonly Float64Array[]): number {
 
 /** Returns the angle between two vectors of length 1, in radians. */
 function angle(a: Float64Array, b: Float64Array): number {
-  return Math.acos(Math.min(1, Math.max(-1, dot(a, b))))
-}
-
-function dot(a: Float64Array, b: Float64Array): number {
-  return a.reduce((sum, x, k) => sum + x * (b[k] ?? 0), 0)
+  return Math.acos(Math.min(1, Math.max(-1, scalarProduct(a, b))))
 }
 
 function unit(vector: Float32Array | Float64Array): Float64Array {

@@ -1,6 +1,7 @@
 /** Attacks that spend the distance that a rule accepts on a goal of their own, and otherwise look honest. */
 import {
   type AttackView,
+  gainOf,
   meanVector,
   moveAlong,
   norm,
@@ -121,12 +122,4 @@ function cutOff(center: Float64Array, direction: Float64Array, factor: number, r
     forged[k] = (center[k] as number) + Math.max(-limit, Math.min(limit, factor * (direction[k] as number)))
   }
   return forged
-}
-
-/** Returns the inner product of `direction` and the rule's result if all attackers send `forged`. */
-function gainOf(forged: Float32Array, { honest, attackers, aggregate }: AttackView, direction: Float64Array) {
-  const result = aggregate([...honest, ...Array.from({ length: attackers }, () => forged)])
-  let gain = 0
-  for (let k = 0; k < direction.length; k++) gain += (result[k] as number) * (direction[k] as number)
-  return gain
 }

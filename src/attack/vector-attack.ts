@@ -8,6 +8,8 @@ export interface AttackView {
    * list contains only `own`.
    */
   readonly honest: readonly Float32Array[]
+  /** The size of each member in `honest`, if the rule weighs sizes; 0 if it is unknown. */
+  readonly sizes?: readonly number[] | undefined
   /** The vector that the attacker would send if it were honest. */
   readonly own: Float32Array
   /**
@@ -22,7 +24,10 @@ export interface AttackView {
    * vector is forged for all attackers.
    */
   readonly rank: number
-  /** The rule under attack. Throws if the rule does not accept the vectors. */
+  /**
+   * The rule under attack. Throws if the rule does not accept the vectors. A rule that weighs sizes takes the vectors as
+   * those of the members in `honest`, followed by those of the attackers.
+   */
   readonly aggregate: AttackedRule
   readonly random: Random
 }
@@ -31,14 +36,14 @@ export type FloatVector = Float32Array | Float64Array
 
 /** A rule as attacks call it: combines vectors of equal length into one. Forged vectors may be float64. */
 export interface AttackedRule {
-  (vectors: readonly FloatVector[]): ArrayLike<number>
+  (vectors: readonly FloatVector[], sizes?: readonly number[]): ArrayLike<number>
   /** For a rule that remembers rounds: ends a round with these vectors. Calls of the rule itself are only trials. */
   readonly remember?: (vectors: readonly Float32Array[]) => void
 }
 
 /** What attacks need of the swarm's rule. */
 interface SwarmRule {
-  aggregate(vectors: readonly Float32Array[], f: number): Float32Array
+  aggregate(vectors: readonly Float32Array[], f: number, extra?: Pick<AttackView, 'sizes'>): Float32Array
   withRound?(round: ReadonlyMap<number, Float32Array>, f: number): Generator<void, SwarmRule>
 }
 
@@ -54,7 +59,7 @@ export function attackedRule(first: SwarmRule, f: number): AttackedRule {
     rule = after(vectors)
   }
   return Object.assign(
-    roundingAggregate((vectors) => after(vectors).aggregate(vectors, f)),
+    roundingAggregate((vectors, sizes) => after(vectors).aggregate(vectors, f, sizes && { sizes })),
     { remember },
   )
 }
@@ -63,8 +68,11 @@ export function attackedRule(first: SwarmRule, f: number): AttackedRule {
  * Adapts a float32 rule so that it also accepts the float64 vectors that attacks compute. These vectors are rounded to
  * float32 first, as they would be when they are sent.
  */
-export function roundingAggregate(rule: (vectors: readonly Float32Array[]) => Float32Array): AttackedRule {
-  return (vectors) => rule(vectors.map((one) => (one instanceof Float32Array ? one : Float32Array.from(one))))
+export function roundingAggregate(
+  rule: (vectors: readonly Float32Array[], sizes?: readonly number[]) => Float32Array,
+): AttackedRule {
+  const rounded = (one: FloatVector) => (one instanceof Float32Array ? one : Float32Array.from(one))
+  return (vectors, sizes) => rule(vectors.map(rounded), sizes)
 }
 
 /**
@@ -118,7 +126,7 @@ export function standardDeviation(
 }
 
 /** Returns from + factor * direction, per coordinate. */
-export function moveAlong(from: Float64Array, direction: Float64Array, factor: number): Float64Array {
+export function moveAlong(from: Float64Array, direction: FloatVector, factor: number): Float64Array {
   const result = new Float64Array(from.length)
   for (let k = 0; k < result.length; k++) result[k] = (from[k] as number) + factor * (direction[k] as number)
   return result
@@ -132,6 +140,17 @@ export function squaredDistance(a: ArrayLike<number>, b: ArrayLike<number>): num
     sum += apart * apart
   }
   return sum
+}
+
+export function scalarProduct(a: ArrayLike<number>, b: ArrayLike<number>): number {
+  let sum = 0
+  for (let k = 0; k < a.length; k++) sum += (a[k] as number) * (b[k] ?? 0)
+  return sum
+}
+
+/** Returns the inner product of `direction` and the rule's result if all attackers send `forged`. */
+export function gainOf(forged: Float32Array, view: AttackView, direction: Float64Array): number {
+  return scalarProduct(direction, view.aggregate([...view.honest, ...new Array(view.attackers).fill(forged)]))
 }
 
 /** Returns the Euclidean length of `a`, in float64. */

@@ -3,7 +3,7 @@
  * have no effect.
  */
 import { defaultWindow } from '../mesh/mesh.ts'
-import type { Protocol, ProtocolPlan } from './protocol.ts'
+import { claimsSizes, type Protocol, type ProtocolPlan } from './protocol.ts'
 
 export function attackConditionsFor(protocol: Protocol, role: string, plan: ProtocolPlan) {
   const { text, trainer, servers, forgesAtLearner = false, maxRecipients } = protocol
@@ -17,6 +17,7 @@ export function attackConditionsFor(protocol: Protocol, role: string, plan: Prot
     // from other workers.
     receivesFromRecipients: !forgesAtLearner && (isServer ? servers.length > 1 : trainer === 'peer'),
     knowsHonestVectors: isServer || !forgesAtLearner,
+    claimsSizes: protocol.localSteps !== undefined && claimsSizes(plan),
     window: Math.max(defaultWindow, protocol.window?.(plan) ?? 0),
   }
 }

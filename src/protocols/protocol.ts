@@ -9,6 +9,7 @@ import type { AgreementPlan, Guarantee } from '../agreement/guard.ts'
 import type { LearnOptions } from '../agreement/learn.ts'
 import type { StepReport } from '../agreement/step-report.ts'
 import type { DescribeTag, Member, Mesh, Step, Tag } from '../mesh/mesh.ts'
+import type { UpdateControl } from '../mesh/update-control.ts'
 import type { Learner } from '../model/learner.ts'
 import type { ParameterInputs, ParameterSet, ParameterValues } from '../util/parameter.ts'
 import type { StoredBytes } from '../util/stored-data.ts'
@@ -113,7 +114,7 @@ export interface AttackedVectors {
    *
    * @param attack the attack, as a function that wraps a mesh
    */
-  wrapMesh(attack: (mesh: Mesh) => Mesh): Mesh
+  wrapMesh(attack: (mesh: Mesh, updates?: UpdateControl) => Mesh): Mesh
   /**
    * Wraps the learner's methods `parameters()` and `load()`, to keep track of the attacker's current model. `wrapMesh`
    * needs that model, because the protocol's messages are differences between models.

@@ -86,6 +86,8 @@ const backwards: readonly [attack: string, taken: number][] = [
   ['min-sum:dev=sign', 0.2],
   ['min-sum:dev=unit_vec', 0.2],
   ['min-sum', 0.15],
+  ['oppose', 0.6],
+  ['oppose:target=all', 1.3],
   ['anti-cge', 0.45],
   ['anti-clustering', 0.3],
   ['constant', 20],
@@ -139,6 +141,9 @@ const sideways: readonly [attack: string, more: number][] = [
   ['forge-coordinates:count=4,value=50', 5],
   ['mimic:target=3', 0.2],
   ['mimic', 0.2],
+  ['sideways', 2],
+  ['drift', 2],
+  ['overshoot', 2],
 ]
 
 for (const [attack, more] of sideways)

@@ -138,6 +138,8 @@ for (const attack of ['silent', 'garbage', 'garbage:length=3'])
 
 seeded('the lists above contain every attack that changes how messages are sent', () => {
   const shown = [...harms.map(([attack]) => attack.split(':', 1).join()), 'silent', 'garbage']
+  // sizes.test.ts shows what a false size does.
+  shown.push('false-size')
   const expected = Object.keys(attackTable).filter(
     (name) => attackTable[name]?.poison === undefined && parseAttack(name).forge === undefined,
   )

@@ -17,6 +17,7 @@ test('the text has all parameters with their defaults, and the attacked steps on
   assert.equal(parseAttack(' ipm : tau = 0.5 ').text, 'ipm:tau=0.5')
   assert.equal(parseAttack('min-max:dev=sign').text, 'min-max:dev=sign')
   assert.equal(parseAttack('alie:tau=auto,of=all').text, 'alie:tau=auto,of=all,direction=up,ddof=1')
+  assert.equal(parseAttack('label-flip:claim=0').text, 'label-flip:claim=0')
   assert.equal(parseAttack('silent:from=6').text, 'silent:from=6')
   assert.equal(parseAttack('zero:every=2,from=3').text, 'zero:from=3,every=2')
 })
@@ -35,7 +36,12 @@ const mistakes: readonly [text: string, code: string, message: RegExp][] = [
   ['toString', 'ATTACK_UNKNOWN', /is not a known attack/],
   ['ipm:eps=1', 'ATTACK_BAD_PARAMETER', /ipm has no parameter "eps"\. .*tau, from, every/],
   ['ipm:tau=1,tau=2', 'ATTACK_BAD_PARAMETER', /got the parameter tau twice/],
-  ['label-flip:from=2', 'ATTACK_BAD_PARAMETER', /label-flip takes no parameters\. Remove "from=2"\./],
+  ['label-flip:from=2', 'ATTACK_BAD_PARAMETER', /label-flip has no parameter "from"\. .*: claim\./],
+  [
+    'ipm:claim=4294967296',
+    'ATTACK_BAD_VALUE',
+    /huge, split, alternating or a whole number from 0 to 4294967295/,
+  ],
   ['ipm:tau', 'ATTACK_BAD_VALUE', /ipm:tau cannot be ""\. Use a number/],
   ['ipm:tau=x', 'ATTACK_BAD_VALUE', /cannot be "x"/],
   ['ipm:tau=Infinity', 'ATTACK_BAD_VALUE', /a number/],

@@ -47,3 +47,17 @@ test("under the rule lenient, every member sees the size that each script claims
     assert.ok((evaluation?.loss ?? 1) < 0.05, `${evaluation?.loss}`)
   }
 })
+
+test('scripts learn beside a member that searches against the rule, and is caught claiming two sizes', async () => {
+  const flags = [-0.1, 0, 0.1, 0].map((shift) => ['--trainer', lineTrainer(shift)])
+  flags[3]?.push('--attack', 'oppose:claim=split,rush=30000')
+  const settings = ['agreement.protocol=local-steps', 'agreement.rule=lenient>clamp', 'training.steps=20']
+  const { peers, data } = await startSwarm(4, [...settings, 'synchrony.deadlineMs=60000'], flags)
+  for (const peer of peers.slice(0, 3)) await peer.succeeds()
+  const reports = await Promise.all(data.slice(0, 3).map(readReport))
+  const attacker = reports[0]?.members.find(({ size }) => size === 1 || size === 2 ** 32 - 1)
+  const faults = reports.flatMap(({ faults }) => faults.map(({ peer, code }) => `${peer} ${code}`))
+  assert.deepEqual(new Set(faults), new Set([`${attacker?.peer} MESH_EQUIVOCATION`]))
+  assert.equal(attacker?.missed, 0)
+  for (const { evaluation } of reports) assert.ok((evaluation?.loss ?? 1) < 0.05, `${evaluation?.loss}`)
+})

@@ -94,7 +94,7 @@ function forge(
   const plain = protocol.attackedVectors?.(mesh, plan)
   if (plain !== undefined)
     return {
-      mesh: plain.wrapMesh((mesh) => kind.wrapMesh(mesh, context)),
+      mesh: plain.wrapMesh((mesh, updates) => kind.wrapMesh(mesh, { ...context, updates })),
       learner: wrapLearner(learner, plain.observe(learner)),
     }
   const forgingMesh = kind.wrapMesh(mesh, context)

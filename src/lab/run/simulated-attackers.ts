@@ -9,6 +9,7 @@ import type { Attack, AttackingMesh } from '../../attack/parse-attack.ts'
 import { runScript, type Script } from '../../attack/script.ts'
 import { attackedRule } from '../../attack/vector-attack.ts'
 import type { Mesh, Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { UpdateControl } from '../../mesh/update-control.ts'
 import type { Learner } from '../../model/learner.ts'
 import { wrapLearner } from '../../model/learner.ts'
 import type { Protocol, ProtocolPlan } from '../../protocols/protocol.ts'
@@ -91,7 +92,8 @@ export function startAttackers(world: SimWorld, options: SimulatedAttackerOption
     })
   }
   const seen: AttackingMesh[] = meshes.map((mesh, i) => {
-    const attack = (mesh: Mesh) => attacks.get(i)?.wrapMesh(mesh, conspiracy) ?? mesh
+    const attack = (mesh: Mesh, updates?: UpdateControl) =>
+      attacks.get(i)?.wrapMesh(mesh, { ...conspiracy, updates }) ?? mesh
     return plain.get(i)?.wrapMesh(attack) ?? attack(mesh)
   })
   const moved = adversaries.map((one) => move(one, world, colluders, signal))

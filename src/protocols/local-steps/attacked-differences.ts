@@ -9,6 +9,7 @@
 
 import type { Delivery, Mesh, PeerId, PublishOptions, Step, Tag, TagPattern } from '../../mesh/mesh.ts'
 import { matchesTag } from '../../mesh/tag.ts'
+import type { UpdateControl } from '../../mesh/update-control.ts'
 import { wrapMesh } from '../../mesh/wrap-mesh.ts'
 import type { Learner } from '../../model/learner.ts'
 import { loadVector } from '../../util/stored-data.ts'
@@ -35,10 +36,31 @@ export class AttackedDifferences implements AttackedVectors {
    */
   readonly #known = new Map<PeerId, Position & { readonly step: Step }>()
   #honest: { readonly tag: Tag; readonly payload: Uint8Array } | undefined
+  /** The latest model that the protocol has read or loaded. */
+  #trained: Float32Array = new Float32Array()
+  /** The latest size in each member's updates. */
+  readonly #sizes = new Map<PeerId, number>()
+  readonly #control: UpdateControl
+  #claim: (step: Step, recipient: number) => number | undefined = () => undefined
+  #sharesView = false
 
-  constructor(mesh: Mesh, format: UpdateFormat) {
+  /** @param fixedSizes the sizes that the settings fix */
+  constructor(mesh: Mesh, format: UpdateFormat, fixedSizes?: ReadonlyMap<PeerId, number>) {
     this.#mesh = mesh
     this.#format = format
+    this.#control = {
+      weighsSizes: format.hasSize === true || fixedSizes !== undefined,
+      sizeOf: (peer, step) =>
+        (peer === mesh.self && format.hasSize ? this.#claim(step, 0) : undefined) ??
+        (fixedSizes ?? this.#sizes).get(peer) ??
+        0,
+      claim: (size) => {
+        this.#claim = size
+      },
+      shareHonestView: () => {
+        this.#sharesView = true
+      },
+    }
   }
 
   observe(learner: Learner): Pick<Learner, 'parameters' | 'load'> {
@@ -46,16 +68,17 @@ export class AttackedDifferences implements AttackedVectors {
       parameters: async () => {
         const model = await learner.parameters()
         if (this.#positions === undefined) this.#begin(model)
+        this.#trained = model
         return model
       },
       load: async (model) => {
-        this.#model = model
+        this.#model = this.#trained = model
         await learner.load(model)
       },
     }
   }
 
-  wrapMesh(attack: (mesh: Mesh) => Mesh): Mesh {
+  wrapMesh(attack: (mesh: Mesh, updates: UpdateControl) => Mesh): Mesh {
     const mesh = omitRepeatedModels(this.#mesh)
     const attacking = attack(
       wrapMesh(mesh, {
@@ -64,13 +87,15 @@ export class AttackedDifferences implements AttackedVectors {
         listen: (pattern, options) =>
           isVector(pattern) ? this.#listen(pattern, options) : mesh.listen(pattern, options),
       }),
+      this.#control,
     )
     const attacked = publishFullModels(attacking)
     return wrapMesh(attacked, {
       publish: async (tag, payload, options) => {
-        const vector = matchesTag(updateTags, tag) ? this.#vectorOf(this.#mesh.self, tag, payload) : undefined
+        const vector = matchesTag(updateTags, tag) ? this.#ownVector(tag, payload) : undefined
         if (vector === undefined) return attacked.publish(tag, payload, options)
         this.#honest = { tag, payload }
+        this.#sizes.set(this.#mesh.self, sizeIn(payload, this.#format))
         await attacked.publish({ ...tag, kind: vectorTags.kind }, vector, options)
       },
     })
@@ -88,29 +113,33 @@ export class AttackedDifferences implements AttackedVectors {
     const { to = members.map(({ peer }) => peer) } = options
     const update = { ...tag, kind: updateTags.kind }
     const honest = this.#honest
-    if (honest !== undefined && to.includes(self))
+    if (honest !== undefined && to.includes(self) && !this.#sharesView)
       await this.#mesh.publish(update, honest.payload, { to: [self] })
+    const others = members.map(({ peer }) => peer).filter((peer) => peer !== self)
+    const sizeFor = (peer: PeerId) =>
+      this.#claim(tag.step, Math.max(0, others.indexOf(peer))) ?? this.#sizes.get(self) ?? 0
     const recipients = Map.groupBy(
       to.filter((peer) => peer !== self),
       (peer) => this.#known.get(peer),
     )
     // All updates are encoded before the first is sent, because the protocol code may load its next model meanwhile.
-    const messages = Array.from(recipients, ([position, peers]) => {
+    const messages = [...recipients].flatMap(([position, peers]) => {
       const forged = position && this.#encode(position, payload)
-      if (forged && honest) withSize(forged.payload, sizeIn(honest.payload, this.#format), this.#format)
       // A late update moves the position too. One for an old or a future step does not.
       if (position && forged && position.step < tag.step && tag.step <= (honest?.tag.step ?? 0)) {
         const moved = { ...forged.moved, step: tag.step }
         for (const peer of peers) this.#known.set(peer, moved)
       }
       // A payload that is not a finite vector is sent without encoding, and the recipients reject it.
-      return {
+      if (!forged) return { peers, bytes: payload.subarray(0, updateBytes(this.#model.length, this.#format)) }
+      return Array.from(Map.groupBy(peers, this.#format.hasSize ? sizeFor : () => 0), ([size, peers]) => ({
         peers,
-        bytes: forged?.payload ?? payload.subarray(0, updateBytes(this.#model.length, this.#format)),
-      }
+        bytes: withSize(forged.payload.slice(), size, this.#format),
+      }))
     })
     for (const { peers, bytes } of messages)
       await this.#mesh.publish(update, bytes, { ...options, to: peers })
+    if (this.#sharesView && messages[0]) await this.#mesh.publish(update, messages[0].bytes, { to: [self] })
   }
 
   #encode(position: Position, payload: Uint8Array) {
@@ -125,20 +154,25 @@ export class AttackedDifferences implements AttackedVectors {
   ): AsyncGenerator<Delivery, void> {
     // Listen to all steps, because a position is the sum of all updates so far.
     for await (const { from, tag, payload } of this.#mesh.listen(updateTags, options)) {
+      // With a shared view, the attacker's own updates are forged, and `#ownVector` does not need them.
+      if (this.#sharesView && from === this.#mesh.self) continue
       const position = this.#positionOf(from, tag, payload)
       const seen = { ...tag, kind: vectorTags.kind }
       if (position !== undefined && matchesTag(pattern, seen))
-        yield { from, tag: seen, payload: bytesOf(subtract(this.#model, position)) }
+        yield { from, tag: seen, payload: this.#vectorTo(position) }
     }
   }
 
-  /**
-   * Decodes an update from `peer`, which gives that member's new position. Returns the attacker's model minus this
-   * position.
-   */
-  #vectorOf(peer: PeerId, tag: Tag, payload: Uint8Array): Uint8Array | undefined {
-    const position = this.#positionOf(peer, tag, payload)
-    return position && bytesOf(subtract(this.#model, position))
+  /** Returns the vector of the attacker's honest update. */
+  #ownVector(tag: Tag, payload: Uint8Array): Uint8Array | undefined {
+    const position = this.#sharesView ? this.#trained : this.#positionOf(this.#mesh.self, tag, payload)
+    return position && this.#vectorTo(position)
+  }
+
+  /** Returns the attacker's model minus `position`. */
+  #vectorTo(position: Float32Array): Uint8Array {
+    const vector = subtract(this.#model, position)
+    return bytesOf(this.#sharesView ? vector.fill(0, vector.length - (this.#format.buffers ?? 0)) : vector)
   }
 
   #positionOf(peer: PeerId, { step }: Tag, payload: Uint8Array): Float32Array | undefined {
@@ -146,7 +180,10 @@ export class AttackedDifferences implements AttackedVectors {
     if (positions === undefined) return undefined
     if (positions.positionAfter(peer, step) === undefined) {
       const update = positions.decoder.decode(payload)
-      if ('value' in update) positions.take(peer, step, update.value)
+      if ('value' in update) {
+        positions.take(peer, step, update.value)
+        this.#sizes.set(peer, update.value.size)
+      }
     }
     const position = positions.positionAfter(peer, step)
     return position && loadVector(position)

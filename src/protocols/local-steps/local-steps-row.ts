@@ -45,7 +45,7 @@ export const localStepsRow = protocolRow(
         blockSteps: 2,
         decodeModels: omitRepeatedModels,
       },
-      attackedVectors: (mesh, plan) => new AttackedDifferences(mesh, updateFormatOf(bits, plan)),
+      attackedVectors: (mesh, plan) => new AttackedDifferences(mesh, updateFormatOf(bits, plan), plan?.sizes),
       maxRecipients: ({ n }) => n - 1,
       window: () => updateWindow,
       assess: (plan) =>

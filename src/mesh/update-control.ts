@@ -1,0 +1,15 @@
+import type { PeerId, Step } from './mesh.ts'
+
+/** What an attack can learn and change about updates, besides their vectors. */
+export interface UpdateControl {
+  readonly weighsSizes: boolean
+  /** Returns the size that the rule gives to `peer` in `step`, as far as the attacker knows it; otherwise 0. */
+  sizeOf(peer: PeerId, step: Step): number
+  /** Sets the size that the attacker claims to each of the other members, counted from 0. Undefined is the true size. */
+  claim(size: (step: Step, recipient: number) => number | undefined): void
+  /**
+   * Makes the attacker see the vectors as the honest members' rule does. It takes its forged updates itself, and so keeps
+   * the honest members' model. Otherwise its vectors are off by the effect of its last forgery. Buffers appear as 0.
+   */
+  shareHonestView(): void
+}
