@@ -5,7 +5,10 @@ import { type AgreementRule, parseAgreementRule } from '../../src/agreement/rule
 import type { AgreementReport } from '../../src/agreement/step-report.ts'
 import { parseAttack } from '../../src/attack/parse-attack.ts'
 import { norm, scalarProduct, squaredDistance } from '../../src/attack/vector-attack.ts'
+import { createArmLearners } from '../../src/lab/run/arm-learners.ts'
 import { runSimulatedSwarm } from '../../src/lab/run/simulated-swarm.ts'
+import { resolveArm } from '../../src/lab/scenario/resolve-arm.ts'
+import { armSchema } from '../../src/lab/scenario/scenario-schema.ts'
 import { wrapLearner } from '../../src/model/learner.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
 import { parseProtocol } from '../../src/protocols/protocol-table.ts'
@@ -101,6 +104,15 @@ test('an attacker that does not wait for honest updates still sends one in every
     [],
   )
   assert.ok(trials.length < (await run('oppose')).trials.length)
+})
+
+test('in a scenario that divides one data set, members have the sizes of their parts, and the last attacks', async () => {
+  const task = { split: 'sizes', sizes: [100, 200, 300, 4000] }
+  const arm = resolveArm(armSchema.parse({ n: 4, f: 1, task, attack: 'label-flip', model: 'mlp:hidden=1' }))
+  const { learners } = await createArmLearners(arm)
+  const found = learners.map((learner) => learner.size?.())
+  await Promise.all(learners.map((learner) => learner.close()))
+  assert.deepEqual([found, [...arm.attacks.keys()]], [task.sizes, [3]])
 })
 
 const axes = [2, 1, 3].map((length, j) =>

@@ -78,6 +78,7 @@ export async function learnerMakers(options: SwarmLearnerOptions): Promise<(() =
     // Closing one learner closes the shared network. This is safe, because all learners are closed at the same
     // time.
     return wrapLearner(withMomentumAt(momentumAt, learner, { momentum, isServer }), {
+      size: () => own.train.size,
       async close() {
         await gradients?.close()
         await network.close()
