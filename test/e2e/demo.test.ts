@@ -26,7 +26,7 @@ test('the demo trains as separate processes, reports each of them, and leaves no
   assert.deepEqual(report.swarm, {
     n: 4,
     f: 1,
-    rule: 'arc>caf>clamp',
+    rule: 'lenient>clamp',
     modelRule: 'trmean',
     protocol: 'local-steps',
     steps: 10,

@@ -437,7 +437,7 @@ export function declareDemo(program: Command, { screen, signal }: CommandContext
         'the most that the run may cost each peer; implies --private (default: 3)',
         decimalNumber,
       )
-      .option('--rule <rule>', 'rule that aggregates gradients, or a file that exports one', 'arc>caf>clamp')
+      .option('--rule <rule>', 'rule that aggregates gradients, or a file that exports one', 'lenient>clamp')
       .option('--model-rule <rule>', 'rule that aggregates models', 'trmean')
       .option('--steps <steps>', 'training steps', wholeNumber, 28)
       .addOption(new Option('--model <model>', 'model to train').choices(modelChoices).default('mlp'))

@@ -227,6 +227,7 @@ function localStepsDefaults(given: (name: string) => string | undefined): string
       : localStepsTraining(tuned, Number(given('training.steps')) || defaultRounds)
   return [
     'agreement.protocol=local-steps',
+    'agreement.rule=lenient>clamp',
     `training.steps=${steps}`,
     // After a power cut of all members, the run continues from the saved models. A round is long, so few may be lost.
     'saveEverySteps=2',
@@ -241,8 +242,6 @@ function ownDataDefaults(given: (name: string) => string | undefined, isSgd: boo
   // A user's own model or weights expect the pixels that they were made for.
   const isNewModel = /^[a-z]+(?::|$)/.test(given('model') ?? 'mlp') && (given('weights') ?? 'none') === 'none'
   return [
-    // `fill` is for sites that teach nothing, such as one whose patients are all ill.
-    'agreement.rule=arc>fill>caf>clamp',
     // A fixed weight decay that helps a table of 700 rows harms one of 5,000.
     ...(kind === 'table' && isSgd && given('data.predict') !== 'number' ? ['training.weightPrior=3'] : []),
     ...(kind === 'images' && isNewModel ? ['data.normalise=all'] : []),

@@ -4,9 +4,9 @@
  * on which they have no opinion. So this rule adds back what `arc>caf` left out, less the part that opposes its result.
  *
  * - Formula, for inputs x_j with the sizes n_j:
- *       r = sum c_j x_j                       the result of arc>caf
+ *       r = sum c_j x_j                       the result of arc>fill>caf
  *       q_j = min(n_j, U) / sum min(n_k, U)   U is the largest cap at which f members hold at most max(1/3, f/n)
- *       s_j = min(1, R / |x_j|)               R is the (f+1)-th largest length
+ *       s_j = min(1, R_j / |x_j|)             R_j = R sqrt(max(1, q_j / Q)); R and Q are the (f+1)-th largest length and q
  *       t_j = clip(1 + 4 cos(x_j, r), 0, 1)
  *       e_j = max(0, q_j s_j - c_j) t_j
  *       result = r + sum e_j (x_j - min(0, <x_j, r>) / |r|^2 r)
@@ -17,7 +17,7 @@
 import type { Mix, Rule } from '../gar.ts'
 import { dot, type Matrix, multiply } from '../matrix.ts'
 import { cafWeights } from './caf.ts'
-import { arcScales } from './pre-aggregators.ts'
+import { activeInputs, arcScales } from './pre-aggregators.ts'
 
 /** The share of the weight that f members can get by their sizes, unless equal sizes give them more. */
 const maxShare = 1 / 3
@@ -40,12 +40,34 @@ export const lenient: Rule = function* ({ n, f, sizes }) {
   const after: readonly Mix[] = [{ kind: 'scales', by }]
   const distances = { n, values: yield { kind: 'squared-distances', after } }
   const clipped = lengths.map((length, j) => length * (by[j] as number))
-  const radius = lengths.toSorted()[n - f - 1] as number
-  const wanted = shares.map((share, j) =>
-    clipped[j] === 0 ? 0 : (share * Math.min(radius, lengths[j] as number)) / (clipped[j] as number),
-  )
-  return { kind: 'weighted', weights: addBack(cafWeights(distances, f), wanted, distances, clipped), after }
+  const [usualLength, usualShare] = [belowLargest(lengths, f), belowLargest(shares, f)]
+  const wanted = shares.map((share, j) => {
+    // An epoch over k times as many records goes about sqrt(k) times as far.
+    const radius = usualLength * Math.sqrt(Math.max(1, share / usualShare))
+    return clipped[j] === 0 ? 0 : (share * Math.min(radius, lengths[j] as number)) / (clipped[j] as number)
+  })
+  const strict = filledCafWeights(distances, activeInputs(clipped), f)
+  return { kind: 'weighted', weights: addBack(strict, wanted, distances, clipped), after }
 }
+
+/** Returns the weights of `fill>caf`. The distances to the mean of the `active` inputs follow from the others. */
+function filledCafWeights(distances: Matrix, active: readonly number[], f: number): Float64Array {
+  const { n } = distances
+  const mean = Float64Array.from({ length: n }, (_, j) => (active.includes(j) ? 1 / active.length : 0))
+  const toActive = multiply(distances, mean)
+  const variance = dot(mean, toActive) / 2
+  const values = distances.values.map((distance, at) => {
+    const [i, j] = [Math.floor(at / n), at % n].filter((k) => mean[k] !== 0)
+    if (i === undefined) return 0
+    return j === undefined ? Math.max(0, (toActive[i] as number) - variance) : distance
+  })
+  const weights = cafWeights({ n, values }, f)
+  const filled = weights.reduce((total, weight, j) => (mean[j] === 0 ? total + weight : total), 0)
+  return mean.map((share, j) => (share === 0 ? 0 : (weights[j] as number) + share * filled))
+}
+
+/** Returns the (f+1)-th largest value. f members cannot raise it above all honest values. */
+const belowLargest = (values: Float64Array, f: number) => values.toSorted()[values.length - f - 1] as number
 
 /** Raises each weight of `strict` towards `wanted`, as far as its input agrees with the result of `strict`. */
 function addBack(strict: Float64Array, wanted: Float64Array, distances: Matrix, lengths: Float64Array) {

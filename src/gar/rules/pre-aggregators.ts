@@ -98,8 +98,12 @@ const idleShare = 1 / 5
  */
 export const fillIdle: PreAggregator = function* ({ n }) {
   const norms = (yield { kind: 'squared-distances-to', point: { kind: 'zero' } }).map(Math.sqrt)
-  const shortest = idleShare * (norms.toSorted()[Math.floor(n / 2)] as number)
-  const isIdle = (i: number) => (norms[i] as number) < shortest
-  const others = allIndices(n).filter((i) => !isIdle(i))
-  return { kind: 'means', of: allIndices(n).map((i) => (isIdle(i) ? others : [i])) }
+  const others = activeInputs(norms)
+  return { kind: 'means', of: allIndices(n).map((i) => (others.includes(i) ? [i] : others)) }
+}
+
+/** Returns the positions of the inputs that `fill` keeps. */
+export function activeInputs(norms: Float64Array): number[] {
+  const shortest = idleShare * (norms.toSorted()[Math.floor(norms.length / 2)] as number)
+  return allIndices(norms.length).filter((i) => !((norms[i] as number) < shortest))
 }

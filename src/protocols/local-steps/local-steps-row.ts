@@ -79,7 +79,7 @@ export const localStepsRow = protocolRow(
 
 /** Returns what is known about the training rounds. docs/PROOFS.md has the proof of the honest range. */
 function describeRounds({ rule }: ProtocolPlan): string {
-  const measured = `is not proven, and was measured with the rule ${rule.withRound ? 'history' : 'arc>caf'}`
+  const measured = `is not proven, and was measured with the rule ${rule.withRound ? 'history' : /\blenient\b/.test(rule.text) ? 'lenient' : 'arc>caf'}`
   return rule.isInHonestRange
     ? `in every round, each coordinate of an honest model provably stays between honest members' values; that the model learns under attack ${measured}>clamp`
     : `that the rounds withstand attackers ${measured}`

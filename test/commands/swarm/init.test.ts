@@ -114,7 +114,7 @@ test('it writes the clamp and no momentum for scripts, unless the user chooses a
     const { agreement, training } = (await readSwarmFile((await run(name, set)).file)).settings
     return [agreement.rule, training.momentum, training.scriptMomentum]
   }
-  assert.deepEqual(await read('clamped.yaml', []), ['arc>caf>clamp', 0.9, 0])
+  assert.deepEqual(await read('clamped.yaml', []), ['lenient>clamp', 0.9, 0])
   const chosen = ['agreement.rule=arc>caf', 'training.momentum=0.5']
   assert.deepEqual(await read('chosen.yaml', chosen), ['arc>caf', 0.5, undefined])
 })
@@ -125,7 +125,7 @@ test('own data get fill, classes of tables a weight prior, and new models of pic
     return [agreement.rule, training.weightPrior, data.normalise]
   }
   const table = ['model=table', 'data.kind=table']
-  assert.deepEqual(defaultsOf(...table), ['arc>fill>caf>clamp', 3, 'numbers'])
+  assert.deepEqual(defaultsOf(...table), ['lenient>clamp', 3, 'numbers'])
   assert.equal(defaultsOf(...table, 'data.predict=number')[1], undefined)
   assert.deepEqual(defaultsOf('model=resnet').slice(1), [undefined, 'all'])
   for (const own of ['model=scans.onnx', 'weights=first.safetensors'])

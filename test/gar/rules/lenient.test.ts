@@ -19,7 +19,7 @@ function assertNear(found: ArrayLike<number>, expected: readonly number[], toler
 
 /** The formula on the vectors themselves, with the cap found by bisection. */
 function byFormula(vectors: readonly Float32Array[], f: number, sizes: readonly number[]): number[] {
-  const { result: r, weights: c = [] } = explain(vectors, { rule: 'arc>caf', f })
+  const { result: r, weights: c = [] } = explain(vectors, { rule: 'arc>fill>caf', f })
   const sharesAt = (cap: number) =>
     sizes.map((size) => Math.min(size, cap) / sum(sizes.map((n) => Math.min(n, cap))))
   let [low, high] = [Math.min(...sizes), Math.max(...sizes)]
@@ -29,17 +29,20 @@ function byFormula(vectors: readonly Float32Array[], f: number, sizes: readonly 
     else low = (low + high) / 2
   }
   const radius = Number(vectors.map(length).sort((a, b) => b - a)[f])
+  const usual = Number(sharesAt(low).sort((a, b) => b - a)[f])
   const result = numbers(r)
   for (const [j, x] of vectors.entries()) {
     const trust = Math.min(1, Math.max(0, 1 + (4 * dot(x, r)) / length(x) / length(r)))
-    const e = Math.max(0, Number(sharesAt(low)[j]) * Math.min(1, radius / length(x)) - Number(c[j])) * trust
+    const share = Number(sharesAt(low)[j])
+    const allowed = radius * Math.sqrt(Math.max(1, share / usual))
+    const e = Math.max(0, share * Math.min(1, allowed / length(x)) - Number(c[j])) * trust
     for (const k of result.keys())
       result[k] = Number(result[k]) + e * (Number(x[k]) - (Math.min(0, dot(x, r)) / dot(r, r)) * Number(r[k]))
   }
   return result
 }
 
-test('the rule computes its formula from lengths and distances alone, also beside a huge vector', () => {
+test('the rule computes its formula from lengths and distances alone, also beside a huge or a short vector', () => {
   const size = fc.integer({ min: 1, max: 20_000 })
   const swarms = fc.tuple(
     fc.nat(),
@@ -47,7 +50,7 @@ test('the rule computes its formula from lengths and distances alone, also besid
     fc.array(size, { minLength: 9, maxLength: 20 }),
   )
   fc.assert(
-    fc.property(swarms, fc.constantFrom(1, 5, -1e25), ([seed, f, sizes], first) => {
+    fc.property(swarms, fc.constantFrom(1, 5, -1e25, 0.1), ([seed, f, sizes], first) => {
       const vectors = normalVectors(seed, sizes.length, 30).map((x, j) =>
         x.map((value) => (value + 0.1) * (j ? 1 : first)),
       )
@@ -57,11 +60,11 @@ test('the rule computes its formula from lengths and distances alone, also besid
   )
 })
 
-test('it goes at least as far along the result of arc>caf as that does', () => {
+test('it goes at least as far along the result of arc>fill>caf as that does', () => {
   fc.assert(
     fc.property(scenes(2, 1), ({ vectors, f }) => {
       const sizes = vectors.map((_, j) => 1 + j ** 3)
-      const strict = aggregate(vectors, { rule: 'arc>caf', f })
+      const strict = aggregate(vectors, { rule: 'arc>fill>caf', f })
       const slack = 1e-5 * Math.max(...vectors.map(length)) ** 2
       const along = dot(aggregate(vectors, { rule: 'lenient', f, sizes }), strict)
       assert.ok(f === 0 || along >= dot(strict, strict) - slack)
@@ -95,6 +98,16 @@ test('an outlier that opposes nobody gets its share, and one that opposes gets n
   assert.equal(weightOf([0, 0, 1], 'arc>caf'), 0)
   assertNear([Number(weightOf([0, 0, 1], 'lenient'))], [1 / 4])
   assert.equal(weightOf([-0.6, 0, 0.8], 'lenient'), 0)
+})
+
+test('a short lie and a member that teaches nothing do not hold the others back', () => {
+  const vectors = vectorsOf([
+    [1, 0],
+    [0, 1],
+    [0, 0],
+    [-0.01, -0.01],
+  ])
+  for (const x of aggregate(vectors, { rule: 'lenient', f: 1 })) assert.ok(x >= 0.25, `${x}`)
 })
 
 test('f members hold at most a third, or f/n, and sizes below the cap keep their ratios', () => {
