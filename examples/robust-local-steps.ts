@@ -1,5 +1,5 @@
 /**
- * The settings of `medoid init` under ten attacks, on uneven data, beside the plain average of all
+ * The settings of `medoid init` under twelve attacks, on uneven data, beside the plain average of all
  * members without an attack. docs/RESULTS.md has the results.
  *
  *     npx medoid simulate examples/robust-local-steps.ts --out results
@@ -18,11 +18,8 @@ const attacks = [
   'label-flip',
   'gaussian',
   'equivocate',
-]
-
-const swarms = [
-  { n: 7, f: 2 },
-  { n: 20, f: 4 },
+  'oppose:target=all,claim=huge',
+  'drift:claim=huge',
 ]
 
 export const scenario = defineScenario({
@@ -32,8 +29,9 @@ export const scenario = defineScenario({
   task: { split: 'dirichlet', alpha: 0.5 },
   evaluation: { everySteps: 14, members: 1 },
   backend: 'cpu',
-  arms: swarms.flatMap((swarm) => [
-    { ...swarm, attack: attacks },
-    { ...swarm, f: 0, attack: 'none', agreement: { rule: 'average', modelRule: 'average' } },
-  ]),
+  n: 7,
+  arms: [
+    { f: 2, attack: attacks },
+    { f: 0, attack: 'none', agreement: { rule: 'average', modelRule: 'average' } },
+  ],
 })
