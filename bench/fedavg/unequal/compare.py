@@ -1,0 +1,135 @@
+"""Trains one task at sites of unequal sizes: by Flower's FedAvg, at the largest site alone, and by medoid's daemons.
+
+    python bench/fedavg/unequal/compare.py cifar DATA [--methods strict default] [--attacks none alie] [--seeds 1]
+
+Prints each run's accuracy; for medoid, that of the honest founder. docs/RESULTS.md has the figures and the setup.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import os
+import shlex
+import subprocess
+import sys
+import tempfile
+from dataclasses import asdict, dataclass
+from pathlib import Path
+
+import torch
+from task import TASKS, Site, Task, load_task
+
+HERE = Path(__file__).resolve().parent
+MEDOID = [str(HERE.parents[2] / path) for path in ("node_modules/.bin/node", "bin/medoid.js")]
+#: The settings by which each of medoid's methods differs from `medoid init`.
+RULES = {"strict": ["agreement.rule=arc>caf>clamp"], "default": []}
+METHODS = ["flower", "alone", *RULES]
+#: These attacks replace the attacker's update without reading it, so its script need not train.
+IGNORE_OWN_UPDATE = ["sign-flip", "ipm", "alie", "opt-ipm", "opt-alie"]
+
+
+@dataclass(frozen=True)
+class Run:
+    task: str
+    method: str
+    seed: int
+    attack: str = "none"
+    #: The attacker's site; 1 is the largest.
+    attacker: int = 1
+    settings: str = ""
+
+
+def alone(task: Task, decoded: Path, run: Run) -> float:
+    site = Site(task, decoded, run.seed, 0)
+    for _ in range(task.rounds):
+        site.train_one_epoch()
+    return site.evaluate()["accuracy"]
+
+
+def flower(task: Task, decoded: Path, run: Run) -> float:
+    command = [sys.executable, str(HERE / "flower_fedavg.py"), run.task, str(decoded), str(run.seed)]
+    return float(subprocess.run(command, check=True, stdout=subprocess.PIPE).stdout)
+
+
+def rehearse(task: Task, decoded: Path, run: Run) -> dict:
+    """Returns the accuracy, the distance between honest models, the rule, and in which rounds each member counted."""
+    script = [sys.executable, str(HERE / "train.py"), run.task, str(decoded), str(run.seed), f"--last={run.attacker}"]
+    script += ["--flip-labels"] if run.attack == "flip-labels" else []
+    script += ["--idle"] if run.attack.split(":")[0] in IGNORE_OWN_UPDATE else []
+    settings = [f"n={len(task.sizes)}", "f=1", f"training.steps={task.rounds}", "evaluation.everySteps=0"]
+    init = ["init", "swarm.yaml", *(f"--set={each}" for each in settings + RULES[run.method] + run.settings.split())]
+    rehearsal = ["rehearse", "--swarm=swarm.yaml", f"--trainer={shlex.join(script)}", "--report=report.json"]
+    rehearsal += ["--no-page", "--no-baseline", "--keep"]
+    rehearsal += [] if run.attack in ("none", "flip-labels") else [f"--attack={run.attack}"]
+    with tempfile.TemporaryDirectory() as folder:
+        for words in (init, rehearsal):
+            environment = {**os.environ, "TMPDIR": folder}
+            subprocess.run([*MEDOID, *words], cwd=folder, env=environment, check=True, stdout=subprocess.DEVNULL)
+        report = json.loads(Path(folder, "report.json").read_text())
+        founder = json.loads(next(Path(folder).glob("medoid-*/peer-1/report.json")).read_text())
+    return {
+        "accuracy": report["peers"][0]["accuracy"],
+        "spread": report["spread"],
+        "rule": report["swarm"]["rule"],
+        # One letter for each member and round, as the founder saw it.
+        "history": [member["history"]["recent"] for member in founder["members"]],
+    }
+
+
+def measure(task: Task, decoded: Path, run: Run, results: Path) -> dict:
+    """Returns the run's line of the file `results`. Runs it only if the file has none."""
+    for line in results.read_text().splitlines() if results.exists() else []:
+        if json.loads(line)["run"] == asdict(run):
+            return json.loads(line)
+    if run.method in RULES:
+        result = rehearse(task, decoded, run)
+    else:
+        result = {"accuracy": (flower if run.method == "flower" else alone)(task, decoded, run)}
+    with results.open("a") as file:
+        print(json.dumps({"run": asdict(run), **result}), file=file)
+    return result
+
+
+def print_row(method: str, attack: str, results: list[dict]) -> None:
+    accuracies = [result["accuracy"] for result in results]
+    each = " ".join(f"{accuracy:.3f}" for accuracy in accuracies)
+    missed = sum(letters.count("m") for result in results for letters in result.get("history", []))
+    note = f"   members missed {missed} rounds" if missed else ""
+    note += "   honest models differ" if any(result.get("spread") for result in results) else ""
+    print(f"{method:8} {attack:24} mean {sum(accuracies) / len(accuracies):.3f}   {each}{note}", flush=True)
+
+
+def parse_options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("task", choices=TASKS)
+    parser.add_argument("data", type=Path, help="the data folder, as TASK.py describes it")
+    parser.add_argument("--methods", nargs="+", choices=METHODS, default=METHODS)
+    parser.add_argument("--seeds", nargs="+", type=int, default=[1, 2, 3])
+    parser.add_argument("--attacks", nargs="+", default=["none"], help="medoid's attacks, flip-labels, or none")
+    parser.add_argument("--attacker", type=int, default=1, help="the attacker's site (default: 1, the largest)")
+    parser.add_argument("--set", action="append", default=[], help="a further setting for medoid init")
+    parser.add_argument("--cache", type=Path, help="a folder that keeps decoded data and finished runs")
+    return parser.parse_args()
+
+
+def main(options: argparse.Namespace, cache: Path) -> None:
+    task = load_task(options.task)
+    if not 1 <= options.attacker <= len(task.sizes):
+        sys.exit(f"--attacker must be a site from 1 to {len(task.sizes)}.")
+    cache.mkdir(parents=True, exist_ok=True)
+    decoded = cache.resolve() / f"{options.task}.pt"
+    if not decoded.exists():
+        torch.save(task.decode(options.data), decoded)
+    for attack in options.attacks:
+        for method in (method for method in options.methods if method in RULES or attack == "none"):
+            attacker = 1 if attack == "none" else options.attacker
+            settings = " ".join(options.set) if method in RULES else ""
+            runs = [Run(options.task, method, seed, attack, attacker, settings) for seed in options.seeds]
+            print_row(method, attack, [measure(task, decoded, run, cache / "results.jsonl") for run in runs])
+
+
+if __name__ == "__main__":
+    with tempfile.TemporaryDirectory() as temporary:
+        chosen = parse_options()
+        main(chosen, chosen.cache or Path(temporary))

@@ -1,0 +1,88 @@
+"""What the tasks have in common: sites of unequal sizes, each of which trains one epoch a round."""
+
+from __future__ import annotations
+
+import importlib
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Callable, Dict, List, Sequence, Tuple
+
+import numpy
+import torch
+from torch import Tensor, nn
+
+#: Each is a module of this folder with a `TASK`.
+TASKS = ["cifar", "pacs", "banking"]
+BATCH = 32
+
+Samples = Tuple[Tensor, Tensor]
+Decoded = Dict[str, Tensor]
+#: Each site's samples, the largest site first, and the test samples.
+Split = Tuple[List[Samples], Samples]
+
+
+@dataclass(frozen=True)
+class Task:
+    sizes: Sequence[int]
+    classes: int
+    rounds: int
+    learning_rate: float
+    #: Reads the data folder.
+    decode: Callable[[Path], Decoded]
+    split: Callable[[Decoded, numpy.random.Generator], Split]
+    model: Callable[[], nn.Module]
+    #: Whether the model computes in bfloat16. Its weights stay float32.
+    autocast: bool = False
+
+
+def load_task(name: str) -> Task:
+    """Imports only this task's libraries."""
+    return importlib.import_module(name).TASK
+
+
+def deal_by_class(labels: Tensor, sizes: Sequence[int], alpha: float, random: numpy.random.Generator) -> list[Tensor]:
+    """Returns disjoint rows for each site, whose mix of classes is a draw from Dirichlet(alpha)."""
+    classes = labels.numpy()
+    is_free = numpy.ones(len(classes), dtype=bool)
+    dealt = []
+    for size in sizes:
+        free = numpy.bincount(classes[is_free], minlength=classes.max() + 1)
+        weights = is_free * (random.dirichlet([alpha] * len(free)) / free.clip(1))[classes]
+        rows = random.choice(len(classes), size, replace=False, p=weights / weights.sum())
+        is_free[rows] = False
+        dealt.append(torch.from_numpy(rows))
+    return dealt
+
+
+class Site:
+    """One site's model, optimiser and data. A seed gives the same first model, data and batches under every method."""
+
+    def __init__(self, task: Task, decoded: Path, seed: int, index: int) -> None:
+        torch.set_num_threads(1)
+        shares, self.test = task.split(torch.load(decoded, mmap=True), numpy.random.default_rng(seed))
+        self.x, self.y = shares[index]
+        torch.manual_seed(seed)
+        self.model = task.model()
+        torch.manual_seed(100 * seed + index)
+        trained = [parameter for parameter in self.model.parameters() if parameter.requires_grad]
+        self.optimizer = torch.optim.AdamW(trained, task.learning_rate, fused=True)
+        self.autocast = task.autocast
+
+    def logits(self, x: Tensor) -> Tensor:
+        with torch.autocast("cpu", enabled=self.autocast):
+            return self.model(x).float()
+
+    def train_one_epoch(self) -> None:
+        self.model.train()
+        for batch in torch.randperm(len(self.y)).split(BATCH):
+            self.optimizer.zero_grad()
+            torch.autograd.backward(nn.functional.cross_entropy(self.logits(self.x[batch]), self.y[batch]))
+            self.optimizer.step()
+
+    @torch.no_grad()
+    def evaluate(self) -> dict[str, float]:
+        x, y = self.test
+        self.model.eval()
+        logits = torch.cat([self.logits(batch) for batch in x.split(128)])
+        loss = nn.functional.cross_entropy(logits, y).item()
+        return {"loss": loss, "accuracy": (logits.argmax(1) == y).float().mean().item(), "samples": len(y)}
