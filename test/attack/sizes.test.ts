@@ -6,6 +6,7 @@ import type { AgreementReport } from '../../src/agreement/step-report.ts'
 import { parseAttack } from '../../src/attack/parse-attack.ts'
 import { norm, scalarProduct, squaredDistance } from '../../src/attack/vector-attack.ts'
 import { createArmLearners } from '../../src/lab/run/arm-learners.ts'
+import { runArm } from '../../src/lab/run/run-arm.ts'
 import { runSimulatedSwarm } from '../../src/lab/run/simulated-swarm.ts'
 import { resolveArm } from '../../src/lab/scenario/resolve-arm.ts'
 import { armSchema } from '../../src/lab/scenario/scenario-schema.ts'
@@ -113,6 +114,17 @@ test('in a scenario that divides one data set, members have the sizes of their p
   const found = learners.map((learner) => learner.size?.())
   await Promise.all(learners.map((learner) => learner.close()))
   assert.deepEqual([found, [...arm.attacks.keys()]], [task.sizes, [3]])
+})
+
+test('in a scenario, the claimed sizes reach the rule', async () => {
+  const lossUnder = async (rule: string) => {
+    const task = { split: 'sizes', sizes: [400, 300, 200, 100] }
+    const agreement = { protocol: 'local-steps:local=1', rule }
+    const swarm = { n: 4, f: 1, task, agreement, model: 'mlp:hidden=4', training: { steps: 1 } }
+    const { final } = await runArm(armSchema.parse({ ...swarm, attack: 'label-flip:claim=huge' }))
+    return final?.loss
+  }
+  assert.notEqual(await lossUnder('lenient'), await lossUnder('lenient:sizes=equal'))
 })
 
 const axes = [2, 1, 3].map((length, j) =>

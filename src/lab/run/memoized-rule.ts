@@ -20,10 +20,10 @@ interface Answer {
 
 /**
  * Wraps `rule` with a cache of its latest results. A rule that can give different results for the same vectors, such as
- * a random one, is returned unchanged.
+ * a random one or one that weighs sizes, is returned unchanged.
  */
 export function memoizeRule(rule: AgreementRule): AgreementRule {
-  if (rule.sameForAll !== 'always') return rule
+  if (rule.sameForAll !== 'always' || rule.weighsSizes) return rule
   const answers: Answer[] = []
   return {
     ...rule,
