@@ -45,7 +45,7 @@ import {
   reverseMean,
   uniformNoise,
 } from './simple-attacks.ts'
-import { drift, oppose, overshoot, sideways } from './steering-attacks.ts'
+import { drift, oppose, sideways } from './steering-attacks.ts'
 import { boundedDeviation, edgeOfRange, forgeCoordinates, inNoise } from './targeted-attacks.ts'
 
 const maxWhole = 1_000_000_000
@@ -173,14 +173,6 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
       'steers the result along the honest standard deviations; searches like `oppose`',
       {},
       () => drift,
-    ),
-    'always',
-  ),
-  overshoot: searching(
-    commonVector(
-      'steers the result along the honest mean, to make the step too long; searches like `oppose`',
-      {},
-      () => overshoot,
     ),
     'always',
   ),

@@ -74,6 +74,3 @@ function orthogonalPart(vector: FloatVector, basis: readonly Float64Array[]): Fl
 
 /** Steers all coordinates the same way in every round, each in proportion to its honest standard deviation. */
 export const drift: VectorAttack = steer(({ honest }, center) => standardDeviation(honest, center, 1))
-
-/** Steers along the honest mean, to make the step too long. */
-export const overshoot: VectorAttack = steer((_, center) => center)

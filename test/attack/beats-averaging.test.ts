@@ -143,7 +143,6 @@ const sideways: readonly [attack: string, more: number][] = [
   ['mimic', 0.2],
   ['sideways', 2],
   ['drift', 2],
-  ['overshoot', 2],
 ]
 
 for (const [attack, more] of sideways)
