@@ -6,7 +6,7 @@
  * - Formula, for inputs x_j with the sizes n_j:
  *       r = sum c_j x_j                       the result of arc>fill>caf
  *       q_j = min(n_j, U) / sum min(n_k, U)   U is the largest cap at which f members hold at most max(1/3, f/n)
- *       s_j = min(1, R_j / |x_j|)             R_j = R sqrt(max(1, q_j / Q)); R and Q are the (f+1)-th largest length and q
+ *       s_j = min(1, R_j / |x_j|)             R_j = R sqrt(clip(q_j / Q, 1, 2)); R and Q are the (f+1)-th largest length and q
  *       t_j = clip(1 + 4 cos(x_j, r), 0, 1)
  *       e_j = max(0, q_j s_j - c_j) t_j
  *       result = r + sum e_j (x_j - min(0, <x_j, r>) / |r|^2 r)
@@ -21,6 +21,9 @@ import { activeInputs, arcScales } from './pre-aggregators.ts'
 
 /** The share of the weight that f members can get by their sizes, unless equal sizes give them more. */
 const maxShare = 1 / 3
+
+/** A claim of size buys both weight and length, and attackers gain their product. So length counts only this far. */
+const mostEpochs = 2
 
 /** An input gets nothing back from this cosine with r downwards. */
 const leastCosine = -1 / 4
@@ -43,7 +46,7 @@ export const lenient: Rule = function* ({ n, f, sizes }) {
   const [usualLength, usualShare] = [belowLargest(lengths, f), belowLargest(shares, f)]
   const wanted = shares.map((share, j) => {
     // An epoch over k times as many records goes about sqrt(k) times as far.
-    const radius = usualLength * Math.sqrt(Math.max(1, share / usualShare))
+    const radius = usualLength * Math.sqrt(Math.min(mostEpochs, Math.max(1, share / usualShare)))
     return clipped[j] === 0 ? 0 : (share * Math.min(radius, lengths[j] as number)) / (clipped[j] as number)
   })
   const strict = filledCafWeights(distances, activeInputs(clipped), f)

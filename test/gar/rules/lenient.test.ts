@@ -34,7 +34,7 @@ function byFormula(vectors: readonly Float32Array[], f: number, sizes: readonly 
   for (const [j, x] of vectors.entries()) {
     const trust = Math.min(1, Math.max(0, 1 + (4 * dot(x, r)) / length(x) / length(r)))
     const share = Number(sharesAt(low)[j])
-    const allowed = radius * Math.sqrt(Math.max(1, share / usual))
+    const allowed = radius * Math.sqrt(Math.min(2, Math.max(1, share / usual)))
     const e = Math.max(0, share * Math.min(1, allowed / length(x)) - Number(c[j])) * trust
     for (const k of result.keys())
       result[k] = Number(result[k]) + e * (Number(x[k]) - (Math.min(0, dot(x, r)) / dot(r, r)) * Number(r[k]))
