@@ -14,6 +14,7 @@ import type { MemberPrivacy } from './learner/private-run.ts'
 import { findSwarm, type KnownSwarm, type SwarmOrigin } from './membership/find-swarm.ts'
 import { type GatheredSwarm, gatherMembers } from './membership/gather-members.ts'
 import { RosterService } from './membership/roster-service.ts'
+import { openPace } from './run/open-pace.ts'
 import { trainAcrossRosters } from './run/train-across-rosters.ts'
 import { findMembersNearby, openLocalNetwork } from './start/local-network.ts'
 import { admissionFault, openPeer, type PeerContext } from './start/open-peer.ts'
@@ -22,7 +23,7 @@ import { type CompleteOptions, completeOptions, type DaemonOptions } from './sta
 import { checkBeforeStart, checkMachineBeforeStart } from './start/preflight.ts'
 import { settleReadingOfRun } from './state/isolated-records.ts'
 import { readMembership, writeChanges } from './state/state-directory.ts'
-import { serveControl } from './status/control-socket.ts'
+import { type RosterControl, serveControl } from './status/control-socket.ts'
 import type { DaemonReport } from './status/status.ts'
 import { StatusTracker } from './status/status-tracker.ts'
 import { describeEarlierMembers } from './swarm/earlier-members.ts'
@@ -59,17 +60,23 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
   const learner = options.learner ?? (await options.learnerFor?.(found))
   const peer = { ...opened, options: { ...opened.options, learner } }
   const swarm = await settleReadingOfRun(withOwnRule(found, options.ownRule), opened.data, opened.log)
-  let rosters: RosterService | undefined
-  const { tracker, privacy } = await startStatus(peer, swarm, () => rosters)
+  let votes: RosterControl | undefined
+  const { tracker, privacy } = await startStatus(peer, swarm, () => votes)
   const isFounding = options.origin.kind === 'found' && swarm.membership === undefined && swarm.settings.n > 1
   const note = isFounding && describeEarlierMembers(swarm, swarm.document.description)
   if (note) peer.log.info(note)
   const gathered = await admitMembers(peer, swarm, tracker)
-  rosters = await openRosters(peer, swarm, gathered)
+  const rosters = await openRosters(peer, swarm, gathered)
+  const pace = await openPace(peer, swarm, gathered, tracker)
+  votes = {
+    request: (one) => rosters.request(one),
+    withdraw: (id) => rosters.withdraw(id),
+    votePatience: pace.vote,
+  }
   tracker.setRosterSource(() => rosters.status())
-  const outcome = await trainAcrossRosters({ ...gathered, peer, swarm, tracker, rosters, privacy })
-  const warning = tracker.ignoredWarning
-  const warnings = warning && { warnings: [{ code: warning.code, message: warning.message }] }
+  const outcome = await trainAcrossRosters({ ...gathered, peer, swarm, tracker, rosters, privacy, pace })
+  const all = [tracker.ignoredWarning ?? [], tracker.histories.missWarnings()].flat()
+  const warnings = all.length > 0 && { warnings: all.map(({ code, message }) => ({ code, message })) }
   return { ...tracker.status(), ...outcome, ...warnings, seconds: (performance.now() - startedAt) / 1000 }
 }
 
@@ -99,7 +106,7 @@ async function settleModel({ options, data, log, signal }: PeerContext): Promise
 async function startStatus(
   peer: PeerContext,
   swarm: KnownSwarm,
-  rosters: () => RosterService | undefined,
+  votes: () => RosterControl | undefined,
 ): Promise<{ readonly tracker: StatusTracker; readonly privacy: MemberPrivacy | undefined }> {
   const { options, identity, faults, cleanup } = peer
   const facts = checkBeforeStart(swarm, identity.peer, options)
@@ -123,9 +130,10 @@ async function startStatus(
   cleanup.add(() => publishing)
   tracker.onEvaluation = (evaluation) => {
     options.onEvaluation?.(evaluation)
-    if (options.publishMetrics) publishing = metrics.publish(evaluation)
+    if (options.publishMetrics && evaluation.fromScript !== 'training')
+      publishing = metrics.publish(evaluation)
   }
-  const control = await serveControl(peer.socket, () => tracker.status(), rosters)
+  const control = await serveControl(peer.socket, () => tracker.status(), votes)
   cleanup.add(() => control.close())
   options.onRunning?.(() => tracker.status())
   return { tracker, privacy }

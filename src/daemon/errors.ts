@@ -1,6 +1,8 @@
 /** The errors of swarm files and daemons. */
 import { dirname } from 'node:path'
+import type { MissCause } from '../peer/services/member-notes.ts'
 import { createErrorFactory, printable, type Sentences } from '../util/coded-error.ts'
+import { describeMisses } from '../util/format.ts'
 import { medoidCommand } from '../util/shell-command.ts'
 
 export type DaemonProblem =
@@ -88,6 +90,14 @@ export type DaemonProblem =
   | { readonly code: 'DAEMON_OTHER_FIRST_MODEL'; readonly found: string; readonly firstModel: string }
   | { readonly code: 'DAEMON_OTHER_FROZEN_WEIGHTS'; readonly found: string; readonly frozen: string }
   | { readonly code: 'DAEMON_MOSTLY_IGNORED'; readonly ignored: number; readonly steps: number }
+  | {
+      readonly code: 'DAEMON_MISSED_STEPS'
+      /** Undefined for this peer. */
+      readonly member: string | undefined
+      readonly missed: number
+      readonly steps: number
+      readonly missedBy: Readonly<Partial<Record<MissCause, number>>>
+    }
   | { readonly code: 'DAEMON_SCRIPT_MOMENTUM'; readonly momentum: number }
   | { readonly code: 'DAEMON_OVERTAKEN'; readonly step: number }
   | {
@@ -202,10 +212,12 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `This peer's trainer has other frozen weights (${found.slice(0, 16)}) than the founder's (${frozen.slice(0, 16)}). They are not exchanged, so load the same checkpoint, in the same precision, at every member.`,
   DAEMON_MOSTLY_IGNORED: ({ ignored, steps }) =>
     `The rule gave this peer's vector little or no weight in ${ignored} of ${steps} steps, so its data hardly shape the model. Either they differ from the others' or they teach nothing. Compare labels and units with the other members, by medoid data.`,
+  DAEMON_MISSED_STEPS: ({ member, missed, steps, missedBy }) =>
+    `${member === undefined ? 'This peer' : `The member ${member}`} missed ${missed} of ${steps} steps: ${describeMisses(missedBy)}.${missedBy.slow || missedBy.late || missedBy.behind ? ` Members can wait longer by a vote during a run: ${medoidCommand('members', 'patience', '1h')}` : ''}`,
   DAEMON_SCRIPT_MOMENTUM: ({ momentum }) =>
     `The swarm adds a momentum of ${momentum} to the optimiser of a training script, which can ruin the model. Set training.scriptMomentum to 0 in the swarm file and start a new run, or set it to ${momentum} if that is intended.`,
   DAEMON_OVERTAKEN: ({ step }) =>
-    `The others finished step ${step} while the trainer was still working or restarting. Until it answers, this peer goes on with the others and adds nothing to their steps.`,
+    `The others finished step ${step} while the trainer was still working or restarting. Until it answers, this peer goes on with the others and adds nothing to their steps. Members can vote to wait longer: ${medoidCommand('members', 'patience', '1h')}`,
   DAEMON_MODEL_NOT_SAVED: ({ step, reason }) =>
     `The model of step ${step} could not be saved, and the peer goes on. Make room on the disk: the final model is kept in memory until it can be written. ${printable(reason, 400)}`,
   DAEMON_NOT_RUNNING: ({ data }) =>

@@ -20,6 +20,7 @@ export type ProtocolName =
   | 'file'
   | 'hello'
   | 'metrics'
+  | 'note'
   | 'process'
   | 'pull'
   | 'roster'

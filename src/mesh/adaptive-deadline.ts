@@ -60,11 +60,6 @@ class Pace {
   readonly reserves = new Map<PeerId, Milliseconds>()
   isPaced = false
 
-  /** Others compute for c before they overtake this peer. So with this, it waits 100 ms + 2c for a value on a slow link. */
-  get graceMs(): Milliseconds {
-    return this.isPaced ? minAllowanceMs + this.computing.ms : 0
-  }
-
   get allowanceMs(): Milliseconds {
     // Attackers can lengthen the wait by delaying other members. With a factor of 1 or more it would grow without end.
     return minAllowanceMs + 2 * this.computing.ms + this.waiting.ms / 2
@@ -98,9 +93,14 @@ export class AdaptiveDeadline {
     return delayBudgetMs + 2 * (this.#pace.computing.ms + this.#pace.waiting.ms)
   }
 
-  /** How long this peer must wait in the current exchange after it has been overtaken (pacemaker.ts). */
-  get graceMs(): Milliseconds {
-    return this.#pace.graceMs
+  /**
+   * How long this peer must wait in the current exchange after it has been overtaken (pacemaker.ts). Others compute for
+   * c before they overtake it. So with this, it waits 100 ms + 2c for a value on a slow link.
+   *
+   * @param ratio how many times as long as the others this peer computes. It must not be late by that time again
+   */
+  graceMs(ratio = 1): Milliseconds {
+    return this.#pace.isPaced ? minAllowanceMs + this.#pace.computing.ms / ratio : 0
   }
 
   /** Restarts the measurement of this peer's computing time. Call it when the protocol starts or resumes. */
@@ -147,7 +147,7 @@ export class AdaptiveDeadline {
     if (this.#quorumAt === undefined) this.#pace.waiting.add(now - this.#beganAt)
     this.#quorumAt ??= now
     // A quorum may be smaller than n - f. The exchange must then end even if more than f members skip it.
-    const latest = this.#quorumAt + this.#pace.allowanceMs + this.graceMs + delayBudgetMs
+    const latest = this.#quorumAt + this.#pace.allowanceMs + this.graceMs() + delayBudgetMs
     if (awaited.length > this.#f) return latest
     this.#lateSince ??= now
     // A member that disconnects before the end must still pay for the wait.
@@ -168,7 +168,7 @@ export class AdaptiveDeadline {
   }
 
   #creditMs(peer: PeerId): Milliseconds {
-    return this.#pace.creditMs(peer) + (this.hasAnsweredBefore(peer) ? this.graceMs : 0)
+    return this.#pace.creditMs(peer) + (this.hasAnsweredBefore(peer) ? this.graceMs() : 0)
   }
 
   /**

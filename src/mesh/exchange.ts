@@ -7,7 +7,8 @@
  * - `quorum` does not wait. Up to f honest values can be missing, and the aggregation rule must tolerate that.
  * - `everyone` waits for all members until a deadline. Peers use it to start training together.
  * - `synchronous` waits until a deadline too, but not for members that are disconnected or often late (attendance.ts).
- *   The deadline is fixed, or adapts to the pace of the swarm (adaptive-deadline.ts).
+ *   The deadline is fixed, or adapts to the pace of the swarm (adaptive-deadline.ts). Members that still work on more
+ *   data get longer (patience.ts).
  *
  * Assumes: at most f of the n members attack or stay silent for good.
  *
@@ -24,6 +25,7 @@ import { Attendance } from './attendance.ts'
 import { type Codec, type Decoder, decodeDelivery } from './codec.ts'
 import type { Delivery, Mesh, Milliseconds, PeerId, Tag } from './mesh.ts'
 import { Pacemaker } from './pacemaker.ts'
+import type { Patience } from './patience.ts'
 
 export type WaitPolicy =
   | { readonly policy: 'quorum' }
@@ -39,6 +41,8 @@ export interface SynchronousPolicy {
   readonly adaptive?: AdaptiveDeadline
   /** Ends an exchange among all members when the others have moved on. Without it, attackers can make this peer late. */
   readonly pacemaker?: Pacemaker
+  /** Extends the deadline for members that are still working. */
+  readonly patience?: Patience
 }
 
 /**
@@ -128,8 +132,11 @@ export async function collect<T>(
   const isAmongAll = senders.length === mesh.members.length
   const pacemaker = wait.policy === 'synchronous' && isAmongAll ? wait.pacemaker : undefined
   adaptive?.begin(exchangeKind(tag), beganAt, pacemaker !== undefined)
-  const paced = pacemaker?.begin(mesh, tag, adaptive?.graceMs)
-  const hasMovingEnd = adaptive !== undefined || paced !== undefined
+  // Under a fixed deadline, servers and workers count on each other's timing.
+  const patience = wait.policy === 'synchronous' && (adaptive || isAmongAll) ? wait.patience : undefined
+  const paced = pacemaker?.begin(mesh, tag, adaptive?.graceMs(patience?.ownRatio))
+  const patient = patience?.begin(quorum)
+  const hasMovingEnd = adaptive !== undefined || paced !== undefined || patient !== undefined
 
   const isSender = membership(mesh, senders)
   const isAwaited = (peer: PeerId) => {
@@ -155,8 +162,10 @@ export async function collect<T>(
     adaptive?.arrived(from, mesh.clock.now())
     paced?.arrived(from)
     const decoded = decodeDelivery(codec, delivery)
-    if ('value' in decoded) received.set(from, decoded.value)
-    else {
+    if ('value' in decoded) {
+      received.set(from, decoded.value)
+      patient?.arrived()
+    } else {
       invalid.add(from)
       mesh.blame({ peer: from, kind: decoded.fault, tag })
     }
@@ -171,18 +180,22 @@ export async function collect<T>(
     })
     const check = () => {
       isOver ||= isEnough()
+      /** The members that are expected to complete the quorum, although it is late. */
+      let working = 0
       if (hasMovingEnd && 'deadlineMs' in wait && received.size >= quorum) {
         const [missing, now] = [awaited(), mesh.clock.now()]
         if (quorumAt === undefined && !isOver) watchOvertaking().catch(reject)
         quorumAt ??= now
         // A quorum overtakes the members that attackers hold up. These then need time to finish and to send.
-        const deadline =
+        const usual =
           adaptive?.endsAt(missing, now) ??
           Math.max(beganAt + wait.deadlineMs, quorumAt + 0.75 * wait.deadlineMs)
+        const deadline = Math.max(usual, ...(patient?.extend(missing, usual) ?? []))
         if (!isOver) endAt(Math.min(deadline, paced?.endsAt(missing) ?? deadline)).catch(reject)
-      }
+      } else if (patient !== undefined && 'deadlineMs' in wait)
+        working = patient.extend(awaited(), beganAt + (adaptive?.stallMs ?? wait.deadlineMs)).length
       if (isOver) resolve()
-      else if (isLate && received.size < quorum)
+      else if (isLate && received.size + working < quorum)
         // Include disconnected members: a value from any missing member can end the stall.
         onWaiting?.(
           senders.filter((peer) => !received.has(peer)),
@@ -230,7 +243,12 @@ export async function collect<T>(
       isLate = true
       check()
     }
+    const onClaim = () => {
+      settled = 0
+      if (!isOver) check()
+    }
     const watchers = [watchDeliveries(), watchPresence()]
+    if (patient !== undefined) watchers.push(patient.watch(onClaim, signal))
     if (maySkip && adaptive !== undefined) watchers.push(watchLaterSteps())
     if ('deadlineMs' in wait) watchers.push(watchDeadline(wait.deadlineMs))
     for (const watcher of watchers) watcher.catch(reject)

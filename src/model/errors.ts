@@ -16,6 +16,7 @@ export type ModelProblem =
   | { readonly code: 'MODEL_TRAINER_BAD_MESSAGE'; readonly reason: string }
   | { readonly code: 'MODEL_TRAINER_NOT_FINITE'; readonly tensor: string }
   | { readonly code: 'MODEL_TRAINER_OTHER_MODEL' }
+  | { readonly code: 'MODEL_TRAINER_NO_FINAL_MODEL' }
   | { readonly code: 'MODEL_TRAINER_WASTES_BUDGET'; readonly steps: number; readonly reason: string }
   | {
       readonly code: 'MODEL_TRAINER_UNCHANGED'
@@ -97,6 +98,8 @@ export const modelSentences: Sentences<ModelProblem> = {
   MODEL_TRAINER_UNCHANGED: (p) =>
     `The trainer returned the parameters unchanged in ${(p.steps ?? 0) > p.rounds ? `${p.unchangedSteps} of ${p.steps} steps, in ` : ''}${p.unchanged} of ${p.rounds} rounds. Check that it trains the object that it passed to medoid.join, in every round. A Lightning Trainer, for example, fits only once.`,
   MODEL_TRAINER_WARNING: (p) => `The trainer warns: ${printable(p.text, 1024)}`,
+  MODEL_TRAINER_NO_FINAL_MODEL: () =>
+    'The trainer was still training or restarting at the end, so it never received the final model. Its own files may be missing, so use model.safetensors in the state directory.',
   MODEL_TRAINER_BAD_END: (p) =>
     `The trainer failed after it received the final model (${p.how}), or took over ${p.seconds} s. Its last line: ${printable(p.lastLine)}. Its own files may be missing, so use model.safetensors in the state directory.`,
   MODEL_TRAINER_NAN_OUTPUT: (p) =>

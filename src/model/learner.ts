@@ -112,6 +112,10 @@ export interface ExternalLearner extends Learner {
   readonly keepPrivate?: ((choose: (records: number) => ScriptPrivacy) => Promise<void>) | undefined
   /** Resolves when the process can train: at once, or after its restart. */
   whenReady?(): Promise<void>
+  /** `retrying` means that the process has restarted after a failure, and has not finished a training since. */
+  health?(): 'sound' | 'restarting' | 'retrying'
+  /** Returns the training that the process works on, if any. It resolves to whether the process has answered. */
+  runningTraining?(): Promise<boolean> | undefined
   /** Tells the process its member's number, once the roster is known. Resolves when it can train. */
   setMember?(member: number): Promise<void>
   /**

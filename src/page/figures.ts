@@ -10,12 +10,15 @@ export function finiteFigures(values: Readonly<Record<string, number | null | un
   return Object.fromEntries(entries.filter((entry): entry is [string, number] => Number.isFinite(entry[1])))
 }
 
+/** Ends the name of a figure that a script has reported for its training data. */
+export const inTraining = ' in training'
+
 /**
  * Returns the loss, the accuracy and the task's metrics as one record. Leaves out `count`, which is only the number of
  * predictions.
  */
-export function figuresOf({ accuracy, loss, metrics, common }: StepEvaluation): FiguresByName {
-  return finiteFigures({
+export function figuresOf({ accuracy, loss, metrics, common, fromScript }: StepEvaluation): FiguresByName {
+  const figures = finiteFigures({
     ...metrics,
     accuracy,
     loss,
@@ -23,6 +26,8 @@ export function figuresOf({ accuracy, loss, metrics, common }: StepEvaluation): 
     commonAccuracy: common?.accuracy,
     commonLoss: common?.loss,
   })
+  if (fromScript !== 'training') return figures
+  return Object.fromEntries(Object.entries(figures).map(([name, value]) => [name + inTraining, value]))
 }
 
 export const figureNames = (all: readonly FiguresByName[]): string[] => [...new Set(all.flatMap(Object.keys))]

@@ -1,5 +1,6 @@
 /** One member, as the page and `medoid status` describe it. */
 import type { DaemonStatus } from '../daemon/status/status.ts'
+import { formatDuration } from '../util/format.ts'
 import { figuresOf } from './figures.ts'
 import type { FiguresByName } from './page-state.ts'
 
@@ -48,7 +49,7 @@ export function listNames(names: readonly string[]): string {
 }
 
 export function viewMember(member: MemberStatus, { observer, own, nameOf }: MemberContext): MemberView {
-  const { peer, history, published, replaces } = member
+  const { peer, history, published, replaces, patienceLeftMs, patienceVoteMs } = member
   // Robust rules also cut honest vectors for some steps, so the verdict is that of all recent steps.
   const judged = [...(history?.recent ?? '')].filter((letter) => letter !== 'm')
   const measurement = own?.evaluation ?? published
@@ -65,6 +66,10 @@ export function viewMember(member: MemberStatus, { observer, own, nameOf }: Memb
     remarks: [
       ...(own?.attack === undefined ? [] : [`set to attack: ${own.attack}`]),
       ...(awaited.length > 0 ? [`waits for ${listNames(awaited.map(nameOf))}`] : []),
+      ...(patienceLeftMs === undefined
+        ? []
+        : [`still working, awaited for up to ${formatDuration(patienceLeftMs)}`]),
+      ...(patienceVoteMs === undefined ? [] : [`votes for a patience of ${formatDuration(patienceVoteMs)}`]),
       ...(replaces === undefined ? [] : [`replaces ${nameOf(replaces)}`]),
       ...(history?.returns ? [`came back ${countTimes(history.returns)}`] : []),
     ],
@@ -97,5 +102,5 @@ function stateOf(member: MemberStatus, { phase, step, stalled, waitingFor }: Dae
   if (phase !== 'learning' && step === 0) return 'joining'
   if (stalled && waitingFor.includes(peer)) return 'late'
   if (history?.returns && step <= history.returnStep + backSteps) return 'back'
-  return missed > 0 && lastHeardStep < step ? 'late' : 'working'
+  return missed > 0 && (lastHeardStep < step || history?.recent.endsWith('m')) ? 'late' : 'working'
 }

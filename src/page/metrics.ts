@@ -14,6 +14,9 @@ interface Metric {
   ) => readonly (readonly [value: number | null | undefined, ...labels: string[]])[]
 }
 
+const tested = ({ evaluation }: DaemonStatus) =>
+  evaluation?.fromScript === 'training' ? undefined : evaluation
+
 const metrics: readonly Metric[] = [
   {
     name: 'medoid_step',
@@ -52,19 +55,28 @@ const metrics: readonly Metric[] = [
   {
     name: 'medoid_accuracy_ratio',
     help: 'Share of test samples that the model classified correctly when it was last measured.',
-    values: ({ evaluation }) => [[evaluation?.accuracy]],
+    values: (status) => [[tested(status)?.accuracy]],
   },
   {
     name: 'medoid_loss',
     help: 'Mean loss on the test samples when the model was last measured.',
-    values: ({ evaluation }) => [[evaluation?.loss]],
+    values: (status) => [[tested(status)?.loss]],
   },
   {
     name: 'medoid_model_metric',
     help: "Further metrics of the last measurement, such as auc, or a training script's dice.",
     labels: ['metric'],
-    values: ({ evaluation }) =>
-      Object.entries(evaluation?.metrics ?? {}).map(([name, value]) => [value, name]),
+    values: (status) => Object.entries(tested(status)?.metrics ?? {}).map(([name, value]) => [value, name]),
+  },
+  {
+    name: 'medoid_training_metric',
+    help: 'What a script that did not measure the model has reported for its last training, such as its loss.',
+    labels: ['metric'],
+    values: ({ evaluation }) => {
+      if (evaluation?.fromScript !== 'training') return []
+      const { loss, accuracy, metrics } = evaluation
+      return Object.entries({ ...metrics, loss, accuracy }).map(([name, value]) => [value, name])
+    },
   },
   {
     name: 'medoid_time_seconds_total',
@@ -124,7 +136,7 @@ const metrics: readonly Metric[] = [
   },
   {
     name: 'medoid_missed_rounds_total',
-    help: "Rounds in which a member's vector was missing.",
+    help: "Rounds in which a member's vector was missing, or contained no training.",
     labels: ['member'],
     values: ({ members }) => members.map(({ peer, missed }) => [missed, peer]),
   },

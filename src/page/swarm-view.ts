@@ -1,5 +1,6 @@
 /** The content of the page: a view of the swarm, computed from the status of the peers that the page can see. */
 import type { DaemonStatus } from '../daemon/status/status.ts'
+import { describeMisses, isMany } from '../util/format.ts'
 import { figuresOf, meanFigures } from './figures.ts'
 import {
   hasLeft,
@@ -82,6 +83,10 @@ function summarise(status: DaemonStatus, members: readonly MemberView[]): string
       ? `One member ${isDone ? 'has trained' : 'trains'} alone.`
       : `${size} members ${isDone ? 'have trained' : 'train'} one model together.`,
     ...about(
+      ({ patienceLeftMs }) => patienceLeftMs !== undefined,
+      (names) => `the swarm waits for the training of ${names}`,
+    ),
+    ...about(
       ({ isIgnored }) => isIgnored,
       (names) => `the rule ${isDone ? 'ignored' : 'ignores'} ${names}`,
     ),
@@ -92,6 +97,11 @@ function summarise(status: DaemonStatus, members: readonly MemberView[]): string
     ...about(
       (member) => member.isMissing && !member.hasFaults && !hasLeft(member),
       (names) => `${isDone ? 'the last step was' : 'training goes on'} without ${names}`,
+    ),
+    ...members.flatMap(({ name, missed = 0, missedBy = {} }) =>
+      isDone && isMany(missed, step)
+        ? sentence(`${name} missed ${missed} of ${step} steps: ${describeMisses(missedBy)}`)
+        : [],
     ),
   ].join(' ')
 }

@@ -344,6 +344,18 @@ export const maxMetricsBytes = 1024
 /** The time limit for sending or receiving one message of `--publish-metrics`. */
 export const metricsTimeoutMs = 10_000
 
+/** How many of the last steps a note lists as missed. Totals cover the earlier ones. */
+export const maxNotedSteps = 64
+
+/** Maximum size of a note in bytes. It has two lists of steps, with up to 22 bytes for each. */
+export const maxNoteBytes = 4096
+
+/** How often a peer looks for notes that have changed. With fast steps, one note then covers many. */
+export const notePauseMs = 1_000
+
+/** The longest extension of a deadline that a member can vote for: a week. */
+export const maxPatienceMs = 604_800_000
+
 /**
  * Maximum number of streams on one connection, counted over all protocols.
  *

@@ -9,3 +9,31 @@ export function formatBytes(value: number): string {
 
 /** Formats an epsilon that has been spent. It is rounded up, so that it never looks smaller than it is. */
 export const formatEpsilon = (epsilon: number): string => (Math.ceil(100 * epsilon) / 100).toFixed(2)
+
+export function formatDuration(ms: number): string {
+  const seconds = ms / 1000
+  if (seconds < 90) return `${Math.ceil(seconds)} s`
+  return seconds < 5400 ? `${Math.round(seconds / 60)} min` : `${(seconds / 3600).toFixed(1)} h`
+}
+
+const missTexts = {
+  away: 'it was not connected',
+  silent: 'its connection did not answer',
+  invalid: 'its vector was invalid',
+  late: 'its vector did not come in time',
+  slow: 'its script was still training',
+  failed: 'its script had failed',
+  behind: 'it skipped its training to catch up',
+}
+
+/** Says why a member missed steps, such as `in 3 its script was still training, in 1 it was not connected`. */
+export function describeMisses(missedBy: Readonly<Partial<Record<keyof typeof missTexts, number>>>): string {
+  return Object.entries(missedBy)
+    .sort((a, b) => b[1] - a[1])
+    .map(([cause, steps]) => `in ${steps} ${missTexts[cause as keyof typeof missTexts]}`)
+    .join(', ')
+}
+
+/** Whether the end of a run names a member that has missed so many steps. A single step must be half of them. */
+export const isMany = (missed: number, steps: number): boolean =>
+  missed > 0 && missed >= Math.max(steps / 10, Math.min(2, steps / 2))

@@ -39,3 +39,16 @@ test('names of counters end in _total, no other names do, and units are not abbr
     assert.match(text, new RegExp(`^# HELP ${name} \\S`, 'm'))
   }
 })
+
+test("a script's figures of training are never shown as those of a test", async () => {
+  const figures = { accuracy: 0.9, loss: 1, metrics: { dice: 0.8 } }
+  const evaluation = { step: 1, ...figures, samples: 0, fromScript: 'training' } as const
+  assert.deepEqual(figuresOf(evaluation), {
+    'accuracy in training': 0.9,
+    'loss in training': 1,
+    'dice in training': 0.8,
+  })
+  const { text } = await formatMetrics(sampleSwarm(1, { evaluation }))
+  assert.doesNotMatch(text, /^medoid_(?:loss|accuracy_ratio|model_metric)\{/m)
+  assert.match(text, /^medoid_training_metric\{.*metric="loss"\} 1$/m)
+})

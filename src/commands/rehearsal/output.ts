@@ -57,8 +57,17 @@ export function statusSummary(statuses: readonly (DaemonStatus | undefined)[]): 
  * @param samples what the test samples are called
  */
 export function resultLines(report: RehearsalReport, samples?: string): string[] {
-  const warnings = report.peers.flatMap(({ warnings }, i) =>
-    warnings.map(({ message }) => `peer ${i + 1}: warning: ${printable(message, 1024)}`),
+  const named = (text: string) =>
+    report.peers.reduce((text, { peer }, i) => text.replace(`The member ${peer}`, `Peer ${i + 1}`), text)
+  // All members name the same absent ones.
+  const isShared = (message: string) => named(message) !== message
+  const warnings = new Set(
+    report.peers.flatMap(({ warnings }, i) =>
+      warnings.map(
+        ({ message }) =>
+          `${isShared(message) ? '' : `peer ${i + 1}: `}warning: ${printable(named(message), 1024)}`,
+      ),
+    ),
   )
   const verdicts = new Map(
     report.peers.flatMap(({ verdict }, i) => (verdict ? [[`peer ${i + 1}`, verdict]] : [])),
@@ -87,9 +96,11 @@ export function resultTable({ peers }: RehearsalReport): string[] {
       `${member.attack ?? 'honest'}${hasServers ? ` ${member.role}` : ''}`,
       printable(member.dataset ?? ''),
       member.samples === 0 ? '' : `${member.samples}`,
-      member.accuracy?.toFixed(4) ?? '',
-      digits(member.loss),
-      ...metrics.map((name) => digits(member.metrics[name])),
+      ...[
+        member.accuracy?.toFixed(4) ?? '',
+        digits(member.loss),
+        ...metrics.map((name) => digits(member.metrics[name])),
+      ].map((text) => (text && member.fromScript === 'training' ? `${text} in training` : text)),
       member.backdoorSuccess?.toFixed(4) ?? '',
       member.epsilon === null ? '' : formatEpsilon(member.epsilon),
       `${(member.bytesOut / 1e6).toFixed(1)} MB`,

@@ -2,6 +2,7 @@
 import type { DaemonStatus, TestResult } from '../../daemon/status/status.ts'
 import { shortPeer } from '../../page/member-view.ts'
 import { printable } from '../../util/coded-error.ts'
+import { formatDuration } from '../../util/format.ts'
 
 export { shortPeer }
 
@@ -44,10 +45,24 @@ function scriptMetricsText({ accuracy, loss, metrics, fromScript }: TestResult):
 }
 
 /** Describes what the peer is doing, and which members it waits for. */
-export function describeActivity({ doing, waitingFor, stalled }: DaemonStatus): string {
+export function describeActivity({ doing, waitingFor, stalled, members }: DaemonStatus): string {
   if (waitingFor.length === 0) return doing
-  const who = waitingFor.length > 3 ? `${waitingFor.length} peers` : waitingFor.map(shortPeer).join(', ')
-  return `${stalled ? 'stalled' : doing}, waiting for ${who}`
+  const others = waitingFor.length > 3 ? ` and ${waitingFor.length - 3} more` : ''
+  const who = waitingFor.slice(0, 3).map(shortPeer).join(', ') + others
+  const leftMs = Math.max(0, ...members.map(({ patienceLeftMs = 0 }) => patienceLeftMs))
+  const limit = leftMs > 0 && !stalled ? ` (still working; up to ${formatDuration(leftMs)})` : ''
+  return `${stalled ? 'stalled' : doing}, waiting for ${who}${limit}`
+}
+
+/** Says how much longer than the usual deadline this peer waits for a member that is still working. */
+export function patienceText({ patience }: DaemonStatus): string {
+  const { leastMs = 0, mostMs } = patience ?? {}
+  if (leastMs === mostMs) return `a working member gets ${formatDuration(leastMs)} more, by vote`
+  const bounds = [
+    ...(leastMs > 0 ? [`at least ${formatDuration(leastMs)}`] : []),
+    ...(mostMs === undefined ? [] : [`at most ${formatDuration(mostMs)}`]),
+  ]
+  return `a working member gets the time that its size explains${bounds.length > 0 ? `, and by vote ${bounds.join(' and ')} more` : ''}`
 }
 
 /** Describes the protocol, the size of the swarm, and the rule of each phase. */

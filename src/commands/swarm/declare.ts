@@ -82,7 +82,7 @@ const trainingOptions = {
   trainer: new Option('--trainer <command>', "train with your own script, such as 'python train.py'"),
   trainerTimeout: new Option(
     '--trainer-timeout <s>',
-    'restart the script of --trainer if it does not answer within this many seconds (default: 3600)',
+    'restart the script of --trainer if it does not answer within this many seconds (default: a day, and after its first training four times the longest one, at least 3 hours)',
   ).argParser(wholeNumber),
   rule: new Option(
     '--rule <file>',
@@ -337,10 +337,12 @@ export function declareStatus(program: Command, { print }: CommandContext): void
 export function declareMembers(program: Command, { print }: CommandContext): void {
   program
     .command('members')
-    .description('list the members of a running swarm, or vote to add, remove or replace one')
+    .description(
+      'list the members of a running swarm, or vote to add, remove or replace one, or to wait longer',
+    )
     .argument(
       '[change...]',
-      'add NEW, remove OLD, or replace OLD NEW, where OLD and NEW are peer ids; withdraw ID takes back a vote',
+      'add NEW, remove OLD, or replace OLD NEW, where OLD and NEW are peer ids; withdraw ID takes back a vote; patience TIME gives slow members that much longer, such as 3h, or auto',
     )
     .option('--data <dir>', 'state directory of your peer (default: the only one that runs under .medoid)')
     .option(
@@ -349,7 +351,14 @@ export function declareMembers(program: Command, { print }: CommandContext): voi
       false,
     )
     .option('--json', 'print one line of JSON', false)
-    .addHelpText('after', examples('medoid members', 'medoid members replace OLD NEW --data /var/lib/medoid'))
+    .addHelpText(
+      'after',
+      examples(
+        'medoid members',
+        'medoid members patience 3h',
+        'medoid members replace OLD NEW --data /var/lib/medoid',
+      ),
+    )
     .action(async (words: string[], flags: MembersFlags) => {
       const { members } = await import('./members.ts')
       await members(words, flags, print)

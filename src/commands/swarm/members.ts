@@ -1,13 +1,22 @@
-/** `medoid members`: lists the members of a running swarm, or casts a vote for a change of its roster. */
+/** `medoid members`: lists the members of a running swarm, or casts a vote on its roster or its patience. */
 
 import { daemonError } from '../../daemon/errors.ts'
-import { askChange, askStatus, askWithdrawal, type ChangeAnswer } from '../../daemon/status/control-socket.ts'
+import {
+  askChange,
+  askPatience,
+  askStatus,
+  askWithdrawal,
+  type ChangeAnswer,
+} from '../../daemon/status/control-socket.ts'
 import type { DaemonStatus } from '../../daemon/status/status.ts'
 import { isPeerId } from '../../peer/identity.ts'
+import { maxPatienceMs } from '../../peer/limits.ts'
 import type { Proposal } from '../../peer/membership/roster-change.ts'
+import { formatDuration } from '../../util/format.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { stateRoot } from '../shared/choices.ts'
 import { commandError } from '../shared/errors.ts'
+import { patienceText } from '../shared/progress-line.ts'
 import { statusesUnder } from './status.ts'
 
 export interface MembersFlags {
@@ -20,8 +29,8 @@ export interface MembersFlags {
 /**
  * Lists the members, votes for a change of the roster, or withdraws a vote.
  *
- * @param words the command's arguments: `add NEW`, `remove OLD`, `replace OLD NEW` or `withdraw ID`. Empty to list the
- *   members
+ * @param words the command's arguments: `add NEW`, `remove OLD`, `replace OLD NEW`, `withdraw ID` or
+ *   `patience TIME`. Empty to list the members
  */
 export async function members(
   words: readonly string[],
@@ -33,7 +42,9 @@ export async function members(
   }
   const [action, id = ''] = words
   const isWithdrawal = action === 'withdraw' && words.length === 2
-  const proposal = action === undefined || isWithdrawal ? undefined : parseProposal(words)
+  const patienceMs = action === 'patience' ? parsePatience(words.slice(1).join(' ')) : undefined
+  const proposal =
+    action === undefined || action === 'patience' || isWithdrawal ? undefined : parseProposal(words)
   const data = flags.data ?? (await onlyRunningPeer())
   if (proposal !== undefined) {
     const answer = await askChange(data, proposal, flags)
@@ -41,10 +52,34 @@ export async function members(
   } else if (isWithdrawal) {
     await askWithdrawal(data, id)
     show({ id }, ['withdrawn; a member that has kept the signature can still use it'])
+  } else if (patienceMs !== undefined) {
+    await askPatience(data, patienceMs)
+    const status = await askStatus(data)
+    show({ voteMs: patienceMs, ...status.patience }, formatPatience(status, patienceMs))
   } else {
     const status = await askStatus(data)
     show({ f: status.swarm.f, members: status.members, ...status.roster }, formatMembers(status))
   }
+}
+
+/** Returns null for `auto`. */
+function parsePatience(text: string): number | null {
+  if (text === 'auto') return null
+  const [, amount, unit = ''] = /^(\d+(?:\.\d+)?) ?(s|m|min|h|d)$/.exec(text) ?? []
+  const ms = Math.round(Number(amount) * 1000 * ({ m: 60, min: 60, h: 3600, d: 86_400 }[unit] ?? 1))
+  if (ms <= maxPatienceMs) return ms
+  const allowed = 'auto, or a time of at most 7d, such as 90s, 20min or 3h'
+  throw commandError({ code: 'COMMAND_BAD_OPTION', option: 'patience', value: text, allowed })
+}
+
+function formatPatience(status: DaemonStatus, ms: number | null): string[] {
+  const now = `now ${patienceText(status)}`
+  if (ms === null || ms <= (status.patience?.leastMs ?? 0)) return [now]
+  const votes = status.members.filter(({ patienceVoteMs = 0 }) => patienceVoteMs >= ms).length
+  return [
+    now,
+    `members that want ${formatDuration(ms)} or more: ${votes}; run the same command at other members`,
+  ]
 }
 
 function parseProposal([action, ...peers]: readonly string[]): Proposal {
@@ -59,7 +94,7 @@ function parseProposal([action, ...peers]: readonly string[]): Proposal {
   if (proposal !== undefined && wrong === undefined) return proposal
   const reason =
     proposal === undefined
-      ? `"${[action, ...peers].join(' ')}" is none of add NEW, remove OLD, replace OLD NEW and withdraw ID`
+      ? `"${[action, ...peers].join(' ')}" is none of add NEW, remove OLD, replace OLD NEW, withdraw ID and patience TIME`
       : `"${wrong}" is not a peer id, which starts with 12D3KooW and has 52 characters`
   throw daemonError({ code: 'DAEMON_BAD_CHANGE', reason })
 }
@@ -84,13 +119,14 @@ function formatAnswer({ id, standing, isDecided, signed, needed }: ChangeAnswer,
 
 function formatMembers({ members, roster, swarm, doing }: DaemonStatus): string[] {
   if (members.length === 0) return [`there is no roster yet; ${doing}`]
-  const rows = members.map(({ peer, role, self, connected, lastHeardStep }) =>
+  const rows = members.map(({ peer, role, self, connected, lastHeardStep, patienceVoteMs }) =>
     [
       peer,
       role,
       ...(roster === undefined ? [] : [`share ${roster.shares[peer] ?? '-'}`]),
       self ? 'this peer' : connected ? 'connected' : 'away     ',
       lastHeardStep === 0 ? 'not heard yet' : `heard in step ${lastHeardStep}`,
+      ...(patienceVoteMs === undefined ? [] : [`votes for a patience of ${formatDuration(patienceVoteMs)}`]),
       ...(roster?.equivocators.includes(peer) ? ['proven to equivocate'] : []),
     ].join('  '),
   )

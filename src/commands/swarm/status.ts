@@ -8,10 +8,16 @@ import { countTimes, type MemberView, viewFormerMembers, viewMember } from '../.
 import { privacyText } from '../../page/privacy-text.ts'
 import { formatInvitation } from '../../peer/network/invitation.ts'
 import { isCodedError } from '../../util/coded-error.ts'
-import { formatBytes } from '../../util/format.ts'
+import { describeMisses, formatBytes } from '../../util/format.ts'
 import { stateRoot } from '../shared/choices.ts'
 import { printEarlierRuns } from '../shared/earlier-runs.ts'
-import { describeActivity, evaluationText, shortPeer, swarmLine } from '../shared/progress-line.ts'
+import {
+  describeActivity,
+  evaluationText,
+  patienceText,
+  shortPeer,
+  swarmLine,
+} from '../shared/progress-line.ts'
 
 export interface StatusFlags {
   /** The state directory of one peer. @default all peers under `.medoid` */
@@ -70,6 +76,7 @@ export function formatStatus(directory: string, status: DaemonStatus): string[] 
     ...(privacy ? [`privacy    ${privacyText(privacy)}`, `ledger     ${privacy.ledger}`] : []),
     ...(status.attack === undefined ? [] : [`attack     ${status.attack}`]),
     `step       ${status.step} of ${swarm.steps}: ${status.phase}, ${describeActivity(status)}`,
+    ...(status.patience === undefined ? [] : [`patience   ${patienceText(status)}`]),
     ...(status.backend === undefined ? [] : [`backend    ${status.backend}`]),
     ...(status.gpu === undefined ? [] : [`gpu        ${status.gpu}`]),
     ...(status.notUsed ?? []).map(({ engine, reason }) => `not used   ${engine}: ${reason}`),
@@ -92,7 +99,9 @@ export function formatStatus(directory: string, status: DaemonStatus): string[] 
       : [
           `datagrams  ${datagrams.sent} sent, ${datagrams.taken} taken, ${Object.values(datagrams.dropped).reduce((sum, count) => sum + count, 0)} dropped`,
         ]),
-    ...members.flatMap((member) => memberLines(viewMember(member, context))),
+    ...members.flatMap((member) =>
+      memberLines(viewMember(member, context), status.waitingFor.includes(member.peer)),
+    ),
     ...viewFormerMembers(context).map(({ name, state }) => `member     ${name} ${state}`),
     ...invitationText(status),
     ...faults.map(
@@ -108,16 +117,18 @@ export function formatStatus(directory: string, status: DaemonStatus): string[] 
  * 1. the member's role, state and connection;
  * 2. details, such as how often the rule ignored the member's vectors, and how many bytes were exchanged with it.
  */
-function memberLines(member: MemberView): string[] {
+function memberLines(member: MemberView, isAwaited: boolean): string[] {
   const { name, role, self, connected, state, lastHeardStep, missed } = member
-  const { size, influence, history, published, bytesIn, bytesOut = 0 } = member
+  const { size, missedBy, influence, history, published, bytesIn, bytesOut = 0 } = member
   const details = [
     size && `size ${size.toLocaleString('en')}`,
     history && `ignored in ${history.ignored} of ${history.ignored + history.counted} steps`,
+    missedBy && `missed steps (${describeMisses(missedBy)})`,
     influence?.weight !== undefined && `weight ${Math.round(100 * influence.weight)} %`,
     influence && `distance ${influence.distance.toFixed(1)}`,
     bytesIn !== undefined && `${formatBytes(bytesIn)} in, ${formatBytes(bytesOut)} out`,
     published && `reports ${evaluationText(published)}`,
+    isAwaited && member.patienceLeftMs === undefined && 'awaited',
     ...member.remarks,
   ].filter(Boolean)
   return [

@@ -10,6 +10,8 @@ export interface SlowTrainerOptions {
   readonly mesh: Pick<Mesh, 'self' | 'listen'>
   /** The largest number of attackers among all members, including servers. */
   readonly maxAttackers: number
+  /** Called when the script has answered in `step`, or when the step goes on without its answer. */
+  readonly onStep?: (step: Step, hasAnswered: boolean) => void
   readonly log: Log
   readonly signal: AbortSignal
 }
@@ -22,7 +24,7 @@ export interface SlowTrainerOptions {
  */
 export function tolerateSlowTrainer(
   learner: Learner & Pick<ExternalLearner, 'descend' | 'script'>,
-  { mesh, maxAttackers, log, signal: parent }: SlowTrainerOptions,
+  { mesh, maxAttackers, onStep, log, signal: parent }: SlowTrainerOptions,
 ): Learner {
   let pending: Promise<Float32Array | undefined> | undefined
   let isWaiting = false
@@ -48,6 +50,7 @@ export function tolerateSlowTrainer(
       parent.throwIfAborted()
       if (missedSteps === 0) log.warn(...logLineOf(daemonError({ code: 'DAEMON_OVERTAKEN', step })))
       missedSteps += 1
+      onStep?.(step, false)
       return undefined
     }
     const { gradient } = result
@@ -59,7 +62,9 @@ export function tolerateSlowTrainer(
     }
     missedSteps = 0
     // An earlier step has already used a training that leaves no gradient.
-    return gradient === undefined && isEarlier ? answer(options, train) : gradient
+    if (gradient === undefined && isEarlier) return answer(options, train)
+    onStep?.(step, true)
+    return gradient
   }
 
   const descend = learner.descend?.bind(learner)

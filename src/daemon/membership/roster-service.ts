@@ -49,7 +49,7 @@ export const rosterChanged = new DOMException('the roster has changed', 'AbortEr
 /** How long a removed member stays connected, so that it learns of its removal. */
 const farewellMs = 10_000
 
-export class RosterService implements RosterControl {
+export class RosterService implements Omit<RosterControl, 'votePatience'> {
   readonly #options: RosterServiceOptions
   readonly #votes: RosterVotes
   readonly #sync: RosterSync

@@ -3,6 +3,7 @@ import type { AgreementWait } from '../../agreement/averaging-agreement.ts'
 import type { StepReport } from '../../agreement/step-report.ts'
 import { synchronousWait } from '../../mesh/exchange.ts'
 import type { PeerId, Step } from '../../mesh/mesh.ts'
+import type { Patience } from '../../mesh/patience.ts'
 import { type GradientOptions, type Learner, wrapLearner } from '../../model/learner.ts'
 import { memberCount } from '../../peer/membership/roster.ts'
 import type { ReturnOptions } from '../../protocols/protocol.ts'
@@ -20,7 +21,7 @@ export function startProtocol(options: TrainOptions, signal: AbortSignal): Async
   const { mesh, learner, swarm, recovery } = options
   const { protocol, settings, window } = swarm
   const { steps } = settings.training
-  const wait = waitOptions(settings, canReturn(swarm))
+  const wait = waitOptions(settings, canReturn(swarm), options.pace.patience)
   const run = protocolRunner(options, wait)
   if (recovery === undefined)
     return run(mesh, { firstStep: 1, isBehind: false, lastStep: steps, onProgress: () => {}, signal })
@@ -46,12 +47,13 @@ export function startProtocol(options: TrainOptions, signal: AbortSignal): Async
 
 /** Returns a function that runs the protocol from a given step. Recovery calls it again after each interruption. */
 function protocolRunner(
-  { learner, swarm, tracker, log, combine, recovery }: TrainOptions,
+  { learner, swarm, tracker, log, combine, recovery, pace }: TrainOptions,
   wait: AgreementWait,
 ): RecoveryOptions['run'] {
   const { protocol, settings, plan, window } = swarm
   const logStall = stallLogger(log, settings.n - settings.f)
   const adaptive = wait.policy === 'synchronous' ? wait.adaptive : undefined
+  let trainedStep: Step = 0
   return (mesh, { firstStep, lastStep, isBehind, onProgress, signal }) =>
     protocol.run(mesh, isBehind ? withoutOldMomentum(learner) : learner, {
       ...plan,
@@ -65,7 +67,18 @@ function protocolRunner(
       combine,
       onProgress(progress) {
         if (adaptive !== undefined) recovery?.rules.setRoundMs(adaptive.stallMs)
-        onProgress(progress)
+        // A step that waits for working members is not stuck, so recovery must not give it up.
+        const isPatient = pace.patience.limits.size > 0 && !progress.stalled
+        onProgress(isPatient ? { ...progress, doing: 'compute' } : progress)
+        if (progress.doing === 'compute') trainedStep = progress.step
+        // Under local steps, a member that catches up publishes the model that it has taken over.
+        else if (
+          protocol.localSteps &&
+          progress.phase === 'gradient' &&
+          progress.step > trainedStep &&
+          progress.doing === 'exchange'
+        )
+          tracker.histories.addUntrained(progress.step, 'behind')
         tracker.updateProgress(progress)
         logStall(progress)
       },
@@ -94,7 +107,7 @@ function withoutOldMomentum(learner: Learner): Learner {
 }
 
 /** Returns callbacks that update the log and the status while this peer waits for others or rejoins the run. */
-function recoveryReports({ mesh, tracker, log, swarm, data }: TrainOptions, wait: AgreementWait) {
+function recoveryReports({ mesh, tracker, log, swarm, data, pace }: TrainOptions, wait: AgreementWait) {
   const logStall = stallLogger(log, memberCount(swarm.roles) - swarm.settings.f - swarm.protocol.serverF)
   let from: Step = 1
   return {
@@ -110,6 +123,7 @@ function recoveryReports({ mesh, tracker, log, swarm, data }: TrainOptions, wait
     },
     onLearn(step: Step, catchUps: number) {
       if (wait.policy === 'synchronous') wait.adaptive?.resume(mesh.clock.now())
+      pace.patience.resume()
       if (from > 1) log.info(...logLineOf(daemonError({ code: 'DAEMON_RETURNED', step, missed: catchUps })))
       tracker.enterPhase('learning', 'starting')
     },
@@ -128,8 +142,11 @@ function growingBatch({ agreement, training }: SwarmSettings): ((step: Step) => 
   return agreement.growingBatch ? (step) => Math.min(step, training.batch) : undefined
 }
 
-function waitOptions({ synchrony, f }: SwarmSettings, canAdapt: boolean): AgreementWait {
+function waitOptions({ synchrony, f }: SwarmSettings, canAdapt: boolean, patience: Patience): AgreementWait {
   const { policy } = synchrony
   if (policy !== 'synchronous') return { policy }
-  return synchronousWait(synchrony, { f, canAdapt })
+  const wait = synchronousWait(synchrony, { f, canAdapt })
+  patience.onFreshStart = (peer) => wait.attendance.forgive(peer)
+  patience.resume()
+  return { ...wait, patience }
 }

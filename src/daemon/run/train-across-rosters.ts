@@ -41,6 +41,7 @@ import { type DaemonReport, StepDurations } from '../status/status.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import { resizeSwarm } from '../swarm/resize-swarm.ts'
 import { isStreaming } from '../swarm/streaming.ts'
+import type { Pace } from './open-pace.ts'
 import { type KeptState, openRecovery } from './open-recovery.ts'
 import { train } from './train.ts'
 
@@ -52,6 +53,7 @@ export interface AdmittedPeer extends GatheredSwarm {
   readonly tracker: StatusTracker
   readonly rosters: RosterService
   readonly privacy: MemberPrivacy | undefined
+  readonly pace: Pace
 }
 
 /** A member's state that survives roster changes, such as the model that it trains. */
@@ -269,7 +271,13 @@ async function loadLearner(run: Run, term: Term): Promise<OpenedLearner> {
       ...options,
       isUncalibrated: run.membership.hasBegun && hasUncalibratedModel(data),
       keepUp: (script) =>
-        tolerateSlowTrainer(script, { mesh: currentMesh(run, term), maxAttackers, log, signal }),
+        tolerateSlowTrainer(script, {
+          mesh: currentMesh(run, term),
+          maxAttackers,
+          onStep: run.pace.onScriptStep,
+          log,
+          signal,
+        }),
       swarm,
       members,
       self: identity.peer,
@@ -329,6 +337,8 @@ async function trainAndSave(
         ? honest
         : wrapForAttack(attack, honest, { swarm, cleanup: lifetime.cleanup, fail })),
       recovery,
+      pace: run.pace,
+      script: options.learner && isExternal(options.learner) ? options.learner : undefined,
       data,
       swarm,
       tracker,

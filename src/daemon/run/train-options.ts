@@ -1,11 +1,12 @@
 /** The parts of a member that take part in training under one roster. */
 import type { Combine } from '../../agreement/rule.ts'
 import type { Mesh, Step } from '../../mesh/mesh.ts'
-import type { Learner } from '../../model/learner.ts'
+import type { ExternalLearner, Learner } from '../../model/learner.ts'
 import type { Log } from '../../util/log.ts'
 import type { TrySave } from '../state/save-model.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
+import type { Pace } from './open-pace.ts'
 import type { Recovery } from './open-recovery.ts'
 
 export interface TrainOptions {
@@ -17,6 +18,9 @@ export interface TrainOptions {
    * return.
    */
   readonly recovery: Recovery | undefined
+  readonly pace: Pace
+  /** The user's script behind `learner`, if there is one. */
+  readonly script: ExternalLearner | undefined
   readonly swarm: ResolvedSwarm
   readonly tracker: StatusTracker
   readonly log: Log

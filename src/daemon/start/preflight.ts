@@ -232,7 +232,10 @@ export function modelMetadata(
     step: `${step}`,
     steps: `${settings.training.steps}`,
     seed: `${settings.seed}`,
-    ...(evaluation === undefined || evaluation.accuracy === null || settings.privacy !== undefined
+    ...(evaluation === undefined ||
+    evaluation.accuracy === null ||
+    evaluation.fromScript === 'training' ||
+    settings.privacy !== undefined
       ? {}
       : { accuracy: `${evaluation.accuracy}`, accuracyStep: `${evaluation.step}` }),
   }

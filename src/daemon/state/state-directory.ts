@@ -32,6 +32,7 @@ import { maxOpenVotes } from '../../peer/limits.ts'
 import { rosterSchema } from '../../peer/membership/roster.ts'
 import { proposalSchema, provenChangesSchema } from '../../peer/membership/roster-change.ts'
 import { documentSchema, peerIdSchema } from '../../peer/membership/swarm-document.ts'
+import { voteSchema } from '../../peer/services/member-notes.ts'
 import { isCodedError, reasonOf } from '../../util/coded-error.ts'
 import { type FileLock, lockFile } from '../../util/file-lock.ts'
 import { makeDirectory, writeFileAtomic } from '../../util/write-file.ts'
@@ -212,6 +213,19 @@ export async function readReservation(data: string, run: string): Promise<Reserv
 
 export async function writeReservation(data: string, floor: z.infer<typeof floorSchema>): Promise<void> {
   await writeFileAtomic(floorPath(data), JSON.stringify(floor), { mode: 0o600 })
+}
+
+const patienceSchema = z.strictObject({ run: z.string(), voteMs: voteSchema })
+const patiencePath = (data: string) => join(data, 'patience.json')
+
+/** Returns the operator's vote on the patience. A file that is missing, damaged or from another run is no vote. */
+export async function readPatience(data: string, run: string): Promise<number | null> {
+  const { data: stored } = patienceSchema.safeParse(parseJson((await readIfExists(patiencePath(data))) ?? ''))
+  return stored?.run === run ? stored.voteMs : null
+}
+
+export async function writePatience(data: string, vote: z.infer<typeof patienceSchema>): Promise<void> {
+  await writeFileAtomic(patiencePath(data), JSON.stringify(vote), { mode: 0o600 })
 }
 
 export const changeRequestSchema = z.strictObject({ proposal: proposalSchema, outsideProof: z.boolean() })

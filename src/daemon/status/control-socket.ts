@@ -1,6 +1,6 @@
 /**
- * The control socket. The owner of a daemon uses it to request the daemon's status, and to vote for changes of the
- * roster. It is a unix socket that only the owner can open. Request and answer are one line of JSON each:
+ * The control socket. The owner of a daemon uses it to request the daemon's status, and to vote on the roster and the
+ * patience. It is a unix socket that only the owner can open. Request and answer are one line of JSON each:
  *
  * -> {"ask":"status"}
  * <- {"pid":4711,"peer":"12D3KooW...",...}
@@ -10,6 +10,7 @@ import { once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
 import * as z from 'zod'
 import type { Proposal } from '../../peer/membership/roster-change.ts'
+import { voteSchema } from '../../peer/services/member-notes.ts'
 import { CodedError, isCodedError } from '../../util/coded-error.ts'
 import { daemonError } from '../errors.ts'
 import { type ChangeRequest, changeRequestSchema, readLockHolder } from '../state/state-directory.ts'
@@ -19,6 +20,7 @@ const requestSchema = z.discriminatedUnion('ask', [
   z.strictObject({ ask: z.literal('status') }),
   z.strictObject({ ask: z.literal('change'), change: changeRequestSchema }),
   z.strictObject({ ask: z.literal('withdrawal'), id: z.string() }),
+  z.strictObject({ ask: z.literal('patience'), ms: voteSchema }),
 ])
 
 const changeAnswerSchema = z.object({
@@ -34,10 +36,11 @@ export type ChangeAnswer = z.infer<typeof changeAnswerSchema>
 
 const refusalSchema = z.object({ error: z.string(), code: z.string() })
 
-/** Handles the operator's requests to vote for a roster change, or to withdraw a vote. */
+/** Handles the operator's requests to vote for a roster change or on the patience, or to withdraw a vote. */
 export interface RosterControl {
   request(request: ChangeRequest): Promise<ChangeAnswer>
   withdraw(id: string): Promise<void>
+  votePatience(ms: number | null): Promise<void>
 }
 
 const maxRequestLength = 1024
@@ -108,7 +111,7 @@ async function reply(
     if (roster === undefined)
       throw daemonError({ code: 'DAEMON_BAD_CHANGE', reason: 'this peer has no roster yet' })
     if (request.ask === 'change') return await roster.request(request.change)
-    await roster.withdraw(request.id)
+    await (request.ask === 'patience' ? roster.votePatience(request.ms) : roster.withdraw(request.id))
     return {}
   } catch (error) {
     if (isCodedError(error)) return { error: error.message.slice(`${error.code}: `.length), code: error.code }
@@ -145,6 +148,15 @@ export async function askChange(
  */
 export async function askWithdrawal(data: string, id: string): Promise<void> {
   await ask(data, { ask: 'withdrawal', id }, z.strictObject({}))
+}
+
+/**
+ * Asks the daemon in the state directory `data` to vote for this much extra time for working members; null withdraws.
+ *
+ * @throws DAEMON_BAD_CHANGE, and the errors of `askStatus`
+ */
+export async function askPatience(data: string, ms: number | null): Promise<void> {
+  await ask(data, { ask: 'patience', ms }, z.strictObject({}))
 }
 
 async function ask<T>(

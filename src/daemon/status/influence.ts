@@ -6,6 +6,7 @@
 import { watchWeights } from '../../gar/explain.ts'
 import type { Pipeline } from '../../gar/pipeline.ts'
 import type { Plan } from '../../gar/plan.ts'
+import { cappedShares } from '../../gar/rules/lenient.ts'
 import { blockReader, isInMemory, type Vector } from '../../util/stored-data.ts'
 
 type Prepare = Pipeline['prepare']
@@ -28,6 +29,41 @@ const maxSampledCoordinates = 1024
 
 /** The largest relative distance that is reported. JSON cannot represent an infinite distance. */
 const maxDistance = 1000
+
+/**
+ * A vector counts as ignored if it is more than this many times as far from the aggregate as a typical vector. Used
+ * only for rules that assign no weights.
+ */
+const farDistance = 3
+
+/** If the rule assigns weights, a vector counts as ignored if its weight is below this fraction of its due share. */
+const smallShare = 1 / 4
+
+/**
+ * Returns for each vector whether the rule has ignored it.
+ *
+ * @param sizes the sizes that the rule weighed, with 0 for an unknown one
+ */
+export function findIgnored(
+  influences: readonly Influence[],
+  f: number,
+  sizes?: readonly number[],
+): boolean[] {
+  const equal = 1 / influences.length
+  const least = Math.min(...(sizes?.filter((size) => size > 0) ?? []), Number.MAX_SAFE_INTEGER)
+  const shares =
+    sizes &&
+    cappedShares(
+      Float64Array.from(sizes, (size) => size || least),
+      f,
+    )
+  return influences.map(({ distance, weight }, i) => {
+    if (weight === undefined) return distance > farDistance
+    if (shares === undefined) return weight < smallShare * equal
+    // A small site is due a small weight. A large site's long vector is shortened, and still moves the model most.
+    return weight * Math.max(1, distance) < smallShare * Math.min(equal, shares[i] ?? equal)
+  })
+}
 
 export class InfluenceObserver {
   readonly #influences = new WeakMap<Float32Array, readonly Influence[]>()

@@ -1,43 +1,90 @@
 /**
  * Keeps a history of each member, for the status. The history says in which steps the rule counted or ignored the
- * member's vector, and how often the member lost its connection and reconnected.
+ * member's vector, why it missed the others, and how often the member lost its connection and reconnected.
+ *
+ * Notes of other members correct the last steps. A member is believed if it says that it did not train. And this peer
+ * has missed a step if more than f members say so.
  */
 import type { PeerId, Step } from '../../mesh/mesh.ts'
+import { maxNotedSteps } from '../../peer/limits.ts'
+import { type MissCause, missCauses, type Note } from '../../peer/services/member-notes.ts'
 import type { CodedError } from '../../util/coded-error.ts'
+import { isMany } from '../../util/format.ts'
 import { daemonError } from '../errors.ts'
-import type { Influence } from './influence.ts'
 import type { DaemonStatus } from './status.ts'
 
-type History = NonNullable<DaemonStatus['members'][number]['history']>
+/** What became of a member's step. `heard` means that its vector came, and that its influence is unknown. */
+export type Mark = 'counted' | 'ignored' | 'heard' | MissCause
+
+type NotedSteps = Pick<Note, 'untrained' | 'yours' | 'missedYou'>
+type Counts = Pick<DaemonStatus['members'][number], 'missed' | 'missedBy' | 'history'>
+
+interface History {
+  /** The last `maxNotedSteps` steps. */
+  readonly marks: Map<Step, Mark>
+  readonly totals: Partial<Record<Mark, number>>
+  returns: number
+  returnStep: Step
+}
 
 /** For this many recent steps, the history shows whether a member's vector was counted, ignored or missing. */
 const recentSteps = 30
-
-/**
- * A vector counts as ignored if it is more than this many times as far from the aggregate as a typical vector. Used
- * only for rules that assign no weights.
- */
-const farDistance = 3
-
-/** If the rule assigns weights, a vector counts as ignored if its weight is below this fraction of the mean weight. */
-const smallShare = 1 / 4
 
 /** A member is told that it is ignored after this many steps, if that happened in more than this share of them. */
 const minJudgedSteps = 10
 const mostSteps = 2 / 3
 
+const isMiss = (mark: Mark | undefined): mark is MissCause => missCauses.includes(mark as MissCause)
+const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0)
+
 export class MemberHistories {
+  readonly #self: PeerId
+  readonly #maxAttackers: () => number
   readonly #histories = new Map<PeerId, History>()
   /** Whether each member was connected at the last check, to detect reconnections. No entry means never connected. */
   readonly #isPresent = new Map<PeerId, boolean>()
+  readonly #notes = new Map<PeerId, NotedSteps>()
+  readonly #untrained = new Map<Step, MissCause>()
+  #step: Step = 0
 
-  /** Records for one step whether each member's vector was counted by the rule, ignored by it, or missing. */
-  addStep(influences: ReadonlyMap<PeerId, Influence>, missing: readonly PeerId[]): void {
-    for (const [peer, { distance, weight }] of influences) {
-      const isIgnored = weight === undefined ? distance > farDistance : weight < smallShare / influences.size
-      this.#add(peer, isIgnored ? 'i' : 'c')
-    }
-    if (influences.size > 0) for (const peer of missing) this.#add(peer, 'm')
+  constructor(self: PeerId, maxAttackers: () => number) {
+    this.#self = self
+    this.#maxAttackers = maxAttackers
+  }
+
+  addStep(step: Step, marks: ReadonlyMap<PeerId, Mark>): void {
+    this.#step = Math.max(this.#step, step)
+    for (const [peer, mark] of marks) this.#mark(peer, step, mark)
+    for (const { marks } of this.#histories.values())
+      for (const old of marks.keys()) if (old <= this.#step - maxNotedSteps) marks.delete(old)
+    for (const peer of this.#notes.keys()) this.#believe(peer)
+    this.#correctOwn()
+  }
+
+  /** Records that this peer's vector of `step` contains no training. */
+  addUntrained(step: Step, cause: MissCause): void {
+    this.#untrained.set(step, cause)
+    const [oldest = 0] = this.#untrained.keys()
+    if (this.#untrained.size > maxNotedSteps) this.#untrained.delete(oldest)
+  }
+
+  /** Records that a later part of `step` has trained after all. */
+  addTrained(step: Step): void {
+    this.#untrained.delete(step)
+  }
+
+  noteFor(peer: PeerId): NotedSteps {
+    const yours = [...(this.#histories.get(peer)?.marks ?? [])].filter((one): one is [Step, MissCause] =>
+      isMiss(one[1]),
+    )
+    const untrained = [...this.#untrained].filter(([step]) => step <= this.#step)
+    return { untrained, yours, missedYou: sum(Object.values(this.#missedBy(peer))) }
+  }
+
+  hear(peer: PeerId, note: NotedSteps): void {
+    this.#notes.set(peer, note)
+    this.#believe(peer)
+    this.#correctOwn()
   }
 
   /** Records which members are connected now, and counts reconnections. `step` is the last completed step. */
@@ -54,33 +101,88 @@ export class MemberHistories {
 
   /** Returns a warning for `peer` if the rule has mostly ignored it. */
   warningFor(peer: PeerId): CodedError | undefined {
-    const { counted = 0, ignored = 0 } = this.#histories.get(peer) ?? {}
+    const { counted = 0, ignored = 0 } = this.#histories.get(peer)?.totals ?? {}
     const steps = counted + ignored
     if (steps < minJudgedSteps || ignored <= mostSteps * steps) return undefined
     return daemonError({ code: 'DAEMON_MOSTLY_IGNORED', ignored, steps })
   }
 
-  /** Returns a copy of the member's history, to spread into its status. Returns `{}` if it has no history. */
-  of(peer: PeerId): { readonly history?: History } {
-    const history = this.#histories.get(peer)
-    return history === undefined ? {} : { history: { ...history } }
+  /** Returns a warning for each member, present or former, that has missed many steps. */
+  missWarnings(): CodedError[] {
+    return [...this.#histories].flatMap(([peer, { totals }]) => {
+      const { missed, missedBy = {} } = this.of(peer)
+      const steps = missed + sum([totals.counted ?? 0, totals.ignored ?? 0, totals.heard ?? 0])
+      if (!isMany(missed, steps)) return []
+      const member = peer === this.#self ? undefined : peer
+      return daemonError({ code: 'DAEMON_MISSED_STEPS', member, missed, steps, missedBy })
+    })
   }
 
-  #add(peer: PeerId, letter: 'c' | 'i' | 'm'): void {
-    const history = this.#entry(peer)
-    history.recent = `${history.recent}${letter}`.slice(-recentSteps)
-    if (letter === 'c') history.counted += 1
-    if (letter === 'i') history.ignored += 1
+  /** Returns the member's counts, to spread into its status. */
+  of(peer: PeerId): Counts {
+    const { marks, totals, returns, returnStep } = this.#entry(peer)
+    const missedBy = this.#missedBy(peer)
+    // Notes list only the last steps of a long absence.
+    const unlisted = peer === this.#self ? this.#missedByOthers() - sum(Object.values(missedBy)) : 0
+    if (unlisted > 0) missedBy.away = (missedBy.away ?? 0) + unlisted
+    const missed = sum(Object.values(missedBy))
+    const { counted = 0, ignored = 0, heard = 0 } = totals
+    const recent = [...marks]
+      .sort(([a], [b]) => a - b)
+      .map(([, mark]) => (isMiss(mark) ? 'm' : mark === 'heard' ? '' : mark.charAt(0)))
+      .join('')
+      .slice(-recentSteps)
+    const hasHistory = counted + ignored + returns > 0 || (missed > 0 && heard === 0)
+    return {
+      missed,
+      ...(missed > 0 && { missedBy }),
+      ...(hasHistory && { history: { recent, counted, ignored, returns, returnStep } }),
+    }
+  }
+
+  #missedBy(peer: PeerId): Partial<Record<MissCause, number>> {
+    const { totals } = this.#entry(peer)
+    return Object.fromEntries(missCauses.flatMap((cause) => (totals[cause] ? [[cause, totals[cause]]] : [])))
+  }
+
+  /** The number of steps in which at least one honest member has missed this peer. */
+  #missedByOthers(): number {
+    const counts = Array.from(this.#notes.values(), ({ missedYou }) => missedYou).sort((a, b) => b - a)
+    return counts[this.#maxAttackers()] ?? 0
+  }
+
+  #believe(peer: PeerId): void {
+    const { marks } = this.#entry(peer)
+    for (const [step, cause] of this.#notes.get(peer)?.untrained ?? [])
+      if (!['away', 'invalid', undefined].includes(marks.get(step))) this.#mark(peer, step, cause)
+  }
+
+  #correctOwn(): void {
+    const witnessed = Map.groupBy(
+      [...this.#notes.values()].flatMap(({ yours }) => [...new Map(yours)]),
+      ([step]) => step,
+    )
+    for (const [step, said] of witnessed) {
+      if (said.length <= this.#maxAttackers()) continue
+      const causes = [...Map.groupBy(said, ([, cause]) => cause)].sort((a, b) => b[1].length - a[1].length)
+      this.#mark(this.#self, step, causes[0]?.[0] ?? 'late')
+    }
+    const { marks } = this.#entry(this.#self)
+    for (const [step, cause] of this.#untrained)
+      if (marks.get(step) !== 'away') this.#mark(this.#self, step, cause)
+  }
+
+  #mark(peer: PeerId, step: Step, mark: Mark): void {
+    if (step > this.#step || step <= this.#step - maxNotedSteps) return
+    const { marks, totals } = this.#entry(peer)
+    const old = marks.get(step)
+    if (old !== undefined) totals[old] = (totals[old] ?? 0) - 1
+    totals[mark] = (totals[mark] ?? 0) + 1
+    marks.set(step, mark)
   }
 
   #entry(peer: PeerId): History {
-    const history = this.#histories.get(peer) ?? {
-      recent: '',
-      counted: 0,
-      ignored: 0,
-      returns: 0,
-      returnStep: 0,
-    }
+    const history = this.#histories.get(peer) ?? { marks: new Map(), totals: {}, returns: 0, returnStep: 0 }
     this.#histories.set(peer, history)
     return history
   }

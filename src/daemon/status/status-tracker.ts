@@ -1,11 +1,13 @@
 /** Collects the state of a daemon's run, for `medoid status`, the progress line and the final report. */
 import type { AgreementReport, Progress, StepReport } from '../../agreement/step-report.ts'
 import type { Member, PeerId, Step } from '../../mesh/mesh.ts'
+import type { Patience } from '../../mesh/patience.ts'
 import type { Evaluation } from '../../model/learner.ts'
 import type { MemberRoute } from '../../peer/network/links.ts'
+import type { MissCause } from '../../peer/services/member-notes.ts'
 import type { CodedError } from '../../util/coded-error.ts'
-import type { Influence, InfluenceObserver } from './influence.ts'
-import { MemberHistories } from './member-history.ts'
+import { findIgnored, type Influence, type InfluenceObserver } from './influence.ts'
+import { type Mark, MemberHistories } from './member-history.ts'
 import type { QuorumMonitor } from './quorum.ts'
 import { type DaemonStatus, maxListedClasses, type TestResult } from './status.ts'
 import type { FaultSummary } from './throttled-warnings.ts'
@@ -31,24 +33,27 @@ interface MemberRecord {
   readonly role: string
   readonly replaces?: PeerId
   lastHeardStep: Step
-  missed: number
   size?: number
 }
+
+/** A member counts as silent if this share of the last minute's probes had no answer. */
+const minSilentLoss = 0.1
 
 export class StatusTracker {
   /** Called after each measurement of the model. */
   onEvaluation: (evaluation: NonNullable<DaemonStatus['evaluation']>) => void = () => {}
+  readonly histories: MemberHistories
   #facts: RunFacts
   readonly #sources: StatusSources
   readonly #members = new Map<PeerId, MemberRecord>()
   readonly #times = { compute: 0, network: 0, rule: 0, waiting: 0 }
-  readonly #histories = new MemberHistories()
   #phase: DaemonStatus['phase'] = 'admission'
   #doing = 'waiting for members'
   #waitingFor: readonly PeerId[] = []
   #stalled = false
   #present: ReadonlySet<PeerId> = new Set()
   #quorum: QuorumMonitor | undefined
+  #patience: Patience | undefined
   #backend: string | undefined
   #gpu: string | undefined
   #notUsed: readonly UnusedEngine[] = []
@@ -68,6 +73,7 @@ export class StatusTracker {
   constructor(facts: RunFacts, sources: StatusSources) {
     this.#facts = facts
     this.#sources = sources
+    this.histories = new MemberHistories(facts.peer, () => this.#facts.swarm.f)
   }
 
   /** The last completed step; 0 before the first step is completed. */
@@ -80,9 +86,14 @@ export class StatusTracker {
     return this.#members.get(this.#facts.peer)?.role ?? ''
   }
 
+  /** Whether the others can expect this peer's vectors. Its last ones may still be on their way when it is done. */
+  get isTakingPart(): boolean {
+    return this.#phase === 'learning' || this.#phase === 'done'
+  }
+
   /** A warning if this peer is honest, and the rule has mostly ignored it. */
   get ignoredWarning(): CodedError | undefined {
-    return this.#facts.attack === undefined ? this.#histories.warningFor(this.#facts.peer) : undefined
+    return this.#facts.attack === undefined ? this.histories.warningFor(this.#facts.peer) : undefined
   }
 
   enterPhase(phase: DaemonStatus['phase'], doing: string): void {
@@ -104,10 +115,7 @@ export class StatusTracker {
     const before = new Map(this.#members)
     this.#members.clear()
     for (const { peer, role, replaces } of members)
-      this.#members.set(
-        peer,
-        before.get(peer) ?? { role, lastHeardStep: 0, missed: 0, ...(replaces && { replaces }) },
-      )
+      this.#members.set(peer, before.get(peer) ?? { role, lastHeardStep: 0, ...(replaces && { replaces }) })
   }
 
   setFacts(facts: RunFacts): void {
@@ -143,10 +151,14 @@ export class StatusTracker {
     this.#quorum = quorum
   }
 
+  setPatience(patience: Patience): void {
+    this.#patience = patience
+  }
+
   /** @param peers the connected members, including this peer */
   setPresent(peers: ReadonlySet<PeerId>): void {
     this.#present = peers
-    this.#histories.setPresent(peers, this.step)
+    this.histories.setPresent(peers, this.step)
     this.#updateQuorum()
   }
 
@@ -180,10 +192,13 @@ export class StatusTracker {
     for (const agreement of [report.gradient, report.model])
       if (agreement !== undefined) this.#recordAgreement(report.step, agreement)
     this.#recordAttendance(report.step, report)
-    this.#histories.addStep(this.#influencesByPeer(), (report.gradient ?? report.model)?.missing ?? [])
+    this.histories.addStep(report.step, this.#marksOf(report))
   }
 
   recordEvaluation(step: Step, { common, ...own }: Evaluation): void {
+    // A script that is too busy to measure reports its last training, which must not replace a measurement.
+    const isStandIn = own.fromScript?.source === 'training' && this.#evaluation?.fromScript === 'evaluation'
+    if (isStandIn && this.#phase !== 'done') return
     this.#evaluation = { step, ...testResultOf(own), ...(common && { common: testResultOf(common) }) }
     this.onEvaluation(this.#evaluation)
   }
@@ -207,7 +222,7 @@ export class StatusTracker {
       ...(this.#gpu !== undefined && { gpu: this.#gpu }),
       step: this.step,
       doing: this.#doing,
-      waitingFor: [...this.#waitingFor],
+      waitingFor: this.#waitingFor.filter((peer) => peer !== this.#facts.peer),
       stalled: this.#stalled,
       members: [...this.#members].map(([peer, record]) => ({
         peer,
@@ -216,13 +231,15 @@ export class StatusTracker {
         ...this.#sources.link?.(peer),
         ...record,
         ...(influences.has(peer) ? { influence: influences.get(peer) } : {}),
-        ...this.#histories.of(peer),
+        ...this.histories.of(peer),
+        ...this.#patienceWith(peer),
         ...bytes?.get(peer),
         ...(published?.has(peer) && { published: published.get(peer) }),
       })),
       ...(gradient === undefined ? {} : { gradient: agreementStatus(gradient) }),
       ...(model === undefined ? {} : { model: agreementStatus(model) }),
       ...(roster === undefined ? {} : { roster }),
+      ...this.#votedPatience(),
       times: { ...this.#times },
       ...(this.#quorum === undefined ? {} : { quorum: this.#quorum.status() }),
       unprovenRounds: this.#unprovenRounds,
@@ -248,6 +265,42 @@ export class StatusTracker {
     return new Map(received.flatMap((peer, i) => (influences[i] ? [[peer, influences[i]] as const] : [])))
   }
 
+  /** Judges a step by its first exchange, which carries the members' training. */
+  #marksOf(report: StepReport): ReadonlyMap<PeerId, Mark> {
+    const agreement = report.gradient ?? report.model
+    const { received = [], missing = [] } = agreement ?? report
+    const influences = [...this.#influencesByPeer().values()]
+    const isKnown = influences.length > 0 && influences.length === received.length
+    const ignored = isKnown ? findIgnored(influences, this.#facts.swarm.f, agreement?.sizes) : undefined
+    return new Map<PeerId, Mark>([
+      ...received.map((peer, i) => [peer, !ignored ? 'heard' : ignored[i] ? 'ignored' : 'counted'] as const),
+      ...missing.map((peer) => [peer, this.#causeOfMissing(peer)] as const),
+    ])
+  }
+
+  /** The cause as far as this peer can see it. The member's own note may say more. */
+  #causeOfMissing(peer: PeerId): MissCause {
+    if (peer !== this.#facts.peer && !this.#present.has(peer)) return 'away'
+    if (this.#sources.faults().some((fault) => fault.peer === peer && fault.code.startsWith('CODEC_')))
+      return 'invalid'
+    return (this.#sources.link?.(peer)?.loss ?? 0) >= minSilentLoss ? 'silent' : 'late'
+  }
+
+  #patienceWith(peer: PeerId): Pick<DaemonStatus['members'][number], 'patienceLeftMs' | 'patienceVoteMs'> {
+    const limit = this.#patience?.limits.get(peer)
+    const patienceVoteMs = this.#patience?.claimOf(peer)?.voteMs ?? undefined
+    return {
+      ...(limit !== undefined && { patienceLeftMs: Math.max(0, Math.round(limit - performance.now())) }),
+      ...(patienceVoteMs !== undefined && { patienceVoteMs }),
+    }
+  }
+
+  #votedPatience(): Pick<DaemonStatus, 'patience'> {
+    const { leastMs = 0, mostMs = Number.POSITIVE_INFINITY } = this.#patience?.voted ?? {}
+    if (Number.isFinite(mostMs)) return { patience: { leastMs, mostMs } }
+    return leastMs > 0 ? { patience: { leastMs } } : {}
+  }
+
   /** Checks whether enough members are connected. Does nothing before and after training, when absences are normal. */
   #updateQuorum(): void {
     // The set always contains this peer. If it is empty, the connected members are not known yet.
@@ -267,17 +320,10 @@ export class StatusTracker {
     }
   }
 
-  #recordAttendance(
-    step: Step,
-    { received = [], missing = [] }: Pick<StepReport, 'received' | 'missing'>,
-  ): void {
+  #recordAttendance(step: Step, { received = [] }: Pick<StepReport, 'received'>): void {
     for (const peer of received) {
       const record = this.#members.get(peer)
       if (record !== undefined) record.lastHeardStep = step
-    }
-    for (const peer of missing) {
-      const record = this.#members.get(peer)
-      if (record !== undefined) record.missed++
     }
   }
 }

@@ -3,6 +3,7 @@
  * return the status.
  */
 import * as z from 'zod'
+import { missCauses } from '../../peer/services/member-notes.ts'
 
 /** This peer's statistics on an agreement: one or more rounds in which members exchange and aggregate vectors. */
 const agreement = z.object({
@@ -160,8 +161,14 @@ export const statusSchema = z.object({
       loss: z.number().optional(),
       /** The last step in which this peer received a vector from the member; 0 if there is none. */
       lastHeardStep: z.number(),
-      /** The number of rounds in which the member's vector was missing. */
+      /** The number of steps in which the member's vector was missing, or contained no training. */
       missed: z.number(),
+      /** The same steps by their cause (docs/WAITING.md). Absent if there are none. */
+      missedBy: z.partialRecord(z.enum(missCauses), z.number()).optional(),
+      /** Present while this peer waits for the member because it is still working: how much longer at most. */
+      patienceLeftMs: z.number().optional(),
+      /** The member's vote by `medoid members patience`. */
+      patienceVoteMs: z.number().optional(),
       /** Under a rule that weighs sizes: the number of records that the member last claimed, or that the settings fix. */
       size: z.number().optional(),
       /**
@@ -176,7 +183,7 @@ export const statusSchema = z.object({
         .object({
           /**
            * What happened to the member's vector in each recent step, oldest first: `c` (counted), `i` (ignored) or `m`
-           * (missing).
+           * (missing, or without training).
            */
           recent: z.string(),
           counted: z.number(),
@@ -227,6 +234,8 @@ export const statusSchema = z.object({
   gradient: agreement.optional(),
   /** Statistics on how the members' models were exchanged and aggregated in the last step. */
   model: agreement.optional(),
+  /** The bounds that votes set on the extra time of a working member. Absent while sizes alone decide. */
+  patience: z.object({ leastMs: z.number(), mostMs: z.number().optional() }).optional(),
   /** Time spent since training started, in milliseconds. */
   times: z.object({ compute: z.number(), network: z.number(), rule: z.number(), waiting: z.number() }),
   /**
@@ -282,7 +291,7 @@ export interface DaemonReport extends DaemonStatus {
   readonly modelPath?: string
   /** The error that ended training before its last step: AGREEMENT_DIVERGED. */
   readonly failure?: { readonly code: string; readonly message: string }
-  /** What seemed wrong with this peer's training, or with the script of `medoid up --trainer`. Absent if nothing did. */
+  /** What seemed wrong with this peer's training, with a member's attendance, or with the script of `medoid up --trainer`. Absent if nothing did. */
   readonly warnings?: readonly { readonly code: string; readonly message: string }[]
   /** The duration of the whole run, in seconds, from the call of `runDaemon`. */
   readonly seconds: number

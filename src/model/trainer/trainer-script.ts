@@ -36,9 +36,9 @@ export interface TrainerScriptOptions extends EnvironmentOptions {
   readonly command: string
   /**
    * The time limit for each answer from the script. At startup the limit is at least 10 minutes, to give the script
-   * time to load its data.
+   * time to load its data. Without a value, the limit follows the script's longest training.
    */
-  readonly timeoutMs: number
+  readonly timeoutMs: number | undefined
   /** Called with each line that the script prints. */
   readonly onOutput: (line: string) => void
   /**
@@ -68,8 +68,15 @@ const checkedLength = 2 ** 18
 /** A script always gets at least this much time to start. */
 const minStartMs = 600_000
 
-/** How long the script may take to save its own files after the last message. */
-const endMs = 30_000
+/** The default time limit for an answer: until the first training has ended, and the least one afterwards. */
+const firstTimeoutMs = 24 * 3_600_000
+const minTimeoutMs = 3 * 3_600_000
+
+/** Timers of Node.js with a longer delay fire at once. */
+const maxTimerMs = 2 ** 31 - 1
+
+/** After the last message, the script has this long to save its own files, plus the time of two trainings. */
+const minEndMs = 30_000
 
 /** How long the script may take to exit after its connection has closed. */
 const exitMs = 5_000
@@ -98,6 +105,7 @@ export class TrainerScript {
   #onFailure: ((error: CodedError) => void) | undefined
   #isEnding = false
   #aborts = false
+  #longestTrainingMs: number | undefined
 
   private constructor(options: TrainerScriptOptions, socketPath: string) {
     this.#options = options
@@ -176,7 +184,9 @@ export class TrainerScript {
     return this.#inTurn(async () => {
       const { run } = this.#options
       const facts = run && { steps: run.steps, member: run.member, name: run.name }
+      const startedAt = performance.now()
       const report = await this.#ask(model, { kind: 'train', ...request, ...facts }, 'trained')
+      this.#longestTrainingMs = Math.max(this.#longestTrainingMs ?? 0, performance.now() - startedAt)
       const hasMoved = await this.#checkModel(model)
       const bytes = (this.#memory as SharedModel).inPlace(this.tensors.stretches)
       return take({ report, hasMoved, bytes, read: (into) => this.#read(0, into) })
@@ -211,6 +221,7 @@ export class TrainerScript {
     if (this.#isIdle) {
       await this.#memory?.write(model, this.tensors.stretches)
       this.#send({ kind: 'end' })
+      const endMs = minEndMs + 2000 * Math.round((this.#longestTrainingMs ?? 0) / 1000)
       await this.#waitForExit(endMs)
       const { exitCode, signalCode } = this.#child
       const how = signalCode ?? `exit code ${exitCode}`
@@ -234,6 +245,12 @@ export class TrainerScript {
 
   get hasFailed(): boolean {
     return this.#failure !== undefined
+  }
+
+  get #timeoutMs(): number {
+    const longest = this.#longestTrainingMs
+    const usual = longest === undefined ? firstTimeoutMs : Math.max(minTimeoutMs, Math.ceil(4 * longest))
+    return Math.min(maxTimerMs, this.#options.timeoutMs ?? usual)
   }
 
   get #isIdle(): boolean {
@@ -264,7 +281,7 @@ export class TrainerScript {
       server.close()
       this.#connect(socket)
     })
-    const startMs = Math.max(minStartMs, this.#options.timeoutMs)
+    const startMs = Math.max(minStartMs, this.#timeoutMs)
     const hello = await this.#receive('hello', startMs)
     if (hello.version !== trainerVersion)
       throw this.#fail(badMessage(`the script speaks version ${hello.version}, and medoid ${trainerVersion}`))
@@ -342,7 +359,7 @@ export class TrainerScript {
 
   async #receive<K extends ScriptMessage['kind']>(
     kind: K,
-    timeoutMs = this.#options.timeoutMs,
+    timeoutMs = this.#timeoutMs,
   ): Promise<Extract<ScriptMessage, { kind: K }>> {
     if (this.#failure !== undefined) throw this.#failure
     const { signal } = this.#options

@@ -30,7 +30,7 @@ export interface TrainerOptions extends EnvironmentOptions {
   readonly command: string
   /**
    * The time limit for each answer of the script.
-   * @default an hour
+   * @default a day; after the first training, four times the longest one and at least three hours
    */
   readonly timeoutMs?: number | undefined
   /**
@@ -57,7 +57,7 @@ const steadySteps = 10
  * @throws `options.signal.reason` if the caller aborts
  */
 export async function startTrainer(options: TrainerOptions): Promise<Trainer> {
-  const { command, timeoutMs = 3_600_000, pauseMs = 1000, log, signal, run, isPlain } = options
+  const { command, timeoutMs, pauseMs = 1000, log, signal, run, isPlain } = options
   const closed = new AbortController()
   const warnings = new ScriptWarnings(log)
   const scriptOptions: TrainerScriptOptions = {
@@ -111,6 +111,8 @@ export class Trainer implements ExternalLearner {
   #idle: TrainerScript | undefined
   #pauseMs: number
   #isClosed = false
+  #health: 'sound' | 'restarting' | 'retrying' = 'sound'
+  #training: Promise<boolean> | undefined
   #lastReport: TrainerReport = { samples: 0, metrics: {}, nanOutput: false }
   #lastStep = 0
   #privacy: ScriptPrivacy | undefined
@@ -163,6 +165,14 @@ export class Trainer implements ExternalLearner {
     await this.#script
   }
 
+  health(): 'sound' | 'restarting' | 'retrying' {
+    return this.#health
+  }
+
+  runningTraining(): Promise<boolean> | undefined {
+    return this.#idle === undefined && this.#health !== 'restarting' ? this.#training : undefined
+  }
+
   async gradient(options: GradientOptions): Promise<Float32Array> {
     const gradient = await this.#train(options, async ({ read }, { before, version }) => {
       const after = await read(new Float32Array(this.dimension))
@@ -205,14 +215,19 @@ export class Trainer implements ExternalLearner {
       this.#idle = undefined
       const { version } = this.#model
       try {
-        return await this.#model.read((before, release) =>
+        const trained = this.#model.read((before, release) =>
           script.train(before, { step, round, ...(privacy && { privacy }) }, (training) => {
             // If the script has failed meanwhile, a restart is under way.
-            if (!script.hasFailed) this.#idle = script
+            if (!script.hasFailed) [this.#idle, this.#health] = [script, 'sound']
             this.#record(training, step, round)
             return take(training, { before, version, release })
           }),
         )
+        this.#training = trained.then(
+          () => true,
+          () => false,
+        )
+        return await trained
       } catch (error) {
         // If the script has failed, `#restart` starts a new one, so try again. Pass all other errors on.
         if (this.#isClosed || signal.aborted || !isCodedError(error)) throw error
@@ -302,6 +317,8 @@ export class Trainer implements ExternalLearner {
 
   /** Ends the script. An idle script first receives the final model, and has some time to save its own files. */
   close(): Promise<void> {
+    if (!this.#isClosed && this.#idle === undefined)
+      this.warnings.add(modelError({ code: 'MODEL_TRAINER_NO_FINAL_MODEL' }))
     return this.#end(async (script) => {
       const warning = await this.#model.read((model) => script.end(model))
       if (warning !== undefined) this.warnings.add(warning)
@@ -325,10 +342,12 @@ export class Trainer implements ExternalLearner {
 
   #adopt(script: TrainerScript): void {
     this.#idle = script
+    if (this.#health === 'restarting') this.#health = 'retrying'
     // Reading moves the model out of the shared memory. If the script has destroyed that, its last training is lost.
     script.beforeFreeing = () => this.#model.read(async () => {}).catch(() => {})
     script.watch((error) => {
       this.#idle = undefined
+      this.#health = 'restarting'
       this.#script = this.#restart(script, error)
       // Prevents an unhandled rejection if the learner is closed while no call waits for the restart.
       this.#script.catch(() => {})

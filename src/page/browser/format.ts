@@ -1,5 +1,5 @@
 /** Names and formats of the figures on the page. */
-import { figureNames } from '../figures.ts'
+import { figureNames, inTraining } from '../figures.ts'
 import type { FiguresByName } from '../page-state.ts'
 
 /** The displayed name of each metric, the most informative metric first. */
@@ -18,7 +18,10 @@ const labels = new Map([
   ['spread', 'Spread among members'],
 ])
 
-export const labelOf = (name: string): string => labels.get(name) ?? name
+export function labelOf(name: string): string {
+  if (name.endsWith(inTraining)) return labelOf(name.slice(0, -inTraining.length)) + inTraining
+  return labels.get(name) ?? name
+}
 
 /**
  * Returns the names of the metrics that can be plotted, the most informative first. A training script's own metrics
@@ -26,10 +29,11 @@ export const labelOf = (name: string): string => labels.get(name) ?? name
  */
 export function metricsOf(all: readonly FiguresByName[]): string[] {
   const names = figureNames(all).filter((name) => name !== 'bytesOut')
-  return [...new Set([...labels.keys(), ...names])].filter((name) => names.includes(name))
+  const known = [...labels.keys()].flatMap((name) => [name, name + inTraining])
+  return [...new Set([...known, ...names])].filter((name) => names.includes(name))
 }
 
-export const isShare = (name: string): boolean => /accuracy$/i.test(name)
+export const isShare = (name: string): boolean => /accuracy(?: in training)?$/i.test(name)
 
 export const percent = (share: number, digits = 0): string => `${(100 * share).toFixed(digits)}\u202f%`
 
@@ -38,10 +42,4 @@ export function formatFigure(name: string, value: number | null | undefined, dig
   if (isShare(name)) return percent(value, digits)
   const size = Math.abs(value)
   return size >= 1e6 || (size > 0 && size < 1e-3) ? value.toExponential(1) : `${Number(value.toPrecision(3))}`
-}
-
-export function formatDuration(ms: number): string {
-  const seconds = ms / 1000
-  if (seconds < 90) return `${Math.ceil(seconds)} s`
-  return seconds < 5400 ? `${Math.round(seconds / 60)} min` : `${(seconds / 3600).toFixed(1)} h`
 }

@@ -1,12 +1,12 @@
 /** The members of a swarm: their state, what the rule did with their vectors, and their faults. */
-import { formatBytes } from '../../util/format.ts'
+import { describeMisses, formatBytes } from '../../util/format.ts'
 import { countTimes, type MemberView } from '../member-view.ts'
 import type { SwarmView } from '../swarm-view.ts'
 import { formatFigure, labelOf, metricsOf, percent } from './format.ts'
 import { Card, type Column, Table } from './parts.tsx'
 import { InlineMark } from './target.tsx'
 
-const treatments = { c: 'counted', i: 'ignored', m: 'missing' }
+const treatments = { c: 'counted', i: 'ignored', m: 'missed' }
 
 export function Members({ swarm }: { readonly swarm: SwarmView }) {
   const { members, figures, nameOf, status } = swarm
@@ -23,6 +23,7 @@ export function Members({ swarm }: { readonly swarm: SwarmView }) {
       cell: ({ history }) => history && <Steps letters={history.recent.padStart(longest)} />,
     },
     { title: 'State', cell: ({ state }) => <span class={`state ${state}`}>{state}</span> },
+    { title: 'Size', kind: 'number', cell: ({ size }) => size?.toLocaleString('en') },
     {
       title: 'Ignored',
       kind: 'number',
@@ -44,7 +45,12 @@ export function Members({ swarm }: { readonly swarm: SwarmView }) {
       kind: 'number',
       cell: ({ figures }) => ifKnown(figures[metric], (value) => formatFigure(metric, value)),
     },
-    { title: 'Missed', kind: 'number', cell: ({ missed }) => missed || undefined },
+    {
+      title: 'Missed',
+      kind: 'number',
+      cell: ({ missed, missedBy = {} }) =>
+        missed ? <span title={describeMisses(missedBy)}>{missed}</span> : undefined,
+    },
     {
       title: 'Round trip',
       kind: 'number',
@@ -66,8 +72,10 @@ export function Members({ swarm }: { readonly swarm: SwarmView }) {
     <Card title={`Members, as ${nameOf(status.peer)} sees them`} aside={legend}>
       <Table rows={members} keyOf={({ peer }) => peer} columns={columns} />
       <p class="note">
-        Weight is the share of a member's last vector in the result. Distance is how far it was from the
-        result; 1 × is typical. The rule also ignores honest members whose data are unusual.
+        Weight is the factor of a member's last vector in the result. Distance is how far it was from the
+        result; 1 × is typical. The rule can also ignore honest members whose data are unusual.
+        {members.some(({ size }) => size) &&
+          ' Size is the number of records that a member claims. Weights follow sizes, and need not add up to 100 %.'}
         {members.some(({ published }) => published) &&
           ' Nobody can check the metrics that other members publish.'}
       </p>
@@ -92,7 +100,7 @@ function Name({ member, relay }: { readonly member: MemberView; readonly relay: 
  * Draws what the rule did with one member's vectors. `letters` has one letter for each step:
  * - `c`: the rule used the vector. Drawn as a bar upwards.
  * - `i`: the rule ignored the vector. Drawn as a bar downwards.
- * - `m`: the vector was missing. Drawn as a dot.
+ * - `m`: the vector was missing, or contained no training. Drawn as a dot.
  */
 function Steps({ letters }: { readonly letters: string }) {
   const bars = (letter: string, top: number, height: number) =>

@@ -1,11 +1,12 @@
 /** Shows a swarm's activity, the quality of its model, and the influence of each member on the rule's result. */
 import type { ComponentChildren } from 'preact'
-import { formatBytes } from '../../util/format.ts'
+import { formatBytes, formatDuration } from '../../util/format.ts'
+import { inTraining } from '../figures.ts'
 import { countTimes } from '../member-view.ts'
 import type { PlottedPoint, ShownVerdict } from '../page-state.ts'
 import type { SwarmView } from '../swarm-view.ts'
 import { Curves, type CurvesProps } from './curves.tsx'
-import { formatDuration, formatFigure, labelOf, metricsOf, percent } from './format.ts'
+import { formatFigure, labelOf, metricsOf, percent } from './format.ts'
 import { Faults, Members } from './members.tsx'
 import { Card, Header, KeyFigure, Table } from './parts.tsx'
 import { Target } from './target.tsx'
@@ -29,7 +30,10 @@ export function Swarm({ swarm, curves, badge, isRunning }: SwarmProps) {
     <>
       <Header name={name} summary={summary} badge={badge} />
       <section class="figures">
-        <KeyFigure label={`${labelOf(metric)} on test data`} value={formatFigure(metric, figures[metric])} />
+        <KeyFigure
+          label={labelOf(metric) + (metric.endsWith(inTraining) ? '' : ' on test data')}
+          value={formatFigure(metric, figures[metric])}
+        />
         <KeyFigure label="Step" value={status.step} of={steps} progress={status.step / steps} />
         {isRunning && status.phase !== 'done' ? (
           <KeyFigure

@@ -45,7 +45,7 @@ test('the status has the members, spreads and unproven rounds of a step', () => 
     [
       ['p1', 2, 0],
       ['p2', 2, 0],
-      ['p3', 1, 2],
+      ['p3', 1, 1],
     ],
   )
   assert.deepEqual(status.model, {

@@ -26,6 +26,7 @@ const protocols: Readonly<Record<ProtocolName, string | null>> = {
   process: `a random number: ${noRecord}`,
   'dial-back': `addresses: ${noRecord}`,
   hello: `step numbers: ${noRecord}, apart from computing time`,
+  note: `missed steps and the operator's vote, but no size: ${noRecord}, apart from computing time`,
   direct: carrier,
   pull: carrier,
   file: carrier,

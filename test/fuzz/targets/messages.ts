@@ -18,6 +18,7 @@ import { helloSchema } from '../../../src/peer/messages/greeter.ts'
 import { dialableAddresses } from '../../../src/peer/network/addresses.ts'
 import { parseInvitation } from '../../../src/peer/network/invitation.ts'
 import { fileProtocol } from '../../../src/peer/services/member-files.ts'
+import { noteSchema } from '../../../src/peer/services/member-notes.ts'
 import { measurementSchema } from '../../../src/peer/services/published-metrics.ts'
 import { oneOf, refusing, type Target } from '../target.ts'
 
@@ -78,4 +79,5 @@ export const fuzz = oneOf(
   refusing((bytes) => parseInvitation(bytes.toString())),
   frame(rosterProtocol.answer),
   frame(processProtocol.request),
+  frame(noteSchema),
 )

@@ -1,0 +1,96 @@
+/** Connects a member's waiting (mesh/patience.ts) and its counts to the notes that it exchanges with the others. */
+import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
+import { Patience, type WorkClaim } from '../../mesh/patience.ts'
+import { isExternal } from '../../model/learner.ts'
+import { systemClock } from '../../peer/base/system.ts'
+import { openMemberNotes } from '../../peer/services/member-notes.ts'
+import type { KnownSwarm } from '../membership/find-swarm.ts'
+import type { GatheredSwarm } from '../membership/gather-members.ts'
+import type { PeerContext } from '../start/open-peer.ts'
+import { readPatience, writePatience } from '../state/state-directory.ts'
+import type { StatusTracker } from '../status/status-tracker.ts'
+
+export interface Pace {
+  readonly patience: Patience
+  /** Records that the script has answered in `step`, or that this peer goes on without its answer. */
+  readonly onScriptStep: (step: Step, hasAnswered: boolean) => void
+  /** Sends news to the other members at once. */
+  readonly tell: () => void
+  /** Stores and announces the operator's vote; null withdraws it. */
+  readonly vote: (ms: Milliseconds | null) => Promise<void>
+}
+
+export async function openPace(
+  peer: PeerContext,
+  { settings, plan, protocol }: KnownSwarm,
+  { membership, history }: GatheredSwarm,
+  tracker: StatusTracker,
+): Promise<Pace> {
+  const { data, identity, options, cleanup } = peer
+  const { run } = membership.signed.roster
+  const { learner } = options
+  const script = learner && isExternal(learner) ? learner : undefined
+  // A built-in model takes the same number of batches at every member, so there a size explains no delay.
+  const followsSizes = learner !== undefined && settings.synchrony.deadlineMs === 'auto'
+  // A private member tells neither its size nor that its script fails, because both depend on its records.
+  const isPrivate = settings.privacy !== undefined
+  const tellsSize = followsSizes && !isPrivate && !plan.sizes?.has(identity.peer)
+  let voteMs = await readPatience(data, run)
+  let answeredStep: Step = 0
+  let isOvertaken = false
+
+  const ownClaim = (): WorkClaim => ({
+    size: !tellsSize ? 0 : script && answeredStep === 0 ? null : (learner.size?.() ?? 0),
+    isWorking: tracker.isTakingPart && !isOvertaken && (isPrivate || script?.health?.() !== 'restarting'),
+    voteMs,
+  })
+  const patience = new Patience({
+    self: identity.peer,
+    clock: systemClock,
+    roster: () => ({
+      members: history.current.members.map(({ peer }) => peer),
+      f: history.current.f + protocol.serverF,
+    }),
+    ownClaim,
+    sizeOf: (member, claimed) => (followsSizes ? (plan.sizes?.get(member) ?? claimed) : 0),
+    ask: (member) => notes.ask(member),
+  })
+  const end = new AbortController()
+  cleanup.add(() => end.abort())
+  const notes = await openMemberNotes(await peer.openHost(), {
+    noteFor(member: PeerId) {
+      const { untrained, ...missed } = tracker.histories.noteFor(member)
+      return {
+        ...ownClaim(),
+        ...missed,
+        untrained: untrained.map(([step, cause]) => [step, isPrivate ? 'late' : cause]),
+      }
+    },
+    onNote(member, note) {
+      tracker.histories.hear(member, note)
+      patience.hear(member, note)
+    },
+    signal: end.signal,
+  })
+  tracker.setPatience(patience)
+  return {
+    patience,
+    tell: notes.tell,
+    onScriptStep(step, hasAnswered) {
+      // A private script that fails answers with zeros.
+      const hasFailed = (script?.health?.() ?? 'sound') !== 'sound'
+      if (hasAnswered && !hasFailed) answeredStep = step
+      if (answeredStep === step) tracker.histories.addTrained(step)
+      else tracker.histories.addUntrained(step, hasFailed ? 'failed' : 'slow')
+      if (isOvertaken !== hasAnswered) return
+      isOvertaken = !hasAnswered
+      notes.tell()
+    },
+    async vote(ms) {
+      await writePatience(data, { run, voteMs: ms })
+      voteMs = ms
+      patience.update()
+      notes.tell()
+    },
+  }
+}

@@ -1,0 +1,177 @@
+/**
+ * Extends the deadline of an exchange for members that are still working, such as a site with far more data.
+ *
+ * A member gets this *extension* only while it keeps saying that it works. So a dead member gets none, and an attacker
+ * gets at most that of the largest honest site. Sizes set the extension, unless more than f members vote for a duration.
+ * The pacemaker still ends the wait of a peer that the others have overtaken. docs/PROOFS.md 6 has the bounds.
+ */
+import { delayBudgetMs } from './adaptive-deadline.ts'
+import type { Clock, Milliseconds, PeerId } from './mesh.ts'
+
+/** A member may take this many times as long for a record as the others. The usual deadline allows the same. */
+const tolerance = 4
+
+/** No size earns an extension of more than this many times the time that the others have needed. */
+export const maxStretch = 128
+
+/** What a member says about its own work. Nobody can check it. */
+export interface WorkClaim {
+  /** Its number of records: 0 if it names none, and null while it learns the number in its first training. */
+  readonly size: number | null
+  /** False while it does not take part, and while its script restarts or works on an earlier step. */
+  readonly isWorking: boolean
+  /** The extension that its operator wants for all members; null leaves it to their sizes. */
+  readonly voteMs: Milliseconds | null
+}
+
+export interface PatienceOptions {
+  readonly self: PeerId
+  readonly clock: Clock
+  readonly roster: () => { readonly members: readonly PeerId[]; readonly f: number }
+  readonly ownClaim: () => WorkClaim
+  /** Returns the size by which a member is waited for. @default the claimed one */
+  readonly sizeOf?: (peer: PeerId, claimed: number | null) => number | null
+  /** Asks a member for its claim. The answer must be passed to `hear`. */
+  readonly ask: (peer: PeerId) => void
+}
+
+/** The part of `Patience` in one exchange. */
+export interface PatientExchange {
+  /** Records a valid value. */
+  arrived(): void
+  /**
+   * Returns, for those of `awaited` that still have an extension, the time at which it ends unless they speak again.
+   *
+   * @param usualEnd the time at which the exchange would end or stall without extensions
+   */
+  extend(awaited: readonly PeerId[], usualEnd: Milliseconds): readonly Milliseconds[]
+  /** Calls `onChange` whenever `extend` may have another result. Resolves when `signal` aborts. */
+  watch(onChange: () => void, signal: AbortSignal): Promise<void>
+}
+
+export class Patience {
+  /** Called for a member whose missed deadlines say nothing about the next exchange. */
+  onFreshStart: (peer: PeerId) => void = () => {}
+  readonly #options: PatienceOptions
+  readonly #claims = new Map<PeerId, WorkClaim & { readonly heardAt: Milliseconds }>()
+  readonly #limits = new Map<PeerId, Milliseconds>()
+  #onChange = () => {}
+  #computesSince: Milliseconds
+  #votedMs: Milliseconds = 0
+
+  constructor(options: PatienceOptions) {
+    this.#options = options
+    this.#computesSince = options.clock.now()
+  }
+
+  /** The members that have an extension in the current exchange, each with the time at which it ends at the latest. */
+  get limits(): ReadonlyMap<PeerId, Milliseconds> {
+    return this.#limits
+  }
+
+  /** The least and the greatest extension that the votes allow. */
+  get voted(): { readonly leastMs: Milliseconds; readonly mostMs: Milliseconds } {
+    const { members, f } = this.#options.roster()
+    const votes = members.flatMap((peer) => this.claimOf(peer)?.voteMs ?? []).sort((a, b) => b - a)
+    // The (f+1)-th largest wish holds. A member without a vote wishes for the extension by size, whatever that is.
+    const silent = members.length - votes.length
+    return { leastMs: votes[f] ?? 0, mostMs: votes[f - silent] ?? Number.POSITIVE_INFINITY }
+  }
+
+  /** How many times as long as a small member this peer computes, judging by the sizes. */
+  get ownRatio(): number {
+    return Math.max(1, (this.#sizeOf(this.#options.self) ?? 0) / this.#smallSize())
+  }
+
+  claimOf(peer: PeerId): WorkClaim | undefined {
+    return peer === this.#options.self ? this.#options.ownClaim() : this.#claims.get(peer)
+  }
+
+  hear(peer: PeerId, { size, isWorking, voteMs }: WorkClaim): void {
+    const wasWorking = this.#claims.get(peer)?.isWorking
+    // Whole seconds, so that a flood of claims cannot start a flood of timers.
+    const heardAt = 1000 * Math.floor(this.#options.clock.now() / 1000)
+    this.#claims.set(peer, { size, isWorking, voteMs, heardAt })
+    if (isWorking && wasWorking === false && this.#extensions(1)(peer) > 0) this.onFreshStart(peer)
+    this.update()
+  }
+
+  /** Applies the latest claims to the current exchange. Call it when this peer's own vote has changed. */
+  update(): void {
+    const { leastMs } = this.voted
+    if (leastMs > this.#votedMs) for (const peer of this.#options.roster().members) this.onFreshStart(peer)
+    this.#votedMs = leastMs
+    this.#onChange()
+  }
+
+  /** Restarts the measurement of this peer's computing time. Call it when the protocol starts or resumes. */
+  resume(): void {
+    this.#computesSince = this.#options.clock.now()
+  }
+
+  begin(quorum: number): PatientExchange {
+    const { clock, roster, ask } = this.#options
+    const { f } = roster()
+    const since = this.#computesSince
+    const ownMs = clock.now() - since
+    const arrivals: Milliseconds[] = []
+    // A member that has been silent for this long counts as dead. The usual deadline gives it no less.
+    const silenceMs = delayBudgetMs + ownMs
+    const askEveryMs = silenceMs / 4
+    return {
+      arrived: () => void arrivals.push(clock.now() - since),
+      extend: (awaited, usualEnd) => {
+        const now = clock.now()
+        // Attackers can make neither of these later than the slowest honest member.
+        const othersMs = Math.max(ownMs, arrivals[quorum - 1] ?? 0, arrivals.at(-f - 1) ?? 0)
+        const extensionOf = this.#extensions(othersMs)
+        this.#limits.clear()
+        return awaited.flatMap((peer) => {
+          const claim = this.#claims.get(peer)
+          const limit = usualEnd + extensionOf(peer)
+          if (!claim?.isWorking || limit <= Math.max(usualEnd, now)) return []
+          if (now - claim.heardAt >= askEveryMs) ask(peer)
+          if (now - claim.heardAt >= silenceMs) return []
+          this.#limits.set(peer, limit)
+          return Math.min(limit, claim.heardAt + silenceMs)
+        })
+      },
+      watch: async (onChange, signal) => {
+        this.#onChange = onChange
+        const end = () => {
+          this.#onChange = () => {}
+          this.#limits.clear()
+          this.resume()
+        }
+        signal.addEventListener('abort', end, { once: true })
+        while (!signal.aborted) {
+          await clock.sleep(askEveryMs, { signal })
+          if (!signal.aborted) onChange()
+        }
+      },
+    }
+  }
+
+  /** @param othersMs how long the other members have needed for the step */
+  #extensions(othersMs: Milliseconds): (peer: PeerId) => Milliseconds {
+    const { leastMs, mostMs } = this.voted
+    const small = this.#smallSize()
+    return (peer) => {
+      const size = this.#sizeOf(peer)
+      const stretch = size === null ? maxStretch : Math.min(maxStretch, tolerance * (size / small - 1))
+      return Math.min(mostMs, Math.max(leastMs, stretch * othersMs))
+    }
+  }
+
+  /** The (f+1)-th smallest size. Any 2f + 1 members that name sizes include an honest one that is at least as large. */
+  #smallSize(): number {
+    const { members, f } = this.#options.roster()
+    const sizes = members.flatMap((peer) => this.#sizeOf(peer) || []).sort((a, b) => a - b)
+    return sizes[f] ?? sizes[0] ?? Number.POSITIVE_INFINITY
+  }
+
+  #sizeOf(peer: PeerId): number | null {
+    const { size = 0 } = this.claimOf(peer) ?? {}
+    return this.#options.sizeOf ? this.#options.sizeOf(peer, size) : size
+  }
+}

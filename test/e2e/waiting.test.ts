@@ -1,0 +1,60 @@
+import assert from 'node:assert/strict'
+import { readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { readReport, startSwarm } from './daemons.ts'
+
+const script = (...words: readonly (string | number)[]) => [
+  '--trainer',
+  [
+    JSON.stringify(process.execPath),
+    JSON.stringify(join(import.meta.dirname, 'paced-script.ts')),
+    ...words,
+  ].join(' '),
+]
+const localSteps = ['agreement.protocol=local-steps', 'agreement.rule=lenient>clamp']
+
+test('a script with most of the data is waited for, also in the round before its size is known', async () => {
+  // The usual deadline is about 12 s in the first round, and 2 s once the reserve is spent.
+  const flags = [script(10_000, 14_000, 4000), ...[300, 200, 100].map((size) => script(size, 400))]
+  const { peers, data } = await startSwarm(4, [...localSteps, 'training.steps=2'], flags)
+  for (const peer of peers) await peer.succeeds()
+  for (const directory of data) {
+    const { members, warnings, waitingFor } = await readReport(directory)
+    const counts = members.map(({ missed, history }) => [missed, history?.recent.length])
+    assert.deepEqual([counts, warnings, waitingFor], [Array(4).fill([0, 2]), undefined, []])
+    assert.equal(await readFile(join(directory, 'rounds'), 'utf8'), '1 2')
+  }
+})
+
+test('all members name a slow and a failing script with their causes, and the slow one gets the final model', async () => {
+  const flags = [script(1, 0, 'end'), script(1, 0, 0, 'fail'), ...Array(3).fill(script(1, 0))]
+  const settings = [
+    'training.steps=5',
+    'synchrony.deadlineMs=3000',
+    'synchrony.missLimit=1',
+    'evaluation.everySteps=1',
+  ]
+  const { peers, data } = await startSwarm(5, [...localSteps, ...settings], flags)
+  await peers[0]?.says(/the trainer gets it after its round/)
+  await writeFile(join(data[0] ?? '', 'go'), '')
+  for (const peer of peers) await peer.succeeds()
+
+  const reports = await Promise.all(data.map(readReport))
+  const [slow = assert.fail(), failing = assert.fail()] = reports
+  for (const [i, { members }] of reports.entries()) {
+    const rows = [slow, failing].map(({ peer }) => members.find((member) => member.peer === peer))
+    assert.deepEqual(
+      rows.map((row) => row?.missedBy),
+      [{ slow: 4 }, { failed: 3 }],
+      `${i}`,
+    )
+    assert.match(
+      peers[i]?.output ?? '',
+      /^warning .* missed 4 of 5 steps: in 4 its script was still training/m,
+    )
+    assert.match(peers[i]?.output ?? '', /^warning .* missed 3 of 5 steps: in 3 its script had failed/m)
+  }
+  assert.partialDeepStrictEqual(slow.evaluation, { step: 5, loss: 7, fromScript: 'evaluation' })
+  assert.equal(await readFile(join(data[0] ?? '', 'rounds'), 'utf8'), '1 2')
+})

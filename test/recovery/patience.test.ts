@@ -1,0 +1,102 @@
+/** Whole daemons wait for a large site, vote on their patience, and count its steps. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { setTimeout } from 'node:timers/promises'
+import { formatStatus } from '../../src/commands/swarm/status.ts'
+import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
+import { wrapLearner } from '../../src/model/learner.ts'
+import { viewSwarm } from '../../src/page/swarm-view.ts'
+import type { Machine } from '../virtual/machine.ts'
+import { founding, simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
+import { shortOrFull } from './length.ts'
+
+const play = (scenario: (swarm: VirtualSwarm) => Promise<void>) =>
+  simulateDaemons(1, scenario, { cheapCrypto: true })
+
+/** Starts a member for each pair of a size and the time of its round. */
+async function gather(swarm: VirtualSwarm, sites: readonly (readonly [number, number])[], steps: number) {
+  const agreement = { protocol: 'local-steps:local=1', rule: 'lenient>clamp' }
+  const settings: SwarmInput = {
+    n: sites.length,
+    agreement,
+    training: { steps },
+    synchrony: { deadlineMs: 'auto' },
+  }
+  for (const [i, [size, ms]] of sites.entries()) {
+    const machine = await swarm.add()
+    machine.gradientMs = ms
+    machine.optionsFor = (learner) => ({ learner: wrapLearner(learner, { size: () => size }) })
+    machine.start(i === 0 ? founding(settings) : swarm.at(0).invitation)
+    await setTimeout(100)
+  }
+  return swarm.machines as [Machine, Machine, Machine, Machine]
+}
+
+const rowOf = (member: Machine, observer: Machine) =>
+  observer.status?.members.find(({ peer }) => peer === member.id) ?? assert.fail()
+
+const proportional = (largestMs: number) =>
+  [10_000, 1000, 600, 100].map((size) => [size, (size * largestMs) / 10_000] as const)
+
+test('all wait for the largest site, say so, and count every step of every member', () =>
+  play(async (swarm) => {
+    const [roundMs, steps] = shortOrFull<readonly [number, number]>([60_000, 2], [7_200_000, 1])
+    const [large, ...others] = await gather(swarm, proportional(roundMs), steps)
+    await setTimeout(roundMs / 2)
+    for (const { status = assert.fail() } of others) {
+      assert.deepEqual([status.waitingFor, status.stalled], [[large.id], false])
+      assert.match(formatStatus('', status).join('\n'), /waiting for …\w{6} \(still working; up to \d/)
+      assert.match(viewSwarm([{ name: 'me', status }])?.summary ?? '', /waits for the training of …\w{6}\./)
+    }
+    await swarm.finish(swarm.machines, 2 * roundMs)
+    for (const { status, life } of swarm.machines) {
+      const counts = status?.members.map(({ missed, history }) => [missed, history?.recent])
+      assert.deepEqual(counts, Array(4).fill([0, 'c'.repeat(steps)]))
+      assert.doesNotMatch(life.log, / warn /)
+    }
+  }))
+
+test('a restart of another member does not end the wait for the largest site', () =>
+  play(async (swarm) => {
+    const [large, small, , restarted] = await gather(swarm, proportional(100_000), 6)
+    await swarm.until(() => restarted.step === 1)
+    restarted.kill()
+    restarted.start()
+    await swarm.until(() => small.status?.step === 2, 250_000)
+    assert.equal(rowOf(large, small).history?.recent, 'cc')
+    assert.doesNotMatch(small.life.log, /DAEMON_SKIPPED|DAEMON_STALLED/)
+  }))
+
+test('after a power cut at the largest site, the others go on within the usual deadline', () =>
+  play(async (swarm) => {
+    const [large, small] = await gather(swarm, proportional(20_000), 6)
+    await swarm.until(() => small.step === 2)
+    large.cutPower()
+    await swarm.until(() => small.status?.step === 2, 10_000 + 4 * 2000)
+    assert.equal(rowOf(large, small).missed, 1)
+  }))
+
+test('two votes make four members wait for a slow one, a vote survives a restart, and all name the missed steps', () =>
+  play(async (swarm) => {
+    const sites = [30_000, 1000, 1000, 1000].map((ms) => [100, ms] as const)
+    const [slow, first, second, third] = await gather(swarm, sites, 100_000)
+    await swarm.until(() => first.step >= 3)
+    assert.match(await first.members('patience', '1min'), /want 60 s or more: 1; run the same command/)
+    assert.match(await first.members('patience', '8d'), /^exit 2: COMMAND_BAD_OPTION.*at most 7d/)
+    const before = first.step
+    await swarm.until(() => first.step > before + 4, 25_000)
+    assert.equal(third.status?.patience, undefined)
+
+    assert.match(await second.members('patience', '2h'), /by vote at least 60 s more/)
+    await swarm.until(() => rowOf(slow, third).history?.recent.endsWith('cc'))
+    const { missed } = rowOf(slow, third)
+    assert.equal(missed, (third.status?.step ?? 0) - 2)
+    for (const observer of swarm.machines) assert.equal(rowOf(slow, observer).missed, missed, observer.name)
+
+    first.kill()
+    first.start()
+    await setTimeout(5000)
+    for (const { status } of swarm.machines) assert.deepEqual(status?.patience, { leastMs: 60_000 })
+    await first.members('patience', 'auto')
+    await swarm.until(() => third.status?.patience === undefined, 3000)
+  }))
