@@ -64,7 +64,9 @@ async function play(options: Rounds) {
       tell(i)
       const { missing } = await exchange(mesh, note(round), Uint8Array.of(1), {
         ...{ codec: bytes, wait, quorum: 2 * f + 1, signal: new AbortController().signal },
-        onWaiting: (_, stalled) => void (seen.hasStalled ||= stalled),
+        onWaiting: (_, stalled) => {
+ seen.hasStalled ||= stalled
+},
       })
       seen.missed += missing.filter((peer) => honest.includes(peer)).length
       if (i === 1) seen.ms = clock.now()

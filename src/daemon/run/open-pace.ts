@@ -3,7 +3,7 @@ import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
 import { Patience, type WorkClaim } from '../../mesh/patience.ts'
 import { isExternal } from '../../model/learner.ts'
 import { systemClock } from '../../peer/base/system.ts'
-import { openMemberNotes } from '../../peer/services/member-notes.ts'
+import { type MissCause, openMemberNotes } from '../../peer/services/member-notes.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import type { GatheredSwarm } from '../membership/gather-members.ts'
 import type { PeerContext } from '../start/open-peer.ts'
@@ -14,8 +14,8 @@ export interface Pace {
   readonly patience: Patience
   /** Records that the script has answered in `step`, or that this peer goes on without its answer. */
   readonly onScriptStep: (step: Step, hasAnswered: boolean) => void
-  /** Sends news to the other members at once. */
-  readonly tell: () => void
+  /** Completes this peer's counts after its last step, and sends them before the others write their reports. */
+  readonly onEnd: () => void
   /** Stores and announces the operator's vote; null withdraws it. */
   readonly vote: (ms: Milliseconds | null) => Promise<void>
 }
@@ -37,11 +37,17 @@ export async function openPace(
   const tellsSize = followsSizes && !isPrivate && !plan.sizes?.has(identity.peer)
   let voteMs = await readPatience(data, run)
   let answeredStep: Step = 0
-  let isOvertaken = false
+  /** The last step that has gone on without the script, until the script answers. */
+  let overtaken: { readonly step: Step; readonly cause: MissCause } | undefined
+  // This peer skips steps when it catches up. Meanwhile the script is still the cause.
+  const markSkippedUpTo = (last: Step) => {
+    if (overtaken === undefined) return
+    for (let step = overtaken.step + 1; step <= last; step++) tracker.histories.addUntrained(step, overtaken.cause)
+  }
 
   const ownClaim = (): WorkClaim => ({
     size: !tellsSize ? 0 : script && answeredStep === 0 ? null : (learner.size?.() ?? 0),
-    isWorking: tracker.isTakingPart && !isOvertaken && (isPrivate || script?.health?.() !== 'restarting'),
+    isWorking: tracker.isTakingPart && overtaken === undefined && (isPrivate || script?.health?.() !== 'restarting'),
     voteMs,
   })
   const patience = new Patience({
@@ -75,15 +81,21 @@ export async function openPace(
   tracker.setPatience(patience)
   return {
     patience,
-    tell: notes.tell,
     onScriptStep(step, hasAnswered) {
+      markSkippedUpTo(step - 1)
       // A private script that fails answers with zeros.
       const hasFailed = (script?.health?.() ?? 'sound') !== 'sound'
+      const cause = hasFailed ? 'failed' : 'slow'
       if (hasAnswered && !hasFailed) answeredStep = step
       if (answeredStep === step) tracker.histories.addTrained(step)
-      else tracker.histories.addUntrained(step, hasFailed ? 'failed' : 'slow')
-      if (isOvertaken !== hasAnswered) return
-      isOvertaken = !hasAnswered
+      else tracker.histories.addUntrained(step, cause)
+      const isNews = (overtaken === undefined) !== hasAnswered
+      overtaken = hasAnswered ? undefined : { step, cause }
+      if (isNews) notes.tell()
+    },
+    onEnd() {
+      markSkippedUpTo(tracker.step)
+      tracker.histories.addStep(tracker.step, new Map())
       notes.tell()
     },
     async vote(ms) {

@@ -62,8 +62,6 @@ async function takeSteps(options: TrainOptions, signal: AbortSignal): Promise<un
   for await (const report of startProtocol(options, signal)) {
     const { step } = report
     tracker.recordStep(report, transferMs() - transferredMs)
-    // The others must have this peer's last counts before they write their reports.
-    if (step >= training.steps) options.pace.tell()
     onStep(performance.now() - startedAt)
     logStep(log, report, unprovenRounds)
     const warning: CodedError | undefined = isWarned ? undefined : tracker.ignoredWarning

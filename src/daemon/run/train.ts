@@ -65,6 +65,7 @@ async function runPhases(
     if (signal.aborted && hasModel && tracker.step > 0) await saveInterrupted(tracker.step)
     return returnIfDiverged(error)
   })
+  options.pace.onEnd()
   // Members that were away at the same time may have skipped the last step and taken a later one instead.
   const steps = Math.max(settings.training.steps, tracker.step)
 

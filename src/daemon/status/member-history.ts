@@ -35,6 +35,9 @@ const minJudgedSteps = 10
 const mostSteps = 2 / 3
 
 const isMiss = (mark: Mark | undefined): mark is MissCause => missCauses.includes(mark as MissCause)
+/** Whether a member's own `cause` says more about a step than the `mark` that others have seen. */
+const explains = (cause: MissCause, mark: Mark | undefined) =>
+  mark !== 'away' && mark !== 'invalid' && !(mark === 'silent' && cause === 'behind')
 const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0)
 
 export class MemberHistories {
@@ -124,7 +127,8 @@ export class MemberHistories {
     const missedBy = this.#missedBy(peer)
     // Notes list only the last steps of a long absence.
     const unlisted = peer === this.#self ? this.#missedByOthers() - sum(Object.values(missedBy)) : 0
-    if (unlisted > 0) missedBy.away = (missedBy.away ?? 0) + unlisted
+    const [usual = 'away'] = missCauses.toSorted((a, b) => (missedBy[b] ?? 0) - (missedBy[a] ?? 0))
+    if (unlisted > 0) missedBy[usual] = (missedBy[usual] ?? 0) + unlisted
     const missed = sum(Object.values(missedBy))
     const { counted = 0, ignored = 0, heard = 0 } = totals
     const recent = [...marks]
@@ -154,7 +158,7 @@ export class MemberHistories {
   #believe(peer: PeerId): void {
     const { marks } = this.#entry(peer)
     for (const [step, cause] of this.#notes.get(peer)?.untrained ?? [])
-      if (!['away', 'invalid', undefined].includes(marks.get(step))) this.#mark(peer, step, cause)
+      if (explains(cause, marks.get(step))) this.#mark(peer, step, cause)
   }
 
   #correctOwn(): void {
@@ -169,7 +173,7 @@ export class MemberHistories {
     }
     const { marks } = this.#entry(this.#self)
     for (const [step, cause] of this.#untrained)
-      if (marks.get(step) !== 'away') this.#mark(this.#self, step, cause)
+      if (explains(cause, marks.get(step))) this.#mark(this.#self, step, cause)
   }
 
   #mark(peer: PeerId, step: Step, mark: Mark): void {
