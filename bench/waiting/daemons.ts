@@ -70,6 +70,12 @@ async function rowOf(seed: number): Promise<string[]> {
   })
   const seen = sites.flatMap(({ report }) => report.members)
   const missed = Math.max(...seen.map(({ missed }) => missed))
+  for (const [i, { report }] of sites.entries()) {
+    const say = (text: string) => console.log(`seed ${seed}, site of ${sizes[i]}: ${text}`)
+    for (const { message } of report.warnings ?? []) say(message)
+    for (const { size, missedBy, history } of report.members)
+      if (missedBy) say(`missed the site of ${size}: ${JSON.stringify(missedBy)} ${history?.recent}`)
+  }
   const stepMs = sites[0]?.report.stepMs ?? []
   if (missed > 0 || sites.some(({ trained }) => trained !== rounds)) process.exitCode = 1
   return [

@@ -65,8 +65,8 @@ async function play(options: Rounds) {
       const { missing } = await exchange(mesh, note(round), Uint8Array.of(1), {
         ...{ codec: bytes, wait, quorum: 2 * f + 1, signal: new AbortController().signal },
         onWaiting: (_, stalled) => {
- seen.hasStalled ||= stalled
-},
+          seen.hasStalled ||= stalled
+        },
       })
       seen.missed += missing.filter((peer) => honest.includes(peer)).length
       if (i === 1) seen.ms = clock.now()

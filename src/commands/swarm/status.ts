@@ -124,7 +124,8 @@ function memberLines(member: MemberView, isAwaited: boolean): string[] {
     size && `size ${size.toLocaleString('en')}`,
     history && `ignored in ${history.ignored} of ${history.ignored + history.counted} steps`,
     missedBy && `missed steps (${describeMisses(missedBy)})`,
-    influence?.weight !== undefined && `weight ${Math.round(100 * influence.weight)} %`,
+    influence?.weight !== undefined &&
+      `weight ${(100 * influence.weight).toFixed(influence.weight > 0 && influence.weight < 0.01 ? 1 : 0)} %`,
     influence && `distance ${influence.distance.toFixed(1)}`,
     bytesIn !== undefined && `${formatBytes(bytesIn)} in, ${formatBytes(bytesOut)} out`,
     published && `reports ${evaluationText(published)}`,

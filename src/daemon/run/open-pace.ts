@@ -42,12 +42,14 @@ export async function openPace(
   // This peer skips steps when it catches up. Meanwhile the script is still the cause.
   const markSkippedUpTo = (last: Step) => {
     if (overtaken === undefined) return
-    for (let step = overtaken.step + 1; step <= last; step++) tracker.histories.addUntrained(step, overtaken.cause)
+    for (let step = overtaken.step + 1; step <= last; step++)
+      tracker.histories.addUntrained(step, overtaken.cause)
   }
 
   const ownClaim = (): WorkClaim => ({
     size: !tellsSize ? 0 : script && answeredStep === 0 ? null : (learner.size?.() ?? 0),
-    isWorking: tracker.isTakingPart && overtaken === undefined && (isPrivate || script?.health?.() !== 'restarting'),
+    isWorking:
+      tracker.isTakingPart && overtaken === undefined && (isPrivate || script?.health?.() !== 'restarting'),
     voteMs,
   })
   const patience = new Patience({

@@ -34,7 +34,12 @@ export function Members({ swarm }: { readonly swarm: SwarmView }) {
           >{`${history.ignored} of ${history.ignored + history.counted}`}</span>
         ),
     },
-    { title: 'Weight', kind: 'number', cell: ({ influence }) => ifKnown(influence?.weight, percent) },
+    {
+      title: 'Weight',
+      kind: 'number',
+      cell: ({ influence }) =>
+        ifKnown(influence?.weight, (weight) => percent(weight, weight > 0 && weight < 0.01 ? 1 : 0)),
+    },
     {
       title: 'Distance',
       kind: 'number',

@@ -58,7 +58,7 @@ test('this peer has missed a step if more than f members say so, however often o
   assert.partialDeepStrictEqual(histories.of('a'), { missed: 1, history: { recent: 'cmc', counted: 2 } })
 })
 
-test("a long absence of this peer counts in full, although notes list only its last steps", () => {
+test('a long absence of this peer counts in full, although notes list only its last steps', () => {
   const histories = after('b', times(500, 'counted'))
   for (const peer of 'bc') histories.hear(peer, { ...noNews, yours: [[499, 'silent']], missedYou: 400 })
   assert.deepEqual(histories.of('a').missedBy, { silent: 400 })

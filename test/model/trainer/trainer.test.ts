@@ -171,6 +171,23 @@ for (const [fault, code] of Object.entries(faults))
     await trainer.close()
   })
 
+test('by default a training of two hours is no failure, but a script that hangs is restarted', async (t) => {
+  const { trainer, codes } = await open(nodeTrainer(0, join(folder, 'long'), 'hang'))
+  for (const step of [1, 2]) await trainer.gradient({ step })
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  const pending = trainer.gradient({ step: 3 })
+  while (trainer.runningTraining() === undefined) await setImmediate()
+  await setImmediate()
+  t.mock.timers.tick(2.5 * 3_600_000)
+  assert.deepEqual([codes(), trainer.health()], [[], 'sound'])
+  t.mock.timers.tick(3_600_000)
+  assert.equal(trainer.health(), 'restarting')
+  t.mock.timers.reset()
+  await pending
+  assert.deepEqual([codes(), trainer.health()], [['MODEL_TRAINER_TOO_SLOW'], 'sound'])
+  await trainer.close()
+})
+
 test('a restarted script with other tensors is refused, and started again', async () => {
   const { trainer, codes } = await open(nodeTrainer(0, join(folder, 'rename'), 'rename'))
   await trainer.load(Float32Array.of(3, 0))
@@ -192,6 +209,10 @@ test('closing a trainer ends a call that waits for a broken script', async () =>
   const pending = assert.rejects(trainer.gradient({ step: 3 }), { code: 'MODEL_CLOSED' })
   await trainer.close()
   await pending
+  assert.deepEqual(
+    trainer.warnings.all.map(({ code }) => code),
+    ['MODEL_TRAINER_NO_FINAL_MODEL'],
+  )
 })
 
 test('a script that is busy ends when medoid is killed', async (t) => {
