@@ -45,7 +45,7 @@ def rehearse(model: str, seed: int, case: str) -> float:
     attack = [] if case in ("none", "forged-variance") else ["--attack", case]
     rehearsal = ["rehearse", "--swarm", "swarm.yaml", "--trainer", trainer, "--no-page", "--report", "report.json"]
     with tempfile.TemporaryDirectory() as folder:
-        for words in (["init", "swarm.yaml"], [*rehearsal, *attack]):
+        for words in (["init", "swarm.yaml"], [*rehearsal, "--no-baseline", *attack]):
             subprocess.run([*map(str, MEDOID), *words], cwd=folder, check=True, stdout=subprocess.DEVNULL)
         peers = json.loads(Path(folder, "report.json").read_text())["peers"]
     honest = peers if case == "none" else peers[: SITES - 1]

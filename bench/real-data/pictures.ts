@@ -10,11 +10,9 @@
  *
  * The attack `average` stands for a plain average without attackers.
  */
-import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { gunzipSync } from 'node:zlib'
 import { inTemporaryFolder, overSamples, type RealRun, simulateSites } from './run.ts'
+import { writeScannerSites } from './scanners.ts'
 
 const { values, positionals } = parseArgs({
   options: {
@@ -30,36 +28,7 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
 })
 const [source = ''] = positionals
-const side = 28
 const honestSites = 5
-
-/** Each returns a site's grey level, from 0 to 1, in the column x of a row of the original picture. */
-const scanners: readonly ((row: (x: number) => number, x: number) => number)[] = [
-  (row, x) => row(x),
-  (row, x) => row(x) / 2,
-  (row, x) => Math.sqrt(row(x)),
-  (row, x) => (x < 3 ? 0 : row(x - 3)),
-  (row, x) => 0.3 + 0.4 * row(x),
-  (row, x) => row(side - 1 - x),
-  (row, x) => row(x) ** 2,
-]
-
-/** Writes a site's part of each of the four IDX files. */
-async function writeSite(folder: string, site: number, scan: (typeof scanners)[number]): Promise<string> {
-  await mkdir(folder)
-  for (const name of await readdir(source)) {
-    const file = gunzipSync(await readFile(join(source, name)))
-    const [headerBytes, size] = name.includes('images') ? [16, side * side] : [8, 1]
-    const parts = name.startsWith('train') ? scanners.length : honestSites
-    const count = Math.floor(file.readUInt32BE(4) / parts)
-    file.writeUInt32BE(count, 4)
-    const own = file.subarray(headerBytes + (site % parts) * count * size).subarray(0, count * size)
-    const scanned = (k: number) => scan((x) => Number(own[k - (k % side) + x]) / 255, k % side)
-    const content = size === 1 ? own : Uint8Array.from(own, (_, k) => Math.round(255 * scanned(k)))
-    await writeFile(join(folder, name.replace(/\.gz$/, '')), [file.subarray(0, headerBytes), content])
-  }
-  return folder
-}
 
 async function measure(split: string, task: RealRun['task']): Promise<void> {
   for (const name of values.attack) {
@@ -88,6 +57,5 @@ async function measure(split: string, task: RealRun['task']): Promise<void> {
 if (values.split.includes('labels')) await measure('labels', { data: source, split: 'dirichlet', alpha: 0.1 })
 if (values.split.includes('features'))
   await inTemporaryFolder(async (folder) => {
-    const datasets = scanners.map((scan, site) => writeSite(join(folder, `${site}`), site, scan))
-    await measure('features', { datasets: await Promise.all(datasets) })
+    await measure('features', { datasets: await writeScannerSites(source, folder, honestSites) })
   })

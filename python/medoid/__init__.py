@@ -18,13 +18,13 @@ This package needs nothing but Python 3.8. It uses NumPy and PyTorch if your mod
 """
 
 from ._connection import VERSION, AbortedError
-from ._environment import dataset, member, name, state_directory
+from ._environment import dataset, member, name, phase, state_directory
 from ._ranks import end_with_torchrun as _end_with_torchrun
 from ._swarm import Swarm, join
 
 #: The package's version. `VERSION` is that of the protocol.
 __version__ = "0.2.0"
 
-__all__ = ["VERSION", "AbortedError", "Swarm", "dataset", "join", "member", "name", "state_directory"]
+__all__ = ["VERSION", "AbortedError", "Swarm", "dataset", "join", "member", "name", "phase", "state_directory"]
 
 _end_with_torchrun()

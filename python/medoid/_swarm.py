@@ -33,6 +33,7 @@ def join(
     model: object,
     evaluate: Evaluate | None = None,
     *,
+    validate: Evaluate | None = None,
     exchange: Sequence[str] = (),
     local: Sequence[str] = (),
     check_output: bool = True,
@@ -44,6 +45,8 @@ def join(
         numbers. It is changed in place.
     evaluate: a function without arguments that measures `model` and returns a dict, such as
         `{"loss": 0.3, "accuracy": 0.9, "samples": 1000}`. medoid calls it now and then within `receive`.
+    validate: like `evaluate`, but on training records on which the loop does not train. With it, the member gets a
+        model of its own after the run: the one with the highest `accuracy`, or else the lowest `loss`.
     exchange: names of tensors to exchange although they look frozen or constant. A `*` matches any text.
     local: names of tensors that each member keeps for itself.
     check_output: whether to look for NaN in the output of a module.
@@ -51,7 +54,13 @@ def join(
         `Swarm.private_gradient`. A private swarm needs this, and any other swarm refuses it.
     """
     return Swarm(
-        model, evaluate, exchange=exchange, local=local, check_output=check_output, private_records=private_records
+        model,
+        evaluate,
+        validate=validate,
+        exchange=exchange,
+        local=local,
+        check_output=check_output,
+        private_records=private_records,
     )
 
 
@@ -79,12 +88,15 @@ class Swarm:
         model: object,
         evaluate: Evaluate | None = None,
         *,
+        validate: Evaluate | None = None,
         exchange: Sequence[str] = (),
         local: Sequence[str] = (),
         check_output: bool = True,
         private_records: int | None = None,
     ) -> None:
-        if not (exchange or local or private_records) and check_output:
+        if validate is not None:
+            _check_validate(validate, evaluate, local)
+        elif not (exchange or local or private_records) and check_output:
             _leave_to_own_fallback()
         self.__facts = SimpleNamespace(
             round=0,
@@ -98,7 +110,7 @@ class Swarm:
         self.__records = private_records
         self.__private = None if private_records is None else _private_model(model, private_records)
         self.__model = self.__private or model_of(model, check_output)
-        self.__evaluate = evaluate
+        self.__measures = {"evaluate": evaluate, "validate": validate}
         self.__patterns = exchange, local
         self.__is_leader = rank_and_count()[0] == 0
         self.__is_training = False
@@ -116,7 +128,10 @@ class Swarm:
 
     def __connect(self) -> None:
         self.__exchange = Exchange(self.__model, *self.__patterns)
-        hello: dict[str, object] = {"tensors": self.__exchange.listing(), "evaluates": self.__evaluate is not None}
+        hello: dict[str, object] = {"tensors": self.__exchange.listing()}
+        hello["evaluates"] = self.__measures["evaluate"] is not None
+        if self.__measures["validate"] is not None:
+            hello["validates"] = True
         frozen = self.__frozen_digest() if self.__is_leader else None
         if frozen is not None:
             hello["frozen"] = frozen
@@ -170,7 +185,7 @@ class Swarm:
                     self.__private.allow(request["privacy"])
                 self.__is_training = True
                 return True
-            metrics = self.__measure()
+            metrics = self.__measure(request["kind"])
             self.__answer("evaluated", metrics.pop("samples", 0), metrics)
         return False
 
@@ -197,12 +212,13 @@ class Swarm:
             self.__model.make_first()
             self.__connect()
 
-    def __measure(self) -> dict[str, SupportsFloat]:
-        measured = {} if self.__evaluate is None else self.__evaluate()
+    def __measure(self, kind: str) -> dict[str, SupportsFloat]:
+        measure = self.__measures.get(kind)
+        measured = {} if measure is None else measure()
         try:
             return dict(measured) if self.__is_leader else {}
         except (TypeError, ValueError) as error:
-            raise TypeError(f"evaluate returned a {type(measured).__name__}. Return a dict of metrics.") from error
+            raise TypeError(f"{kind} returned a {type(measured).__name__}. Return a dict of metrics.") from error
 
     def __answer(self, kind: str, samples: SupportsFloat, metrics: Mapping[str, SupportsFloat]) -> None:
         has_nan = self.__model.finish(has_trained=kind == "trained")
@@ -219,6 +235,15 @@ class Swarm:
         if kind == "trained":
             self.__exchange.store(self.__memory)
         self.__connection.answer(report)
+
+
+def _check_validate(validate: Evaluate, evaluate: Evaluate | None, local: Sequence[str]) -> None:
+    if not callable(validate):
+        raise TypeError(f"validate is a {type(validate).__name__}. Pass a function like evaluate.")
+    if evaluate is None or evaluate == validate:
+        raise ValueError("validate chooses a model on held-out training records. Pass evaluate too, on other records.")
+    if local:
+        raise ValueError("An own model would lack the local tensors. Pass either validate or local.")
 
 
 def _leave_to_own_fallback() -> None:

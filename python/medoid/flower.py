@@ -43,6 +43,7 @@ def run(
     config: Config | Callable[[int], Config] | None = None,
     *,
     parameters: Sequence[Array] | None = None,
+    validate: Callable[[list[Array]], Mapping[str, SupportsFloat]] | None = None,
     exchange: Sequence[str] = (),
     local: Sequence[str] = (),
 ) -> list[Array]:
@@ -52,6 +53,7 @@ def run(
     config: the configuration that Flower's strategy would send, or a function from the round to it.
         `server_round` and `current_round` are always set.
     parameters: the first model, for a client without `get_parameters`.
+    validate: as in `medoid.join`, but it gets the arrays to measure.
     exchange, local: as in `medoid.join`.
     """
     client = getattr(client, "numpy_client", client)
@@ -71,7 +73,8 @@ def run(
 
     # Flower's base class has an `evaluate` that returns a loss of 0.
     evaluates = hasattr(client, "evaluate") and not client.evaluate.__module__.endswith(".numpy_client")
-    swarm = Swarm(model, evaluate if evaluates else None, exchange=exchange, local=local)
+    held_out = None if validate is None else lambda: validate(_copies(model.arrays))
+    swarm = Swarm(model, evaluate if evaluates else None, validate=held_out, exchange=exchange, local=local)
     while swarm.receive():
         arrays, samples, metrics = client.fit(_copies(model.arrays), configuration())
         if len(arrays) != len(model.arrays):

@@ -10,6 +10,7 @@ from __future__ import annotations
 import importlib
 import importlib.util
 import sys
+from functools import partial
 from typing import TYPE_CHECKING, Mapping, Sequence, SupportsFloat
 
 import torch
@@ -31,7 +32,7 @@ else:
 class SwarmCallback(Callback):
     """Makes `epochs` epochs one round of the swarm. The swarm decides when `fit` ends.
 
-    `evaluate` runs in eval mode and without gradients. `medoid.join` describes it and the other arguments.
+    `evaluate` and `validate` run in eval mode and without gradients. `medoid.join` describes them and the other arguments.
     Each round reports the mean loss of `training_step`, and the metrics that the module logs.
     """
 
@@ -39,6 +40,7 @@ class SwarmCallback(Callback):
         self,
         evaluate: Evaluate | None = None,
         *,
+        validate: Evaluate | None = None,
         epochs: int = 1,
         exchange: Sequence[str] = (),
         local: Sequence[str] = (),
@@ -48,6 +50,7 @@ class SwarmCallback(Callback):
         #: The connection to the swarm, once training has started.
         self.swarm: Swarm | None = None
         self._evaluate, self._epochs, self._exchange, self._local = evaluate, epochs, exchange, local
+        self._validate = validate
         self._is_training = False
         self._epochs_done = self._samples = self._batches = 0
         self._loss: torch.Tensor | float = 0.0
@@ -55,9 +58,10 @@ class SwarmCallback(Callback):
     def on_train_start(self, trainer: Trainer, pl_module: LightningModule) -> None:
         if self.swarm is not None:
             raise RuntimeError("The script calls fit twice. With SwarmCallback, one fit trains all rounds.")
-        evaluate = self._evaluate
-        measure = None if evaluate is None else lambda: _in_eval_mode(pl_module, evaluate)
-        self.swarm = Swarm(pl_module, measure, exchange=self._exchange, local=self._local)
+        evaluate, validate = (
+            None if one is None else partial(_in_eval_mode, pl_module, one) for one in (self._evaluate, self._validate)
+        )
+        self.swarm = Swarm(pl_module, evaluate, validate=validate, exchange=self._exchange, local=self._local)
         self._receive(trainer, self.swarm)
         if trainer.is_global_zero:
             say(f"The swarm decides when fit ends. It has {self.swarm.rounds} rounds, with epochs={self._epochs}.")

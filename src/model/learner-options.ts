@@ -63,6 +63,8 @@ export interface LearnerData extends Partial<DataShare> {
   readonly heldOutKey?: string | undefined
   /** With a `heldOutKey`: whether no record decides how another is read. @default true */
   readonly isolated?: boolean | undefined
+  /** Whether to hold out a part of the training samples, and to measure on it in place of the test samples. @default false */
+  readonly validates?: boolean | undefined
   /** The attack on the training samples, if this peer runs such an attack. Test samples are not changed. */
   readonly poison?: Poison | undefined
 }
@@ -82,6 +84,8 @@ export interface LearnerOptions {
    * members.
    */
   readonly model: string
+  /** A safetensors file with the first weights. @default those of `model` */
+  readonly weights?: string | undefined
   /** @default auto */
   readonly backend?: BackendChoice | undefined
   /**
@@ -110,6 +114,8 @@ export interface LearnerOptions {
    * @default uniform
    */
   readonly batches?: DrawKind | undefined
+  /** Balanced batches skip classes with fewer samples than this. @default 5 */
+  readonly minClassSamples?: number | undefined
   /**
    * Whether `evaluate` adds this member's log class frequencies to the logits on its own test data. This applies only
    * to balanced batches, and only if the data are not divided among the members.

@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { chooseModel, type Trial } from '../../src/commands/verdict/own-model.ts'
 import { isBaselineCheap } from '../../src/commands/verdict/own-verdict.ts'
 import { compareWithBaseline, verdictLines, wilsonInterval } from '../../src/commands/verdict/verdict.ts'
+import { holdOutForValidation } from '../../src/data/parts/held-out.ts'
+import { type Dataset, memoryDataset } from '../../src/data/samples.ts'
 import { statusOf } from '../page/sample-swarm.ts'
 
 /** The verdict for numbers of correct answers among `samples`. */
@@ -79,4 +82,61 @@ test('training alone is cheap if all steps together take under a minute to compu
   // A restarted member has measured only some steps.
   assert.deepEqual([isCheap(4, 2900, [1, 1]), isCheap(4, 3100, [1, 1])], [true, false])
   assert.deepEqual([isCheap(1, 1, [1]), isCheap(4, 0, [])], [false, false])
+})
+
+test("a script's accuracy decides, with an interval only if it is a share of counted samples", () => {
+  const of = (samples: number, together: number | null, alone: number | null) =>
+    compareWithBaseline(
+      { samples, accuracy: together, loss: null, metrics: { dice: 0.5 } },
+      { alone: { accuracy: alone, loss: null, metrics: { dice: 0.25 } }, mostFrequent: null, isScript: true },
+    )
+  assert.equal(sentence(of(1000, 0.8, 0.7)), 'The swarm helped A.')
+  for (const verdict of [of(0, 0.8, 0.7), of(1000, 80, 70)])
+    assert.match(sentence(verdict) ?? '', /^The swarm raised the accuracy of A\. medoid cannot tell/)
+  const [titles, row, , last] = verdictLines(new Map([['A', of(0, null, null)]]))
+  assert.deepEqual([titles, row], ['peer  dice together  dice alone', 'A     0.5000         0.2500'])
+  assert.match(last ?? '', /returns neither accuracy nor loss/)
+})
+
+test("the swarm's model must win by more, the more a model gains from having seen the held-out samples", () => {
+  const choose = (recall: number, swarm: number, own: number, alone: number) => {
+    const trials: Trial[] = [
+      { from: 'swarm', rounds: 0, error: swarm },
+      { from: 'swarm', rounds: 20, error: own },
+      { from: 'first', rounds: 40, error: alone },
+    ]
+    return chooseModel(trials, 20, recall)?.rounds
+  }
+  assert.deepEqual(
+    [choose(1, 0.26, 0.37, 0.5), choose(0, 0.26, 0.37, 0.5), choose(0, 0.1, 0.37, 0.5)],
+    [0, 20, 0],
+  )
+  assert.deepEqual([choose(0, 0.26, 0.37, 0.3), choose(Number.NaN, 0, 0, 0)], [40, 0])
+  assert.deepEqual(
+    [choose(1, Number.NaN, 2, 1), choose(1, Number.NaN, Number.NaN, Number.NaN)],
+    [40, undefined],
+  )
+})
+
+test('held-out training samples share no group and no token with the others', async () => {
+  const numbered = (size: number) =>
+    memoryDataset({
+      inputs: [
+        { name: 'x', type: 'int32', shape: [size], data: Int32Array.from({ length: size }, (_, i) => i) },
+      ],
+    })
+  const divide = async (dataset: Dataset, kind: 'table' | 'text') => {
+    const { train, test } = await holdOutForValidation(dataset, { kind, window: 8 })
+    const rowsOf = async ({ size, read }: Dataset) =>
+      Array.from<number | bigint, number>((await read([...Array(size).keys()])).inputs[0]?.data ?? [], Number)
+    return { train: await rowsOf(train), test: await rowsOf(test) }
+  }
+  const plain = await divide(numbered(100), 'table')
+  assert.deepEqual([plain.test.length, new Set([...plain.train, ...plain.test]).size], [20, 100])
+  const grouped = await divide({ ...numbered(100), readUnits: async () => (i) => `${i % 25}` }, 'table')
+  const groups = new Set(grouped.test.map((i) => i % 25))
+  assert.ok(groups.size > 0 && grouped.train.every((i) => !groups.has(i % 25)))
+  const text = await divide(numbered(100), 'text')
+  assert.deepEqual([text.train.at(-1), text.test], [71, [80, 88, 96]])
+  assert.deepEqual(await divide(numbered(1), 'table'), { train: [0], test: [] })
 })

@@ -1,6 +1,6 @@
 /**
  * A training script that moves one number halfway to the number that names its `--dataset`, and reports who it is as metrics.
- * With the data set `broken`, it fails in every round.
+ * With the data set `broken`, it fails in every round. An argument makes it validate, by the distance from that number.
  */
 import { openSync, readSync, writeFileSync, writeSync } from 'node:fs'
 import { connect } from 'node:net'
@@ -9,12 +9,19 @@ import { createInterface } from 'node:readline'
 
 const { MEDOID_SOCKET = '', MEDOID_STATE = '', MEDOID_MEMBER, MEDOID_DATASET, OMP_NUM_THREADS } = process.env
 const data = basename(MEDOID_DATASET ?? '')
+const [heldOut] = process.argv.slice(2)
 const socket = connect(MEDOID_SOCKET)
 const send = (message: object) => socket.write(`${JSON.stringify(message)}\n`)
 const model = new Float32Array(1)
 let memory = -1
 
-send({ kind: 'hello', version: 1, tensors: [{ name: 'x', shape: [1] }], evaluates: true })
+send({
+  kind: 'hello',
+  version: 1,
+  tensors: [{ name: 'x', shape: [1] }],
+  evaluates: true,
+  validates: heldOut !== undefined,
+})
 for await (const line of createInterface({ input: socket })) {
   const request = JSON.parse(line)
   if (request.kind === 'end') break
@@ -25,6 +32,10 @@ for await (const line of createInterface({ input: socket })) {
   }
   readSync(memory, model, 0, 4, 0)
   const [x = 0] = model
+  if (request.kind === 'validate') {
+    send({ kind: 'evaluated', samples: 3, metrics: { loss: Math.abs(x - Number(heldOut)) } })
+    continue
+  }
   if (request.kind === 'evaluate') {
     const metrics = { x, member: Number(MEDOID_MEMBER), data: Number(data) || 0 }
     send({ kind: 'evaluated', samples: 1, metrics: { ...metrics, threads: Number(OMP_NUM_THREADS) } })

@@ -63,6 +63,11 @@ test('each script gets its number and its data, and the rehearsal ends with its 
     assert.ok(x > 9 && x < 12, `${x}`)
     assert.ok(Number(metrics.threads) >= 1)
   }
+  assert.deepEqual(
+    peers.map(({ verdict }) => verdict?.alone?.metrics?.x),
+    [...[10, 11, 12].map((data) => data * (1 - 2 ** -8)), undefined],
+  )
+  assert.match(rehearsal.output, /^For an own model, pass validate to medoid\.join\.$/m)
   const kept = await readdir(join(directory, '.medoid/rehearsal/run-1/peer-2'))
   assert.deepEqual(kept.sort(), ['format.json', 'model.safetensors', 'notes.txt'])
   assert.deepEqual((await readdir(join(directory, '.medoid/founder'))).sort(), ['.in-use', 'identity.key'])
@@ -112,8 +117,10 @@ test('a model file beside the swarm file is trained, and a swarm of one does exa
   const rehearsal = await start(directory, settings, ['a'], '--no-page', '--out', 'models')
   await rehearsal.succeeds()
 
-  const [{ verdict, loss, modelPath } = assert.fail()] = (await readReport(directory)).peers
+  const [{ verdict, loss, modelPath, ownModel } = assert.fail()] = (await readReport(directory)).peers
   assert.equal(modelPath, 'models/peer-1/model.safetensors')
+  assert.equal(ownModel?.path, 'models/peer-1/own.safetensors')
+  assert.equal((await readTensorFile(join(directory, ownModel.path))).metadata.privacy, undefined)
   assert.deepEqual([verdict?.samples, verdict?.together.accuracy, verdict?.together.loss], [20, 1, loss])
   assert.deepEqual(verdict?.alone, verdict?.together)
   assert.deepEqual([verdict?.mostFrequent?.class, verdict?.mostFrequent?.accuracy], ['well', 13 / 20])

@@ -67,7 +67,7 @@ def test_a_member_with_other_frozen_weights_is_refused_and_saves_nothing(tmp_pat
 def test_the_example_for_lightning_learns_beside_an_attacker(tmp_path):
     medoid(tmp_path, "init", "swarm.yaml", "--set=training.steps=8")
     trainer = f"--trainer='{sys.executable}' '{ROOT}/examples/trainer/train_lightning.py'"
-    options = ["--attack=sign-flip", "--no-page", "--report=report.json"]
+    options = ["--attack=sign-flip", "--no-baseline", "--no-page", "--report=report.json"]
     done = medoid(tmp_path, "rehearse", "--swarm=swarm.yaml", trainer, *options)
     assert done.returncode == 0, done
     report = json.loads((tmp_path / "report.json").read_text())
@@ -78,7 +78,7 @@ def test_the_example_for_lightning_learns_beside_an_attacker(tmp_path):
 def test_the_private_example_learns_beside_an_attacker_and_spends_its_epsilon(tmp_path):
     medoid(tmp_path, "init", "swarm.yaml", "--private", "--set=privacy.epsilon=8", "--set=training.steps=10")
     trainer = f"--trainer='{sys.executable}' '{ROOT}/examples/trainer/train_private.py'"
-    options = ["--attack=sign-flip", "--no-page", "--report=report.json"]
+    options = ["--attack=sign-flip", "--no-baseline", "--no-page", "--report=report.json"]
     done = medoid(tmp_path, "rehearse", "--swarm=swarm.yaml", trainer, *options)
     assert done.returncode == 0, done
     honest = [peer for peer in json.loads((tmp_path / "report.json").read_text())["peers"] if peer["honest"]]
@@ -132,3 +132,50 @@ def test_a_variable_restores_the_exchange_of_buffers_that_look_constant(tmp_path
     assert done.returncode == 0 and "warn" not in done.stdout + done.stderr, done
     saved = load_file(tmp_path / "state/model.safetensors")
     assert saved["0.running_mean"].tolist() == [1, 1] and saved["mask"].all()
+
+
+OWN = """
+import sys, medoid, torch
+from torch import nn
+
+torch.manual_seed(0)
+model = nn.Linear(1, 1)
+x = torch.linspace(-1, 1, 60)[:, None]
+data = torch.utils.data.TensorDataset(x[0::3], x[0::3] * (2 if medoid.member == 1 else -2))
+def loss_on(x):
+    return (model(x) - x * (2 if medoid.member == 1 else -2)).square().mean()
+private = {"private_records": len(data)} if "private" in sys.argv else {}
+swarm = medoid.join(model, lambda: {"loss": loss_on(x[1::3])}, validate=lambda: {"loss": loss_on(x[2::3])}, **private)
+optimizer = torch.optim.SGD(model.parameters(), 0.1)
+# This schedule raises if it is stepped too often.
+schedule = torch.optim.lr_scheduler.OneCycleLR(optimizer, 0.3, total_steps=5 * swarm.steps, cycle_momentum=False)
+while swarm.receive():
+    for _ in range(1 if private else 5):
+        if private:
+            swarm.private_gradient(lambda record: (model(record[0]) - record[1]).square().mean(), data)
+        else:
+            optimizer.zero_grad()
+            loss_on(x[0::3]).backward()
+        optimizer.step()
+        schedule.step()
+    swarm.send(samples=len(data))
+with open(f"final-{medoid.member}", "a") as file:
+    print(medoid.phase, model.weight.item(), file=file)
+"""
+
+
+@pytest.mark.parametrize("kind", ["plain", "private"])
+def test_a_script_that_validates_gets_an_own_model_and_its_last_lines_see_only_the_swarms(tmp_path, kind):
+    (tmp_path / "train.py").write_text(OWN)
+    size = ["--private", "--set=n=1"] if kind == "private" else ["--set=n=2"]
+    medoid(tmp_path, "init", "swarm.yaml", *size, "--set=f=0", "--set=training.steps=8")
+    options = [f"--trainer='{sys.executable}' train.py {kind}", "--no-page", "--report=report.json"]
+    done = medoid(tmp_path, "rehearse", "--swarm=swarm.yaml", *options)
+    assert done.returncode == 0, done
+    assert ("An own model is NOT private" in done.stdout) == (kind == "private")
+    for number, peer in enumerate(json.loads((tmp_path / "report.json").read_text())["peers"], 1):
+        phase, weight = (tmp_path / f"final-{number}").read_text().split()
+        assert (phase, float(weight)) == ("swarm", load_file(tmp_path / peer["modelPath"])["weight"].item())
+        own = load_file(tmp_path / peer["ownModel"]["path"])["weight"].item()
+        assert own == pytest.approx(2 if number == 1 else -2, abs=0.3)
+        assert peer["verdict"]["own"]["loss"] < peer["verdict"]["together"]["loss"]

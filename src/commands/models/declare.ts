@@ -109,6 +109,7 @@ const withTrainedModel = (command: Command) =>
       [],
     )
     .option('--batch <n>', 'samples in a batch', wholeNumber, 64)
+    .option('--own', "use the member's own model in the state directory, and not the swarm's")
     .option('--no-calibration', "do not add the member's log class frequencies to the outputs")
 
 export function declareEvaluate(program: Command, { print, signal }: CommandContext): void {
@@ -119,6 +120,7 @@ export function declareEvaluate(program: Command, { print, signal }: CommandCont
       'after',
       `${examples(
         'medoid evaluate .medoid/founder patients.csv',
+        'medoid evaluate .medoid/founder patients.csv --own',
         "medoid evaluate own.onnx scans --set height=224 --set width=224 --set 'classes=[cat, dog]'",
       )}
 

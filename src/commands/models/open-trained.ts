@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
-import { join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { checkStateFormat } from '../../daemon/state/format.ts'
 import type { DataSettings } from '../../data/data-settings.ts'
 import { decodeSampleFormat } from '../../data/decode-facts.ts'
@@ -25,6 +25,7 @@ import { finalActivation, withLogits } from '../../model/training/final-activati
 import { openModel } from '../../model/training/open-model.ts'
 import { Predictor } from '../../model/use/predictions.ts'
 import { commandError } from '../shared/errors.ts'
+import { ownOnnxName } from '../verdict/own-model.ts'
 import { changeSettings } from './data.ts'
 
 export interface TrainedFlags {
@@ -39,6 +40,8 @@ export interface TrainedFlags {
   readonly json: boolean
   /** Whether to add the log class frequencies in a peer's state directory to the logits. @default true */
   readonly calibration?: boolean
+  /** Whether to use the member's own model in the state directory. @default false */
+  readonly own?: boolean
 }
 
 export interface TrainedModel {
@@ -57,15 +60,41 @@ export interface TrainedModel {
 
 /**
  * Loads a trained built-in model, `mlp` or `cnn`, from `model.safetensors` in `directory`. Returns undefined if that
- * file is missing or belongs to another model. Also returns undefined if the directory has an ONNX model, which takes
- * precedence.
+ * file is missing or belongs to another model.
  */
 async function openBuiltIn(directory: string): Promise<Graph | undefined> {
   const weights = join(directory, 'model.safetensors')
-  if (existsSync(join(directory, onnxName)) || !existsSync(weights)) return undefined
+  if (!existsSync(weights)) return undefined
   const { model = '' } = (await readTensorFile(weights)).metadata
   if (model !== 'mlp' && model !== 'cnn') return undefined
   return withWeights(await openModel(model, { seed: 0 }), weights)
+}
+
+/** @returns `directory`: the state directory, unless `model` is an ONNX file */
+async function openGraph({ model, own }: TrainedFlags): Promise<{ graph: Graph; directory?: string }> {
+  const refuse = (allowed: string) =>
+    commandError({ code: 'COMMAND_BAD_OPTION', option: 'the model', value: model, allowed })
+  const isDirectory = (await stat(model).catch(() => undefined))?.isDirectory() === true
+  // The weights in a state directory stand for the ONNX file beside them.
+  const weights = isDirectory ? undefined : /^(model|own)\.safetensors$/.exec(basename(model))?.[1]
+  if (own && !isDirectory && weights !== 'own') throw refuse('the state directory of a peer, with --own')
+  if (!isDirectory && weights === undefined) {
+    if (!model.endsWith('.onnx')) throw refuse('an ONNX file, or the state directory of a peer')
+    return { graph: await openModel(model, { seed: 0 }) }
+  }
+  const directory = isDirectory ? model : dirname(model)
+  await checkStateFormat(directory)
+  const isOwn = own || weights === 'own'
+  const file = join(directory, isOwn ? ownOnnxName : onnxName)
+  const graph = existsSync(file)
+    ? await openModel(file, { seed: 0 })
+    : !isOwn && (await openBuiltIn(directory))
+  if (graph) return { graph, directory }
+  throw refuse(
+    isOwn
+      ? `a directory with ${ownOnnxName}, which medoid up --baseline writes for built-in and ONNX models`
+      : `a directory with ${onnxName}, which a peer writes every saveEverySteps steps and at the end`,
+  )
 }
 
 /**
@@ -74,23 +103,9 @@ async function openBuiltIn(directory: string): Promise<Graph | undefined> {
  * @param hasTargets true if the data include the correct answers (labels)
  * @throws COMMAND_BAD_OPTION, MODEL_*, DATA_*
  */
-export async function openTrained(
-  { model, data, set, calibration = true }: TrainedFlags,
-  hasTargets: boolean,
-): Promise<TrainedModel> {
-  const isDirectory = (await stat(model).catch(() => undefined))?.isDirectory() === true
-  if (isDirectory) await checkStateFormat(model)
-  const file = isDirectory ? join(model, onnxName) : model
-  if (!file.endsWith('.onnx')) {
-    const allowed = 'an ONNX file, or the state directory of a peer'
-    throw commandError({ code: 'COMMAND_BAD_OPTION', option: 'the model', value: model, allowed })
-  }
-  const builtIn = isDirectory ? await openBuiltIn(model) : undefined
-  if (isDirectory && builtIn === undefined && !existsSync(file)) {
-    const allowed = `a directory with ${onnxName}, which a peer writes every saveEverySteps steps and at the end`
-    throw commandError({ code: 'COMMAND_BAD_OPTION', option: 'the model', value: model, allowed })
-  }
-  const graph = builtIn ?? (await openModel(file, { seed: 0 }))
+export async function openTrained(flags: TrainedFlags, hasTargets: boolean): Promise<TrainedModel> {
+  const { data, set, calibration = true } = flags
+  const { graph, directory } = await openGraph(flags)
   const known = decodeSampleFormat(graph.notes?.get('samples') ?? '')
   const settings = changeSettings(known?.settings ?? { kind: await guessKind(data) }, set)
   const loss = notedLoss(graph)
@@ -105,8 +120,8 @@ export async function openTrained(
         (hasTargets || (!isFirstReading(settings) && activation !== 'Softmax'))
   const engine = onnxruntimeEngine({ threads: availableParallelism() })
   const own =
-    isDirectory && calibration && known && !isQuantity
-      ? await readCalibration(model, known.settings.classes)
+    directory !== undefined && calibration && known && !isQuantity
+      ? await readCalibration(directory, known.settings.classes)
       : undefined
   const predictor = new Predictor(isQuantity ? graph : withLogits(graph), engine, own)
   const facts = known?.facts ?? (await factsOf(settings, data, hasTargets))

@@ -69,11 +69,7 @@ export async function startMember(
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
       env: {
         ...sharedMachine.environment,
-        // PyTorch, MKL and OpenBLAS read this variable.
-        OMP_NUM_THREADS: `${threads}`,
-        // Every torchrun would otherwise listen on port 29500.
-        PET_MASTER_PORT: `${await freePort()}`,
-        ...process.env,
+        ...(await sharedEnvironment(threads)),
         MEDOID_MEMBER: `${number}`,
         MEDOID_NAME: name,
         // Nothing leaves this machine, so the real ledgers are neither read nor charged.
@@ -93,6 +89,17 @@ export async function startMember(
   }
   const ended = once(child, 'close').then(([code, signal]) => (code ?? signal) as number | string)
   return { ...member, child, ended }
+}
+
+/** Returns the environment of a process that shares this machine with other members. */
+export async function sharedEnvironment(threads: number): Promise<NodeJS.ProcessEnv> {
+  return {
+    // PyTorch, MKL and OpenBLAS read this variable.
+    OMP_NUM_THREADS: `${threads}`,
+    // Every torchrun would otherwise listen on port 29500.
+    PET_MASTER_PORT: `${await freePort()}`,
+    ...process.env,
+  }
 }
 
 async function freePort(): Promise<number> {

@@ -4,7 +4,7 @@ import { printable } from '../../util/coded-error.ts'
 import { formatEpsilon } from '../../util/format.ts'
 import { describeActivity } from '../shared/progress-line.ts'
 import { alignColumns } from '../shared/terminal.ts'
-import { verdictLines } from '../verdict/verdict.ts'
+import { outcomeLines } from '../verdict/outcome.ts'
 import type { RehearsalMember } from './members.ts'
 import type { MemberReport, RehearsalReport } from './report.ts'
 
@@ -60,13 +60,11 @@ export function resultLines(report: RehearsalReport, samples?: string): string[]
   const warnings = report.peers.flatMap(({ warnings }, i) =>
     warnings.map(({ message }) => `peer ${i + 1}: warning: ${printable(message, 1024)}`),
   )
-  const verdicts = new Map(
-    report.peers.flatMap(({ verdict }, i) => (verdict ? [[`peer ${i + 1}`, verdict]] : [])),
-  )
   const isPrivate = report.peers.some(({ epsilon }) => epsilon !== null)
+  const outcomes = outcomeLines(new Map(report.peers.map((peer, i) => [`peer ${i + 1}`, peer])), isPrivate)
   return [
     ...['', ...resultTable(report), '', ...warnings, resultSentence(report, samples)],
-    ...(verdicts.size === 0 ? [] : ['', ...verdictLines(verdicts, isPrivate)]),
+    ...(outcomes.length === 0 ? [] : ['', ...outcomes]),
   ]
 }
 

@@ -1,5 +1,6 @@
 /** The result of a rehearsal, which `--report` writes to a file. */
 import type { DaemonReport, DaemonStatus, TestResult } from '../../daemon/status/status.ts'
+import type { OwnModel } from '../verdict/own-model.ts'
 import type { MemberVerdict } from '../verdict/verdict.ts'
 import type { RehearsalMember } from './members.ts'
 
@@ -44,10 +45,12 @@ export interface MemberReport {
   readonly backdoorSuccess: number | null
   /** What the run has cost the member. Null if the swarm is not private, or if the member attacks without noise. */
   readonly epsilon: number | null
-  /** The comparison with training alone. Null if there was none, as for an attacker or a script. */
+  /** The comparison with training alone. Null if there was none, as for an attacker. */
   readonly verdict: MemberVerdict | null
   /** The file with the trained weights; null if none is kept. */
   readonly modelPath: string | null
+  /** The member's own model; null if it has made none. */
+  readonly ownModel: OwnModel | null
   readonly steps: number
   readonly bytesIn: number
   readonly bytesOut: number
@@ -63,7 +66,7 @@ export type FinalStatus = DaemonStatus &
 export function reportMember(
   { attack, role, dataset }: RehearsalMember,
   ending: FinalStatus,
-  measured: Pick<MemberReport, 'backdoorSuccess' | 'verdict' | 'modelPath'>,
+  measured: Pick<MemberReport, 'backdoorSuccess' | 'verdict' | 'modelPath' | 'ownModel'>,
 ): MemberReport {
   const { peer, pid, evaluation, step, bytesIn, bytesOut, rssBytes, stepMs = [] } = ending
   return {

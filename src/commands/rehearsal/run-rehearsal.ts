@@ -1,7 +1,7 @@
 /** Runs a whole swarm on this machine, with a process of `medoid up` for each member. */
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { availableParallelism, tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { parseAttack } from '../../attack/parse-attack.ts'
 import { requireGuarantee } from '../../daemon/start/preflight.ts'
 import { checkPrivateSwarm } from '../../daemon/swarm/private-swarm.ts'
@@ -15,7 +15,9 @@ import { commandError } from '../shared/errors.ts'
 import { checkOutputFile, writeOutputFile } from '../shared/output-file.ts'
 import { watchRun } from '../shared/page.ts'
 import type { Screen } from '../shared/terminal.ts'
-import { type MemberVerdict, showVerdict } from '../verdict/verdict.ts'
+import type { Outcome } from '../verdict/outcome.ts'
+import { ownPath } from '../verdict/own-model.ts'
+import { showVerdict } from '../verdict/verdict.ts'
 import { LocalSwarm } from './local-swarm.ts'
 import { createMembers, type MemberChoices, type RehearsalMember, withMembers } from './members.ts'
 import { introduction, resultLines } from './output.ts'
@@ -44,8 +46,10 @@ export interface Rehearsal extends RehearsalFlags, MemberChoices {
   /** The file with the user's own rule, if the swarm uses one. */
   readonly ruleFile?: string | undefined
   readonly outsideProof?: boolean
-  /** Whether members that medoid trains on their own data also train alone, for comparison. */
+  /** Whether members with their own data or script also train alone, for comparison. */
   readonly baseline?: boolean
+  /** Whether those members also make models of their own. @default true */
+  readonly own?: boolean
   /** The threads of each daemon and of each script. @default a member's share of the processors */
   readonly threads?: number
   /** The directory to which the trained models are copied. Without it, they end with the temporary directory. */
@@ -150,11 +154,13 @@ async function runMembers(
   if (page.url !== undefined) screen.print(`page: ${page.url} (after the run: ${medoidCommand('open')})`)
   const endings = await swarm.run(swarmFile, signal)
   const seconds = (performance.now() - startedAt) / 1000
-  const { baseline, trainer, backend } = rehearsal
-  if (!baseline || trainer !== undefined) return { endings, seconds, verdicts: undefined }
-  const options = { trainer: rehearsal.swarm.protocol.trainer, backend, print: warn, signal }
-  const verdicts = await findVerdicts(members, endings, options)
-  for (const [{ name }, verdict] of verdicts) swarm.source.setVerdict(name, showVerdict(name, verdict))
+  const { baseline, own = true, trainer: command, trainerTimeout, backend } = rehearsal
+  if (!baseline) return { endings, seconds, verdicts: undefined }
+  const script =
+    command === undefined ? undefined : { command, timeoutMs: trainerTimeout && trainerTimeout * 1000 }
+  const verdicts = await findVerdicts(members, endings, { own, script, backend, print: warn, signal })
+  for (const [{ name }, { verdict }] of verdicts)
+    if (verdict !== undefined) swarm.source.setVerdict(name, showVerdict(name, verdict))
   return { endings, seconds, verdicts }
 }
 
@@ -178,7 +184,7 @@ interface EndedRun {
   /** For each member, the path of its kept model. */
   readonly kept: readonly (string | null)[]
   readonly hasBackdoor: boolean
-  readonly verdicts: ReadonlyMap<RehearsalMember, MemberVerdict> | undefined
+  readonly verdicts: ReadonlyMap<RehearsalMember, Outcome> | undefined
 }
 
 async function reportOf(
@@ -190,8 +196,10 @@ async function reportOf(
     const ending = endings[i] as FinalStatus
     const isMeasured = hasBackdoor && ending.modelPath !== undefined
     const backdoorSuccess = isMeasured ? await backdoorSuccessAt(member) : null
-    const verdict = verdicts?.get(member) ?? null
-    peers.push(reportMember(member, ending, { backdoorSuccess, verdict, modelPath: kept[i] ?? null }))
+    const { verdict = null, ownModel: own } = verdicts?.get(member) ?? {}
+    const modelPath = kept[i] ?? null
+    const ownModel = own && modelPath !== null ? { ...own, path: ownPath(dirname(modelPath)) } : null
+    peers.push(reportMember(member, ending, { backdoorSuccess, verdict, modelPath, ownModel }))
   }
   const honest = endings.filter(({ attack }) => attack === undefined)
   const failure = honest.find(({ failure }) => failure !== undefined)?.failure ?? null

@@ -1,43 +1,41 @@
-/** Compares each member of a rehearsal with itself alone. */
+/** Compares each member of a rehearsal with itself alone, and gives it a model of its own. */
 import { availableParallelism } from 'node:os'
 import { reasonOf } from '../../util/coded-error.ts'
-import { type BaselineOptions, measureBaseline } from '../verdict/baseline.ts'
-import { compareWithBaseline, type MemberVerdict } from '../verdict/verdict.ts'
+import { canTrainAlone, findOutcome, type Outcome, type OutcomeOptions } from '../verdict/outcome.ts'
+import { sharedEnvironment } from './member-process.ts'
 import type { RehearsalMember } from './members.ts'
 import type { FinalStatus } from './report.ts'
 
-export interface VerdictsOptions extends BaselineOptions {
-  /** The role of the members that train. */
-  readonly trainer: string
+export interface VerdictsOptions extends OutcomeOptions {
   readonly print: (line: string) => void
 }
 
 /**
- * Returns the verdict of each member that has trained on a data set of its own, has test samples, and has saved a
- * model. Trains one member on each processor. A failure or Ctrl-C costs only verdicts, and not the swarm's result.
+ * Returns the outcome of each honest member that has trained on a data set of its own, or by a script that evaluates.
+ * Trains one member on each processor. A failure or Ctrl-C costs only outcomes, and not the swarm's result.
  */
 export async function findVerdicts(
   members: readonly RehearsalMember[],
   endings: readonly FinalStatus[],
-  { trainer, print, ...options }: VerdictsOptions,
-): Promise<Map<RehearsalMember, MemberVerdict>> {
+  { print, script, ...options }: VerdictsOptions,
+): Promise<Map<RehearsalMember, Outcome>> {
   const waiting = members.flatMap((member, i) => {
-    const { evaluation, modelPath } = endings[i] ?? {}
-    const hasTrained = member.dataset !== undefined && member.role === trainer && modelPath !== undefined
-    return hasTrained && evaluation !== undefined && evaluation.samples > 0 ? [{ member, evaluation }] : []
+    const ending = endings[i]
+    const hasData = member.dataset !== undefined || script !== undefined
+    return hasData && ending !== undefined && canTrainAlone(ending, options.own) ? [{ member, ending }] : []
   })
+  const how = script === undefined ? '' : ', in a new process of its script'
   if (waiting.length > 0)
-    print('Each honest peer now trains alone, for comparison (--no-baseline skips this).')
-  const verdicts = new Map<RehearsalMember, MemberVerdict>()
+    print(`Each honest peer now trains alone${how}, for comparison (--no-baseline skips this).`)
+  const outcomes = new Map<RehearsalMember, Outcome>()
   const threads = Math.max(1, Math.floor(availableParallelism() / waiting.length))
   const work = async () => {
     for (let next = waiting.shift(); next !== undefined && !options.signal.aborted; next = waiting.shift()) {
-      const { member, evaluation } = next
+      const { member, ending } = next
+      const identity = { member: member.number, name: member.name }
       try {
-        verdicts.set(
-          member,
-          compareWithBaseline(evaluation, await measureBaseline(member, { ...options, threads })),
-        )
+        const own = script && { ...script, identity, environment: await sharedEnvironment(threads) }
+        outcomes.set(member, await findOutcome(member, ending, { ...options, threads, script: own }))
       } catch (error) {
         print(
           `${member.name}: warning: it has no verdict, because training alone ended early: ${reasonOf(error)}`,
@@ -46,5 +44,5 @@ export async function findVerdicts(
     }
   }
   await Promise.all(Array.from({ length: availableParallelism() }, work))
-  return verdicts
+  return outcomes
 }

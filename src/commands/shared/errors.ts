@@ -40,6 +40,7 @@ export type CommandProblem =
     }
   | { readonly code: 'COMMAND_OUT_IN_USE'; readonly out: string }
   | { readonly code: 'COMMAND_NOT_WRITTEN'; readonly file: string; readonly reason: string }
+  | { readonly code: 'COMMAND_NOT_CHOSEN' }
   | { readonly code: 'COMMAND_NO_RUNS'; readonly data: string }
   | { readonly code: 'COMMAND_PEER_FAILED'; readonly peer: string; readonly reason: string }
 
@@ -69,6 +70,8 @@ export const commandSentences: Sentences<CommandProblem> = {
     `Another process writes to ${out}. Wait for it, or choose another directory with --out.`,
   COMMAND_NOT_WRITTEN: ({ file, reason }) =>
     `Cannot write ${file}: ${printable(reason, 200)}. Make room on the disk, or choose a file in another directory.`,
+  COMMAND_NOT_CHOSEN: () =>
+    'The function validate of the script returned no finite accuracy or loss, so no own model can be chosen. Return one of them, such as {"loss": 1 - dice}.',
   COMMAND_NO_RUNS: ({ data }) =>
     `No peer has run in ${data}. Start one with medoid up, or name another state directory with --data.`,
   COMMAND_PEER_FAILED: ({ peer, reason }) => `The run ended because ${peer} failed. ${reason}`,

@@ -256,9 +256,10 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
     )
     .option(
       '--baseline',
-      'afterwards train alone, to show whether the swarm helped (default: with --dataset, if it takes under a minute)',
+      'afterwards train alone, to show whether the swarm helped, and make an own model (default: with --dataset, if training took under a minute; for a script with validate)',
     )
     .option('--no-baseline', 'do not train alone afterwards')
+    .option('--no-own', 'make no own model, own.safetensors')
     .addOption(trainingOptions.trainer)
     .addOption(trainingOptions.trainerTimeout)
     .addOption(trainingOptions.rule)
@@ -403,6 +404,7 @@ export function declareRehearse(program: Command, { screen, signal, setGraceMs }
         '--no-baseline',
         'do not train each member alone afterwards, to show whether the swarm helped it',
       )
+      .option('--no-own', 'make no own model, own.safetensors, for each member')
       .option('--out <dir>', 'new directory for the trained models (default: .medoid/rehearsal/run-1, ...)'),
   )
     .addHelpText(

@@ -20,7 +20,7 @@ import { readOwnRule } from '../shared/own-rule-file.ts'
 export interface RehearseFlags
   extends RehearsalFlags,
     AttackFlags,
-    Pick<Rehearsal, 'trainer' | 'trainerTimeout' | 'outsideProof' | 'threads' | 'baseline'> {
+    Pick<Rehearsal, 'trainer' | 'trainerTimeout' | 'outsideProof' | 'threads' | 'baseline' | 'own'> {
   /** The swarm file. */
   readonly swarm: string
   /** The data of each member, the founder's first. */

@@ -25,8 +25,9 @@ import { readOwnRule } from '../shared/own-rule-file.ts'
 import { type WatchedRun, watchRun } from '../shared/page.ts'
 import { evaluationText, progressLine, swarmLine } from '../shared/progress-line.ts'
 import { LossyOutput, type LossyStream, Screen } from '../shared/terminal.ts'
+import { outcomeLines } from '../verdict/outcome.ts'
 import { findOwnVerdict } from '../verdict/own-verdict.ts'
-import { showVerdict, verdictLines } from '../verdict/verdict.ts'
+import { showVerdict } from '../verdict/verdict.ts'
 import { chooseStateDirectory, rejectDatasetAsStateDirectory } from './choose-state-directory.ts'
 import { type NetworkFlags, readNetwork } from './network-options.ts'
 import { recallFlags, rememberFlags } from './remembered-flags.ts'
@@ -39,8 +40,10 @@ export interface UpFlags extends OriginFlags, NetworkFlags, PrivacyFlags {
   readonly dataset?: string
   readonly commonTest?: string
   readonly calibration?: boolean
-  /** Whether to train alone after the run, for comparison. @default if that takes under a minute */
+  /** Whether to train alone after the run, for comparison. @default if that is cheap, or if the script validates */
   readonly baseline?: boolean
+  /** Whether to make a model of this member's own along with the baseline. @default true */
+  readonly own?: boolean
   readonly backend: BackendChoice
   /** The command that starts the user's own training script. */
   readonly trainer?: string
@@ -96,8 +99,6 @@ export async function up(typed: UpFlags, { stdout, stderr, signal }: UpContext):
   const log = openLog(flags, screen, stderr)
   if (flags.trainer !== undefined && flags.commonTest !== undefined)
     throw commandError({ code: 'COMMAND_CONFLICT', options: '--trainer and --common-test' })
-  if (flags.trainer !== undefined && flags.baseline)
-    throw commandError({ code: 'COMMAND_CONFLICT', options: '--trainer and --baseline' })
   if (flags.trainer !== undefined && flags.backend !== 'auto')
     throw commandError({ code: 'COMMAND_CONFLICT', options: '--trainer and --backend' })
   if (flags.data !== undefined && flags.dataset === undefined && flags.trainer === undefined)
@@ -181,23 +182,21 @@ export async function up(typed: UpFlags, { stdout, stderr, signal }: UpContext):
     if (!flags.json) for (const line of conclusion(report)) screen.print(line)
     const { dataset, backend } = flags
     const calibration = hasUncalibratedModel(data) ? false : flags.calibration
-    const baseline = command === undefined ? flags.baseline : false
-    const verdict = await findOwnVerdict(report, {
-      data,
-      dataset,
-      backend,
-      calibration,
-      baseline,
-      log,
-      signal,
+    const onOutput = (line: string) => log.info(`trainer: ${line}`)
+    const afterwards = await findOwnVerdict(report, {
+      ...{ data, dataset, backend, calibration, log, signal },
+      baseline: flags.baseline ?? trainer?.validates,
+      own: flags.own ?? true,
+      script: command === undefined ? undefined : { command, timeoutMs, onOutput },
     })
+    const { verdict } = afterwards
     if (verdict !== undefined) source?.setVerdict(ownName, showVerdict(ownName, verdict))
-    if (flags.json) screen.print(JSON.stringify({ ...report, verdict }))
-    else if (verdict !== undefined)
-      for (const line of verdictLines(new Map([[ownName, verdict]]), report.privacy !== undefined))
+    if (flags.json) screen.print(JSON.stringify({ ...report, ...afterwards }))
+    else
+      for (const line of outcomeLines(new Map([[ownName, afterwards]]), report.privacy !== undefined))
         screen.print(line)
     if (flags.report !== undefined)
-      await writeOutputFile(flags.report, JSON.stringify({ ...report, verdict }, undefined, 2))
+      await writeOutputFile(flags.report, JSON.stringify({ ...report, ...afterwards }, undefined, 2))
     if (report.failure !== undefined) throw new Error(report.failure.message)
     return report
   } catch (error) {

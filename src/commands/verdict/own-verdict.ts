@@ -2,10 +2,9 @@
 import type { DaemonReport } from '../../daemon/status/status.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import type { Log } from '../../util/log.ts'
-import { type BaselineOptions, measureBaseline } from './baseline.ts'
-import { compareWithBaseline, type MemberVerdict } from './verdict.ts'
+import { canTrainAlone, findOutcome, type Outcome, type OutcomeOptions } from './outcome.ts'
 
-export interface OwnVerdictOptions extends BaselineOptions {
+export interface OwnVerdictOptions extends OutcomeOptions {
   /** The state directory. */
   readonly data: string
   readonly dataset: string | undefined
@@ -25,30 +24,24 @@ export function isBaselineCheap({
   return swarm.n > 1 && stepMs.length > 0 && (times.compute / stepMs.length) * swarm.steps < cheapMs
 }
 
-/**
- * Trains the member alone after its run, and compares. Returns undefined if there is no verdict. A failure or Ctrl-C
- * costs only the verdict.
- */
+/** Trains the member alone after its run, and compares. A failure or Ctrl-C costs only this outcome. */
 export async function findOwnVerdict(
   report: DaemonReport,
   { data, dataset, baseline, log, ...options }: OwnVerdictOptions,
-): Promise<MemberVerdict | undefined> {
-  if (!(baseline ?? (dataset !== undefined && isBaselineCheap(report)))) return undefined
-  const { peer, role = '', swarm, evaluation, modelPath } = report
-  if (
-    modelPath === undefined ||
-    evaluation === undefined ||
-    evaluation.samples === 0 ||
-    swarm.servers.includes(role)
-  ) {
-    if (baseline) log.warn('there is no verdict: it needs a member that has trained, and has test samples')
-    return undefined
+): Promise<Outcome> {
+  if (!(baseline ?? (dataset !== undefined && isBaselineCheap(report)))) return {}
+  if (!canTrainAlone(report, options.own)) {
+    const needs = options.script ? 'a script that evaluates' : 'test samples'
+    if (baseline) log.warn(`there is no verdict: it needs a member that has trained, and has ${needs}`)
+    return {}
   }
   log.info('training alone, for comparison; --no-baseline skips this')
   try {
-    return compareWithBaseline(evaluation, await measureBaseline({ peer, data, dataset }, options))
+    const outcome = await findOutcome({ peer: report.peer, data, dataset }, report, options)
+    if (baseline && outcome.verdict === undefined) log.warn('there is no verdict: it needs test samples')
+    return outcome
   } catch (error) {
     log.warn('there is no verdict, because training alone ended early', { reason: reasonOf(error) })
-    return undefined
+    return {}
   }
 }

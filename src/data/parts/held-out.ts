@@ -1,5 +1,6 @@
 /** Holds out a share of the samples for testing, if a member has no test data. */
 import { permutation, seededRandom } from '../../util/prng.ts'
+import { indicesBelow } from '../../util/typed-array.ts'
 import type { DataSettings } from '../data-settings.ts'
 import { fingerprintOf } from '../formats/fingerprint.ts'
 import type { TrainAndTest } from '../local-data.ts'
@@ -50,6 +51,40 @@ export function holdOutSamples(
       all.filter((i) => isTest[i] === 1),
     ),
   }
+}
+
+const validationShare = 0.2
+
+/**
+ * Divides training samples into those to train on and those that choose among models. The samples of a group stay
+ * together. Holds out nothing if no sample would remain.
+ */
+export async function holdOutForValidation(
+  dataset: Dataset,
+  { kind, window }: Pick<DataSettings, 'kind' | 'window'>,
+): Promise<TrainAndTest> {
+  const all = indicesBelow(dataset.size)
+  const divide = (train: Uint32Array, test: Uint32Array) =>
+    train.length === 0
+      ? { train: dataset, test: subsetOf(dataset, train) }
+      : { train: subsetOf(dataset, train), test: subsetOf(dataset, test) }
+  if (kind === 'text') {
+    // A window begins at every token, so only the end of the text can be held out.
+    const cut = Math.round((1 - validationShare) * all.length)
+    return divide(
+      all.subarray(0, Math.max(0, cut - window)),
+      all.subarray(cut).filter((_, i) => i % window === 0),
+    )
+  }
+  const unitOf = await dataset.readUnits?.()
+  const isChosen = chooseTestRows(all.length, validationShare, 'validation').map((chosen, i) => {
+    const unit = unitOf?.(i)
+    return typeof unit === 'string' ? Number(isTestKey(`validation ${unit}`, validationShare)) : chosen
+  })
+  return divide(
+    all.filter((i) => isChosen[i] === 0),
+    all.filter((i) => isChosen[i] === 1),
+  )
 }
 
 function heldOutByShuffle(dataset: Dataset, share: number): TrainAndTest {

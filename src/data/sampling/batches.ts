@@ -62,12 +62,10 @@ const minClassSamples = 5
 /** Maps each class in a member's training data to the indices of its samples. */
 export type OwnClasses = ReadonlyMap<number, Uint32Array>
 
-/**
- * Returns the classes with at least `minClassSamples` samples. If all classes are smaller, returns the largest class.
- */
-export function findOwnClasses(labels: Uint8Array | Int32Array): OwnClasses {
+/** Returns the classes with at least `least` samples. If all classes are smaller, returns the largest class. */
+export function findOwnClasses(labels: Uint8Array | Int32Array, least = minClassSamples): OwnClasses {
   const byClass = [...Map.groupBy(labels.keys(), (position) => Number(labels[position]))]
-  const large = byClass.filter(([, { length }]) => length >= minClassSamples).sort(([a], [b]) => a - b)
+  const large = byClass.filter(([, { length }]) => length >= least).sort(([a], [b]) => a - b)
   const largest = byClass.sort(([, a], [, b]) => b.length - a.length).slice(0, 1)
   const own = large.length > 0 ? large : largest
   return new Map(own.map(([label, positions]) => [label, Uint32Array.from(positions)]))

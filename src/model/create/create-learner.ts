@@ -5,6 +5,7 @@
 
 import type { DataSettings } from '../../data/data-settings.ts'
 import { dataError } from '../../data/errors.ts'
+import { holdOutForValidation } from '../../data/parts/held-out.ts'
 import { type Dataset, readClasses, subsetOf } from '../../data/samples.ts'
 import { isBalanced } from '../../data/sampling/batches.ts'
 import { partitionDataset } from '../../data/sampling/partition.ts'
@@ -42,11 +43,12 @@ export async function createLearner(options: LearnerOptions, parsed?: DataSettin
 async function learnerOn(samples: OpenedSamples, options: LearnerOptions): Promise<LocalLearner> {
   const { model, seed, batch, batches, schedule, optimiser = plainSgd } = options
   const { momentum = 0, momentumAt = 'worker', data, privacy } = options
-  const { test, common } = samples
+  const { common } = samples
   const isServer = data.split !== undefined && data.index === undefined
-  const train = isServer
-    ? subsetOf(samples.train, new Uint32Array())
-    : await ownSamples(samples.train, options)
+  const own = isServer ? subsetOf(samples.train, new Uint32Array()) : await ownSamples(samples.train, options)
+  const { train, test } = data.validates
+    ? await holdOutForValidation(own, samples.settings)
+    : { train: own, test: samples.test }
   const { network, engines } = await (privacy ? openPrivateNetwork : openNetworkFor)(options, samples)
   const gradients = privacy && (await openPrivateGradients(network, train, privacy))
   // If all members have the whole data set, they all draw batches as member 0. So they all get the same
@@ -61,6 +63,7 @@ async function learnerOn(samples: OpenedSamples, options: LearnerOptions): Promi
   const calibration = isCalibrated ? ownCalibration(train, frequencies, network.loss, options) : undefined
   const { learner, model: held } = learnerWith(gradients, {
     ...{ network, train, test, common, seed, member, batch, batches, optimiser, schedule },
+    minClassSamples: options.minClassSamples,
     calibration: options.calibration === false ? undefined : calibration,
   })
   const warnings = engineWarnings(engines).concat(gradients?.warning ?? [])

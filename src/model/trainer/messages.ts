@@ -37,6 +37,8 @@ const scriptMessage = z.discriminatedUnion('kind', [
     tensors: z.array(tensor).min(1).max(50_000),
     /** Whether the script answers `evaluate` requests. */
     evaluates: z.boolean().default(false),
+    /** Whether the script answers `validate` requests. */
+    validates: z.boolean().default(false),
     /** Whether the script understands `abort`. */
     aborts: z.boolean().default(false),
     /** The SHA-256 digest of the weights that the script does not exchange. */
@@ -107,6 +109,8 @@ export type TrainerRequest =
     } & Partial<Pick<ScriptRunFacts, 'steps' | 'member' | 'name'>>)
   /** Evaluate the model in the shared memory. */
   | { readonly kind: 'evaluate' }
+  /** The same, on training records that the script has held out. */
+  | { readonly kind: 'validate' }
   /** The run has ended. The shared memory contains the final model. */
   | { readonly kind: 'end' }
   /** This member was refused, or its run has failed. There is no final model. */

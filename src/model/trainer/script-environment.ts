@@ -18,16 +18,20 @@ export interface EnvironmentOptions {
    * @default false
    */
   readonly isPlain?: boolean | undefined
+  /** Further variables. */
+  readonly environment?: NodeJS.ProcessEnv | undefined
 }
 
 export function scriptEnvironment(
   socketPath: string,
-  { run, isPlain }: EnvironmentOptions,
+  { run, isPlain, environment }: EnvironmentOptions,
 ): NodeJS.ProcessEnv {
   const { PYTHONPATH } = process.env
   return {
     ...withoutTelemetry,
     ...process.env,
+    MEDOID_PHASE: 'swarm',
+    ...environment,
     MEDOID_SOCKET: socketPath,
     MEDOID_MEMBER: run && `${run.member}`,
     MEDOID_NAME: run?.name,

@@ -79,6 +79,8 @@ export class TrainerScript {
   tensors: ScriptTensors = { layout: [], dimension: 0, script: undefined, stretches: [] }
   /** Whether the script can evaluate a model. */
   evaluates = false
+  /** Whether it can also do so on held-out training records. */
+  validates = false
   /** The number of training records, if the script declares itself private. */
   privateRecords: number | undefined
   /** Runs before `stop` frees the shared memory. */
@@ -197,8 +199,8 @@ export class TrainerScript {
    *
    * @throws MODEL_TRAINER_*
    */
-  evaluate(model: Float32Array): Promise<TrainerReport> {
-    return this.#inTurn(() => this.#ask(model, { kind: 'evaluate' }, 'evaluated'))
+  evaluate(model: Float32Array, kind: 'evaluate' | 'validate' = 'evaluate'): Promise<TrainerReport> {
+    return this.#inTurn(() => this.#ask(model, { kind }, 'evaluated'))
   }
 
   /**
@@ -275,6 +277,7 @@ export class TrainerScript {
     this.privateRecords = hello.private ? hello.records : undefined
     this.tensors = tensors
     this.evaluates = hello.evaluates
+    this.validates = hello.validates
     this.#aborts = hello.aborts
     const bytes = tensors.dimension * Float32Array.BYTES_PER_ELEMENT
     const memory = await SharedModel.create(bytes).catch((error: Error) => {

@@ -101,6 +101,8 @@ export class Trainer implements ExternalLearner {
   readonly script: ScriptModel | undefined
   readonly warnings: ScriptWarnings
   readonly isPrivate: boolean
+  /** Whether the script asks for a model of its own. */
+  readonly validates: boolean
   /** The true number of records that a private script declared at its first start. */
   readonly privateRecords: number | undefined
   readonly #context: TrainerContext
@@ -129,6 +131,7 @@ export class Trainer implements ExternalLearner {
     this.warnings = context.warnings
     this.isPrivate = script.privateRecords !== undefined
     this.privateRecords = script.privateRecords
+    this.validates = script.validates
     this.#context = context
     this.#model = new CurrentModel(model)
     this.#pauseMs = context.pauseMs
@@ -412,7 +415,7 @@ function describe({ layout, script }: Pick<ScriptTensors, 'layout' | 'script'>):
   return JSON.stringify(layout.map(({ name, shape }) => [name, shape])) + (script?.buffers || '')
 }
 
-function digestOf(tensors: ScriptTensors, model: Float32Array): string {
+export function digestOf(tensors: ScriptTensors, model: Float32Array): string {
   const bytes = new Uint8Array(model.buffer, model.byteOffset, model.byteLength)
   return createHash('sha256').update(describe(tensors)).update(bytes).digest('hex')
 }

@@ -51,6 +51,8 @@ export interface GraphLearnerOptions {
   readonly batch: number
   /** How the samples of a batch are drawn. @default uniform */
   readonly batches?: DrawKind | undefined
+  /** See `LearnerOptions.minClassSamples`. */
+  readonly minClassSamples?: number | undefined
   /** Applied to the logits on `test`, and never on `common`. */
   readonly calibration?: Calibration | undefined
   readonly optimiser: Optimiser
@@ -114,7 +116,7 @@ export class GraphLearner implements LearnerWithMean {
   }
 
   #classes(): Promise<LossClasses> {
-    this.#ownClasses ??= ownClassesOf(this.#options.train)
+    this.#ownClasses ??= ownClassesOf(this.#options)
     return this.#ownClasses
   }
 
@@ -295,8 +297,8 @@ interface LossClasses {
   readonly offsets: Float32Array
 }
 
-async function ownClassesOf(train: Dataset): Promise<LossClasses> {
-  const positions = findOwnClasses(await readClasses(train))
+async function ownClassesOf({ train, minClassSamples }: GraphLearnerOptions): Promise<LossClasses> {
+  const positions = findOwnClasses(await readClasses(train), minClassSamples)
   const classes = train.target?.classes ?? []
   return {
     positions,

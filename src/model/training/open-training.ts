@@ -10,6 +10,7 @@ import type { Dataset, Samples } from '../../data/samples.ts'
 import { combineSummaries, encodeSampleFormat } from '../../data/shared-facts.ts'
 import type { EngineResult } from '../engines/choose-engine.ts'
 import { onnxruntimeEngine } from '../engines/onnxruntime.ts'
+import { withWeights } from '../files/state-dict.ts'
 import type { Graph } from '../graph/graph.ts'
 import type { Loss } from '../graph/losses.ts'
 import type { LearnerData, LearnerOptions } from '../learner-options.ts'
@@ -106,10 +107,11 @@ type NetworkOptions = Omit<LearnerOptions, 'data' | 'privacy'> & { readonly data
  * @throws MODEL_*
  */
 export async function openNetworkFor(
-  { model, backend, threads, selection, loss, seed, batch, data }: NetworkOptions,
+  { model, weights, backend, threads, selection, loss, seed, batch, data }: NetworkOptions,
   { train, settings }: OpenedSamples,
 ): Promise<{ readonly network: GraphNetwork; readonly engines: readonly EngineResult[] }> {
-  const graph = await openModelFor({ model, seed }, train)
+  const first = await openModelFor({ model, seed }, train)
+  const graph = weights === undefined ? first : await withWeights(first, weights)
   const readBatch = () => train.read(Uint32Array.from({ length: batch }, (_, i) => i % train.size))
   const options = {
     model: graph,

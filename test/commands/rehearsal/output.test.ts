@@ -27,6 +27,7 @@ const peer = {
     backdoorSuccess: null,
     epsilon: null,
     verdict: null,
+    ownModel: null,
     modelPath: null,
   },
 }

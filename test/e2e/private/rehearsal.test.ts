@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import type { RehearsalReport } from '../../../src/commands/rehearsal/report.ts'
 import type { DaemonReport } from '../../../src/daemon/status/status.ts'
+import { readTensorFile } from '../../../src/model/files/model-file.ts'
 import { MedoidProcess, temporaryDirectory } from '../daemons.ts'
 
 test('a rehearsal reports its epsilon and charges no ledger, and a real run charges the one of its data', async () => {
@@ -25,11 +26,16 @@ test('a rehearsal reports its epsilon and charges no ledger, and a real run char
   )
   const common = '--swarm s.yaml --dataset a.csv --backend cpu --no-page --report r.json'
 
-  await medoid(`rehearse ${common}`)
-  const { epsilon, accuracy, verdict } = ((await report()) as RehearsalReport).peers[0] ?? assert.fail()
+  const rehearsal = new MedoidProcess(directory, ...`rehearse ${common}`.split(' '))
+  await rehearsal.succeeds()
+  const { epsilon, accuracy, verdict, ownModel } =
+    ((await report()) as RehearsalReport).peers[0] ?? assert.fail()
   assert.ok(epsilon !== null && epsilon > 2.99 && epsilon <= 3, `${epsilon}`)
   assert.ok(accuracy !== null && accuracy > 0.9 && verdict !== null, `${accuracy}`)
   assert.ok(!existsSync(ledgers))
+  assert.match(rehearsal.output, /^An own model is NOT private/m)
+  const { metadata } = await readTensorFile(join(directory, ownModel?.path ?? ''))
+  assert.match(metadata.privacy ?? '', /^not private/)
 
   await medoid(`up ${common} --listen /ip4/127.0.0.1/tcp/0 --epsilon 1 --budget 2`)
   const { total, limit, budget, steps, ledger } = ((await report()) as DaemonReport).privacy ?? assert.fail()

@@ -1,0 +1,149 @@
+/**
+ * Runs a member's script without the swarm: from its first model for comparison, and for an own model.
+ *
+ * Each run is a new process, so its optimiser and its schedule start anew. It has a temporary state directory, and is
+ * ended within its loop. So the code after the loop runs only once, with the swarm's model.
+ */
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { daemonError } from '../../daemon/errors.ts'
+import { memberNumber } from '../../daemon/membership/member-number.ts'
+import { modelPath, readMembership } from '../../daemon/state/state-directory.ts'
+import { parseSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
+import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
+import { readModel, writeModel } from '../../model/files/model-file.ts'
+import type { ScriptRunFacts, TrainerReport } from '../../model/trainer/messages.ts'
+import { chosenIdentity } from '../../model/trainer/script-environment.ts'
+import { digestOf } from '../../model/trainer/trainer.ts'
+import { TrainerScript } from '../../model/trainer/trainer-script.ts'
+import { isCodedError } from '../../util/coded-error.ts'
+import { commandError } from '../shared/errors.ts'
+import type { BaselineOptions, BaselineResult } from './baseline.ts'
+import { type Candidate, competes, type OwnModel, ownNotes, ownPath, ownRounds } from './own-model.ts'
+import type { TrainedMember } from './stored-learner.ts'
+import type { Measured } from './verdict.ts'
+
+export interface ScriptOptions {
+  readonly command: string
+  /** The time limit for each answer. @default none that a training reaches */
+  readonly timeoutMs: number | undefined
+  /** @default the member's number in the roster, and its peer id */
+  readonly identity?: Pick<ScriptRunFacts, 'member' | 'name'>
+  readonly environment?: NodeJS.ProcessEnv
+  readonly onOutput?: (line: string) => void
+}
+
+/** The best model so far. */
+interface Best extends Candidate {
+  readonly model: Float32Array
+  readonly report: TrainerReport
+}
+
+/** The longest time that a timer can wait. */
+const noLimitMs = 2 ** 31 - 1
+
+/** @throws MODEL_TRAINER_*, MODEL_FILE_FAILED, DAEMON_OTHER_FIRST_MODEL, COMMAND_NOT_CHOSEN, and the reason of `signal` */
+export async function measureScript(
+  { peer, data, dataset }: TrainedMember,
+  { command, timeoutMs = noLimitMs, identity, environment, onOutput = () => {} }: ScriptOptions,
+  { own, signal }: BaselineOptions,
+): Promise<BaselineResult> {
+  const membership = await readMembership(data)
+  if (membership === undefined) throw commandError({ code: 'COMMAND_NO_RUNS', data })
+  const { settings, protocol } = parseSwarmDescription(membership.document.description)
+  const { training, scriptModel, firstModel } = settings
+  const { localSteps: local = 1 } = protocol
+  const facts = {
+    ...{ member: memberNumber(membership, peer), name: peer, ...(identity ?? chosenIdentity()) },
+    ...{ local, frozen: scriptModel && [scriptModel.frozen], dataset: dataset && resolve(dataset) },
+  }
+  const withScript = async <T>(phase: string, steps: number, use: (script: TrainerScript) => Promise<T>) => {
+    const state = await mkdtemp(join(tmpdir(), 'medoid-alone-'))
+    let script: TrainerScript | undefined
+    try {
+      script = await TrainerScript.start({
+        ...{ command, timeoutMs, onOutput, signal, isPlain: scriptModel === undefined },
+        run: { ...facts, steps, state },
+        environment: { ...environment, MEDOID_PHASE: phase },
+      })
+      return await use(script)
+    } finally {
+      await script?.stop()
+      await rm(state, { recursive: true, force: true })
+    }
+  }
+
+  let best: Best | undefined
+  const compete = async (script: TrainerScript, model: Float32Array, candidate: Candidate) => {
+    const report = await script.evaluate(model, 'validate')
+    if (isBetter(report, best?.report)) best = { ...candidate, model: model.slice(), report }
+  }
+  const train = async (script: TrainerScript, model: Float32Array, { from, rounds }: Candidate) => {
+    const privacy = withoutNoise(settings, script)
+    for (let round = 1, step = 1; round <= rounds; round++) {
+      for (; step <= round * local; step++)
+        await script.train(model, { step, round, ...privacy }, ({ read }) => read(model))
+      if (own && script.validates && competes(round, rounds))
+        await compete(script, model, { from, rounds: round })
+    }
+  }
+
+  const { alone, validates, tensors } = await withScript('alone', training.steps, async (script) => {
+    const model = await script.readFirstModel()
+    const found = digestOf(script.tensors, model)
+    if (firstModel !== 'any' && found !== firstModel)
+      throw daemonError({ code: 'DAEMON_OTHER_FIRST_MODEL', found, firstModel })
+    const alone = await train(script, model, { from: 'first', rounds: training.steps })
+      .then(async () => measured(await script.evaluate(model)))
+      .catch(unlessDiverged)
+    return { alone, validates: script.validates, tensors: script.tensors }
+  })
+  const baseline = { alone: alone ?? null, mostFrequent: null, isScript: true }
+  if (!own || !validates) return baseline
+
+  const shape = { name: 'model of the script', ...tensors }
+  const rounds = ownRounds(training.steps)
+  const ownTest = await withScript('own', rounds, async (script) => {
+    const { parameters } = await readModel(modelPath(data), shape)
+    await compete(script, parameters, { from: 'swarm', rounds: 0 })
+    await train(script, parameters, { from: 'swarm', rounds }).catch(unlessDiverged)
+    return script.hasFailed || best === undefined ? undefined : script.evaluate(best.model)
+  })
+  if (best === undefined) throw commandError({ code: 'COMMAND_NOT_CHOSEN' })
+  const { model, report, ...candidate } = best
+  const ownModel: OwnModel = { ...candidate, heldOut: report.samples || null, path: ownPath(data) }
+  await writeModel(
+    ownModel.path,
+    shape,
+    model,
+    await ownNotes(data, candidate, settings.privacy !== undefined),
+  )
+  // A script that has diverged is ended, so a new one must measure.
+  const test = ownTest ?? (await withScript('own', rounds, (script) => script.evaluate(model)))
+  return { ...baseline, own: measured(test), ownModel }
+}
+
+/** Whether `report` has the higher accuracy, or else the lower loss. One with neither, or with NaN, is never better. */
+function isBetter(report: TrainerReport, other: TrainerReport | undefined): boolean {
+  const { accuracy, loss } = report.metrics
+  if (report.nanOutput || accuracy === null || loss === null || (accuracy ?? loss) === undefined) return false
+  if (other === undefined) return true
+  const gain = (accuracy ?? 0) - (other.metrics.accuracy ?? 0)
+  return gain === 0 ? (loss ?? 0) < (other.metrics.loss ?? 0) : gain > 0
+}
+
+/** A private script samples and clips as in the swarm. No ledger pays, because it adds no noise and sends nothing. */
+function withoutNoise({ privacy }: SwarmSettings, { privateRecords: records }: TrainerScript) {
+  if (privacy === undefined || records === undefined) return {}
+  return { privacy: { sampling: privacy.sampling, clip: privacy.clip, noise: 0, records, steps: 1 } }
+}
+
+function unlessDiverged(error: unknown): undefined {
+  if (!isCodedError(error, 'MODEL_TRAINER_NOT_FINITE')) throw error
+}
+
+function measured({ metrics: { accuracy = null, loss = null, ...others } }: TrainerReport): Measured {
+  const metrics = Object.entries(others).filter((entry): entry is [string, number] => entry[1] !== null)
+  return { accuracy, loss, metrics: Object.fromEntries(metrics) }
+}
