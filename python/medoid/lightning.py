@@ -32,7 +32,7 @@ else:
 class SwarmCallback(Callback):
     """Makes `epochs` epochs one round of the swarm. The swarm decides when `fit` ends.
 
-    `evaluate` and `validate` run in eval mode and without gradients. `medoid.join` describes them and the other arguments.
+    `evaluate` and `validate` run in eval mode and without gradients. `medoid.join` describes the arguments.
     Each round reports the mean loss of `training_step`, and the metrics that the module logs.
     """
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { chooseModel, type Trial } from '../../src/commands/verdict/own-model.ts'
+import { chooseCandidate, type MeasuredCandidate } from '../../src/commands/verdict/own-model.ts'
 import { isBaselineCheap } from '../../src/commands/verdict/own-verdict.ts'
 import { compareWithBaseline, verdictLines, wilsonInterval } from '../../src/commands/verdict/verdict.ts'
 import { holdOutForValidation } from '../../src/data/parts/held-out.ts'
@@ -100,12 +100,12 @@ test("a script's accuracy decides, with an interval only if it is a share of cou
 
 test("the swarm's model must win by more, the more a model gains from having seen the held-out samples", () => {
   const choose = (recall: number, swarm: number, own: number, alone: number) => {
-    const trials: Trial[] = [
+    const trials: MeasuredCandidate[] = [
       { from: 'swarm', rounds: 0, error: swarm },
       { from: 'swarm', rounds: 20, error: own },
       { from: 'first', rounds: 40, error: alone },
     ]
-    return chooseModel(trials, 20, recall)?.rounds
+    return chooseCandidate(trials, 20, recall)?.rounds
   }
   assert.deepEqual(
     [choose(1, 0.26, 0.37, 0.5), choose(0, 0.26, 0.37, 0.5), choose(0, 0.1, 0.37, 0.5)],

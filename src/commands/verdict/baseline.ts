@@ -10,14 +10,14 @@ import { startLearner } from '../../model/thread/worker-learner.ts'
 import { abortable } from '../../util/signal.ts'
 import {
   type Candidate,
-  chooseModel,
+  chooseCandidate,
   competes,
+  type MeasuredCandidate,
   type OwnModel,
   ownNotes,
   ownOnnxName,
   ownPath,
   ownRounds,
-  type Trial,
 } from './own-model.ts'
 import { readStoredLearner, type TrainedMember } from './stored-learner.ts'
 import type { Baseline, Measured } from './verdict.ts'
@@ -95,7 +95,7 @@ export async function measureBaseline(
 async function chooseOnHeldOut(member: LoneMember, alone: Float32Array): Promise<OwnModel> {
   const { training, privacy } = member.swarm.settings
   const rounds = { swarm: ownRounds(training.steps), first: training.steps }
-  const trials: Trial[] = []
+  const trials: MeasuredCandidate[] = []
   let [heldOut, recall] = [0, 1]
   for (const from of ['swarm', 'first'] as const)
     await withLearner(member, { from, validates: true }, async (learner) => {
@@ -116,7 +116,7 @@ async function chooseOnHeldOut(member: LoneMember, alone: Float32Array): Promise
       await learner.load(alone)
       recall = (await measureError()) / Number(trials.at(-1)?.error)
     })
-  const chosen = chooseModel(trials, rounds.swarm, recall)
+  const chosen = chooseCandidate(trials, rounds.swarm, recall)
   return { from: chosen?.from ?? 'swarm', rounds: chosen?.rounds ?? 0, heldOut, path: ownPath(member.data) }
 }
 

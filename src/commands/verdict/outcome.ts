@@ -2,7 +2,7 @@
 import type { DaemonReport } from '../../daemon/status/status.ts'
 import { type BaselineOptions, measureBaseline } from './baseline.ts'
 import { describeOwnModel, type OwnModel } from './own-model.ts'
-import { measureScript, type ScriptOptions } from './script-baseline.ts'
+import { type LoneScriptOptions, measureScript } from './script-baseline.ts'
 import type { TrainedMember } from './stored-learner.ts'
 import { compareWithBaseline, type MemberVerdict, verdictLines } from './verdict.ts'
 
@@ -14,7 +14,7 @@ export interface Outcome {
 
 export interface OutcomeOptions extends BaselineOptions {
   /** Present if a script trains. */
-  readonly script: ScriptOptions | undefined
+  readonly script: LoneScriptOptions | undefined
 }
 
 type Ending = Pick<DaemonReport, 'role' | 'swarm' | 'evaluation' | 'modelPath'>
@@ -25,7 +25,7 @@ export function canTrainAlone({ role = '', swarm, evaluation, modelPath }: Endin
   return evaluation.fromScript ? evaluation.fromScript === 'evaluation' : own || evaluation.samples > 0
 }
 
-/** @throws MODEL_*, DATA_*, DAEMON_OTHER_FIRST_MODEL, COMMAND_NOT_CHOSEN, and the reason of `signal` */
+/** @throws MODEL_*, DATA_*, DAEMON_OTHER_FIRST_MODEL, COMMAND_NO_OWN_MODEL, and the reason of `signal` */
 export async function findOutcome(
   member: TrainedMember,
   { evaluation }: Ending,

@@ -18,7 +18,7 @@ export interface OwnModel extends Candidate {
   readonly heldOut: number | null
 }
 
-export interface Trial extends Candidate {
+export interface MeasuredCandidate extends Candidate {
   /** The share of errors on the held-out samples, or else their loss. */
   readonly error: number
 }
@@ -43,9 +43,13 @@ export const competes = (round: number, rounds: number): boolean =>
  *
  * @param recall the error of a model trained alone that has seen the held-out samples, divided by that of one that has not
  */
-export function chooseModel(trials: readonly Trial[], rounds: number, recall: number): Trial | undefined {
+export function chooseCandidate(
+  trials: readonly MeasuredCandidate[],
+  rounds: number,
+  recall: number,
+): MeasuredCandidate | undefined {
   const bias = recall >= 0 && recall < 1 ? (1 - recall) / 2 : 0
-  const corrected = (trial: Trial) =>
+  const corrected = (trial: MeasuredCandidate) =>
     trial.from === 'first' ? trial.error : trial.error / (1 - bias * (1 - trial.rounds / rounds))
   return trials.filter(({ error }) => Number.isFinite(error)).sort((a, b) => corrected(a) - corrected(b))[0]
 }

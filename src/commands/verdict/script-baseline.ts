@@ -15,7 +15,7 @@ import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
 import { readModel, writeModel } from '../../model/files/model-file.ts'
 import type { ScriptRunFacts, TrainerReport } from '../../model/trainer/messages.ts'
 import { chosenIdentity } from '../../model/trainer/script-environment.ts'
-import { digestOf } from '../../model/trainer/trainer.ts'
+import { firstModelDigest } from '../../model/trainer/trainer.ts'
 import { TrainerScript } from '../../model/trainer/trainer-script.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { commandError } from '../shared/errors.ts'
@@ -24,7 +24,7 @@ import { type Candidate, competes, type OwnModel, ownNotes, ownPath, ownRounds }
 import type { TrainedMember } from './stored-learner.ts'
 import type { Measured } from './verdict.ts'
 
-export interface ScriptOptions {
+export interface LoneScriptOptions {
   readonly command: string
   /** The time limit for each answer. @default none that a training reaches */
   readonly timeoutMs: number | undefined
@@ -43,10 +43,10 @@ interface Best extends Candidate {
 /** The longest time that a timer can wait. */
 const noLimitMs = 2 ** 31 - 1
 
-/** @throws MODEL_TRAINER_*, MODEL_FILE_FAILED, DAEMON_OTHER_FIRST_MODEL, COMMAND_NOT_CHOSEN, and the reason of `signal` */
+/** @throws MODEL_TRAINER_*, MODEL_FILE_FAILED, DAEMON_OTHER_FIRST_MODEL, COMMAND_NO_OWN_MODEL, and the reason of `signal` */
 export async function measureScript(
   { peer, data, dataset }: TrainedMember,
-  { command, timeoutMs = noLimitMs, identity, environment, onOutput = () => {} }: ScriptOptions,
+  { command, timeoutMs = noLimitMs, identity, environment, onOutput = () => {} }: LoneScriptOptions,
   { own, signal }: BaselineOptions,
 ): Promise<BaselineResult> {
   const membership = await readMembership(data)
@@ -91,7 +91,7 @@ export async function measureScript(
 
   const { alone, validates, tensors } = await withScript('alone', training.steps, async (script) => {
     const model = await script.readFirstModel()
-    const found = digestOf(script.tensors, model)
+    const found = firstModelDigest(script.tensors, model)
     if (firstModel !== 'any' && found !== firstModel)
       throw daemonError({ code: 'DAEMON_OTHER_FIRST_MODEL', found, firstModel })
     const alone = await train(script, model, { from: 'first', rounds: training.steps })
@@ -110,7 +110,7 @@ export async function measureScript(
     await train(script, parameters, { from: 'swarm', rounds }).catch(unlessDiverged)
     return script.hasFailed || best === undefined ? undefined : script.evaluate(best.model)
   })
-  if (best === undefined) throw commandError({ code: 'COMMAND_NOT_CHOSEN' })
+  if (best === undefined) throw commandError({ code: 'COMMAND_NO_OWN_MODEL' })
   const { model, report, ...candidate } = best
   const ownModel: OwnModel = { ...candidate, heldOut: report.samples || null, path: ownPath(data) }
   await writeModel(

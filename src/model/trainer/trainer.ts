@@ -127,7 +127,7 @@ export class Trainer implements ExternalLearner {
     this.layout = script.tensors.layout
     this.dimension = script.tensors.dimension
     this.script = script.tensors.script
-    this.firstModel = digestOf(script.tensors, model)
+    this.firstModel = firstModelDigest(script.tensors, model)
     this.warnings = context.warnings
     this.isPrivate = script.privateRecords !== undefined
     this.privateRecords = script.privateRecords
@@ -415,7 +415,7 @@ function describe({ layout, script }: Pick<ScriptTensors, 'layout' | 'script'>):
   return JSON.stringify(layout.map(({ name, shape }) => [name, shape])) + (script?.buffers || '')
 }
 
-export function digestOf(tensors: ScriptTensors, model: Float32Array): string {
+export function firstModelDigest(tensors: ScriptTensors, model: Float32Array): string {
   const bytes = new Uint8Array(model.buffer, model.byteOffset, model.byteLength)
   return createHash('sha256').update(describe(tensors)).update(bytes).digest('hex')
 }
