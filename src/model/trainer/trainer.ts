@@ -101,6 +101,8 @@ export class Trainer implements ExternalLearner {
   readonly script: ScriptModel | undefined
   readonly warnings: ScriptWarnings
   readonly isPrivate: boolean
+  /** Whether the script asks for a model of its own. */
+  readonly validates: boolean
   /** The true number of records that a private script declared at its first start. */
   readonly privateRecords: number | undefined
   readonly #context: TrainerContext
@@ -127,10 +129,11 @@ export class Trainer implements ExternalLearner {
     this.layout = script.tensors.layout
     this.dimension = script.tensors.dimension
     this.script = script.tensors.script
-    this.firstModel = digestOf(script.tensors, model)
+    this.firstModel = firstModelDigest(script.tensors, model)
     this.warnings = context.warnings
     this.isPrivate = script.privateRecords !== undefined
     this.privateRecords = script.privateRecords
+    this.validates = script.validates
     this.#context = context
     this.#model = new CurrentModel(model)
     this.#pauseMs = context.pauseMs
@@ -431,7 +434,7 @@ function describe({ layout, script }: Pick<ScriptTensors, 'layout' | 'script'>):
   return JSON.stringify(layout.map(({ name, shape }) => [name, shape])) + (script?.buffers || '')
 }
 
-function digestOf(tensors: ScriptTensors, model: Float32Array): string {
+export function firstModelDigest(tensors: ScriptTensors, model: Float32Array): string {
   const bytes = new Uint8Array(model.buffer, model.byteOffset, model.byteLength)
   return createHash('sha256').update(describe(tensors)).update(bytes).digest('hex')
 }
