@@ -30,7 +30,7 @@ export interface TrainerOptions extends EnvironmentOptions {
   readonly command: string
   /**
    * The time limit for each answer of the script.
-   * @default an hour
+   * @default a day; after the first training, four times the longest one and at least three hours
    */
   readonly timeoutMs?: number | undefined
   /**
@@ -57,7 +57,7 @@ const steadySteps = 10
  * @throws `options.signal.reason` if the caller aborts
  */
 export async function startTrainer(options: TrainerOptions): Promise<Trainer> {
-  const { command, timeoutMs = 3_600_000, pauseMs = 1000, log, signal, run, isPlain } = options
+  const { command, timeoutMs, pauseMs = 1000, log, signal, run, isPlain } = options
   const closed = new AbortController()
   const warnings = new ScriptWarnings(log)
   const scriptOptions: TrainerScriptOptions = {
@@ -101,6 +101,8 @@ export class Trainer implements ExternalLearner {
   readonly script: ScriptModel | undefined
   readonly warnings: ScriptWarnings
   readonly isPrivate: boolean
+  /** Whether the script asks for a model of its own. */
+  readonly validates: boolean
   /** The true number of records that a private script declared at its first start. */
   readonly privateRecords: number | undefined
   readonly #context: TrainerContext
@@ -111,6 +113,8 @@ export class Trainer implements ExternalLearner {
   #idle: TrainerScript | undefined
   #pauseMs: number
   #isClosed = false
+  #health: 'sound' | 'restarting' | 'retrying' = 'sound'
+  #training: Promise<boolean> | undefined
   #lastReport: TrainerReport = { samples: 0, metrics: {}, nanOutput: false }
   #lastStep = 0
   #privacy: ScriptPrivacy | undefined
@@ -125,10 +129,11 @@ export class Trainer implements ExternalLearner {
     this.layout = script.tensors.layout
     this.dimension = script.tensors.dimension
     this.script = script.tensors.script
-    this.firstModel = digestOf(script.tensors, model)
+    this.firstModel = firstModelDigest(script.tensors, model)
     this.warnings = context.warnings
     this.isPrivate = script.privateRecords !== undefined
     this.privateRecords = script.privateRecords
+    this.validates = script.validates
     this.#context = context
     this.#model = new CurrentModel(model)
     this.#pauseMs = context.pauseMs
@@ -161,6 +166,14 @@ export class Trainer implements ExternalLearner {
 
   async whenReady(): Promise<void> {
     await this.#script
+  }
+
+  health(): 'sound' | 'restarting' | 'retrying' {
+    return this.#health
+  }
+
+  runningTraining(): Promise<boolean> | undefined {
+    return this.#idle === undefined && this.#health !== 'restarting' ? this.#training : undefined
   }
 
   async gradient(options: GradientOptions): Promise<Float32Array> {
@@ -205,14 +218,19 @@ export class Trainer implements ExternalLearner {
       this.#idle = undefined
       const { version } = this.#model
       try {
-        return await this.#model.read((before, release) =>
+        const trained = this.#model.read((before, release) =>
           script.train(before, { step, round, ...(privacy && { privacy }) }, (training) => {
             // If the script has failed meanwhile, a restart is under way.
-            if (!script.hasFailed) this.#idle = script
+            if (!script.hasFailed) [this.#idle, this.#health] = [script, 'sound']
             this.#record(training, step, round)
             return take(training, { before, version, release })
           }),
         )
+        this.#training = trained.then(
+          () => true,
+          () => false,
+        )
+        return await trained
       } catch (error) {
         // If the script has failed, `#restart` starts a new one, so try again. Pass all other errors on.
         if (this.#isClosed || signal.aborted || !isCodedError(error)) throw error
@@ -302,6 +320,8 @@ export class Trainer implements ExternalLearner {
 
   /** Ends the script. An idle script first receives the final model, and has some time to save its own files. */
   close(): Promise<void> {
+    if (!this.#isClosed && this.#idle === undefined)
+      this.warnings.add(modelError({ code: 'MODEL_TRAINER_NO_FINAL_MODEL' }))
     return this.#end(async (script) => {
       const warning = await this.#model.read((model) => script.end(model))
       if (warning !== undefined) this.warnings.add(warning)
@@ -325,10 +345,12 @@ export class Trainer implements ExternalLearner {
 
   #adopt(script: TrainerScript): void {
     this.#idle = script
+    if (this.#health === 'restarting') this.#health = 'retrying'
     // Reading moves the model out of the shared memory. If the script has destroyed that, its last training is lost.
     script.beforeFreeing = () => this.#model.read(async () => {}).catch(() => {})
     script.watch((error) => {
       this.#idle = undefined
+      this.#health = 'restarting'
       this.#script = this.#restart(script, error)
       // Prevents an unhandled rejection if the learner is closed while no call waits for the restart.
       this.#script.catch(() => {})
@@ -412,7 +434,7 @@ function describe({ layout, script }: Pick<ScriptTensors, 'layout' | 'script'>):
   return JSON.stringify(layout.map(({ name, shape }) => [name, shape])) + (script?.buffers || '')
 }
 
-function digestOf(tensors: ScriptTensors, model: Float32Array): string {
+export function firstModelDigest(tensors: ScriptTensors, model: Float32Array): string {
   const bytes = new Uint8Array(model.buffer, model.byteOffset, model.byteLength)
   return createHash('sha256').update(describe(tensors)).update(bytes).digest('hex')
 }
