@@ -44,10 +44,12 @@ const { sites, f, settings } = {
   scanners: { sites: ['1', '2', '3', '4', '5', '6', '7'], f: 2, settings: [] },
 }[task]
 
+const listVisible = async (path: string) => (await readdir(path)).filter((name) => name[0] !== '.').sort()
+
 /** Writes a site's pictures at the model's size, so that each is decoded only once. */
 async function writeOfficeSite(root: string, site: string, seed: number): Promise<string> {
-  for (const kind of await readdir(join(source, site))) {
-    const files = (await readdir(join(source, site, kind))).sort()
+  for (const kind of await listVisible(join(source, site))) {
+    const files = await listVisible(join(source, site, kind))
     const order = permutation(files.length, seededRandom(seed, site, kind))
     for (const [i, file] of files.entries()) {
       const part = join(
