@@ -19,7 +19,7 @@ import {
 import { aggregatorError } from './errors.ts'
 
 export type StreamOptions = RuleOptions &
-  Pick<CallOptions, 'own' | 'start'> & {
+  Pick<CallOptions, 'own' | 'start' | 'sizes'> & {
     /** Size of each yielded block, in units of 8,192 coordinates. @default 8, which is 256 KiB of each vector */
     readonly stripes?: number
     /** Which implementation does the arithmetic: `simd` or `reference`. @default the fastest that this machine has */
@@ -46,11 +46,12 @@ export async function* aggregateStream(
   source: VectorSource,
   options: StreamOptions,
 ): AsyncGenerator<Float32Array, void, undefined> {
-  const { own, f, stripes = 8 } = options
+  const { own, sizes, f, stripes = 8 } = options
   if (!Number.isSafeInteger(stripes) || stripes < 1)
     throw aggregatorError({ code: 'AGGREGATOR_BAD_STRIPES', stripes })
-  const sizes = Array.from({ length: source.n }, () => ({ length: source.d }))
-  const { plan, start } = parseRuleOptions(options).prepareStreamed(sizes, f, { own, start: options.start })
+  const lengths = Array.from({ length: source.n }, () => ({ length: source.d }))
+  const extra = { own, sizes, start: options.start }
+  const { plan, start } = parseRuleOptions(options).prepareStreamed(lengths, f, extra)
   yield* runStreamed(plan, source, { ...options, start })
 }
 

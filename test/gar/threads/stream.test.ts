@@ -57,6 +57,17 @@ test('blocks consist of whole stripes, and the selected kernels are used', async
   )
 })
 
+test('a stream weighs the sizes as aggregate does', async () => {
+  const vectors = normalVectors(1, 5, 3000)
+  for (const f of [0, 1]) {
+    const options = { rule: 'lenient>clamp', f, sizes: [900, 300, 200, 20, 10] } as const
+    assert.deepEqual(
+      bits(await collected(sourceOf(vectors, [1000]), options)),
+      bits(aggregate(vectors, options)),
+    )
+  }
+})
+
 /** Rules that need more than sums over the vectors. */
 const notStreamed = ['average-nan', 'median-nan', 'smea-power1'] as const
 
