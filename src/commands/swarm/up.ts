@@ -25,7 +25,7 @@ import { readOwnRule } from '../shared/own-rule-file.ts'
 import { type WatchedRun, watchRun } from '../shared/page.ts'
 import { evaluationText, progressLine, swarmLine } from '../shared/progress-line.ts'
 import { LossyOutput, type LossyStream, Screen } from '../shared/terminal.ts'
-import { outcomeLines } from '../verdict/outcome.ts'
+import { notPrivate, outcomeLines } from '../verdict/outcome.ts'
 import { findOwnVerdict } from '../verdict/own-verdict.ts'
 import { showVerdict } from '../verdict/verdict.ts'
 import { chooseStateDirectory, rejectDatasetAsStateDirectory } from './choose-state-directory.ts'
@@ -189,7 +189,8 @@ export async function up(typed: UpFlags, { stdout, stderr, signal }: UpContext):
       own: flags.own ?? true,
       script: command === undefined ? undefined : { command, timeoutMs, onOutput },
     })
-    const { verdict } = afterwards
+    const { verdict, ownModel } = afterwards
+    if (flags.json && ownModel && report.privacy) log.warn(notPrivate, { path: ownModel.path })
     if (verdict !== undefined) source?.setVerdict(ownName, showVerdict(ownName, verdict))
     if (flags.json) screen.print(JSON.stringify({ ...report, ...afterwards }))
     else

@@ -38,6 +38,9 @@ export async function findOutcome(
   return { verdict: isTested ? compareWithBaseline(evaluation, baseline) : undefined, ownModel }
 }
 
+export const notPrivate =
+  'An own model is NOT private: it is trained and chosen without noise. Keep it as secret as the data.'
+
 /** Returns the lines with the verdicts and the own models. The keys are the members' names. */
 export function outcomeLines(
   outcomes: ReadonlyMap<string, { readonly [Key in keyof Outcome]: Outcome[Key] | null }>,
@@ -50,11 +53,7 @@ export function outcomeLines(
   return [
     ...(verdicts.size === 0 ? [] : verdictLines(verdicts, isPrivate)),
     ...models,
-    ...(isPrivate && models.length > 0
-      ? [
-          'An own model is NOT private: it is trained and chosen without noise. Keep it as secret as the data.',
-        ]
-      : []),
+    ...(isPrivate && models.length > 0 ? [notPrivate] : []),
     ...(isScript && models.length === 0 ? ['For an own model, pass validate to medoid.join.'] : []),
   ]
 }

@@ -28,7 +28,7 @@ export interface TrainedMember {
 
 /**
  * Returns the swarm as its founder signed it, and the options of the member's learner: the first model, the member's
- * samples, and their encoding. In a private swarm this learner adds no noise, so its model must not be saved or sent.
+ * samples, and their encoding. In a private swarm this learner adds no noise, so its model must not be sent.
  *
  * @throws COMMAND_NO_RUNS, MODEL_FILE_FAILED, DAEMON_BAD_STATE
  */
