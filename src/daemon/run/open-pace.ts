@@ -1,9 +1,10 @@
 /** Connects a member's waiting (mesh/patience.ts) and its counts to the notes that it exchanges with the others. */
 import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
+import type { MissCause } from '../../mesh/miss-cause.ts'
 import { Patience, type WorkClaim } from '../../mesh/patience.ts'
 import { isExternal } from '../../model/learner.ts'
 import { systemClock } from '../../peer/base/system.ts'
-import { type MissCause, openMemberNotes } from '../../peer/services/member-notes.ts'
+import { openMemberNotes } from '../../peer/services/member-notes.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import type { GatheredSwarm } from '../membership/gather-members.ts'
 import type { PeerContext } from '../start/open-peer.ts'

@@ -6,8 +6,9 @@
  * has missed a step if more than f members say so.
  */
 import type { PeerId, Step } from '../../mesh/mesh.ts'
+import { type MissCause, missCauses } from '../../mesh/miss-cause.ts'
 import { maxNotedSteps } from '../../peer/limits.ts'
-import { type MissCause, missCauses, type Note } from '../../peer/services/member-notes.ts'
+import type { Note } from '../../peer/services/member-notes.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { isMany } from '../../util/format.ts'
 import { daemonError } from '../errors.ts'

@@ -1,10 +1,10 @@
 /** Collects the state of a daemon's run, for `medoid status`, the progress line and the final report. */
 import type { AgreementReport, Progress, StepReport } from '../../agreement/step-report.ts'
 import type { Member, PeerId, Step } from '../../mesh/mesh.ts'
+import type { MissCause } from '../../mesh/miss-cause.ts'
 import type { Patience } from '../../mesh/patience.ts'
 import type { Evaluation } from '../../model/learner.ts'
 import type { MemberRoute } from '../../peer/network/links.ts'
-import type { MissCause } from '../../peer/services/member-notes.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { findIgnored, type Influence, type InfluenceObserver } from './influence.ts'
 import { type Mark, MemberHistories } from './member-history.ts'
