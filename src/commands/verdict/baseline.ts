@@ -77,14 +77,17 @@ export async function measureBaseline(
     }
   })
   if (parameters === undefined) return baseline
-  const ownModel = await chooseOnHeldOut(member, parameters)
-  // The chosen training is repeated with all training samples.
-  return withLearner(member, ownModel, async (learner) => {
-    if (ownModel.from === 'first' && ownModel.rounds === steps) await learner.load(parameters)
-    else await trainRounds(member, learner, ownModel.rounds)
-    await saveOwnModel(member, learner, ownModel)
-    return { ...baseline, own: measured(await learner.evaluate()), ownModel }
-  })
+  const chosen = await chooseOnHeldOut(member, parameters)
+  // The chosen training is repeated with all training samples. If it diverges now, the swarm's model is the best.
+  const repeat = (ownModel: OwnModel) =>
+    withLearner(member, ownModel, async (learner) => {
+      if (ownModel.from === 'first' && ownModel.rounds === steps) await learner.load(parameters)
+      else await trainRounds(member, learner, ownModel.rounds)
+      if (!(await learner.parameters()).every(Number.isFinite)) return undefined
+      await saveOwnModel(member, learner, ownModel)
+      return { ...baseline, own: measured(await learner.evaluate()), ownModel }
+    })
+  return (await repeat(chosen)) ?? (await repeat({ ...chosen, from: 'swarm', rounds: 0 })) ?? baseline
 }
 
 /**
