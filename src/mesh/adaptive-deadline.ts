@@ -197,10 +197,20 @@ export class AdaptiveDeadline {
 /** Creates a timer that calls `onTime`. The returned function sets the timer, replacing any earlier setting. */
 export function movableTimer(clock: Clock, signal: AbortSignal, onTime: () => void) {
   let current: Milliseconds | undefined
+  let cancel = () => {}
   return async (time: Milliseconds): Promise<void> => {
-    if (time === current) return
+    if (time === current || signal.aborted) return
     current = time
-    await clock.sleep(Math.max(0, time - clock.now()), { signal })
-    if (time === current && !signal.aborted) onTime()
+    // Another member can move the deadline with every note, so replaced timers must not pile up.
+    cancel()
+    const timer = new AbortController()
+    const stop = () => {
+      signal.removeEventListener('abort', stop)
+      timer.abort('replaced or over')
+    }
+    cancel = stop
+    signal.addEventListener('abort', stop)
+    await clock.sleep(Math.max(0, time - clock.now()), { signal: timer.signal })
+    if (!timer.signal.aborted) onTime()
   }
 }

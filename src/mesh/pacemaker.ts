@@ -86,14 +86,16 @@ export class Pacemaker {
 }
 
 /**
- * The exchanges that can follow the one under `tag`: the next round, the agreement on models that ends a step, and the
- * next step. The patterns name no kind, so that listening starts no download (`TagDescription.maxPrefetched`).
+ * The exchanges that can follow the one under `tag`: the next round, the agreement on models that ends a step, the
+ * next step, and the end of the run. The patterns name no kind, so that listening starts no download
+ * (`TagDescription.maxPrefetched`).
  */
 function followingTags({ step, phase, round }: Tag): readonly TagPattern[] {
   return [
     { step, phase, round: round + 1 },
     ...(phase === 'gradient' ? [{ step, phase: 'model', round: 0 }] : []),
     { step: step + 1, round: 0 },
+    { step, phase: 'done', round: 0 },
   ]
 }
 

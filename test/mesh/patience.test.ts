@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict'
+import { getEventListeners } from 'node:events'
 import { test } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
+import { movableTimer } from '../../src/mesh/adaptive-deadline.ts'
 import { bytes } from '../../src/mesh/codec.ts'
 import { exchange, synchronousWait } from '../../src/mesh/exchange.ts'
 import type { Mesh } from '../../src/mesh/mesh.ts'
@@ -23,6 +26,8 @@ interface Rounds {
   readonly votes?: readonly (number | null)[]
   /** What the last member says instead of the truth; `dead` answers nothing after its first claim. It sends no value. */
   readonly last?: WorkClaim | 'dead'
+  /** Until this time, the last member tells member 1 alone that it does not work. */
+  readonly releasesUntil?: number
 }
 
 /** Plays rounds in which every member learns its size in its first training, as a script does. */
@@ -48,8 +53,13 @@ async function play(options: Rounds) {
         ask: (peer) => (last !== 'dead' || honest.includes(peer)) && send(members.indexOf(peer), i),
       }),
   )
+  const { releasesUntil = 0 } = options
   const send = (from: number, to: number) =>
-    clock.after(10, () => patiences[to]?.hear(members[from] ?? '', claimOf(from)))
+    clock.after(10, () => {
+      const releases = from === honest.length && to === 1 && clock.now() < releasesUntil
+      patiences[to]?.hear(members[from] ?? '', { ...claimOf(from), ...(releases && { isWorking: false }) })
+    })
+  if (releasesUntil > 0) clock.after(releasesUntil, () => send(honest.length, 1))
   const tell = (from: number) => members.map((_, to) => to !== from && send(from, to))
   members.map((_, i) => tell(i))
   const seen = { missed: 0, hasStalled: false, ms: 0 }
@@ -71,6 +81,7 @@ async function play(options: Rounds) {
       seen.missed += missing.filter((peer) => honest.includes(peer)).length
       if (i === 1) seen.ms = clock.now()
     }
+    await mesh.publish({ step: rounds, phase: 'done', kind: 'word', round: 0 }, Uint8Array.of(1))
   }
   await clock.until(Promise.all(meshes.slice(0, honest.length).map(run)))
   return seen
@@ -106,6 +117,26 @@ test('an attacker that claims to work for ever costs the stated bound and no mor
     assert.ok(ms > 2 * maxStretch * minute && ms < 2 * (maxStretch + 5) * minute, `${ms / minute} min`)
     assert.equal(missed, 0)
   }
+})
+
+test('a member that an attacker lets go early does not wait 128 times as long again in the last round', async () => {
+  const last = { size: null, isWorking: true, voteMs: null }
+  const rounds = { sizes: [100, 100, 100, 100], msPerRecord: 600, rounds: 2, last }
+  const { ms, missed } = await play({ ...rounds, releasesUntil: 10 * minute })
+  assert.ok(ms < 2 * (maxStretch + 5) * minute, `${ms / minute} min`)
+  assert.equal(missed, 0)
+})
+
+test('a deadline that claims move back and forth keeps one timer', async () => {
+  const { clock, meshes } = swarm({ n: 4, seed: 1, latency: uniform(1, 5) })
+  const { signal } = new AbortController()
+  const times: number[] = []
+  const endAt = movableTimer((meshes[0] as Mesh).clock, signal, () => times.push(clock.now()))
+  const settings = Array.from({ length: 100 }, (_, i) => endAt(i % 2 ? hour : minute))
+  await setImmediate()
+  assert.equal(getEventListeners(signal, 'abort').length, 1)
+  await clock.until(Promise.all(settings))
+  assert.deepEqual(times, [hour])
 })
 
 test('a member that is dead, or whose script is, costs no more than without patience', async () => {
