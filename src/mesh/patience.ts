@@ -75,7 +75,8 @@ export class Patience {
     const votes = members.flatMap((peer) => this.claimOf(peer)?.voteMs ?? []).sort((a, b) => b - a)
     // The (f+1)-th largest wish holds. A member without a vote wishes for the extension by size, whatever that is.
     const silent = members.length - votes.length
-    return { leastMs: votes[f] ?? 0, mostMs: votes[f - silent] ?? Number.POSITIVE_INFINITY }
+    // Only votes for 0 lower it. Otherwise members that raise it for one site would cut off a larger one.
+    return { leastMs: votes[f] ?? 0, mostMs: votes[f - silent] === 0 ? 0 : Number.POSITIVE_INFINITY }
   }
 
   /** How many times as long as a small member this peer computes, judging by the sizes. */

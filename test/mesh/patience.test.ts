@@ -165,6 +165,11 @@ test('more than f votes raise the patience, also under a fixed deadline, and f v
   }
 })
 
+test('a vote of all members for a short time does not cut off a large site', async () => {
+  const votes = Array.from({ length: 4 }, () => minute)
+  assert.equal((await play({ sizes: [100, 100, 100, 3000], msPerRecord: 600, votes })).missed, 0)
+})
+
 test('all but f votes lower the patience, and fewer do not', async () => {
   const last = { size: 2 ** 32, isWorking: true, voteMs: null }
   const rounds = { sizes: [100, 100, 100, 100], msPerRecord: 600, rounds: 1, last }
