@@ -1,8 +1,7 @@
 /** The errors of swarm files and daemons. */
 import { dirname } from 'node:path'
-import type { MissCause } from '../peer/services/member-notes.ts'
 import { createErrorFactory, printable, type Sentences } from '../util/coded-error.ts'
-import { describeMisses } from '../util/format.ts'
+import { describeMisses, type MissCause } from '../util/format.ts'
 import { medoidCommand } from '../util/shell-command.ts'
 
 export type DaemonProblem =

@@ -26,11 +26,15 @@ const missTexts = {
   behind: 'it skipped its training to catch up',
 }
 
+/** Why a member added nothing to a step. docs/WAITING.md explains each. */
+export type MissCause = keyof typeof missTexts
+export const missCauses = Object.keys(missTexts) as readonly MissCause[]
+
 /** Says why a member missed steps, such as `in 3 its script was still training, in 1 it was not connected`. */
-export function describeMisses(missedBy: Readonly<Partial<Record<keyof typeof missTexts, number>>>): string {
+export function describeMisses(missedBy: Readonly<Partial<Record<MissCause, number>>>): string {
   return Object.entries(missedBy)
     .sort((a, b) => b[1] - a[1])
-    .map(([cause, steps]) => `in ${steps} ${missTexts[cause as keyof typeof missTexts]}`)
+    .map(([cause, steps]) => `in ${steps} ${missTexts[cause as MissCause]}`)
     .join(', ')
 }
 

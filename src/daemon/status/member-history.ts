@@ -7,9 +7,9 @@
  */
 import type { PeerId, Step } from '../../mesh/mesh.ts'
 import { maxNotedSteps } from '../../peer/limits.ts'
-import { type MissCause, missCauses, type Note } from '../../peer/services/member-notes.ts'
+import type { Note } from '../../peer/services/member-notes.ts'
 import type { CodedError } from '../../util/coded-error.ts'
-import { isMany } from '../../util/format.ts'
+import { isMany, type MissCause, missCauses } from '../../util/format.ts'
 import { daemonError } from '../errors.ts'
 import type { DaemonStatus } from './status.ts'
 

@@ -3,7 +3,7 @@
  * return the status.
  */
 import * as z from 'zod'
-import { missCauses } from '../../peer/services/member-notes.ts'
+import { missCauses } from '../../util/format.ts'
 
 /** This peer's statistics on an agreement: one or more rounds in which members exchange and aggregate vectors. */
 const agreement = z.object({

@@ -10,13 +10,10 @@
 import type { Connection } from '@libp2p/interface'
 import * as z from 'zod'
 import type { PeerId } from '../../mesh/mesh.ts'
+import { missCauses } from '../../util/format.ts'
 import type { Host } from '../host/host.ts'
 import { maxNoteBytes, maxNotedSteps, maxPatienceMs, notePauseMs } from '../limits.ts'
 import { call, serveCalls } from '../membership/json-call.ts'
-
-/** Why a member added nothing to a step. docs/WAITING.md explains each. */
-export const missCauses = ['away', 'silent', 'invalid', 'late', 'slow', 'failed', 'behind'] as const
-export type MissCause = (typeof missCauses)[number]
 
 const steps = z.array(z.tuple([z.int().min(1), z.enum(missCauses)])).max(maxNotedSteps)
 
