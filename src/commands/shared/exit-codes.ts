@@ -35,6 +35,7 @@ const usageCodes = new Set([
 const failures = new Set([
   'COMMAND_NO_RUNS',
   'COMMAND_NOT_WRITTEN',
+  'COMMAND_NO_OWN_MODEL',
   'COMMAND_OUT_IN_USE',
   'COMMAND_PEER_FAILED',
   'COMMAND_RUNS_FAILED',
