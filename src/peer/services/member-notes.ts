@@ -10,7 +10,7 @@
 import type { Connection } from '@libp2p/interface'
 import * as z from 'zod'
 import type { PeerId } from '../../mesh/mesh.ts'
-import { missCauses } from '../../mesh/miss-cause.ts'
+import { missCauses } from '../../util/format.ts'
 import type { Host } from '../host/host.ts'
 import { maxNoteBytes, maxNotedSteps, maxPatienceMs, notePauseMs } from '../limits.ts'
 import { call, serveCalls } from '../membership/json-call.ts'
