@@ -281,8 +281,8 @@ export class StatusTracker {
   /** The cause as far as this peer can see it. The member's own note may say more. */
   #causeOfMissing(peer: PeerId): MissCause {
     if (peer !== this.#facts.peer && !this.#present.has(peer)) return 'away'
-    if (this.#sources.faults().some((fault) => fault.peer === peer && fault.code.startsWith('CODEC_')))
-      return 'invalid'
+    const faults = this.#sources.faults().filter((fault) => fault.peer === peer)
+    if (faults.some(({ code }) => code.startsWith('CODEC_') || code === 'MESH_EQUIVOCATION')) return 'invalid'
     return (this.#sources.link?.(peer)?.loss ?? 0) >= minSilentLoss ? 'silent' : 'late'
   }
 
