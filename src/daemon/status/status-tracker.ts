@@ -46,6 +46,8 @@ export class StatusTracker {
   #facts: RunFacts
   readonly #sources: StatusSources
   readonly #members = new Map<PeerId, MemberRecord>()
+  /** Each member's number of invalid vectors when it was last missed. */
+  readonly #invalidVectors = new Map<PeerId, number>()
   readonly #times = { compute: 0, network: 0, rule: 0, waiting: 0 }
   #phase: DaemonStatus['phase'] = 'admission'
   #doing = 'waiting for members'
@@ -282,7 +284,10 @@ export class StatusTracker {
   #causeOfMissing(peer: PeerId): MissCause {
     if (peer !== this.#facts.peer && !this.#present.has(peer)) return 'away'
     const faults = this.#sources.faults().filter((fault) => fault.peer === peer)
-    if (faults.some(({ code }) => code.startsWith('CODEC_') || code === 'MESH_EQUIVOCATION')) return 'invalid'
+    const invalid = faults.reduce((sum, { code, count }) => sum + (code.startsWith('CODEC_') ? count : 0), 0)
+    const isNew = invalid > (this.#invalidVectors.get(peer) ?? 0)
+    this.#invalidVectors.set(peer, invalid)
+    if (isNew || faults.some(({ code }) => code === 'MESH_EQUIVOCATION')) return 'invalid'
     return (this.#sources.link?.(peer)?.loss ?? 0) >= minSilentLoss ? 'silent' : 'late'
   }
 

@@ -147,3 +147,15 @@ test('attendance and refused steps count under protocols that report no agreemen
   )
   assert.deepEqual([refusedSteps, role], [1, 'peer'])
 })
+
+test('an invalid vector explains one missed step, and an equivocation all later ones', () => {
+  const causesAfter = (code: string) => {
+    const made = threeMemberTracker(code)
+    made.setPresent(new Set(['p2', 'p3']))
+    const without = agreement(['p1', 'p2'], ['p3'])
+    for (const number of [1, 2, 3]) made.recordStep(step(number, without, without), 0)
+    return made.status().members[2]?.missedBy
+  }
+  assert.deepEqual(causesAfter('CODEC_NOT_FINITE'), { invalid: 1, late: 2 })
+  assert.deepEqual(causesAfter('MESH_EQUIVOCATION'), { invalid: 3 })
+})
