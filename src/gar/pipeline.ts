@@ -180,7 +180,7 @@ class StagedPipeline implements Pipeline {
     this.stages = stages.map(({ name, text, row }) => ({ name, text, kind: row.kind }))
     this.bound = formatBound(this.#bound)
     this.takes = this.#rule.takes
-    this.weighsSizes = this.#rule.weighsSizes ?? false
+    this.weighsSizes = this.#rule.weighsSizes === true && !this.#preAggregators.some(({ rowsOf }) => rowsOf)
     this.sameForAll = weakestSameForAll([...this.#preAggregators, this.#rule])
     const needsNoClamp = this.#rule.isInHonestRange === true && stages.length === 1
     this.isInHonestRange = isClamped || needsNoClamp

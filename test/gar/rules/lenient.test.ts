@@ -143,3 +143,8 @@ test('it needs the passes of arc>caf, and no more', () => {
   }
   assert.deepEqual(passesOf('lenient>clamp'), passesOf('arc>caf>clamp'))
 })
+
+test('after bucketing it asks for no sizes, because the buckets are not members', () => {
+  const weighs = ['lenient', 'nnm>lenient', 'bucketing>lenient'].map((text) => parseRule(text).weighsSizes)
+  assert.deepEqual(weighs, [true, true, false])
+})
