@@ -21,7 +21,8 @@ from digits import SITES, Site, evaluate, split
 HERE = Path(__file__).resolve().parent
 MEDOID = [HERE.parents[1] / "node_modules/.bin/node", HERE.parents[1] / "bin/medoid.js"]
 ROUNDS = 28
-CASES = ["none", "forged-variance", "alie", "sign-flip"]
+CASES = ["none", "forged-variance", "alie", "sign-flip", "oppose"]
+ATTACKS = {"oppose": "oppose:target=all,claim=huge,rush=30000"}
 
 
 def fedavg(model: str, seed: int) -> float:
@@ -38,14 +39,15 @@ def fedavg(model: str, seed: int) -> float:
     return evaluate(sites[0].model, test)["accuracy"]
 
 
-def rehearse(model: str, seed: int, case: str) -> float:
+def rehearse(model: str, seed: int, case: str, settings: list[str]) -> float:
     """Returns NaN if an honest member's script ever saw NaN."""
     script = [sys.executable, "-B", str(HERE / "train.py"), model, str(seed)]
     trainer = shlex.join([*script, "--forge"] if case == "forged-variance" else script)
-    attack = [] if case in ("none", "forged-variance") else ["--attack", case]
+    attack = [] if case in ("none", "forged-variance") else ["--attack", ATTACKS.get(case, case)]
     rehearsal = ["rehearse", "--swarm", "swarm.yaml", "--trainer", trainer, "--no-page", "--report", "report.json"]
     with tempfile.TemporaryDirectory() as folder:
-        for words in (["init", "swarm.yaml"], [*rehearsal, "--no-baseline", *attack]):
+        init = ["init", "swarm.yaml", *(f"--set={each}" for each in settings)]
+        for words in (init, [*rehearsal, "--no-baseline", *attack]):
             subprocess.run([*map(str, MEDOID), *words], cwd=folder, check=True, stdout=subprocess.DEVNULL)
         peers = json.loads(Path(folder, "report.json").read_text())["peers"]
     honest = peers if case == "none" else peers[: SITES - 1]
@@ -64,10 +66,11 @@ if __name__ == "__main__":
     parser.add_argument("--models", nargs="+", choices=["batch", "group", "pooled"], default=["batch", "group"])
     parser.add_argument("--seeds", nargs="+", type=int, default=[11, 12, 13])
     parser.add_argument("--cases", nargs="+", choices=CASES, default=CASES)
+    parser.add_argument("--set", action="append", default=[], help="a further setting for medoid init")
     options = parser.parse_args()
     torch.set_num_threads(1)
     for model in options.models:
         print_row(model, "FedAvg", [fedavg(model, seed) for seed in options.seeds])
         # Group normalisation has no running variance.
         for case in (case for case in options.cases if (model, case) != ("group", "forged-variance")):
-            print_row(model, case, [rehearse(model, seed, case) for seed in options.seeds])
+            print_row(model, case, [rehearse(model, seed, case, options.set) for seed in options.seeds])

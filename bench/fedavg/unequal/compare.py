@@ -26,7 +26,7 @@ MEDOID = [str(HERE.parents[2] / path) for path in ("node_modules/.bin/node", "bi
 RULES = {"strict": ["agreement.rule=arc>caf>clamp"], "default": []}
 METHODS = ["flower", "alone", *RULES]
 #: These attacks replace the attacker's update without reading it, so its script need not train.
-IGNORE_OWN_UPDATE = ["sign-flip", "ipm", "alie", "opt-ipm", "opt-alie"]
+IGNORE_OWN_UPDATE = ["sign-flip", "ipm", "alie", "opt-ipm", "opt-alie", "oppose", "drift"]
 
 
 @dataclass(frozen=True)
