@@ -99,21 +99,23 @@ test("a script's accuracy decides, with an interval only if it is a share of cou
 })
 
 test("the swarm's model must win by more, the more a model gains from having seen the held-out samples", () => {
-  const choose = (recall: number, swarm: number, own: number, alone: number) => {
+  const choose = (memorised: number, swarm: number, own: number, alone: number) => {
     const trials: MeasuredCandidate[] = [
       { from: 'swarm', rounds: 0, error: swarm },
       { from: 'swarm', rounds: 20, error: own },
       { from: 'first', rounds: 40, error: alone },
     ]
-    return chooseCandidate(trials, 20, recall)?.rounds
+    return chooseCandidate(trials, 20, memorised)?.rounds
   }
   assert.deepEqual(
-    [choose(1, 0.26, 0.37, 0.5), choose(0, 0.26, 0.37, 0.5), choose(0, 0.1, 0.37, 0.5)],
+    [choose(0, 0.26, 0.37, 0.5), choose(0.2, 0.26, 0.37, 0.5), choose(0.2, 0.1, 0.37, 0.5)],
     [0, 20, 0],
   )
-  assert.deepEqual([choose(0, 0.26, 0.37, 0.3), choose(Number.NaN, 0, 0, 0)], [40, 0])
+  assert.equal(choose(0.2, 0, 0, 0.2), 20, 'the swarm has memorised a small site')
+  assert.deepEqual([choose(0.2, 0.26, 0.37, 0.3), choose(Number.NaN, 0, 0, 0)], [40, 0])
+  assert.equal(choose(-0.2, 0.3, 0.2, 0.5), 20, 'noise earns the swarm no bonus')
   assert.deepEqual(
-    [choose(1, Number.NaN, 2, 1), choose(1, Number.NaN, Number.NaN, Number.NaN)],
+    [choose(0, Number.NaN, 2, 1), choose(0, Number.NaN, Number.NaN, Number.NaN)],
     [40, undefined],
   )
 })

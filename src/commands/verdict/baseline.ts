@@ -99,7 +99,7 @@ async function chooseOnHeldOut(member: LoneMember, alone: Float32Array): Promise
   const { training, privacy } = member.swarm.settings
   const rounds = { swarm: ownRounds(training.steps), first: training.steps }
   const trials: MeasuredCandidate[] = []
-  let [heldOut, recall] = [0, 1]
+  let [heldOut, memorised] = [0, 0]
   for (const from of ['swarm', 'first'] as const)
     await withLearner(member, { from, validates: true }, async (learner) => {
       const { testSamples, histogram } = learner.summary
@@ -117,9 +117,9 @@ async function chooseOnHeldOut(member: LoneMember, alone: Float32Array): Promise
       // The noise of a private swarm keeps its model from memorising.
       if (from === 'swarm' || privacy !== undefined) return
       await learner.load(alone)
-      recall = (await measureError()) / Number(trials.at(-1)?.error)
+      memorised = Number(trials.at(-1)?.error) - (await measureError())
     })
-  const chosen = chooseCandidate(trials, rounds.swarm, recall)
+  const chosen = chooseCandidate(trials, rounds.swarm, memorised)
   return { from: chosen?.from ?? 'swarm', rounds: chosen?.rounds ?? 0, heldOut, path: ownPath(member.data) }
 }
 

@@ -37,20 +37,18 @@ export const competes = (round: number, rounds: number): boolean =>
 /**
  * Returns the trial with the lowest error, and of equal ones the first. Returns undefined if no error is finite.
  *
- * The swarm has trained on the held-out samples, so its model seems better than it is. Its error is divided by a
- * factor halfway between `recall` and 1: a swarm memorises less of one member's samples than that member alone does.
- * Own rounds forget them, so the factor rises to 1 by the last round.
+ * The swarm has trained on the held-out samples, so its model seems better than it is, and at a small site faultless.
+ * So `memorised` is added to its error. Own rounds forget these samples, so the addition falls to 0 by the last round.
  *
- * @param recall the error of a model trained alone that has seen the held-out samples, divided by that of one that has not
+ * @param memorised by how much the error of a model trained alone falls if it has seen the held-out samples
  */
 export function chooseCandidate(
   trials: readonly MeasuredCandidate[],
   rounds: number,
-  recall: number,
+  memorised: number,
 ): MeasuredCandidate | undefined {
-  const bias = recall >= 0 && recall < 1 ? (1 - recall) / 2 : 0
   const corrected = (trial: MeasuredCandidate) =>
-    trial.from === 'first' ? trial.error : trial.error / (1 - bias * (1 - trial.rounds / rounds))
+    trial.error + (trial.from === 'swarm' && memorised > 0 ? memorised * (1 - trial.rounds / rounds) : 0)
   return trials.filter(({ error }) => Number.isFinite(error)).sort((a, b) => corrected(a) - corrected(b))[0]
 }
 
