@@ -39,6 +39,13 @@ for (const [name, protocols] of protocolsOf) {
     assert.match(text, /```mermaid\nsequenceDiagram/, `add a sequence diagram to ${path}`)
   })
 
+  test(`${path} names every parameter`, () => {
+    const { text } = pageOf(path)
+    const parameters = protocols.flatMap((protocol) => Object.keys(protocolTable[protocol]?.parameters ?? {}))
+    const missing = parameters.filter((name) => !new RegExp(`^(?:\\|[^|]*){1,2}\`${name}\``, 'm').test(text))
+    assert.deepEqual(missing, [], `add their rows to the table of parameters in ${path}`)
+  })
+
   test(`${path}: the commands under "Try it" start ${protocols.join(', ')}`, async (t) => {
     const page = pageOf(path)
     const { text } = section(page, 'Try it')

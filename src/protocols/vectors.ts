@@ -43,7 +43,7 @@ export function difference(a: Float32Array, b: Vector): Vector {
 }
 
 /** Writes a - b to `into`. A shorter `a` continues with zeros. */
-export function subtractBlock(a: Float32Array, b: Float32Array, into: Float32Array): Float32Array {
+function subtractBlock(a: Float32Array, b: Float32Array, into: Float32Array): Float32Array {
   const common = Math.min(a.length, b.length)
   for (let k = 0; k < common; k++) into[k] = (a[k] as number) - (b[k] as number)
   for (let k = common; k < b.length; k++) into[k] = 0 - (b[k] as number)

@@ -63,17 +63,17 @@ export const combineStoredInto: BlockPass<
   },
 }
 
-/** Replaces `vector` by `minuend - vector`. Coordinates beyond the end of `minuend` are subtracted from 0. */
+/** Writes `minuend - vector` to `into`, which may be `vector`. Coordinates beyond the end of `minuend` are subtracted from 0. */
 export const subtractFrom: BlockPass<
-  { readonly minuend: Float32Array; readonly vector: Float32Array },
+  { readonly minuend: Float32Array; readonly vector: Float32Array; readonly into: Float32Array },
   void
 > = {
   name: 'subtract',
-  *run({ minuend, vector }) {
+  *run({ minuend, vector, into }) {
     const origins = [{ bytes: bytesOf(vector), minuend }]
     for (let from = 0; from < vector.length; from += rowLength)
       for (const row of readOrigins(origins, from, Math.min(rowLength, vector.length - from)))
-        yield copyInto(bytesOf(row), bytesOf(vector.subarray(from)))
+        yield copyInto(bytesOf(row), bytesOf(into.subarray(from)))
   },
 }
 

@@ -18,6 +18,7 @@ import type { AttackedVectors } from '../protocol.ts'
 import { subtract } from '../vectors.ts'
 import { PublishedPositions, updateTags } from './positions.ts'
 import { omitRepeatedModels, publishFullModels } from './repeated-models.ts'
+import { memoryStore } from './round-store.ts'
 import type { UpdateFormat } from './update-passes.ts'
 import { encodeUpdate, type Position, positionAt, sizeIn, updateBytes, withSize } from './updates.ts'
 
@@ -92,7 +93,7 @@ export class AttackedDifferences implements AttackedVectors {
     const attacked = publishFullModels(attacking)
     return wrapMesh(attacked, {
       publish: async (tag, payload, options) => {
-        const vector = matchesTag(updateTags, tag) ? this.#ownVector(tag, payload) : undefined
+        const vector = matchesTag(updateTags, tag) ? await this.#ownVector(tag, payload) : undefined
         if (vector === undefined) return attacked.publish(tag, payload, options)
         this.#honest = { tag, payload }
         this.#sizes.set(this.#mesh.self, sizeIn(payload, this.#format))
@@ -104,7 +105,7 @@ export class AttackedDifferences implements AttackedVectors {
   #begin(first: Float32Array): void {
     this.#model = first
     const position = { ...positionAt(first), step: 0 }
-    this.#positions = new PublishedPositions(this.#mesh, position, this.#format)
+    this.#positions = new PublishedPositions(this.#mesh, position, memoryStore(first.length, this.#format))
     for (const { peer } of this.#mesh.members) this.#known.set(peer, position)
   }
 
@@ -156,7 +157,7 @@ export class AttackedDifferences implements AttackedVectors {
     for await (const { from, tag, payload } of this.#mesh.listen(updateTags, options)) {
       // With a shared view, the attacker's own updates are forged, and `#ownVector` does not need them.
       if (this.#sharesView && from === this.#mesh.self) continue
-      const position = this.#positionOf(from, tag, payload)
+      const position = await this.#positionOf(from, tag, payload)
       const seen = { ...tag, kind: vectorTags.kind }
       if (position !== undefined && matchesTag(pattern, seen))
         yield { from, tag: seen, payload: this.#vectorTo(position) }
@@ -164,8 +165,8 @@ export class AttackedDifferences implements AttackedVectors {
   }
 
   /** Returns the vector of the attacker's honest update. */
-  #ownVector(tag: Tag, payload: Uint8Array): Uint8Array | undefined {
-    const position = this.#sharesView ? this.#trained : this.#positionOf(this.#mesh.self, tag, payload)
+  async #ownVector(tag: Tag, payload: Uint8Array): Promise<Uint8Array | undefined> {
+    const position = this.#sharesView ? this.#trained : await this.#positionOf(this.#mesh.self, tag, payload)
     return position && this.#vectorTo(position)
   }
 
@@ -175,17 +176,16 @@ export class AttackedDifferences implements AttackedVectors {
     return bytesOf(this.#sharesView ? vector.fill(0, vector.length - (this.#format.buffers ?? 0)) : vector)
   }
 
-  #positionOf(peer: PeerId, { step }: Tag, payload: Uint8Array): Float32Array | undefined {
+  async #positionOf(peer: PeerId, { step }: Tag, payload: Uint8Array): Promise<Float32Array | undefined> {
     const positions = this.#positions
     if (positions === undefined) return undefined
-    if (positions.positionAfter(peer, step) === undefined) {
-      const update = positions.decoder.decode(payload)
-      if ('value' in update) {
-        positions.take(peer, step, update.value)
-        this.#sizes.set(peer, update.value.size)
-      }
+    // The mesh reuses the memory of `payload`, so it is decoded at once.
+    const update = positions.decoder.decode(payload)
+    if ('value' in update && (await positions.positionAfter(peer, step)) === undefined) {
+      positions.take(peer, step, update.value)
+      this.#sizes.set(peer, update.value.size)
     }
-    const position = positions.positionAfter(peer, step)
+    const position = await positions.positionAfter(peer, step)
     return position && loadVector(position)
   }
 }

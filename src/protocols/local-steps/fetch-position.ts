@@ -3,8 +3,6 @@ import { f32 } from '../../mesh/codec.ts'
 import type { Mesh, PeerId, Step, TagPattern } from '../../mesh/mesh.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import type { StoredBytes } from '../../util/stored-data.ts'
-import { storedPositionAt } from './stored-positions.ts'
-import { type Position, positionAt } from './updates.ts'
 
 /**
  * Matches the messages that carry a whole position instead of an update.
@@ -21,7 +19,7 @@ export const positionTags = { phase: 'gradient', kind: 'position', round: 0 } as
  */
 const headStartMs = (bytes: number) => Math.max(1000, bytes / 1000)
 
-type AskingMesh = Pick<Mesh, 'self' | 'members' | 'clock' | 'ask' | 'scratch'>
+type AskingMesh = Pick<Mesh, 'self' | 'members' | 'clock' | 'ask'>
 
 interface PositionRequest {
   readonly origin: PeerId
@@ -34,7 +32,7 @@ interface PositionRequest {
 export function fetchPosition(
   mesh: AskingMesh,
   request: PositionRequest,
-  take: (position: Position, signal: AbortSignal) => Promise<void>,
+  take: (copy: Float32Array | StoredBytes, signal: AbortSignal) => Promise<void>,
 ): Promise<void> {
   const peers = mesh.members.map((member) => member.peer)
   const own = peers.indexOf(mesh.self)
@@ -55,7 +53,7 @@ async function askForCopy(
   mesh: AskingMesh,
   holder: PeerId,
   { origin, step, dimension, signal }: PositionRequest,
-): Promise<Position> {
+): Promise<Float32Array | StoredBytes> {
   const files: StoredBytes[] = []
   const payload = await mesh.ask(
     holder,
@@ -63,11 +61,11 @@ async function askForCopy(
     { signal, onStored: (file) => files.push(file) },
   )
   const [file] = files
-  if (file !== undefined && mesh.scratch !== undefined) {
+  if (file !== undefined) {
     if (file.byteLength !== 4 * dimension || !file.isFinite) throw new RangeError('the position is invalid')
-    return storedPositionAt(file, mesh.scratch)
+    return file
   }
   const decoded = f32(dimension).decode(payload)
   if ('fault' in decoded) throw new RangeError(decoded.fault)
-  return positionAt(decoded.value.slice())
+  return decoded.value.slice()
 }

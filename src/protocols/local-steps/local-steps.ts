@@ -29,11 +29,9 @@ import type { StepReport } from '../../agreement/step-report.ts'
 import { StepTimer } from '../../agreement/step-timer.ts'
 import type { Mesh } from '../../mesh/mesh.ts'
 import type { Learner } from '../../model/learner.ts'
-import { loadVector, type StoredBytes, storedVector, storeWithPauses } from '../../util/stored-data.ts'
-import { bytesOf } from '../../util/typed-array.ts'
 import type { RunOptions } from '../protocol.ts'
 import { catchUp } from './catch-up.ts'
-import { ModelBuffers } from './model-buffers.ts'
+import { diskStore } from './disk-store.ts'
 import { PublishedPositions } from './positions.ts'
 import {
   agreeIfDue,
@@ -45,9 +43,9 @@ import {
   loadModel,
   takeLocalSteps,
 } from './round.ts'
+import { memoryStore } from './round-store.ts'
 import { RuleMemory } from './rule-memory.ts'
-import { storedPositionAt } from './stored-positions.ts'
-import { type Position, positionAt, updateFormatOf } from './updates.ts'
+import { updateFormatOf } from './updates.ts'
 
 export async function* localSteps(
   mesh: Mesh,
@@ -59,11 +57,12 @@ export async function* localSteps(
   const signal = AbortSignal.any([options.signal, end.signal])
   const timer = new StepTimer(mesh.clock)
   let w = options.streamed?.model ?? (await timer.compute(() => learner.parameters()))
-  const first = await firstPosition(mesh, options.streamed?.firstModel ?? options.firstModel ?? w)
-  const models = mesh.scratch && new ModelBuffers(mesh.scratch, w)
-  const positions = new PublishedPositions(mesh, first, updateFormatOf(bits, options))
+  const format = updateFormatOf(bits, options)
+  const store = mesh.scratch ? diskStore(mesh.scratch, w, format) : memoryStore(w.length, format)
+  const first = await store.adopt(options.streamed?.firstModel ?? options.firstModel ?? w)
+  const positions = new PublishedPositions(mesh, first, store)
   const memory = options.rule.withRound && new RuleMemory(mesh, options)
-  const run: LocalStepsRun = { mesh, learner, positions, timer, first, models, options }
+  const run: LocalStepsRun = { mesh, learner, positions, timer, first, store, options }
   // If `follow` fails, the mesh is closed, and the next exchange fails too.
   positions.follow(signal).catch(() => {})
 
@@ -86,24 +85,19 @@ export async function* localSteps(
 
       // 4. Move towards the positions.
       const round = await approachOthers(run, step, w, memory)
-      // While streaming, the result has taken the place of `u`. The learner still has that model.
-      const trained = async () => (u && u !== round.after ? u : learner.parameters(models?.take(round.after)))
+      // The result may have taken the place of `u`. The learner still has that model.
+      const trained = async () =>
+        u && u !== round.after ? u : learner.parameters(store.models.take(round.after))
       // A member that is alone has nothing to combine, so it need not accept the rounding of its update.
       w = mesh.members.length === 1 ? await trained() : await chooseModel(run, step, trained, round)
 
       const model = await agreeIfDue(run, step, w)
       w = model?.after ?? w
       await loadModel(run, w)
-      models?.report(w)
+      store.models.report(w)
       yield { step, gradient: round, model, parameters: w, times: timer.take() }
     }
   } finally {
     end.abort(new DOMException('the protocol has ended', 'AbortError'))
   }
-}
-
-async function firstPosition({ scratch }: Mesh, model: Float32Array | StoredBytes): Promise<Position> {
-  const isInMemory = model instanceof Float32Array
-  if (scratch === undefined) return positionAt(isInMemory ? model : loadVector(storedVector(model)))
-  return storedPositionAt(isInMemory ? await storeWithPauses(scratch, bytesOf(model)) : model, scratch)
 }

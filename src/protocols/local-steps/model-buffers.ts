@@ -6,8 +6,9 @@
 import type { Learner } from '../../model/learner.ts'
 import type { ScratchSpace } from '../../util/stored-data.ts'
 import { isFrozen } from '../../util/typed-array.ts'
+import type { ModelRoom } from './round-store.ts'
 
-export class ModelBuffers {
+export class ModelBuffers implements ModelRoom {
   readonly #scratch: ScratchSpace
   #buffers: Float32Array[]
   #reported: Float32Array
@@ -23,33 +24,31 @@ export class ModelBuffers {
   /** Returns a vector with arbitrary content that is not reported, not lent, not frozen, and none of `inUse`. */
   take(...inUse: readonly Float32Array[]): Float32Array {
     this.#buffers = this.#buffers.filter((buffer) => !isFrozen(buffer))
-    const free = this.#buffers.find((buffer) => this.isOwn(buffer) && !inUse.includes(buffer))
+    const free = this.#buffers.find((buffer) => this.#isOwn(buffer) && !inUse.includes(buffer))
     if (free !== undefined) return free
-    const added = this.allocate()
+    const added = this.inPlaceOf()
     this.#buffers.push(added)
     return added
   }
 
-  /** Whether the protocol may overwrite `model`. */
-  isOwn(model: Float32Array): boolean {
-    return model !== this.#reported && model !== this.#lent && this.#buffers.includes(model)
-  }
-
-  /** Returns a vector that is never reused. */
-  allocate(): Float32Array {
+  inPlaceOf(replaced?: Float32Array): Float32Array {
+    if (replaced !== undefined && this.#isOwn(replaced)) return replaced
     return new Float32Array(this.#scratch.allocate(this.#reported.byteLength))
   }
 
-  /** Loads `model` into the learner, which may keep the vector itself. */
   async lend(model: Float32Array, learner: Learner): Promise<void> {
     await learner.load(model, { isLent: true })
     this.#lent = model
   }
 
-  /** Keeps `model` unchanged until the next call. Gives up a third vector, which only catching up needs. */
+  /** Gives up a third vector, which only catching up needs. */
   report(model: Float32Array): void {
     this.#reported = model
     const spare = this.#buffers.find((buffer) => buffer !== model)
     this.#buffers = this.#buffers.filter((buffer) => buffer === model || buffer === spare)
+  }
+
+  #isOwn(model: Float32Array): boolean {
+    return model !== this.#reported && model !== this.#lent && this.#buffers.includes(model)
   }
 }

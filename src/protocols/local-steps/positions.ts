@@ -15,9 +15,9 @@ import type { Mesh, PeerId, Step, TagPattern } from '../../mesh/mesh.ts'
 import { abortable } from '../../util/signal.ts'
 import type { StoredBytes, Vector } from '../../util/stored-data.ts'
 import { fetchPosition, positionTags } from './fetch-position.ts'
-import { StoredPositions } from './stored-positions.ts'
-import type { UpdateFormat } from './update-passes.ts'
-import { encodeUpdate, movePosition, type Position, type Update, updateDecoder, withSize } from './updates.ts'
+import type { RoundStore } from './round-store.ts'
+import { updateFaultPass } from './update-passes.ts'
+import { type Position, type Update, updateDecoder, withSize } from './updates.ts'
 
 interface DatedPosition extends Position {
   /** The step of the last update; 0 before the first. */
@@ -53,12 +53,12 @@ export const updateWindow = 8
  */
 const requestPauseSteps = 16
 
-type UsedMesh = Pick<Mesh, 'self' | 'members' | 'clock' | 'listen' | 'blame' | 'offer' | 'ask' | 'scratch'>
+type UsedMesh = Pick<Mesh, 'self' | 'members' | 'clock' | 'listen' | 'blame' | 'offer' | 'ask'>
 
 export class PublishedPositions {
   readonly decoder: Decoder<Update>
   readonly #mesh: UsedMesh
-  readonly #format: UpdateFormat
+  readonly #store: RoundStore
   readonly #first: DatedPosition
   readonly #positions: Map<PeerId, DatedPosition>
   readonly #updates: ReadonlyMap<PeerId, Map<Step, Update>>
@@ -68,22 +68,18 @@ export class PublishedPositions {
    */
   readonly #requests = new Map<PeerId, { readonly step: Step; readonly end: AbortController }>()
   #arrival = Promise.withResolvers<void>()
-  /** Undefined if the positions are in memory. */
-  readonly #files: StoredPositions | undefined
-  /** Settles when the latest work on files has ended. */
+  /** Settles when the latest work of the store has ended. */
   #lastWork: Promise<unknown> = Promise.resolve()
   /** The number of running calls of `keepUnchanged`. */
   #readers = 0
   /** The result of this member's latest update, which is known from encoding it. */
   #encoded: { readonly base: Position; readonly moved: Position } | undefined
 
-  constructor(mesh: UsedMesh, first: Position, format: UpdateFormat) {
-    const dimension = first.vector.length
-    this.decoder = updateDecoder(dimension, format)
+  constructor(mesh: UsedMesh, first: Position, store: RoundStore) {
+    this.decoder = updateDecoder(first.vector.length, store.format)
     this.#mesh = mesh
-    this.#format = format
+    this.#store = store
     this.#first = { ...first, step: 0, size: 0 }
-    this.#files = mesh.scratch && new StoredPositions(mesh.scratch, dimension, format)
     this.#positions = new Map(mesh.members.map(({ peer }) => [peer, this.#first]))
     this.#updates = new Map(mesh.members.map(({ peer }) => [peer, new Map()]))
   }
@@ -92,15 +88,13 @@ export class PublishedPositions {
   encodeMove(model: Float32Array | StoredBytes, size = 0): Promise<Uint8Array | undefined> {
     return this.#inTurn(async () => {
       const base = this.#positionOf(this.#mesh.self)
-      const update = this.#files
-        ? await this.#files.encode(base, model)
-        : encodeUpdate(base, model, this.#format)
+      const update = await this.#store.encode(base, model)
       this.#encoded = update && { base, moved: update.moved }
-      return update && withSize(update.payload, size, this.#format)
+      return update && withSize(update.payload, size, this.#store.format)
     })
   }
 
-  /** Runs `read`. The vectors that `after` returns meanwhile stay valid. Otherwise later updates overwrite their files. */
+  /** Runs `read`. The vectors that `after` returns meanwhile stay valid. Otherwise later updates may overwrite them. */
   async keepUnchanged<T>(read: () => Promise<T>): Promise<T> {
     this.#readers += 1
     try {
@@ -147,13 +141,13 @@ export class PublishedPositions {
     for (const request of this.#requests.values()) if (request.step < step - updateWindow) request.end.abort()
     for (;;) {
       const arrival = this.#arrival
-      const files = this.#files
-      if (files !== undefined) await this.#inTurn(() => this.#applyToFiles(files, step, signal))
+      // The own update comes first, because it frees a position without taking one.
+      await this.#apply(new Set([this.#mesh.self, ...this.#updates.keys()]), step, signal)
       // An update that has arrived meanwhile would look like one after a gap.
       if (arrival !== this.#arrival) continue
       const moved = this.#mesh.members.flatMap(({ peer }) => {
-        const vector = this.positionAfter(peer, step)
-        return vector === undefined ? [] : [{ peer, vector, size: this.#positionOf(peer).size }]
+        const { vector, size, step: reached } = this.#positionOf(peer)
+        return reached < step ? [] : [{ peer, vector, size }]
       })
       const canContinue = moved.length >= minimum
       for (const peer of this.#updates.keys())
@@ -171,26 +165,30 @@ export class PublishedPositions {
     return [...this.#positions.values()].filter((one) => one.step === step && one.isCoarse).length
   }
 
-  /** Applies the updates that are due, unless positions are in files: then only `after` does. */
-  positionAfter(peer: PeerId, step: Step): Vector | undefined {
-    if (this.#files === undefined)
-      for (const due of this.#dueUpdates(peer, step))
-        this.#accept(due, this.#takeEncoded(due) ?? movePosition(due.base, due.update, this.#format))
+  /** Returns the position of `peer` after `step`; undefined if an update is missing. */
+  async positionAfter(peer: PeerId, step: Step): Promise<Vector | undefined> {
+    await this.#apply([peer], step)
     const position = this.#positionOf(peer)
     return position.step >= step ? position.vector : undefined
   }
 
-  async #applyToFiles(files: StoredPositions, step: Step, signal: AbortSignal): Promise<void> {
-    // The own update comes first, because it frees a file without taking one.
-    for (const peer of new Set([this.#mesh.self, ...this.#updates.keys()]))
-      for (const due of this.#dueUpdates(peer, step)) {
-        signal.throwIfAborted()
-        const next = this.#takeEncoded(due) ?? (await files.move(due.base, due.update))
-        const fault = next === undefined ? await files.faultOf(due.update) : undefined
-        const old = this.#positionOf(peer)
-        const unused = this.#accept(due, next, fault) ? old : next
-        if (unused !== undefined && (unused === next || this.#readers === 0)) files.release(unused)
-      }
+  /** Applies the updates of `peers` that are due by `step`. */
+  #apply(peers: Iterable<PeerId>, step: Step, signal?: AbortSignal): Promise<void> {
+    const store = this.#store
+    const shape = { dimension: this.#first.vector.length, format: store.format }
+    return this.#inTurn(async () => {
+      for (const peer of peers)
+        for (const due of this.#dueUpdates(peer, step)) {
+          signal?.throwIfAborted()
+          const next = this.#takeEncoded(due) ?? (await store.move(due.base, due.update))
+          const fault = next
+            ? undefined
+            : await store.run(updateFaultPass, { ...shape, payload: due.update.payload })
+          const old = this.#positionOf(peer)
+          const unused = this.#accept(due, next, fault) ? old : next
+          if (unused !== undefined && (unused === next || this.#readers === 0)) store.release(unused)
+        }
+    })
   }
 
   #inTurn<T>(work: () => Promise<T>): Promise<T> {
@@ -263,8 +261,8 @@ export class PublishedPositions {
       dimension: this.#first.vector.length,
       signal: AbortSignal.any([signal, end.signal]),
     }
-    fetchPosition(this.#mesh, request, (position, signal) =>
-      this.#takePosition(peer, position, signal),
+    fetchPosition(this.#mesh, request, async (copy, signal) =>
+      this.#takePosition(peer, await this.#store.adopt(copy), signal),
     ).catch(() => {})
   }
 
@@ -305,7 +303,7 @@ export class PublishedPositions {
     const tag = { ...positionTags, step: position.step, origin: peer }
     this.#mesh.offer(tag, () => {
       const latest = this.#positionOf(peer)
-      this.#files?.share(latest)
+      this.#store.share(latest)
       return latest.bytes
     })
   }

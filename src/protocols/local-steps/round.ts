@@ -8,17 +8,16 @@ import { subtractFrom } from '../../gar/threads/stored-passes.ts'
 import { collect } from '../../mesh/exchange.ts'
 import type { Mesh, Milliseconds, Step } from '../../mesh/mesh.ts'
 import type { Learner } from '../../model/learner.ts'
-import { finishPass } from '../../util/block-pass.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import type { StoredBytes } from '../../util/stored-data.ts'
 import { averagingWait } from '../averaging-guard.ts'
 import type { RunOptions } from '../protocol.ts'
-import { difference, subtractBlock } from '../vectors.ts'
+import { difference } from '../vectors.ts'
 import { keepsOwnModelPass } from './coarse-positions.ts'
-import type { ModelBuffers } from './model-buffers.ts'
 import { type PublishedPositions, updateTags } from './positions.ts'
 import type { Bits } from './quantisation.ts'
 import { omitRepeatedModels } from './repeated-models.ts'
+import type { RoundStore } from './round-store.ts'
 import type { RuleMemory } from './rule-memory.ts'
 import type { Position } from './updates.ts'
 
@@ -39,8 +38,7 @@ export interface LocalStepsRun {
   readonly timer: StepTimer
   /** The model with which all members started the run. */
   readonly first: Position
-  /** Undefined unless this member streams. */
-  readonly models: ModelBuffers | undefined
+  readonly store: RoundStore
   readonly options: RunOptions & LocalStepsOptions
 }
 
@@ -50,10 +48,10 @@ export const catchUpMs: Milliseconds = 60_000
  * Trains on `local` batches without communication, and returns the resulting model. All these batches use the same
  * learning rate. The learner itself applies momentum.
  *
- * Returns undefined if this member streams and can read the model in place.
+ * Returns undefined if the learner lets the model be read in place.
  */
 export async function takeLocalSteps(
-  { learner, timer, models, options }: LocalStepsRun,
+  { learner, timer, store, options }: LocalStepsRun,
   step: Step,
   w: Float32Array,
 ): Promise<Float32Array | undefined> {
@@ -73,13 +71,13 @@ export async function takeLocalSteps(
         signal.throwIfAborted()
         await learner.apply(await learner.gradient(next), step)
       }
-    return models && learner.readInPlace ? undefined : learner.parameters(models?.take(w))
+    return learner.readInPlace ? undefined : learner.parameters(store.models.take(w))
   })
 }
 
 /** Makes `w` the learner's model. */
-export function loadModel({ learner, timer, models }: LocalStepsRun, w: Float32Array): Promise<void> {
-  return timer.compute(() => (models ? models.lend(w, learner) : learner.load(w)))
+export function loadModel({ learner, timer, store }: LocalStepsRun, w: Float32Array): Promise<void> {
+  return timer.compute(() => store.models.lend(w, learner))
 }
 
 /**
@@ -176,7 +174,7 @@ export function approachOthers(
 }
 
 async function applyRule(
-  { mesh, positions, timer, models, options }: LocalStepsRun,
+  { mesh, positions, timer, store, options }: LocalStepsRun,
   step: Step,
   w: Float32Array,
   memory?: RuleMemory,
@@ -184,37 +182,29 @@ async function applyRule(
   const { f, rule, combine, buffers = 0, onProgress, signal } = options
   const moved = await timer.exchange(() => positions.after(step, rule.minimum(f), signal))
   const present = new Set(moved.map(({ peer }) => peer))
-  const gathered = {
-    received: moved.map(({ peer, vector }) => ({ peer, value: vector })),
-    missing: mesh.members.map(({ peer }) => peer).filter((peer) => !present.has(peer)),
-    invalid: [],
-  }
   // Buffers are measured from 0, because `w - (w - position)` would round them.
   const origin = w.subarray(0, w.length - buffers)
   const differences = {
-    ...gathered,
     received: moved.map(({ peer, vector }) => ({ peer, value: difference(origin, vector) })),
+    missing: mesh.members.map(({ peer }) => peer).filter((peer) => !present.has(peer)),
+    invalid: [],
   }
   reportWork(onProgress, { step, phase: updateTags.phase, doing: 'rule' })
   const used = memory ? await timer.rule(() => memory.ruleFor(differences.received)) : rule
   const sizes = rule.weighsSizes ? moved.map(({ peer, size }) => options.sizes?.get(peer) ?? size) : undefined
   const change = await timer.rule(() =>
-    combineGathered(mesh, differences, { rule: used, f, own: w, sizes, combine, into: models?.take(w) }),
+    combineGathered(mesh, differences, { rule: used, f, own: w, sizes, combine, into: store.models.take(w) }),
   )
-  if (mesh.scratch !== undefined) {
-    const { scratch } = mesh
-    await timer.rule(() => scratch.run(subtractFrom, { minuend: origin, vector: change.vector }))
-    return reportExchange(gathered, change, { before: w, f, sizes })
-  }
-  const vector = subtractBlock(origin, change.vector, new Float32Array(w.length))
-  const report = reportExchange(gathered, { ...change, vector }, { before: w, f, sizes })
+  const after = store.models.inPlaceOf(change.vector)
+  await timer.rule(() => store.run(subtractFrom, { minuend: origin, vector: change.vector, into: after }))
+  const report = reportExchange(differences, change, { before: w, f, sizes })
   // A copy of the report would compute its spread.
-  return Object.assign(report, { aggregate: change.vector })
+  return Object.assign(report, { after, aggregate: change.vector })
 }
 
 /** Returns the model with which this member continues after `approachOthers`: the result, or its own model. */
 export async function chooseModel(
-  { mesh, positions, first, options }: LocalStepsRun,
+  { positions, first, store, options }: LocalStepsRun,
   step: Step,
   ownModel: () => Promise<Float32Array>,
   { after }: AgreementReport,
@@ -223,9 +213,7 @@ export async function chooseModel(
   // attackers could fake a restart. So the member considers keeping its own model only if there are more than f.
   if (positions.countCoarse(step) <= options.f) return after
   const choice = { own: await ownModel(), aggregate: after, initial: first.bytes, bits: options.bits }
-  return (await (mesh.scratch?.run(keepsOwnModelPass, choice) ?? finishPass(keepsOwnModelPass, choice)))
-    ? choice.own
-    : after
+  return (await store.run(keepsOwnModelPass, choice)) ? choice.own : after
 }
 
 /**
@@ -242,9 +230,9 @@ export async function agreeIfDue(
   step: Step,
   w: Float32Array,
 ): Promise<AgreementReport | undefined> {
-  const { mesh, timer, models, options } = run
+  const { mesh, timer, store, options } = run
   const { steps, every, exchanges, f, modelRule, wait, combine, onProgress } = options
-  const agree = (signal: AbortSignal, into: Float32Array | undefined) => {
+  const agree = (signal: AbortSignal, into: Float32Array) => {
     mesh.advance(step + 1)
     return averagingAgreement(omitRepeatedModels(mesh), w, {
       step: step + 1,
@@ -261,9 +249,9 @@ export async function agreeIfDue(
     })
   }
   // Only the closing agreement may overwrite `w`: a member that gives up another one goes on with `w`.
-  if (step === steps) return agree(options.signal, models?.isOwn(w) ? w : models?.allocate())
+  if (step === steps) return agree(options.signal, store.models.inPlaceOf(w))
   if (every === 0 || step % every !== 0) return undefined
   return withChildSignal(options.signal, (signal) =>
-    Promise.race([agree(signal, models?.allocate()), waitUntilLeftBehind(run, step, signal)]),
+    Promise.race([agree(signal, store.models.inPlaceOf()), waitUntilLeftBehind(run, step, signal)]),
   )
 }

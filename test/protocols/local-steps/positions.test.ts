@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import type { Mesh } from '../../../src/mesh/mesh.ts'
 import { wrapMesh } from '../../../src/mesh/wrap-mesh.ts'
 import { PublishedPositions } from '../../../src/protocols/local-steps/positions.ts'
+import { memoryStore } from '../../../src/protocols/local-steps/round-store.ts'
 import { encodeUpdate, positionAt, updateBytes } from '../../../src/protocols/local-steps/updates.ts'
 import { abortable } from '../../../src/util/signal.ts'
 import { loadBytes } from '../../../src/util/stored-data.ts'
@@ -20,13 +21,17 @@ test('a model may have more parameters than a function takes arguments', async (
     offer() {},
     blame() {},
   }
-  const positions = new PublishedPositions(alone, positionAt(new Float32Array(dimension)), { bits: 4 })
+  const positions = new PublishedPositions(
+    alone,
+    positionAt(new Float32Array(dimension)),
+    memoryStore(dimension, { bits: 4 }),
+  )
   const update = await positions.encodeMove(new Float32Array(dimension).fill(0.5))
   assert.equal(update?.length, updateBytes(dimension, { bits: 4 }))
   const decoded = positions.decoder.decode(update ?? new Uint8Array())
   assert.ok('value' in decoded)
   positions.take('a', 1, decoded.value)
-  assert.deepEqual(positions.positionAfter('a', 1), new Float32Array(dimension).fill(0.5))
+  assert.deepEqual(await positions.positionAfter('a', 1), new Float32Array(dimension).fill(0.5))
 })
 
 /** Member 0 misses the updates of member 1 in the steps `gaps`. Returns the steps in which it knew that member's position. */
@@ -40,9 +45,11 @@ async function knownSteps(gaps: readonly number[], unanswered: number) {
     if (requests.push(signal) <= unanswered) await abortable(new Promise(() => {}), signal)
     return loadBytes(position.bytes)
   }
-  const positions = new PublishedPositions(wrapMesh(mesh, { ask }), positionAt(Float32Array.of(0)), {
-    bits: 8,
-  })
+  const positions = new PublishedPositions(
+    wrapMesh(mesh, { ask }),
+    positionAt(Float32Array.of(0)),
+    memoryStore(1, { bits: 8 }),
+  )
   const known: number[] = []
   const run = async () => {
     for (let step = 1; step <= 60; step++) {
@@ -87,14 +94,18 @@ test('all answers with a position share frozen memory, which later updates leave
   const [mesh = assert.fail()] = swarm({ n: 2, seed: 1 }).meshes
   const offers: Parameters<Mesh['offer']>[1][] = []
   const recording = wrapMesh(mesh, { offer: (_tag, offer) => void offers.push(offer) })
-  const positions = new PublishedPositions(recording, positionAt(Float32Array.of(0)), { bits: 1 })
+  const positions = new PublishedPositions(
+    recording,
+    positionAt(Float32Array.of(0)),
+    memoryStore(1, { bits: 1 }),
+  )
   const moveTo = async (step: number) => {
     const update = positions.decoder.decode(
       (await positions.encodeMove(Float32Array.of(step))) ?? assert.fail(),
     )
     assert.ok('value' in update)
     positions.take(mesh.self, step, update.value)
-    positions.positionAfter(mesh.self, step)
+    await positions.positionAfter(mesh.self, step)
   }
   for (const step of [1, 2, 3]) await moveTo(step)
   const answers = offers.map((offer) => (typeof offer === 'function' && offer('p001')) || assert.fail())

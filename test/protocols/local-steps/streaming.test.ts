@@ -10,9 +10,10 @@ import type { Mesh } from '../../../src/mesh/mesh.ts'
 import { wrapMesh } from '../../../src/mesh/wrap-mesh.ts'
 import { type Learner, wrapLearner } from '../../../src/model/learner.ts'
 import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
+import { diskStore } from '../../../src/protocols/local-steps/disk-store.ts'
+import { localStepsRow } from '../../../src/protocols/local-steps/local-steps-row.ts'
 import { ModelBuffers } from '../../../src/protocols/local-steps/model-buffers.ts'
 import { PublishedPositions } from '../../../src/protocols/local-steps/positions.ts'
-import { storedPositionAt } from '../../../src/protocols/local-steps/stored-positions.ts'
 import { constant } from '../../../src/sim/links.ts'
 import { memberName } from '../../../src/sim/world.ts'
 import { finishPass } from '../../../src/util/block-pass.ts'
@@ -68,6 +69,9 @@ const base: ProtocolSwarm = {
 }
 const combine = combineBuffersApart(combineOnThisThread, { dimension, buffers: 7 })
 
+/** A value other than the default, for each parameter of the protocol. */
+const otherValues: Record<string, number> = { local: 2, bits: 1, halvings: 2, every: 1 }
+
 const cases: Record<string, () => Partial<ProtocolSwarm>> = {
   'the default rule': () => ({}),
   'a rule that starts from the own model': () => ({ rule: 'centeredclipping' }),
@@ -78,6 +82,12 @@ const cases: Record<string, () => Partial<ProtocolSwarm>> = {
     const sizes = new Map([5, 300, 40, 1].map((size, k) => [memberName(k), size]))
     return { rule: 'lenient>clamp', options: { buffers: 7, combine, sizes } }
   },
+  ...Object.fromEntries(
+    Object.keys(localStepsRow.parameters).map((name) => {
+      const value = otherValues[name] ?? assert.fail(`add another value of ${name} to otherValues`)
+      return [`${name}=${value}`, () => ({ protocol: `local-steps:${name}=${value}` })]
+    }),
+  ),
   'a member that is alone': () => ({ n: 1, f: 0 }),
   'equivocation and agreements in between': () => {
     const protocol = 'local-steps:local=1,every=2'
@@ -141,7 +151,7 @@ test('a model that was lent while catching up is kept beside the reported one, u
   const lent = models.take()
   await models.lend(lent, learner)
   const next = models.take()
-  assert.ok(![reported, lent].includes(next) && !models.isOwn(lent))
+  assert.ok(![reported, lent].includes(next) && models.inPlaceOf(lent) !== lent)
   await models.lend(next, learner)
   assert.equal(models.take(), lent)
 })
@@ -152,8 +162,8 @@ test('later updates overwrite neither a position that a member has asked for, no
   const mesh = wrapMesh(streaming(meshes[0] ?? assert.fail()), {
     offer: (_, offer) => void offers.push(offer),
   })
-  const first = await storedPositionAt(storeBytes(files, new Uint8Array(4)), files)
-  const positions = new PublishedPositions(mesh, first, { bits: 1 })
+  const store = diskStore(mesh.scratch ?? assert.fail(), new Float32Array(1), { bits: 1 })
+  const positions = new PublishedPositions(mesh, await store.adopt(new Float32Array(1)), store)
   const moveTo = async (step: number) => {
     const payload = (await positions.encodeMove(Float32Array.of(step))) ?? assert.fail()
     const update = positions.decoder.decode(payload.slice())

@@ -4,9 +4,10 @@ import { tmpdir } from 'node:os'
 import { after, test } from 'node:test'
 import { ScratchFiles } from '../../../src/daemon/state/scratch-files.ts'
 import { blockMemory, rowLength } from '../../../src/gar/kernels/block-memory.ts'
+import { diskStore } from '../../../src/protocols/local-steps/disk-store.ts'
 import { type Bits, dequantise, quantise } from '../../../src/protocols/local-steps/quantisation.ts'
-import { StoredPositions, storedPositionAt } from '../../../src/protocols/local-steps/stored-positions.ts'
 import type { UpdateFormat } from '../../../src/protocols/local-steps/update-passes.ts'
+import { updateFaultPass } from '../../../src/protocols/local-steps/update-passes.ts'
 import {
   encodeUpdate,
   movePosition,
@@ -16,7 +17,7 @@ import {
 import { add, subtract } from '../../../src/protocols/vectors.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
 import { loadVector, storeBytes } from '../../../src/util/stored-data.ts'
-import { bytesOf, copyBytes } from '../../../src/util/typed-array.ts'
+import { copyBytes } from '../../../src/util/typed-array.ts'
 
 const scratch = new ScratchFiles(tmpdir(), assert.ifError)
 after(() => scratch.close())
@@ -44,8 +45,8 @@ test('the passes below use SIMD', () => assert.notEqual(blockMemory().simd, unde
 for (const bits of [1, 4, 8] as const) {
   test(`with ${bits} bits, updates in memory and in files have the bits of the plain functions`, async () => {
     const { payload, moved } = assertLikePlainFunctions(first, model, bits)
-    const files = new StoredPositions(scratch, d, { bits })
-    const start = await storedPositionAt(storeBytes(scratch, bytesOf(first)), scratch)
+    const files = diskStore(scratch, first, { bits })
+    const start = await files.adopt(first)
     const encoded = (await files.encode(start, model)) ?? assert.fail()
     assert.deepEqual(copyBytes(encoded.payload), payload)
     const update = validValue(updateDecoder(d, { bits }).decodeStored?.(storeBytes(scratch, payload)))
@@ -140,11 +141,11 @@ test('an update in a file is refused for a level or a scale that is finite, but 
 
 /** Requires that the update in `payload` moves no position in a file, and returns its fault. */
 async function faultInFile(payload: Uint8Array, format: UpdateFormat) {
-  const files = new StoredPositions(scratch, d, format)
+  const files = diskStore(scratch, first, format)
   const update = validValue(updateDecoder(d, format).decodeStored?.(storeBytes(scratch, payload)))
-  const start = await storedPositionAt(storeBytes(scratch, bytesOf(first)), scratch)
+  const start = await files.adopt(first)
   assert.equal(await files.move(start, update), undefined)
-  return files.faultOf(update)
+  return files.run(updateFaultPass, { payload: update.payload, dimension: d, format })
 }
 
 for (const buffers of [1, 301, 302, rowLength + 400, d])
@@ -152,8 +153,8 @@ for (const buffers of [1, 301, 302, rowLength + 400, d])
     const format = { bits: 4, buffers } as const
     const { payload } = encodeUpdate(positionAt(first), model, format) ?? assert.fail()
     const update = validValue(updateDecoder(d, format).decodeStored?.(storeBytes(scratch, payload)))
-    const start = await storedPositionAt(storeBytes(scratch, bytesOf(first)), scratch)
-    const moved = (await new StoredPositions(scratch, d, format).move(start, update)) ?? assert.fail()
+    const files = diskStore(scratch, first, format)
+    const moved = (await files.move(await files.adopt(first), update)) ?? assert.fail()
     const count = d - buffers
     const alone =
       encodeUpdate(positionAt(first.slice(0, count)), model.slice(0, count), { bits: 4 }) ?? assert.fail()
