@@ -40,7 +40,7 @@ export class BlockMemory {
   subtract(a: Float32Array, b: Float32Array, out: Float32Array): void {
     if (this.simd === undefined)
       for (let k = 0; k < out.length; k++) out[k] = (a[k] as number) - (b[k] as number)
-    else this.simd.subtractRows(a.byteOffset, b.byteOffset, 16 * Math.ceil(out.length / 4), out.byteOffset)
+    else this.simd.subtractRows(a.byteOffset, b.byteOffset, 64 * Math.ceil(out.length / 16), out.byteOffset)
   }
 }
 

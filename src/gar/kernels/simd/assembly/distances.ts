@@ -2,7 +2,7 @@
  * Computes squared distances in float64 with SIMD. Each distance has four partial sums, held in two registers.
  * The order of the additions must be the one that `Kernels.reduce` specifies.
  */
-import { allFinite, greater, widenLower, widenUpper } from './lanes'
+import { allFinite, greater, loadWide, widenLower, widenUpper } from './lanes'
 
 /**
  * Converts `count` rows of `length` float32 values to float64. Writes the converted rows to `out`, `stride` bytes
@@ -17,18 +17,15 @@ import { allFinite, greater, widenLower, widenUpper } from './lanes'
 export function widen(rows: usize, count: i32, length: i32, out: usize, stride: usize): bool {
   const whole: usize = (length & ~3) * 4
   let seen = i32x4.splat(0)
-  for (let k: usize = 0; k < whole; k += 16) {
-    for (let i: i32 = 0; i < count; i++) {
-      const x = v128.load(load<usize>(rows + 4 * i) + k)
-      const wide = out + stride * i + 2 * k
-      seen = greater(seen, x)
-      v128.store(wide, widenLower(x))
-      v128.store(wide, widenUpper(x), 16)
-    }
-  }
   for (let i: i32 = 0; i < count; i++) {
     const row = load<usize>(rows + 4 * i)
-    let wide = out + stride * i + 2 * whole
+    let wide = out + stride * i
+    for (let pointer = row; pointer < row + whole; pointer += 16, wide += 32) {
+      const lower = loadWide(pointer), upper = loadWide(pointer + 8)
+      seen = greater(seen, v128.load(pointer))
+      v128.store(wide, lower)
+      v128.store(wide, upper, 16)
+    }
     for (let k = whole; k < 4 * <usize>length; k += 4, wide += 32) {
       const x = load<f32>(row + k)
       seen = greater(seen, f32x4.splat(x))

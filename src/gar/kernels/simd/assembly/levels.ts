@@ -6,9 +6,18 @@ import { allFinite, greater, widenLower, widenUpper } from './lanes'
 
 const groupBytes: usize = 1024
 
-/** out = a - b. `bytes` is a multiple of 16. */
+/** out = a - b. `bytes` is a multiple of 64. */
 export function subtractRows(a: usize, b: usize, bytes: usize, out: usize): void {
-  for (let k: usize = 0; k < bytes; k += 16) v128.store(out + k, f32x4.sub(v128.load(a + k), v128.load(b + k)))
+  for (const end = a + bytes; a < end; a += 64, b += 64, out += 64) {
+    const x0 = f32x4.sub(v128.load(a), v128.load(b))
+    const x1 = f32x4.sub(v128.load(a, 16), v128.load(b, 16))
+    const x2 = f32x4.sub(v128.load(a, 32), v128.load(b, 32))
+    const x3 = f32x4.sub(v128.load(a, 48), v128.load(b, 48))
+    v128.store(out, x0)
+    v128.store(out, x1, 16)
+    v128.store(out, x2, 32)
+    v128.store(out, x3, 48)
+  }
 }
 
 /** Quantises the float32 values at `row`. Returns false if one is not finite. */
