@@ -6,10 +6,11 @@
  * such as a negative variance, can ruin a model. So the rule sees only the parameters, and each buffer becomes the
  * trimmed mean of its values, which lies between honest values.
  */
+import { squaredDistancesTo } from '../gar/spread.ts'
 import { blockReader, isInMemory, type Vector } from '../util/stored-data.ts'
 import { combineStored } from './combine-stored.ts'
 import { fallbackRule } from './guard.ts'
-import type { Combine } from './rule.ts'
+import type { Combine, StoredExtra } from './rule.ts'
 
 export interface BufferOptions {
   /** The length of a model, buffers included. Vectors of any other length go to the rule whole. */
@@ -26,56 +27,50 @@ export function combineBuffersApart(
 ): Combine {
   if (buffers === 0) return combine
   const count = dimension - buffers
-  const buffersOf = (vectors: readonly Vector[]) =>
-    vectors.map((vector) => blockReader(vector, buffers)(count))
-  const join = (
-    parameters: Float32Array,
-    values: readonly Float32Array[],
+  /** @param run runs the rule on the parameters */
+  const apart = <V extends Vector>(
+    vectors: readonly V[],
     f: number,
-    into?: Float32Array,
+    { into, onDistances, ...extra }: StoredExtra,
+    run: (parameters: readonly V[], extra: StoredExtra) => Float32Array | Promise<Float32Array>,
   ) => {
-    const whole = into ?? new Float32Array(dimension)
-    if (into === undefined) whole.set(parameters)
-    // A rule that tolerates no attacker can run with fewer than 2f+1 vectors.
-    whole.set(fallbackRule.aggregate(values, Math.min(f, Math.floor((values.length - 1) / 2))), count)
-    onResult?.(whole, parameters)
-    return whole
-  }
-  const apart: Combine = (rule, vectors, f, extra) => {
-    if (vectors[0]?.length !== dimension || extra?.valid !== undefined)
-      return combine(rule, vectors, f, extra)
-    if (count === 0) return join(new Float32Array(), buffersOf(vectors), f)
-    const parts = vectors.map((vector) => vector.subarray(0, count))
-    const result = combine(rule, parts, f, { ...extra, start: extra?.start?.subarray(0, count) })
-    return result instanceof Promise
-      ? result.then((found) => join(found, buffersOf(vectors), f))
-      : join(result, buffersOf(vectors), f)
-  }
-  apart.stored = async (rule, vectors, f, { into = new Float32Array(dimension), onDistances, ...extra }) => {
-    const values = buffersOf(vectors)
-    if (count === 0) return join(new Float32Array(), values, f, into)
-    let squared: Float64Array | undefined
-    const parts = vectors.map((vector) => firstCoordinates(vector, count))
-    const parameters = await (combine.stored ?? combineStored)(rule, parts, f, {
-      ...extra,
-      start: extra.start?.subarray(0, count),
-      into: into.subarray(0, count),
-      onDistances: (found) => {
-        squared = found
+    const values = vectors.map((vector) => blockReader(vector, buffers)(count))
+    let squared: Float64Array = new Float64Array(vectors.length)
+    const join = (parameters: Float32Array) => {
+      const whole = into ?? new Float32Array(dimension)
+      if (into === undefined) whole.set(parameters)
+      // A rule that tolerates no attacker can run with fewer than 2f+1 vectors.
+      const result = fallbackRule.aggregate(values, Math.min(f, Math.floor((values.length - 1) / 2)))
+      whole.set(result, count)
+      onResult?.(whole, parameters)
+      onDistances?.(squaredDistancesTo(result, values).map((sum, i) => sum + (squared[i] as number)))
+      return whole
+    }
+    if (count === 0) return join(new Float32Array())
+    const found = run(
+      vectors.map((vector) => firstCoordinates(vector, count)),
+      {
+        ...extra,
+        start: extra.start?.subarray(0, count),
+        ...(into && { into: into.subarray(0, count) }),
+        ...(onDistances && { onDistances: (ofParameters) => (squared = ofParameters) }),
       },
-    })
-    const result = join(parameters, values, f, into).subarray(count)
-    const ofBuffers = values.map((value) =>
-      value.reduce((sum, x, k) => sum + (x - (result[k] as number)) ** 2, 0),
     )
-    if (squared !== undefined) onDistances?.(squared.map((sum, i) => sum + (ofBuffers[i] as number)))
-    return into
+    return found instanceof Promise ? found.then(join) : join(found)
   }
-  return apart
+  const both: Combine = (rule, vectors, f, extra = {}) =>
+    vectors[0]?.length !== dimension || extra.valid !== undefined
+      ? combine(rule, vectors, f, extra)
+      : apart(vectors, f, extra, (parameters, extra) => combine(rule, parameters, f, extra))
+  const { stored = combineStored } = combine
+  both.stored = async (rule, vectors, f, { into = new Float32Array(dimension), ...extra }) =>
+    apart(vectors, f, { ...extra, into }, (parameters, extra) => stored(rule, parameters, f, extra))
+  return both
 }
 
-export function firstCoordinates(vector: Vector, length: number): Vector {
-  return isInMemory(vector)
+export function firstCoordinates<V extends Vector>(vector: V, length: number): V {
+  const part: Vector = isInMemory(vector)
     ? vector.subarray(0, length)
     : { length, read: (from, into) => vector.read(from, into), origin: vector.origin }
+  return part as V
 }

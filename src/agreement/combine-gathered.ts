@@ -1,5 +1,4 @@
-import { radius } from '../gar/spread.ts'
-import { streamedRadius } from '../gar/threads/stream.ts'
+import { radius, squaredDistancesTo } from '../gar/spread.ts'
 import type { ExchangeResult } from '../mesh/exchange.ts'
 import type { Mesh } from '../mesh/mesh.ts'
 import { lazy } from '../util/lazy.ts'
@@ -25,13 +24,8 @@ export interface CombinedVector {
   readonly vector: Float32Array
   /** True if too few vectors arrived for the configured rule, so the trimmed mean was used instead. */
   readonly isFallback: boolean
-  /**
-   * How far apart the received vectors are: all but f of them lie within this distance of `vector`.
-   *
-   * The field is set only for vectors that are stored in files. For vectors in memory, `reportExchange` computes the
-   * spread later.
-   */
-  readonly spread?: number
+  /** The squared distance of each input from `vector`. Known only for inputs in files, which may change afterwards. */
+  readonly distances?: Float64Array | undefined
 }
 
 /**
@@ -49,16 +43,11 @@ export function combineGathered(
   const used = isFallback ? fallbackRule : rule
   const extra = { ...extraInputs(mesh, gathered, own), sizes }
   if (!vectors.every(isInMemory)) {
-    const kept = allBut(f, vectors)
-    let spread: number | undefined
-    const onDistances = (squared: Float64Array) => {
-      spread = Math.sqrt(squared.toSorted()[kept - 1] as number)
-    }
-    const withSpread = async (vector: Float32Array) => {
-      return { vector, isFallback, spread: spread ?? (await streamedRadius(vector, vectors, kept)) }
-    }
+    let distances: Float64Array | undefined
+    const onDistances = (squared: Float64Array) => (distances = squared)
     const stored = { ...extra, scratch: mesh.scratch, into, onDistances }
-    return mesh.clock.hold((combine.stored ?? combineStored)(used, vectors, f, stored).then(withSpread))
+    const result = (combine.stored ?? combineStored)(used, vectors, f, stored)
+    return mesh.clock.hold(result.then((vector) => ({ vector, isFallback, distances })))
   }
   const result = combine(used, vectors, f, extra)
   if (!(result instanceof Promise)) return { vector: result, isFallback }
@@ -74,15 +63,16 @@ function extraInputs({ self, random }: Mesh, { received }: ExchangeResult<Vector
   return { own: position < 0 ? undefined : position, start: own, random }
 }
 
-const allBut = (f: number, vectors: readonly Vector[]) => Math.max(1, vectors.length - f)
-
 export function reportExchange(
   { received, missing, invalid }: ExchangeResult<Vector>,
-  { vector, isFallback, spread: known }: CombinedVector,
+  { vector, isFallback, distances }: CombinedVector,
   { before, f, sizes }: Pick<CombineOptions, 'f' | 'sizes'> & { readonly before: Float32Array },
 ): AgreementReport {
   const vectors = received.map(({ value }) => value)
-  const spread = lazy(() => known ?? radius(vector, vectors.map(loadVector), allBut(f, vectors)))
+  // All but f of the vectors lie within this distance of the result.
+  const spread = lazy(() =>
+    radius(distances ?? squaredDistancesTo(vector, vectors.map(loadVector)), Math.max(1, vectors.length - f)),
+  )
   return {
     rounds: 1,
     received: received.map(({ peer }) => peer),

@@ -8,7 +8,7 @@ import {
   reduceStored,
   type StoredInputs,
 } from '../gar/threads/stored-passes.ts'
-import { runStreamed, sourceOf, type VectorSource } from '../gar/threads/stream.ts'
+import { runStreamed, sourceOf, streamedDistancesTo, type VectorSource } from '../gar/threads/stream.ts'
 import { type BlockPass, withPauses } from '../util/block-pass.ts'
 import { loadVector, type Vector } from '../util/stored-data.ts'
 import { allFinite } from '../util/typed-array.ts'
@@ -35,16 +35,22 @@ export async function combineStored(
 ): Promise<Float32Array> {
   const source = sourceOf(vectors)
   const into = given ?? new Float32Array(source.d)
-  if (rule.prepareStored === undefined) {
-    if (rule.isCoordinateWise) return concatenate(into, source.blocks(), (rows) => rule.aggregate(rows, f))
-    // A user's own rule is a function of whole vectors.
-    into.set(rule.aggregate(vectors.map(loadVector), f, extra))
+  const measured = async () => {
+    onDistances?.(await streamedDistancesTo(into, vectors))
     return into
+  }
+  if (rule.prepareStored === undefined) {
+    if (rule.isCoordinateWise) await concatenate(into, source.blocks(), (rows) => rule.aggregate(rows, f))
+    // A user's own rule is a function of whole vectors.
+    else into.set(rule.aggregate(vectors.map(loadVector), f, extra))
+    return measured()
   }
   const { plan, start } = rule.prepareStored(vectors, f, extra)
   const origins = originsOf(vectors)
-  if (origins === undefined)
-    return concatenate(into, runStreamed(watch(plan), source, { start, kernels }), (block) => block)
+  if (origins === undefined) {
+    await concatenate(into, runStreamed(watch(plan), source, { start, kernels }), (block) => block)
+    return measured()
+  }
 
   const inputs: StoredInputs = { origins, d: source.d, start, kernels }
   const run = async <Input>(pass: BlockPass<Input, Float64Array | undefined>, input: Input) => {
@@ -81,5 +87,4 @@ async function concatenate<T>(
     into.set(block, from)
     from += block.length
   }
-  return into
 }

@@ -20,7 +20,7 @@ export interface StoredExtra extends ExtraInputs {
   readonly scratch?: ScratchSpace | undefined
   /** Receives the result. It may be the vector `start`. @default a new vector */
   readonly into?: Float32Array | undefined
-  /** Called with the squared distance of each input from the result, if the last pass has measured them. */
+  /** Called with the squared distance of each input from the result. */
   readonly onDistances?: ((squared: Float64Array) => void) | undefined
 }
 

@@ -1,24 +1,31 @@
 /** Measures how far apart vectors are, in float64. Inputs are checked like the inputs of a rule. */
 import { garError } from './errors.ts'
+import type { Reduction } from './gar.ts'
 import { checkFinite, checkVectors } from './inputs.ts'
 import { coordinateRanges } from './kernels/reference-loops.ts'
 import { reduceVectors } from './run.ts'
 
-/**
- * Returns the L2 distance from `center` to its k-th nearest vector, where k = `keep`. O(n d) for n vectors of length d.
- *
- * @throws GAR_BAD_KEEP unless 1 <= keep <= n, and what `checkVectors` throws
- */
-export function radius(center: Float32Array, vectors: readonly Float32Array[], keep: number): number {
+/** Measures the distances from the first row to all rows. */
+export const toFirstRow = (rows: number): Reduction => ({
+  kind: 'squared-distances-to',
+  point: { kind: 'weights', weights: Float64Array.of(1, ...new Float64Array(rows - 1)) },
+})
+
+/** Returns the squared L2 distance from `center` to each vector. O(n d). */
+export function squaredDistancesTo(center: Float32Array, vectors: readonly Float32Array[]): Float64Array {
   checkVectors([center, ...vectors])
-  const n = vectors.length
+  return reduceVectors(toFirstRow(1 + vectors.length), { vectors: [center, ...vectors] }).subarray(1)
+}
+
+/**
+ * Returns the radius of the smallest ball that contains `keep` vectors, given their squared distances from its center.
+ *
+ * @throws GAR_BAD_KEEP unless 1 <= keep <= n
+ */
+export function radius(squared: Float64Array, keep: number): number {
+  const n = squared.length
   if (!Number.isInteger(keep) || keep < 1 || keep > n) throw garError({ code: 'GAR_BAD_KEEP', keep, n })
-  const point = { kind: 'weights', weights: Float64Array.of(1, ...new Float64Array(n)) } as const
-  const [, ...squared] = reduceVectors(
-    { kind: 'squared-distances-to', point },
-    { vectors: [center, ...vectors] },
-  )
-  return Math.sqrt(Float64Array.from(squared).sort()[keep - 1] as number)
+  return Math.sqrt(squared.toSorted()[keep - 1] as number)
 }
 
 /** The largest L2 distance between two of `vectors`, 0 for one vector. O(n^2 d). */

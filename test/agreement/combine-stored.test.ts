@@ -3,8 +3,7 @@ import { test } from 'node:test'
 import { combineStored } from '../../src/agreement/combine-stored.ts'
 import { parseAgreementRule } from '../../src/agreement/rule.ts'
 import { ruleTable } from '../../src/gar/rule-table.ts'
-import { radius } from '../../src/gar/spread.ts'
-import { streamedRadius } from '../../src/gar/threads/stream.ts'
+import { squaredDistancesTo } from '../../src/gar/spread.ts'
 import { seededRandom } from '../../src/util/prng.ts'
 import { readLength, type StoredVector } from '../../src/util/stored-data.ts'
 
@@ -26,13 +25,15 @@ const stored = vectors.map(
 const texts = Array.from(ruleTable, ([name, { kind }]) => (kind === 'rule' ? name : `${name}>trmean`))
 // Members exchange no vectors with holes.
 for (const text of [...texts.filter((text) => !text.endsWith('-nan')), 'arc>caf', 'midpoint'])
-  test(`${text} reads blocks only, and gives the same bits as in memory`, async () => {
+  test(`${text} reads blocks only, and gives the same bits and distances as in memory`, async () => {
     const rule = parseAgreementRule(text)
     const f = text === 'average' ? 0 : 1
     const extra = () => ({ own: 0, start, random: seededRandom(2) })
-    assert.deepEqual(await combineStored(rule, stored, f, extra()), rule.aggregate(vectors, f, extra()))
+    const distances: Float64Array[] = []
+    const result = await combineStored(rule, stored, f, {
+      ...extra(),
+      onDistances: (found) => distances.push(found),
+    })
+    assert.deepEqual(result, rule.aggregate(vectors, f, extra()))
+    assert.deepEqual(distances, [squaredDistancesTo(result, vectors)])
   })
-
-test('the spread is the same as in memory', async () => {
-  assert.equal(await streamedRadius(start, stored, 6), radius(start, vectors, 6))
-})

@@ -241,7 +241,7 @@ it('the result is written to a given vector with the same bits, unless its lengt
 it('a test triggers every error code of the module', () => {
   const byInput = refusals.map(([, , , , problem]) => (problem as { code: string }).code)
   const byResult = thrownBy(() => parseRule('median').aggregate(five, 1, {}, five[0])).code
-  const byRadius = thrownBy(() => radius(Float32Array.of(0), five, 6)).code
+  const byRadius = thrownBy(() => radius(new Float64Array(5), 6)).code
   // As if the kernels had found a NaN that is gone when the message is written.
   const changing: Kernels = { name: 'reference', reduce: () => false, combine: () => false }
   const byChange = thrownBy(() => parseRule('median').withKernels(changing)(five, 1)).code

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import fc from 'fast-check'
-import { boxDiagonal, diameter, radius, ranges } from '../../src/gar/spread.ts'
+import { boxDiagonal, diameter, radius, ranges, squaredDistancesTo } from '../../src/gar/spread.ts'
 import { scenes, vectorsOf } from './helpers.ts'
 
 const origin = Float32Array.of(0, 0)
@@ -15,14 +15,14 @@ const vectors = vectorsOf([
 
 it('the radius is the distance of the keep-th nearest vector from the center', () => {
   assert.deepEqual(
-    [1, 2, 3, 4].map((keep) => radius(origin, vectors, keep)),
+    [1, 2, 3, 4].map((keep) => radius(squaredDistancesTo(origin, vectors), keep)),
     [0, 5, 10, 13],
   )
 })
 
 it('the radius rejects a `keep` that is zero, fractional or greater than the number of vectors', () => {
   for (const keep of [0, 1.5, 5, Number.NaN]) {
-    assert.throws(() => radius(origin, vectors, keep), { code: 'GAR_BAD_KEEP' })
+    assert.throws(() => radius(squaredDistancesTo(origin, vectors), keep), { code: 'GAR_BAD_KEEP' })
   }
 })
 
@@ -68,5 +68,5 @@ it('invalid vectors are rejected with the same errors as by rules', () => {
     assert.throws(() => spread(uneven), { code: 'GAR_UNEQUAL_LENGTHS' })
     assert.throws(() => spread([]), { code: 'GAR_NO_VECTORS' })
   }
-  assert.throws(() => radius(Float32Array.of(1), vectors, 1), { code: 'GAR_UNEQUAL_LENGTHS' })
+  assert.throws(() => squaredDistancesTo(Float32Array.of(1), vectors), { code: 'GAR_UNEQUAL_LENGTHS' })
 })

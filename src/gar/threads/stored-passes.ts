@@ -6,6 +6,7 @@ import { blockMemory, rowLength } from '../kernels/block-memory.ts'
 import { type Kernels, type Rows, stripeLength } from '../kernels/kernels.ts'
 import { referenceKernels } from '../kernels/reference.ts'
 import { type CombinationPass, distanceCount, mirrorDistances, type ReductionPass } from '../plan.ts'
+import { toFirstRow } from '../spread.ts'
 
 export interface StoredInputs {
   readonly origins: readonly VectorOrigin[]
@@ -48,8 +49,7 @@ export const combineStoredInto: BlockPass<
   name: 'combine',
   *run({ pass, into, ...inputs }) {
     const n = inputs.origins.length
-    const weights = Float64Array.of(1, ...new Float64Array(n))
-    const reduction = { kind: 'squared-distances-to', point: { kind: 'weights', weights } } as const
+    const reduction = toFirstRow(1 + n)
     const total = new Float64Array(1 + n)
     for (let from = 0; from < inputs.d; from += rowLength) {
       const rows = readRows(inputs, pass, from)

@@ -16,6 +16,7 @@ import {
   type Plan,
   type ReductionPass,
 } from '../plan.ts'
+import { toFirstRow } from '../spread.ts'
 import { aggregatorError } from './errors.ts'
 
 export type StreamOptions = RuleOptions &
@@ -68,22 +69,15 @@ export async function* runStreamed(
   yield* passes.combine(pass.value)
 }
 
-/**
- * Returns the radius of the smallest ball around `center` that contains `keep` of the vectors (L2 distance). The
- * vectors may be on disk, and are read once.
- */
-export async function streamedRadius(
+/** Like `squaredDistancesTo`, for vectors that may be on disk. */
+export async function streamedDistancesTo(
   center: Float32Array,
   vectors: readonly Vector[],
-  keep: number,
-): Promise<number> {
+): Promise<Float64Array> {
   const options = { start: undefined, kernels: defaultKernels(), blockLength: readLength }
-  const weights = Float64Array.of(1, ...new Float64Array(vectors.length))
-  const squared = await new StreamPasses(sourceOf([center, ...vectors]), options).reduce({
-    reduction: { kind: 'squared-distances-to', point: { kind: 'weights', weights } },
-    ...{ mixes: [], rows: weights.length, withStart: false },
-  })
-  return Math.sqrt(squared.subarray(1).sort()[keep - 1] as number)
+  const rows = 1 + vectors.length
+  const pass = { reduction: toFirstRow(rows), mixes: [], rows, withStart: false }
+  return (await new StreamPasses(sourceOf([center, ...vectors]), options).reduce(pass)).subarray(1)
 }
 
 /** Reads vectors of equal length block by block. Lets other work run after every 16 MiB. */

@@ -8,7 +8,7 @@ import fc from 'fast-check'
 import type { ExtraInputs } from '../../../src/gar/gar.ts'
 import { parsePreAggregator, parseRule } from '../../../src/gar/pipeline.ts'
 import { ruleTable } from '../../../src/gar/rule-table.ts'
-import { boxDiagonal, radius } from '../../../src/gar/spread.ts'
+import { boxDiagonal, radius, squaredDistancesTo } from '../../../src/gar/spread.ts'
 import { permutation, seededRandom } from '../../../src/util/prng.ts'
 import { bits, everythingFor, normalVectors, numbers, type Scene, scenesOf } from '../helpers.ts'
 
@@ -223,7 +223,7 @@ for (const [text, promised] of Object.entries(promises)) {
           const moved = result({ f, vectors: [...honest, ...forged] })
           if (far === 'box') return assertInBox(moved, honest)
           const from = far.from === 'zero' ? moved.map(() => 0) : (honest[0] as Float32Array)
-          const distance = radius(from, [moved], 1)
+          const distance = radius(squaredDistancesTo(from, [moved]), 1)
           assert.ok(distance <= far.reach(scene) * (1 + 1e-6), `${distance} of ${far.reach(scene)}`)
         }),
         runs,
@@ -346,7 +346,7 @@ function shuffledPositions(n: number, seed: number): number[] {
 
 /** The largest norm of these vectors. */
 function farthest(vectors: readonly Float32Array[]): number {
-  return radius(new Float32Array(lengthOf(vectors)), vectors, vectors.length)
+  return radius(squaredDistancesTo(new Float32Array(lengthOf(vectors)), vectors), vectors.length)
 }
 
 function lengthOf(vectors: readonly Float32Array[]): number {
