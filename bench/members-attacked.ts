@@ -7,23 +7,20 @@
  * With `--attack none`, all members are honest. `--honest` names other builds, which the honest members run in turn. The
  * settings go to `medoid init`.
  */
-import { type ChildProcessWithoutNullStreams, execFileSync, spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
-import { createInterface } from 'node:readline'
 import { parseArgs } from 'node:util'
 import { keyPath } from '../src/daemon/state/state-directory.ts'
 import { createIdentity } from '../src/peer/identity.ts'
+import { builtCli, killAll, Medoid, onLoopback, setFlags } from '../test/medoid-process.ts'
 
-const ownCli = join(import.meta.dirname, '../dist/cli.js')
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     rounds: { type: 'string', default: '1000' },
     attack: { type: 'string', default: 'withhold-gossip' },
-    honest: { type: 'string', default: ownCli },
+    honest: { type: 'string', default: builtCli },
   },
 })
 const [n, f, rounds] = [7, 2, Number(values.rounds)]
@@ -40,46 +37,21 @@ interface Round {
   readonly missing: readonly string[]
 }
 
-class Daemon {
-  readonly child: ChildProcessWithoutNullStreams
-  readonly rounds: Round[] = []
-  /** Rejects if the daemon fails. */
-  readonly ended: Promise<void>
-
-  constructor(cli: string, data: string, words: readonly string[]) {
-    const options = ['--data', data, '--listen', '/ip4/127.0.0.1/tcp/0', '--backend', 'cpu', '--threads', '1']
-    const quiet = ['--no-page', '--log', 'json', '--log-level', 'debug']
-    const child = spawn(process.execPath, [cli, 'up', ...words, ...options, ...quiet])
-    this.child = child
-    child.stdout.resume()
-    let last = ''
-    createInterface(child.stderr).on('line', (line) => {
-      last = line
-      if (!line.includes('"step complete"')) return
-      const { step, missing } = JSON.parse(line) as { step: number; missing?: string }
-      this.rounds.push({ step, atMs: performance.now(), missing: missing?.split(',') ?? [] })
-    })
-    this.ended = once(child, 'close').then(([code]) => {
-      if (code !== 0 && !child.killed) throw new Error(`a daemon ended with ${code}: ${last}`)
-    })
+function startDaemon(cli: string, data: string, words: readonly string[]) {
+  const options = ['--data', data, ...onLoopback, '--backend', 'cpu', '--threads', '1']
+  const quiet = ['--no-page', '--log', 'json', '--log-level', 'debug']
+  const rounds: Round[] = []
+  const onLog = (line: string) => {
+    if (!line.includes('"step complete"')) return
+    const { step, missing } = JSON.parse(line) as { step: number; missing?: string }
+    rounds.push({ step, atMs: performance.now(), missing: missing?.split(',') ?? [] })
   }
-}
-
-async function addressOf({ child }: Daemon): Promise<string> {
-  const lines = createInterface(child.stdout)
-  for await (const line of lines) {
-    const address = /\/ip4\/127\.0\.0\.1\/tcp\/\d+\/p2p\/\w+/.exec(line)?.[0]
-    if (address === undefined) continue
-    lines.close()
-    child.stdout.resume()
-    return address
-  }
-  throw new Error('the founder ended')
+  return Object.assign(new Medoid(['up', ...words, ...options, ...quiet], { cli, onLog }), { rounds })
 }
 
 const folder = mkdtempSync(join(tmpdir(), 'medoid-attacked-'))
 const dataOf = (member: number) => join(folder, `${member}`)
-const daemons: Daemon[] = []
+const daemons: ReturnType<typeof startDaemon>[] = []
 try {
   const peers: string[] = []
   for (let i = 0; i < n; i++) {
@@ -87,16 +59,16 @@ try {
     peers.push((await createIdentity(keyPath(dataOf(i)))).peer)
   }
   const attack = ['--attack', values.attack, '--colluders', peers.slice(honestCount).join()]
-  const cliOf = (member: number) => (member < honestCount && honestClis[member % honestClis.length]) || ownCli
+  const cliOf = (member: number) =>
+    (member < honestCount && honestClis[member % honestClis.length]) || builtCli
   const file = join(folder, 'swarm.yaml')
-  const set = settings.flatMap((setting) => ['--set', setting])
-  execFileSync(process.execPath, [cliOf(0), 'init', file, '--data', dataOf(0), ...set])
-  const founder = new Daemon(cliOf(0), dataOf(0), ['--swarm', file])
+  await new Medoid(['init', file, '--data', dataOf(0), ...setFlags(settings)], { cli: cliOf(0) }).succeeds()
+  const founder = startDaemon(cliOf(0), dataOf(0), ['--swarm', file])
   daemons.push(founder)
-  const joining = ['--join', await addressOf(founder)]
+  const joining = await founder.invitation()
   for (let i = 1; i < n; i++)
-    daemons.push(new Daemon(cliOf(i), dataOf(i), i < honestCount ? joining : [...joining, ...attack]))
-  await Promise.all(daemons.map(({ ended }) => ended))
+    daemons.push(startDaemon(cliOf(i), dataOf(i), i < honestCount ? joining : [...joining, ...attack]))
+  await Promise.all(daemons.map((daemon) => daemon.succeeds()))
 
   const honest = new Set(peers.slice(0, honestCount))
   const seen = daemons.slice(0, honestCount).flatMap(({ rounds }) => rounds)
@@ -115,7 +87,6 @@ try {
   console.log(`honest updates missed: ${missed.length}${first}; rounds skipped by honest members: ${skipped}`)
   if (missed.length + skipped > 0) process.exitCode = 1
 } finally {
-  for (const { child } of daemons) child.kill('SIGKILL')
-  await Promise.allSettled(daemons.map(({ ended }) => ended))
+  await killAll(daemons)
   rmSync(folder, { recursive: true })
 }

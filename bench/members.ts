@@ -6,17 +6,14 @@
  * After a warm-up, the daemons' processor time and bytes are measured over `--windows` stretches of `--rounds` rounds.
  * Many windows show whether the cost drifts. `--cli` measures another build. The settings go to `medoid init`.
  */
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
-import { EventEmitter, once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
-import { createInterface } from 'node:readline'
-import { setTimeout } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { alignColumns } from '../src/commands/shared/terminal.ts'
 import { askStatus } from '../src/daemon/status/control-socket.ts'
 import { readSwarmFile } from '../src/daemon/swarm/swarm-file.ts'
+import { builtCli, killAll, Medoid, onLoopback, setFlags } from '../test/medoid-process.ts'
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -24,7 +21,7 @@ const { values, positionals } = parseArgs({
     members: { type: 'string', default: '8,16,32' },
     rounds: { type: 'string', default: '8' },
     windows: { type: 'string', default: '1' },
-    cli: { type: 'string', default: join(import.meta.dirname, '../dist/cli.js') },
+    cli: { type: 'string', default: builtCli },
   },
 })
 const cli = resolve(values.cli)
@@ -42,7 +39,7 @@ interface Usage {
 
 class Daemon {
   readonly data: string
-  readonly child: ChildProcess
+  readonly process: Medoid
   /** The usage after the warm-up, and after each window. */
   readonly marks: Usage[] = []
   readonly measured: Promise<unknown>
@@ -51,22 +48,11 @@ class Daemon {
 
   constructor(data: string, origin: readonly string[]) {
     this.data = data
-    const options = ['--data', data, '--listen', '/ip4/127.0.0.1/tcp/0', '--backend', 'cpu', '--threads', '1']
+    const options = ['--data', data, ...onLoopback, '--backend', 'cpu', '--threads', '1']
     const quiet = ['--no-page', '--log', 'json', '--log-level', 'debug']
-    const child = spawn(process.execPath, [cli, 'up', ...origin, ...options, ...quiet], {
-      stdio: ['ignore', 'ignore', 'pipe'],
-    })
-    this.child = child
-    const events = new EventEmitter()
-    this.measured = once(events, 'measured')
-    let last = ''
-    child.on('close', () => events.on('error', () => {}).emit('error', new Error(`a daemon ended: ${last}`)))
-    createInterface(child.stderr).on('line', (line) => {
-      last = line
-      const { msg, step = 0 } = (line.startsWith('{') ? JSON.parse(line) : {}) as {
-        msg?: string
-        step?: number
-      }
+    const measured = Promise.withResolvers<void>()
+    const onLog = (line: string) => {
+      const { msg, step = 0 }: { msg?: string; step?: number } = line.startsWith('{') ? JSON.parse(line) : {}
       if (msg === 'ready to train') this.startMs = this.#read().cpuMs
       if (
         msg !== 'step complete' ||
@@ -75,8 +61,10 @@ class Daemon {
       )
         return
       this.marks.push({ ...this.#read(), bytesIn: this.#bytesIn() })
-      if (this.marks.length > windows) events.emit('measured')
-    })
+      if (this.marks.length > windows) measured.resolve()
+    }
+    this.process = new Medoid(['up', ...origin, ...options, ...quiet], { cli, onLog })
+    this.measured = Promise.race([measured.promise, this.process.succeeds()])
   }
 
   async #bytesIn(): Promise<number> {
@@ -84,22 +72,14 @@ class Daemon {
   }
 
   #read(): Omit<Usage, 'bytesIn'> {
-    const fields = readFileSync(`/proc/${this.child.pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? []
+    const fields =
+      readFileSync(`/proc/${this.process.child.pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? []
     return {
       atMs: performance.now(),
       cpuMs: 10 * (Number(fields[11]) + Number(fields[12])),
       rssBytes: 4096 * Number(fields[21]),
     }
   }
-}
-
-async function addressOf({ data, child }: Daemon): Promise<string> {
-  while (child.exitCode === null) {
-    const address = (await askStatus(data).catch(() => undefined))?.addresses[0]
-    if (address !== undefined) return address
-    await setTimeout(100)
-  }
-  throw new Error('the founder ended')
 }
 
 const mean = (numbers: readonly number[]) => numbers.reduce((sum, x) => sum + x, 0) / numbers.length
@@ -120,12 +100,11 @@ async function measure(n: number) {
   ]
   const daemons: Daemon[] = []
   try {
-    const set = settings.flatMap((setting) => ['--set', setting])
-    execFileSync(process.execPath, [cli, 'init', file, '--data', join(folder, '0'), ...set])
+    await new Medoid(['init', file, '--data', join(folder, '0'), ...setFlags(settings)], { cli }).succeeds()
     const founder = new Daemon(join(folder, '0'), ['--swarm', file])
     daemons.push(founder)
-    const address = await addressOf(founder)
-    for (let i = 1; i < n; i++) daemons.push(new Daemon(join(folder, `${i}`), ['--join', address]))
+    const joining = await founder.process.invitation()
+    for (let i = 1; i < n; i++) daemons.push(new Daemon(join(folder, `${i}`), joining))
     await Promise.all(daemons.map(({ measured }) => measured))
     const { members = [] } = (await askStatus(daemons.at(-1)?.data ?? '').catch(() => undefined)) ?? {}
     const relayed = members.filter(({ route }) => route === 'relayed').length
@@ -160,8 +139,7 @@ async function measure(n: number) {
     }
     return figures
   } finally {
-    const running = daemons.filter(({ child }) => child.kill('SIGKILL'))
-    await Promise.all(running.map(({ child }) => once(child, 'close')))
+    await killAll(daemons.map(({ process }) => process))
     rmSync(folder, { recursive: true })
   }
 }

@@ -5,13 +5,11 @@
  * Exits with 1 if the step rate falls to half, if the victim's memory grows by more than the bound of docs/LIMITS.md, or
  * if an honest member is blamed.
  */
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
-import { once, setMaxListeners } from 'node:events'
+import { setMaxListeners } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
 import { askStatus } from '../../src/daemon/status/control-socket.ts'
 import { createHost } from '../../src/peer/host/host.ts'
 import { type Identity, newIdentity } from '../../src/peer/identity.ts'
@@ -19,6 +17,7 @@ import { fetchDocument, join as joinSwarm } from '../../src/peer/membership/admi
 import { rosterDigest } from '../../src/peer/membership/roster.ts'
 import { abortable } from '../../src/util/signal.ts'
 import { HostilePeer } from '../../test/hostile-peer.ts'
+import { builtCli as cli, killAll, Medoid, setFlags } from '../../test/medoid-process.ts'
 import { DatagramPeer } from '../../test/peer/datagram-peer.ts'
 import {
   type Flood,
@@ -48,9 +47,8 @@ if (chosen.length === 0)
     `No flood matches "${process.argv[3]}". Choose from:\n${floods.map(({ name }) => name).join('\n')}`,
   )
 const maxGrowthMiB = 256
-const cli = fileURLToPath(new URL('../../src/cli.ts', import.meta.url))
 const cwd = await mkdtemp(join(tmpdir(), 'medoid-flood-'))
-const daemons: ChildProcess[] = []
+const daemons: Medoid[] = []
 const status = () => askStatus(join(cwd, 'victim'))
 
 function start(data: string, ...origin: readonly string[]): void {
@@ -66,17 +64,11 @@ function start(data: string, ...origin: readonly string[]): void {
     '--log-level',
     'error',
   ]
-  // A daemon ends when its IPC channel closes.
-  daemons.push(
-    spawn(process.execPath, [cli, 'up', ...origin, ...flags], {
-      cwd,
-      stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-    }),
-  )
+  daemons.push(new Medoid(['up', ...origin, ...flags], { cli, cwd, onLog: console.error }))
 }
 
 async function reach(step: number) {
-  while (daemons.every(({ exitCode, signalCode }) => exitCode === null && signalCode === null)) {
+  while (daemons.every(({ hasEnded }) => !hasEnded)) {
     const now = await status().catch(() => undefined)
     if (now !== undefined && now.step >= step) return now
     await setTimeout(200)
@@ -87,11 +79,7 @@ async function reach(step: number) {
 /** Starts the honest daemons, and returns the victim's address. */
 async function startDaemons(...own: readonly string[]): Promise<string> {
   const settings = [...own, 'training.steps=1000000', 'limits.readyTimeoutMs=1000']
-  execFileSync(
-    process.execPath,
-    [cli, 'init', 'swarm.yaml', '--data', 'victim', ...settings.flatMap((text) => ['--set', text])],
-    { cwd },
-  )
+  await new Medoid(['init', 'swarm.yaml', '--data', 'victim', ...setFlags(settings)], { cli, cwd }).succeeds()
   start('victim', '--swarm', 'swarm.yaml', '--outside-proof')
   const [address = ''] = (await reach(0)).addresses
   for (const data of ['second', 'third', ...(isUdp ? ['fourth'] : [])])
@@ -191,7 +179,7 @@ try {
   console.log(`Faults of honest members: ${blamed.map(({ code }) => code).join(', ') || 'none'}`)
   if (blamed.length > 0) process.exitCode = 1
 } finally {
-  await Promise.all(daemons.map((daemon) => daemon.kill('SIGKILL') && once(daemon, 'exit')))
+  await killAll(daemons)
   await rm(cwd, { recursive: true, force: true })
 }
 process.exit()

@@ -8,10 +8,8 @@
  * `--clone` measures another built clone, `--set` changes a setting, `--profile` writes the daemons' profiles to a folder.
  * Exits with 1 unless all daemons finish with the same model and blame nobody.
  */
-import { execFileSync, spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { once } from 'node:events'
-import { existsSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { stripTypeScriptTypes } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -20,6 +18,7 @@ import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import type { DaemonReport } from '../../src/daemon/status/status.ts'
 import { updateBytes } from '../../src/protocols/local-steps/updates.ts'
+import { killAll, Medoid, onLoopback, setFlags } from '../../test/medoid-process.ts'
 import { measureFloor, measureGloo } from './floor.ts'
 import type { Sample } from './probe.ts'
 
@@ -47,35 +46,16 @@ const samplesOf = (member: number): Sample[] =>
     .slice(0, -1)
     .map((line) => JSON.parse(line))
 
-function startDaemon(member: number, origin: readonly string[]) {
+function startDaemon(member: number, origin: readonly string[]): Medoid {
   const profile = values.profile ? ['--cpu-prof', '--cpu-prof-dir', resolve(values.profile, `${member}`)] : []
   const trainer = `"${process.execPath}" "${pathOf('trainer.ts')}" ${d} ${member}`
   const up = ['up', ...origin, '--data', `${member}`, '--report', `${member}.json`, '--trainer', trainer]
-  const log = openSync(inside(`${member}.log`), 'a')
-  const child = spawn(
-    process.execPath,
-    [
-      ...profile,
-      '--import',
-      inside('probe.mjs'),
-      cli,
-      ...up,
-      '--listen',
-      '/ip4/127.0.0.1/tcp/0',
-      '--no-page',
-    ],
-    {
-      cwd: directory,
-      stdio: ['ignore', log, log],
-      env: {
-        ...process.env,
-        PROBE_FILE: inside(`${member}.samples`),
-        PROBE_ROUNDS: `${rounds}`,
-      },
-    },
-  )
-  process.once('exit', () => child.kill('SIGKILL'))
-  return { child, exit: once(child, 'exit') }
+  return new Medoid([...up, ...onLoopback, '--no-page'], {
+    cli,
+    cwd: directory,
+    nodeOptions: [...profile, '--import', inside('probe.mjs')],
+    env: { ...process.env, PROBE_FILE: inside(`${member}.samples`), PROBE_ROUNDS: `${rounds}` },
+  })
 }
 
 async function runSwarm(): Promise<void> {
@@ -83,33 +63,20 @@ async function runSwarm(): Promise<void> {
   writeFileSync(inside('probe.mjs'), stripTypeScriptTypes(readFileSync(pathOf('probe.ts'), 'utf8')))
   const f = Math.floor((n - 1) / 3)
   const settings = [`n=${n}`, `f=${f}`, `training.steps=${rounds}`, ...values.set]
-  const init = ['init', 'swarm.yaml', '--data', '0', ...settings.flatMap((setting) => ['--set', setting])]
-  execFileSync(process.execPath, [cli, ...init], { cwd: directory })
+  await new Medoid(['init', 'swarm.yaml', '--data', '0', ...setFlags(settings)], {
+    cli,
+    cwd: directory,
+  }).succeeds()
   const founder = startDaemon(0, ['--swarm', 'swarm.yaml'])
-  const until = async (isReached: () => boolean) => {
-    while (!isReached()) {
-      if (founder.child.exitCode !== null) throw new Error(`the founder has ended:\n${read('0.log')}`)
-      await sleep(100)
-    }
-  }
-  const invitation = () => /--join '?([^\s']+)/.exec(read('0.log'))?.[1] ?? ''
-  await until(() => invitation() !== '')
-  const joining = ['--join', invitation()]
+  const joining = await founder.invitation()
   const daemons = [founder, ...Array.from({ length: n - 1 }, (_, i) => startDaemon(i + 1, joining))]
   if (values['kill-after'] !== undefined) {
-    await until(() => samplesOf(n - 1).some(({ step }) => step >= Number(values['kill-after'])))
-    const killed = daemons.pop()
-    killed?.child.kill('SIGKILL')
-    await killed?.exit
+    const isDue = () => samplesOf(n - 1).some(({ step }) => step >= Number(values['kill-after']))
+    while (!isDue() && !founder.hasEnded) await sleep(100)
+    await killAll(daemons.splice(-1))
     daemons.push(startDaemon(n - 1, joining))
   }
-  await Promise.all(
-    daemons.map(async ({ exit }, member) => {
-      const [code, signal] = await exit
-      if (code !== 0)
-        throw new Error(`member ${member} ended with ${code ?? signal}:\n${read(`${member}.log`)}`)
-    }),
-  )
+  await Promise.all(daemons.map((daemon) => daemon.succeeds()))
 }
 
 function figuresOf(member: number) {

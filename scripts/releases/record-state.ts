@@ -2,14 +2,14 @@
  * Lets a release write small state directories for a made-up table: one of a finished run, with its predictions; those of
  * a stopped run of two members; and one of a stopped private run, with its ledger.
  */
-import { execFileSync, spawn } from 'node:child_process'
-import { once } from 'node:events'
+import { execFileSync } from 'node:child_process'
 import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
+import { Medoid, onLoopback, setFlags } from '../../test/medoid-process.ts'
 import { recordedIn } from '../../test/releases/releases.ts'
 
-const local = ['--listen', '/ip4/127.0.0.1/tcp/0', '--threads', '1', '--dataset', 'table.csv']
+const local = [...onLoopback, '--threads', '1', '--dataset', 'table.csv']
 const table = ['task.data=own', 'data.kind=table', 'data.target=outcome']
 const facts = `data: {kind: table, target: outcome, group: patient, classes: [ill, well],
   scales: {age: [50, 20], dose: [1, 0.5]}, levels: {ward: [a, b, c]}}\n`
@@ -28,34 +28,23 @@ export async function recordState(cli: string, stored: string): Promise<void> {
   mkdirSync(cwd)
   const env = { ...process.env, MEDOID_LEDGERS: join(cwd, 'ledgers'), ORT_DISABLE_TELEMETRY: '1' }
   const medoid = (...words: string[]) => execFileSync(process.execPath, [cli, ...words], { cwd, env })
-  const set = (...settings: string[]) => ['f=0', ...settings].flatMap((setting) => ['--set', setting])
+  const set = (...settings: string[]) => setFlags(['f=0', ...settings])
 
   /** Starts a peer for each directory, and stops them once all have saved a model. */
   async function runAndStop(swarm: string, [first = '', ...others]: string[]): Promise<void> {
-    const up = (...words: string[]) =>
-      spawn(process.execPath, [cli, 'up', ...words, ...local], {
-        cwd,
-        env,
-        stdio: ['ignore', 'pipe', 'ignore'],
-      })
+    const up = (...words: string[]) => new Medoid(['up', ...words, ...local], { cli, cwd, env })
     const founder = up('--swarm', swarm, '--data', first)
-    let output = ''
-    founder.stdout.on('data', (text) => (output += text))
     const peers = [founder]
-    const until = async (isDone: () => boolean) => {
-      for (; !isDone(); await setTimeout(10))
-        if (peers.some(({ exitCode }) => exitCode !== null))
-          throw new Error(`a peer ended too early:\n${output}`)
-    }
-    const address = () => /--join (\S+) /.exec(output)?.[1] ?? ''
     try {
-      for (const data of others) {
-        await until(() => address() !== '')
-        peers.push(up('--join', address(), '--data', data))
+      for (const data of others) peers.push(up(...(await founder.invitation()), '--data', data))
+      while (![first, ...others].every((data) => existsSync(join(cwd, data, 'model.safetensors')))) {
+        if (peers.some(({ hasEnded }) => hasEnded))
+          throw new Error(`a peer ended too early:\n${founder.output}`)
+        await setTimeout(10)
       }
-      await until(() => [first, ...others].every((data) => existsSync(join(cwd, data, 'model.safetensors'))))
     } finally {
-      await Promise.all(peers.map((peer) => peer.kill('SIGINT') && once(peer, 'exit')))
+      for (const peer of peers) peer.kill('SIGINT')
+      for (const peer of peers) await peer.ended()
     }
   }
 

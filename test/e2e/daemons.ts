@@ -1,20 +1,15 @@
 /** Real daemons as processes, for tests: ended by the test's end. */
 import assert from 'node:assert/strict'
-import { type ChildProcess, spawn } from 'node:child_process'
-import { EventEmitter, once } from 'node:events'
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after } from 'node:test'
-import { fileURLToPath } from 'node:url'
 import { keyPath, makeStateDirectory } from '../../src/daemon/state/state-directory.ts'
 import { askStatus } from '../../src/daemon/status/control-socket.ts'
 import type { DaemonReport, DaemonStatus } from '../../src/daemon/status/status.ts'
 import type { PeerId } from '../../src/mesh/mesh.ts'
 import { createIdentity } from '../../src/peer/identity.ts'
-
-/** The bundles (scripts/test.js), an installed package, or else the sources. */
-const cli = process.env.MEDOID_CLI ?? fileURLToPath(new URL('../../src/cli.ts', import.meta.url))
+import { killAll, Medoid, onLoopback, setFlags } from '../medoid-process.ts'
 
 /** All processes that were started, by their working directory. */
 const started = new Map<string, MedoidProcess[]>()
@@ -23,80 +18,17 @@ const started = new Map<string, MedoidProcess[]>()
 export async function temporaryDirectory(): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'medoid-e2e-'))
   after(async () => {
-    const processes = started.get(directory) ?? []
-    for (const process of processes) process.kill('SIGKILL')
-    // A process that still runs could create files while the directory is being deleted.
-    for (const process of processes) await process.ended()
+    await killAll(started.get(directory) ?? [])
     await rm(directory, { recursive: true, force: true })
   })
   return directory
 }
 
-/** One `medoid` process. */
-export class MedoidProcess {
-  readonly args: readonly string[]
-  readonly child: ChildProcess
-  readonly #ended: Promise<number | null>
-  readonly #changes = new EventEmitter().setMaxListeners(0)
-  #hasEnded = false
-  #output = ''
-  #errors = ''
-
+/** A process that ends with the test, if it runs in a `temporaryDirectory`. */
+export class MedoidProcess extends Medoid {
   constructor(cwd: string, ...args: readonly string[]) {
-    this.args = args
-    this.child = spawn(process.execPath, [cli, ...args], { cwd, stdio: ['ignore', 'pipe', 'pipe'] })
-    this.child.stdout?.setEncoding('utf8').on('data', (text: string) => {
-      this.#output += text
-      this.#changes.emit('change')
-    })
-    this.child.stderr?.setEncoding('utf8').on('data', (text: string) => {
-      this.#errors += text
-      this.#changes.emit('change')
-    })
-    // `close` comes after the last output, and `exit` may come before.
-    this.#ended = once(this.child, 'close').then(([code]) => {
-      this.#hasEnded = true
-      this.#changes.emit('change')
-      return code as number | null
-    })
+    super(args, { cwd })
     started.set(cwd, [...(started.get(cwd) ?? []), this])
-  }
-
-  get output(): string {
-    return this.#output
-  }
-
-  /** What it logged. */
-  get errors(): string {
-    return this.#errors
-  }
-
-  get hasEnded(): boolean {
-    return this.#hasEnded
-  }
-
-  kill(signal: NodeJS.Signals): void {
-    this.child.kill(signal)
-  }
-
-  /** Its exit code, null where a signal ended it. */
-  ended(): Promise<number | null> {
-    return this.#ended
-  }
-
-  async succeeds(): Promise<void> {
-    assert.equal(await this.#ended, 0, `${this.#errors}\n${this.#output}`)
-  }
-
-  /** The first match in what it printed or logged, once it is there. */
-  async says(pattern: RegExp): Promise<string> {
-    for (;;) {
-      const match = pattern.exec(`${this.#output}\n${this.#errors}`)
-      if (match !== null) return match[1] ?? match[0]
-      if (this.#hasEnded)
-        throw new Error(`it ended without saying ${pattern}:\n${this.#errors}\n${this.#output}`)
-      await once(this.#changes, 'change')
-    }
   }
 }
 
@@ -131,13 +63,13 @@ export async function startSwarm(
       return `membership.roles.${role}=[${ids.join(', ')}]`
     }),
   )
-  const set = [
+  const set = setFlags([
     'agreement.protocol=learn',
     'evaluation.everySteps=0',
     `n=${peers}`,
     ...settings,
     ...named,
-  ].flatMap((text) => ['--set', text])
+  ])
   // If the founder has a rule of its own, the swarm file must name it.
   const [founderFlags = []] = flags
   const at = founderFlags.indexOf('--rule')
@@ -146,9 +78,7 @@ export async function startSwarm(
   const up = (i: number, ...origin: readonly string[]) =>
     new MedoidProcess(directory, 'up', ...origin, ...common(data[i] as string), ...(flags[i] ?? []))
   const founder = up(0, '--swarm', 'swarm.yaml')
-  // Without the printed --dataset and --trainer, because each peer has its own.
-  const printed = await founder.says(/medoid up (--join \S+ --swarm-id \S+(?: --outside-proof)?)/)
-  const joining = printed.split(' ')
+  const joining = await founder.invitation()
   const joiners = data.slice(1).map((_, i) => up(i + 1, ...joining))
   const restart = (i: number) => (i === 0 ? up(0, '--swarm', 'swarm.yaml') : up(i, ...joining))
   return { directory, data, join: joining, peers: [founder, ...joiners], restart }
@@ -161,10 +91,7 @@ async function newPeerIn(data: string): Promise<PeerId> {
 }
 
 function common(data: string): string[] {
-  return [
-    ...['--data', data, '--report', join(data, 'report.json')],
-    ...['--listen', '/ip4/127.0.0.1/tcp/0', '--log-level', 'debug'],
-  ]
+  return ['--data', data, '--report', join(data, 'report.json'), ...onLoopback, '--log-level', 'debug']
 }
 
 /** Compares texts, because an assertion on nested objects prints `[Object]` instead of the fault. */

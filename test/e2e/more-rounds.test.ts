@@ -244,7 +244,7 @@ test('private members keep key, name, epsilon and ledger after an early end, and
   const [file, next] = [join(directory, 'next.yaml'), join(directory, 'next')]
   await init({ file, data: next, from: first, set: ['training.steps=2'] }, () => {})
   const founder = run('up', '--swarm', file, '--data', next, '--dataset', north, ...local, ...quick)
-  const invitation = (await founder.says(/up (--join \S+ --swarm-id \S+)/)).split(' ')
+  const invitation = await founder.invitation()
   await key({ data: join(directory, '.medoid/peer-1'), json: true }, () => {})
   await rename(south, moved)
   const joining = [

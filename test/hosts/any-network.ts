@@ -11,8 +11,9 @@ import { setTimeout } from 'node:timers/promises'
 import { askStatus } from '../../src/daemon/status/control-socket.ts'
 import type { DaemonReport, DaemonStatus } from '../../src/daemon/status/status.ts'
 import { quoteWord } from '../../src/util/shell-command.ts'
+import type { Medoid } from '../medoid-process.ts'
 import { TestNetwork } from './namespaces.ts'
-import { Command, hostBehindNat, publicHost } from './sites.ts'
+import { hostBehindNat, medoidOn, publicHost } from './sites.ts'
 
 const directory = await mkdtemp(join(tmpdir(), 'medoid-networks-'))
 const network = await TestNetwork.create()
@@ -45,9 +46,9 @@ function expectedRoute(...pair: readonly Name[]): string {
   return has('office') ? 'relayed' : 'punched'
 }
 
-const daemons = new Map<Name, Command>()
+const daemons = new Map<Name, Medoid>()
 const statuses = new Map<Name, DaemonStatus>()
-const medoid = (name: Name, ...args: readonly string[]) => new Command(hosts[name], directory, args)
+const medoid = (name: Name, ...args: readonly string[]) => medoidOn(hosts[name], directory, args)
 const linkOf = (a: Name, b: Name) =>
   statuses.get(a)?.members.find(({ peer, connected }) => connected && peer === statuses.get(b)?.peer)
 
@@ -89,8 +90,11 @@ const hangMs = 600_000
 async function until(what: string, holds: () => boolean): Promise<void> {
   const since = performance.now()
   while (!holds()) {
-    if (performance.now() - since > hangMs || daemons.values().some(({ exitCode = 0 }) => exitCode !== 0)) {
-      const logs = [...daemons].map(([name, { output }]) => `${name}:\n${output.slice(-1_500)}`)
+    if (
+      performance.now() - since > hangMs ||
+      daemons.values().some(({ hasEnded, child }) => hasEnded && child.exitCode !== 0)
+    ) {
+      const logs = [...daemons].map(([name, { errors }]) => `${name}:\n${errors.slice(-1_500)}`)
       assert.fail([`never: ${what}`, routeTable(), ...logs].join('\n'))
     }
     await setTimeout(500)
@@ -157,7 +161,7 @@ test('eight daemons train through NATs, a firewall, IPv6 and a change of address
   )
 
   await rm(join(directory, 'hold-7'))
-  await until('all have ended', () => daemons.values().every(({ exitCode }) => exitCode === 0))
+  await until('all have ended', () => daemons.values().every(({ child }) => child.exitCode === 0))
   for (const name of names) {
     const report: DaemonReport = JSON.parse(await readFile(join(directory, `${name}.json`), 'utf8'))
     const position = report.evaluation?.loss ?? 0

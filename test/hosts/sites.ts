@@ -1,6 +1,5 @@
 /** Sites of a small internet in network namespaces: public hosts, and hosts behind routers. */
-import { once } from 'node:events'
-import { fileURLToPath } from 'node:url'
+import { Medoid } from '../medoid-process.ts'
 import type { Host, TestNetwork } from './namespaces.ts'
 
 /** A host on the bridge `internet`. */
@@ -49,33 +48,5 @@ export async function hostBehindNat(
   return { host, router }
 }
 
-const cli = fileURLToPath(new URL('../../src/cli.ts', import.meta.url))
-
-/** A command of medoid on a host. */
-export class Command {
-  output = ''
-  /** Undefined while the command runs. */
-  exitCode: number | null | undefined
-  readonly ended: Promise<void>
-
-  constructor(host: Host, cwd: string, args: readonly string[]) {
-    const child = host.spawn(process.execPath, [cli, ...args], {
-      cwd,
-      env: { ...process.env, no_proxy: '*' },
-    })
-    for (const stream of [child.stdout, child.stderr])
-      stream.on('data', (text) => {
-        this.output += text
-      })
-    this.ended = once(child, 'close').then(([code]) => {
-      this.exitCode = code
-    })
-  }
-
-  /** Returns the output. Rejects if the command fails. */
-  async succeeds(): Promise<string> {
-    await this.ended
-    if (this.exitCode !== 0) throw new Error(`exit code ${this.exitCode}:\n${this.output}`)
-    return this.output
-  }
-}
+export const medoidOn = (host: Host, cwd: string, args: readonly string[]): Medoid =>
+  new Medoid(args, { host, cwd, env: { ...process.env, no_proxy: '*' } })

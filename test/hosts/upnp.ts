@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { TestNetwork } from './namespaces.ts'
-import { Command, hostBehindNat, publicHost } from './sites.ts'
+import { hostBehindNat, medoidOn, publicHost } from './sites.ts'
 
 /** miniupnpd refuses all reserved addresses. These belong to the test's own hosts, which have no route out. */
 const subnet = '11.0.0'
@@ -23,7 +23,7 @@ test('with --upnp, a founder behind a NAT can be reached', { timeout: 300_000 },
   })
   const outside = await publicHost(network, `${subnet}.1/24`)
   const { host, router } = await hostBehindNat(network, 1, `${subnet}.2/24`)
-  const without = await new Command(host, directory, ['doctor', '--upnp', '--backend', 'cpu']).succeeds()
+  const without = await medoidOn(host, directory, ['doctor', '--upnp', '--backend', 'cpu']).succeeds()
   assert.match(without, /warning .*no router with UPnP/)
 
   await router.setTable(
@@ -49,11 +49,10 @@ test('with --upnp, a founder behind a NAT can be reached', { timeout: 300_000 },
   while (!log.includes('HTTP listening') && daemon.exitCode === null) await pause()
 
   await writeFile(join(directory, 'swarm.yaml'), '{ n: 6, f: 1 }')
-  const founder = new Command(host, directory, ['up', '--swarm', 'swarm.yaml', '--upnp'])
-  while (!founder.output.includes('--swarm-id') && founder.exitCode === undefined) await pause()
-  const addresses = /--join (\S+)/.exec(founder.output)?.[1] ?? ''
+  const founder = medoidOn(host, directory, ['up', '--swarm', 'swarm.yaml', '--upnp'])
+  const [, addresses = ''] = await founder.invitation()
   assert.ok(addresses.includes(`/${subnet}.2/`), `${founder.output}\n${log}`)
-  const report = await new Command(outside, directory, [
+  const report = await medoidOn(outside, directory, [
     'doctor',
     '--join',
     addresses,

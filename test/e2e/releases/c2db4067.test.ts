@@ -64,7 +64,7 @@ test('a run that c2db4067 finished predicts as it did, also after a start in its
 test('a run that c2db4067 stopped goes on, with its swarm file', async () => {
   const directory = await restore()
   const founder = up(directory, 'stopped/1', '--swarm', 'swarm.yaml')
-  const joining = (await founder.says(/medoid up (--join \S+ --swarm-id \S+)/)).split(' ')
+  const joining = await founder.invitation()
   await Promise.all([founder.succeeds(), up(directory, 'stopped/2', ...joining).succeeds()])
   for (const data of ['stopped/1', 'stopped/2']) {
     const report = await readReport(join(directory, data))

@@ -27,7 +27,7 @@ test('a run that f7370257 stopped after round 4 goes on, with its swarm file and
     )
   // Without --data, the founder must recognise its directory.
   const founder = up(data[0], '--swarm', folderOf('f7370257', 'stored/swarm.yaml'))
-  const joining = (await founder.says(/medoid up (--join \S+ --swarm-id \S+)/)).split(' ')
+  const joining = await founder.invitation()
   assert.equal(joining[3], '64d787da661f7456924dfa1dd011bcb00966aab256c8904ea01d62fc9375ec42')
   const others = data.slice(1).map((path) => up(path, ...joining, '--data', path))
   for (const peer of [founder, ...others]) await peer.succeeds()
