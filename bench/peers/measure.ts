@@ -2,6 +2,7 @@
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { createServer, type Socket } from 'node:net'
+import { freemem, totalmem } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { allowedError, errorOfAverage, type Report } from './average.ts'
@@ -15,6 +16,8 @@ const memoryRounds = 2
 const memoryEveryMs = 50
 /** A framework fails if no site begins a round for this long. */
 const silenceMs = 600_000
+/** It also fails if it leaves the machine less memory than this. */
+const spareBytes = 2e9
 
 export interface Task {
   /** A script of this folder, and its arguments. */
@@ -108,7 +111,13 @@ export async function measure({ command, environment, parameters, rounds, ...tas
       if (task.verbose) process.stderr.write(text)
     })
   const reports = listenToSites(socket, [first, afterTimed, last])
-  const failure = sandbox.exit.then(([code]) => Promise.reject(new Error(`it ended with ${code}`)))
+  const { promise: failure, reject: fail } = Promise.withResolvers<never>()
+  void sandbox.exit.then(([code]) => fail(new Error(`it ended with ${code}`)))
+  failure.catch(() => {})
+  const memoryWatch = setInterval(() => {
+    if (freemem() < spareBytes)
+      fail(new Error(`it fills the machine's ${Math.round(totalmem() / 1e9)} GB of memory`))
+  }, 100)
   let sampler: NodeJS.Timeout | undefined
   try {
     await reports.reach(first, failure)
@@ -140,6 +149,7 @@ export async function measure({ command, environment, parameters, rounds, ...tas
     throw new Error(`${(error as Error).message}. Its last output:\n${output}`)
   } finally {
     clearInterval(sampler)
+    clearInterval(memoryWatch)
     await sandbox.close()
     await sandbox.exit
     reports.release()
