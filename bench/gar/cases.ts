@@ -1,4 +1,4 @@
-/** What is measured: each rule where somebody would use it, and the sizes that published code is slow at. */
+/** What is measured: the default rules and the classic ones, each at a size where somebody would use it. */
 
 export interface BenchCase {
   /** As `parseRule` reads it. */
@@ -8,42 +8,19 @@ export interface BenchCase {
   readonly n: number
   readonly d: number
   readonly f: number
-  /** What keeps it from being faster. */
-  readonly limit: string
 }
 
-const memory = 'reading memory'
-const sorting = 'exchanges of the sorting network'
-const means = 'float64 additions of the kept values'
-const pairs = 'float64 differences of all pairs'
+const [few, many] = [
+  { n: 11, d: 10_000_000, f: 2 },
+  { n: 20, d: 1_756_426, f: 4 },
+]
 
 export const benchCases: readonly BenchCase[] = [
-  { rule: 'average', torch: 'average', n: 11, d: 10_000_000, f: 0, limit: memory },
-  { rule: 'median', torch: 'median', n: 11, d: 10_000_000, f: 2, limit: sorting },
-  { rule: 'median', torch: 'median (byzfl)', n: 11, d: 1_000_000, f: 2, limit: sorting },
-  { rule: 'trmean', torch: 'trmean', n: 11, d: 10_000_000, f: 2, limit: means },
-  { rule: 'meamed', torch: 'meamed', n: 11, d: 10_000_000, f: 2, limit: means },
-  { rule: 'phocas', torch: 'phocas', n: 11, d: 10_000_000, f: 2, limit: means },
-  { rule: 'trmean', torch: 'trmean', n: 64, d: 65_536, f: 8, limit: sorting },
-  { rule: 'median', torch: 'median', n: 20, d: 1_756_426, f: 4, limit: sorting },
-  { rule: 'krum', torch: 'krum', n: 20, d: 1_756_426, f: 4, limit: pairs },
-  { rule: 'multikrum', torch: 'multikrum', n: 20, d: 1_756_426, f: 4, limit: pairs },
-  { rule: 'mda', n: 20, d: 1_756_426, f: 4, limit: pairs },
-  { rule: 'nnm>trmean', torch: 'nnm>trmean', n: 20, d: 1_756_426, f: 4, limit: `${pairs}, ${means}` },
-  { rule: 'bulyan', n: 20, d: 1_756_426, f: 4, limit: pairs },
-  { rule: 'multikrum', torch: 'multikrum', n: 80, d: 65_536, f: 20, limit: pairs },
-  { rule: 'mda', n: 30, d: 2_048, f: 10, limit: 'the search' },
-  { rule: 'mda', n: 50, d: 2_048, f: 16, limit: 'the search' },
-  { rule: 'geomed:T=8,ftol=0', torch: 'geomed', n: 20, d: 1_756_426, f: 4, limit: 'nine readings of memory' },
-  {
-    rule: 'centeredclipping:tau=1,L=1',
-    torch: 'centeredclipping',
-    n: 20,
-    d: 1_756_426,
-    f: 4,
-    limit: 'two readings of memory',
-  },
-  { rule: 'cge', torch: 'cge', n: 20, d: 1_756_426, f: 4, limit: 'two readings of memory' },
-  { rule: 'nnm>trmean', torch: 'nnm>trmean', n: 7, d: 79_510, f: 2, limit: `${pairs}, ${means}` },
-  { rule: 'trmean', torch: 'trmean', n: 7, d: 79_510, f: 2, limit: sorting },
+  { rule: 'average', torch: 'average', ...few, f: 0 },
+  { rule: 'median', torch: 'median', ...few },
+  { rule: 'trmean', torch: 'trmean', ...few },
+  { rule: 'lenient>clamp', ...few },
+  { rule: 'arc>caf>clamp', ...few },
+  { rule: 'multikrum', torch: 'multikrum', ...many },
+  { rule: 'nnm>trmean', torch: 'nnm>trmean', ...many },
 ]

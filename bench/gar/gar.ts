@@ -1,5 +1,5 @@
 /**
- * How fast the rules are: `npm run bench:gar [-- --json FILE] [--svg FILE] [--runs N] [--only TEXT]`.
+ * How fast the rules are: `npm run bench:gar [-- --json FILE] [--python PATH] [--runs N] [--only TEXT]`.
  *
  * Every time stands beside two yardsticks of the same run: the read bandwidth of this machine (the best SIMD sum over the
  * same bytes on as many threads) and the same rule in PyTorch with all threads, where this machine has it. Medians.
@@ -9,7 +9,6 @@ import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { parseRule } from '../../src/gar/pipeline.ts'
 import { type Aggregator, createAggregator } from '../../src/gar/threads/aggregator.ts'
-import { drawBars } from '../../src/lab/report/charts.ts'
 import { seededRandom } from '../../src/util/prng.ts'
 import { readBandwidth } from './bandwidth.ts'
 import { type BenchCase, benchCases } from './cases.ts'
@@ -32,13 +31,12 @@ export interface BenchRow {
   readonly torchMs: number | null
   readonly torchRatio: number | null
   readonly torchOperations: string | null
-  readonly limit: string
 }
 
 const { values: options } = parseArgs({
   options: {
     json: { type: 'string' },
-    svg: { type: 'string' },
+    python: { type: 'string', default: 'python3' },
     runs: { type: 'string', default: '9' },
     only: { type: 'string', default: '' },
   },
@@ -47,9 +45,9 @@ const runs = Number(options.runs)
 const allThreads = availableParallelism()
 const threadCounts = [...new Set([1, allThreads])]
 
-const torch = await startTorch()
+const torch = await startTorch(options.python)
 console.log(
-  `median of ${runs} runs after one that is not counted; ${torch ? `PyTorch ${torch.version} on ${allThreads} threads` : 'no PyTorch here (Debian: apt-get install -y python3-torch)'}`,
+  `median of ${runs} runs after one that is not counted; ${torch ? `PyTorch ${torch.version} on ${allThreads} threads` : `${options.python} has no PyTorch`}`,
 )
 const rows: BenchRow[] = []
 for (const one of benchCases.filter(({ rule }) => rule.includes(options.only)))
@@ -59,7 +57,6 @@ for (const one of benchCases.filter(({ rule }) => rule.includes(options.only)))
   }
 torch?.end()
 if (options.json !== undefined) await writeFile(options.json, `${JSON.stringify(rows, undefined, 1)}\n`)
-if (options.svg !== undefined) await writeFile(options.svg, await picture(rows))
 
 async function measure(one: BenchCase, torch: Torch | undefined): Promise<BenchRow[]> {
   const { n, d } = one
@@ -88,7 +85,6 @@ async function measure(one: BenchCase, torch: Torch | undefined): Promise<BenchR
         torchMs: yardstick?.ms ?? null,
         torchRatio: yardstick === undefined ? null : yardstick.ms / ms,
         torchOperations: yardstick?.operations ?? null,
-        limit: one.limit,
       }
     }
     measured.push(rowOf('allocated', await timeAllocated(aggregator, vectors, one)))
@@ -158,25 +154,4 @@ function lineOf({
   const torch =
     torchMs === null ? '' : `  PyTorch ${torchMs.toFixed(1)} ms, ${torchRatio?.toFixed(1)} times as long`
   return `${rule.padEnd(27)} n=${String(n).padEnd(3)} d=${String(d).padEnd(9)} f=${String(f).padEnd(3)} ${threads} thread${threads > 1 ? 's' : ' '} ${memory.padEnd(10)} ${ms.toFixed(2).padStart(9)} ms ${gbPerSecond.toFixed(1).padStart(6)} GB/s ${bandwidthFraction.toFixed(2)} of bandwidth${torch}`
-}
-
-/** How many times as long PyTorch takes, for one thread and all, vectors in allocated memory. */
-function picture(all: readonly BenchRow[]): Promise<string> {
-  const compared = all.filter(({ memory, torchRatio }) => memory === 'allocated' && torchRatio !== null)
-  const keys = [
-    ...new Set(compared.map(({ rule, n, d }) => `${rule}, n = ${n}, d = ${d.toLocaleString('en')}`)),
-  ]
-  const ratioOf = (key: string, threads: number) =>
-    compared.find(
-      (row) =>
-        `${row.rule}, n = ${row.n}, d = ${row.d.toLocaleString('en')}` === key && row.threads === threads,
-    )?.torchRatio ?? null
-  return drawBars({
-    title: 'How many times as long PyTorch takes',
-    subtitle: `PyTorch ${torch?.version ?? ''} on ${allThreads} threads, same machine, same run; vectors in allocated memory; medians of ${runs}`,
-    value: { title: 'time of PyTorch over ours', scale: 'log' },
-    series: threadCounts.map((threads) => (threads === 1 ? 'one thread' : `${threads} threads`)),
-    groups: keys.map((key) => ({ label: key, values: threadCounts.map((threads) => ratioOf(key, threads)) })),
-    start: 1,
-  })
 }

@@ -26,10 +26,10 @@ export interface Torch {
   end(): void
 }
 
-/** Undefined where this machine has no PyTorch: Debian's is `apt-get install -y python3-torch`. */
-export async function startTorch(): Promise<Torch | undefined> {
+/** Undefined if the interpreter has no PyTorch. */
+export async function startTorch(interpreter: string): Promise<Torch | undefined> {
   const script = fileURLToPath(new URL('torch_rules.py', import.meta.url))
-  const python = spawn('/usr/bin/python3', [script], { stdio: ['pipe', 'pipe', 'ignore'] })
+  const python = spawn(interpreter, [script], { stdio: ['pipe', 'pipe', 'ignore'] })
   const answers = new Channel<unknown>()
   python.on('error', () => answers.close())
   const lines = createInterface({ input: python.stdout })
