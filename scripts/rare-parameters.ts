@@ -11,7 +11,8 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { type Example, makeFolder, readFigures, trainAlone, trainTogether } from '../examples/own-data/run.ts'
+import { makeFolder } from '../examples/command.ts'
+import { alone, type Example, figuresOf, members, rehearse } from '../examples/own-data/run.ts'
 import { exampleOn, readBible } from '../examples/own-data/text.ts'
 import { type Random, seededRandom } from '../src/util/prng.ts'
 
@@ -53,17 +54,12 @@ const category: Example = {
   },
 }
 
-const sourceIn = (folder: string) => (member: number) => [
-  ...['--dataset', join(folder, `member-${member}`)],
-  ...['--common-test', join(folder, 'test')],
-]
-
 /** Returns the figure of the model that member 0 trains alone, on the common test data. */
 async function trainFirstAlone({ settings, figure, writeData }: Example): Promise<string> {
   const folder = await makeFolder()
-  await writeData?.(folder)
-  await trainAlone(settings, join(folder, 'alone'), sourceIn(folder)(0))
-  const { common } = await readFigures(join(folder, 'alone'), figure)
+  await writeData(folder)
+  await rehearse(folder, 'alone', [...settings, ...alone], members.slice(0, 1))
+  const { common } = await figuresOf(folder, 'alone', 0, figure)
   await rm(folder, { recursive: true })
   return `${figure} ${common} on the common test data`
 }
@@ -71,15 +67,16 @@ async function trainFirstAlone({ settings, figure, writeData }: Example): Promis
 /** Returns the figure of the swarm's model on the common test data, and on the own test data of member 1. */
 async function train({ settings, figure, writeData }: Example, rule: string, attack: string, seed: number) {
   const folder = await makeFolder()
-  await writeData?.(folder)
+  await writeData(folder)
   const changes = [`seed=${seed}`, ...(rule === 'default' ? [] : [`agreement.rule=${rule}`])]
-  await trainTogether(
-    [...settings, ...changes],
+  await rehearse(
     folder,
-    sourceIn(folder),
-    attack === 'none' ? [] : ['--attack', attack],
+    'together',
+    [...settings, ...changes],
+    members,
+    attack === 'none' ? undefined : attack,
   )
-  const { common, own } = await readFigures(join(folder, 'together-1'), figure)
+  const { common, own } = await figuresOf(folder, 'together', 1, figure)
   await rm(folder, { recursive: true })
   return `${figure} ${common} on the common test data, ${own} on those of member 1`
 }

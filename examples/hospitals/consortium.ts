@@ -1,12 +1,7 @@
 /** Eight sites train together, while things go wrong. */
 import { join } from 'node:path'
 import type { DaemonReport } from 'medoid'
-import { stateRoot } from '../../src/commands/shared/choices.ts'
-import { watchRun } from '../../src/commands/shared/page.ts'
-import { swarmLine } from '../../src/commands/shared/progress-line.ts'
-import { init } from '../../src/commands/swarm/init.ts'
-import { askChange } from '../../src/daemon/status/control-socket.ts'
-import { SwarmSource } from '../../src/page/swarm-source.ts'
+import { init, medoid } from '../command.ts'
 import { Machine } from './machine.ts'
 import { type Site, sites } from './sites.ts'
 
@@ -35,33 +30,21 @@ const killRound = 10
 
 /** Returns the report of each site, in the order of `sites`. */
 export async function trainTogether(folder: string): Promise<DaemonReport[]> {
-  const all: Machine[] = []
   const current = new Map<Site, Machine>()
-  const swarmFile = join(folder, 'swarm.yaml')
-  await init({ file: swarmFile, data: join(folder, `state-of-${sites[0]?.name}`), set: settings }, () => {})
-  let origin = ['--swarm', swarmFile]
+  await init(folder, 'swarm.yaml', settings)
+  let origin = ['--swarm', join(folder, 'swarm.yaml')]
   const start = (site: Site, name = site.name) => {
     const network = site.trouble === 'dials out' ? ['--dial-only'] : loopback
     const options = [...origin, ...network, '--dataset', join(folder, site.name), '--publish-metrics']
     const machine = new Machine(name, join(folder, `state-of-${name}`), options)
-    all.push(machine)
     current.set(site, machine)
     return machine
   }
-  const source = new SwarmSource(
-    () => all.map(({ name, status, isStopped }) => ({ name, status, isStopped })),
-    swarmLine,
-  )
-  await using page = await watchRun(source, {
-    directory: join(stateRoot, 'hospitals'),
-    page: true,
-    warn: console.warn,
-  })
-  console.log(`page: ${page.url} (after the run: npx medoid open)`)
 
   const [first, ...others] = sites as [Site, ...Site[]]
   const founder = start(first)
   const { addresses, swarm } = await founder.reaches(0)
+  console.log(`To watch the run: npx medoid open --data ${founder.data}`)
   origin = ['--join', `${addresses[0]}`, '--swarm-id', swarm.id]
   for (const site of others) start(site)
 
@@ -92,9 +75,8 @@ export async function trainTogether(folder: string): Promise<DaemonReport[]> {
   return await Promise.all([...current.values()].map((machine) => machine.report()))
 }
 
-/** Votes as `medoid members replace OLD NEW` does. */
 async function voteToReplace(old: Machine, fresh: Machine, voters: readonly Machine[]): Promise<void> {
-  const change = { out: (await old.reaches(0)).peer, in: (await fresh.reaches(0)).peer }
-  for (const { data } of voters) await askChange(data, change)
+  const peers = [(await old.reaches(0)).peer, (await fresh.reaches(0)).peer]
+  await Promise.all(voters.map(({ data }) => medoid(data, 'members', 'replace', ...peers, '--data', data)))
   console.log(`  ${voters.length} sites have voted for ${fresh.name}`)
 }

@@ -4,8 +4,7 @@ import { once } from 'node:events'
 import { closeSync, openSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { setTimeout } from 'node:timers/promises'
-import type { DaemonReport, DaemonStatus } from 'medoid'
-import { askStatus } from '../../src/daemon/status/control-socket.ts'
+import { askStatus, type DaemonReport, type DaemonStatus } from 'medoid'
 
 const pollMs = 1000
 
@@ -15,7 +14,6 @@ export class Machine {
   readonly data: string
   /** The last known status. */
   status: DaemonStatus | undefined
-  isStopped = false
   readonly #options: readonly string[]
   #child: ChildProcess | undefined
   #running = Promise.resolve()
@@ -44,7 +42,6 @@ export class Machine {
   async kill(): Promise<void> {
     this.#child?.kill('SIGKILL')
     await this.#running
-    this.isStopped = true
   }
 
   loseNetwork(ms: number): void {
@@ -69,9 +66,7 @@ export class Machine {
     while (!(await Promise.race([ended, setTimeout(pollMs, false)]))) {
       // A peer does not answer while it starts.
       const status = await askStatus(this.data).catch(() => undefined)
-      if (status === undefined) continue
-      this.status = status
-      this.isStopped = false
+      this.status = status ?? this.status
     }
     if (child.killed) return
     if (child.exitCode !== 0) throw new Error(`${this.name} failed. Its log is ${this.data}.log`)

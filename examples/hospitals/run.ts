@@ -3,17 +3,13 @@
  *
  *     npx node examples/hospitals/run.ts
  */
-import { mkdtemp } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type DaemonReport, runDaemon } from 'medoid'
-import { evaluate } from '../../src/commands/models/evaluate.ts'
-import { alignColumns } from '../../src/commands/shared/terminal.ts'
-import { newSwarm } from '../../src/commands/swarm/init.ts'
+import { type DaemonReport, readSwarmFile, runDaemon } from 'medoid'
+import { init, makeFolder, medoid } from '../command.ts'
 import { settings, trainTogether } from './consortium.ts'
 import { sites, writeData } from './sites.ts'
 
-const folder = await mkdtemp(join(tmpdir(), 'medoid-hospitals-'))
+const folder = await makeFolder()
 console.log(`Data, logs and models are in ${folder}`)
 await writeData(folder)
 const reports = await trainTogether(folder)
@@ -40,13 +36,20 @@ const lost = Math.max(0, founder.swarm.steps - founder.stepMs.length)
 console.log(
   `\nAccuracy on each site's test pictures, and the rounds in which its update counted or was ignored:\n`,
 )
-console.log(alignColumns(rows).join('\n'))
+for (const row of rows)
+  console.log(
+    row
+      .map((cell) => cell.padEnd(11))
+      .join('')
+      .trimEnd(),
+  )
 console.log(`\nrounds lost: ${lost || 'none'}\ntime: ${process.uptime().toFixed(0)} s`)
 process.exitCode = lost === 0 ? 0 : 1
 
 /** Trains a swarm of one member on each data set, with the settings of the consortium. */
 async function trainAlone(names: readonly string[]): Promise<void> {
-  const swarm = newSwarm([...settings, 'n=1', 'f=0', 'evaluation.everySteps=0', 'saveEverySteps=0'])
+  await init(folder, 'alone.yaml', [...settings, 'n=1', 'f=0', 'evaluation.everySteps=0', 'saveEverySteps=0'])
+  const swarm = await readSwarmFile(join(folder, 'alone.yaml'))
   const train = (name: string) =>
     runDaemon({
       data: join(folder, `alone-${name}`),
@@ -59,16 +62,7 @@ async function trainAlone(names: readonly string[]): Promise<void> {
   await Promise.all(names.map(train))
 }
 
-/** Measures a model of `trainAlone` on the test pictures of a site, as `medoid evaluate` does. */
+/** Measures a model of `trainAlone` on the test pictures of a site. */
 async function accuracyOf(trainedOn: string, site: string): Promise<number> {
-  const lines: string[] = []
-  const flags = {
-    model: join(folder, `alone-${trainedOn}`),
-    data: join(folder, site),
-    set: [],
-    batch: 64,
-    json: true,
-  }
-  await evaluate(flags, (line) => lines.push(line), new AbortController().signal)
-  return JSON.parse(lines.join('')).accuracy
+  return JSON.parse(await medoid(folder, 'evaluate', `alone-${trainedOn}`, site, '--json')).accuracy
 }

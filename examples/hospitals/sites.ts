@@ -2,7 +2,7 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import sharp from 'sharp'
-import { mnistDirectory } from '../../src/data/mnist.ts'
+import { mnistFolder } from '../command.ts'
 
 export interface Site {
   readonly name: string
@@ -44,8 +44,8 @@ export const sites: readonly Site[] = (
  */
 export async function writeData(folder: string): Promise<void> {
   // The offsets skip the headers of the IDX format.
-  const pixels = (await readFile(join(mnistDirectory(), 'train-images-idx3-ubyte'))).subarray(16)
-  const digits = (await readFile(join(mnistDirectory(), 'train-labels-idx1-ubyte'))).subarray(8)
+  const pixels = (await readFile(join(mnistFolder(), 'train-images-idx3-ubyte'))).subarray(16)
+  const digits = (await readFile(join(mnistFolder(), 'train-labels-idx1-ubyte'))).subarray(8)
   const tables = new Map<string, string>()
   let next = 0
   for (const site of sites)

@@ -5,6 +5,7 @@
 import { subscribe } from 'node:diagnostics_channel'
 import type { Socket } from 'node:net'
 import { Worker } from 'node:worker_threads'
+import { cli } from '../command.ts'
 
 /**
  * A real round takes much longer than a restart, but this model would be trained before a killed site is back. So each
@@ -38,4 +39,4 @@ process.on('message', (outageMs: number) => {
   for (const socket of sockets) breakDuringOutage(socket)
 })
 
-await import('../../src/cli.ts')
+await import(cli.href)

@@ -7,8 +7,9 @@
  * Fashion-MNIST is by Zalando Research (MIT licence). Debian and Ubuntu have it as the package dataset-fashion-mnist.
  */
 import { existsSync } from 'node:fs'
+import { lacks, makeFolder } from '../command.ts'
 import { writePictures } from './picture-folders.ts'
-import { type Example, lacks, makeFolder, runExample } from './run.ts'
+import { type Example, runExample } from './run.ts'
 
 const classes = 't-shirt trousers pullover dress coat sandal shirt sneaker bag boot'.split(' ')
 const shop = (member: number) => (label: number) => (label % 3 === member ? 3 : 50)

@@ -8,7 +8,8 @@
  */
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { type Example, makeFolder, runExample } from './run.ts'
+import { makeFolder } from '../command.ts'
+import { type Example, runExample } from './run.ts'
 
 export const example: Example = {
   settings: [

@@ -9,7 +9,8 @@
 import { spawnSync } from 'node:child_process'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { type Example, lacks, makeFolder, medoid, runExample } from './run.ts'
+import { lacks, makeFolder, medoid } from '../command.ts'
+import { type Example, runExample } from './run.ts'
 
 const charactersOfMember = 20_000
 const testLines = 100
@@ -66,6 +67,6 @@ if (import.meta.main) {
   await runExample(exampleOn(text), folder)
   const [beginning, prompt] = ['And the', join(folder, 'beginning.txt')]
   await writeFile(prompt, beginning)
-  const written = await medoid(['predict', join(folder, 'together-0'), prompt, '--length', '300'])
+  const written = await medoid(folder, 'predict', 'together/peer-1', prompt, '--length', '300')
   console.log(`\nThe swarm's model writes:\n\n${beginning}${written}`)
 }

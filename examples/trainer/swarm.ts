@@ -7,8 +7,7 @@
  */
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
-import { mnistDirectory } from '../../src/data/mnist.ts'
-import { type Example, lacks, makeFolder, runExample } from '../own-data/run.ts'
+import { init, lacks, makeFolder, medoid, mnistFolder } from '../command.ts'
 
 const name = process.argv[2] ?? 'train.py'
 const library = name === 'train.py' ? 'torch' : 'numpy'
@@ -16,12 +15,11 @@ const script = fileURLToPath(new URL(name, import.meta.url))
 const python = process.env.PYTHON ?? 'python3'
 const passes = 5
 
-const example: Example = {
-  settings: ['training.steps=15'],
-  source: (member) => ['--trainer', `'${python}' '${script}' '${mnistDirectory()}' ${member} ${passes}`],
-  figure: 'accuracy',
-}
-
 if (spawnSync(python, ['-c', `import ${library}`]).status !== 0)
   lacks(`${python} cannot import ${library}. Install it, or set PYTHON to a Python that has it.`)
-await runExample(example, await makeFolder())
+const folder = await makeFolder()
+console.log(`The swarm file and the models are in ${folder}`)
+await init(folder, 'swarm.yaml', ['training.steps=15'])
+const trainer = `'${python}' '${script}' '${mnistFolder()}' $((MEDOID_MEMBER - 1)) ${passes}`
+const options = ['--trainer', trainer, '--attack', 'sign-flip:scale=10', '--baseline', '--no-page']
+console.log(await medoid(folder, 'rehearse', '--swarm', 'swarm.yaml', ...options))
