@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
+import { globSync } from 'node:fs'
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
+import { mnistFolder } from '../examples/command.ts'
 import { exampleOn as picturesOn } from '../examples/own-data/pictures.ts'
 import { example as table } from '../examples/own-data/table.ts'
 import { exampleOn as textOn } from '../examples/own-data/text.ts'
@@ -110,14 +112,14 @@ test('in the toy example of Krum the function value of a lie is least, so that a
 
 const ownData = [
   ['table', table, 7161],
-  ['pictures', picturesOn('mnist'), 90_460],
+  ['pictures', picturesOn(mnistFolder()), 90_460],
   ['text', textOn('to be or not to be\n'.repeat(200)), 60_019],
 ] as const
 
 for (const [name, { settings, writeData }, parameters] of ownData)
   test(`the model of examples/own-data/${name} can be trained on the data of its founder`, async () => {
     const data = await mkdtemp(join(tmpdir(), 'medoid-own-data-'))
-    await writeData?.(data)
+    await writeData(data)
     const { signal } = new AbortController()
     const options = { data, dataset: join(data, 'member-0'), signal }
     const { plan } = await makeFirstModel(newSwarm(settings), options)
@@ -127,9 +129,7 @@ for (const [name, { settings, writeData }, parameters] of ownData)
 
 test('every script behind a figure of the defaults gets its settings from medoid init', async () => {
   const root = fileURLToPath(new URL('..', import.meta.url))
-  const [ofDefaults = ''] = (await readFile(join(root, 'docs/RESULTS.md'), 'utf8')).split(
-    '## Rules against attacks',
-  )
+  const ofDefaults = await readFile(join(root, 'docs/RESULTS.md'), 'utf8')
   const scripts = new Set(
     ofDefaults.match(/(?<=^(?:npx|python) .*)(?:bench|scripts|examples)\/\S+\.(?:ts|py)/gm),
   )
@@ -144,4 +144,12 @@ test('every script behind a figure of the defaults gets its settings from medoid
   }
   for (const script of [...scripts, 'bench/calibration.ts', 'examples/hospitals/run.ts'])
     assert.ok(await usesInit(join(root, script), new Set()), script)
+})
+
+test('examples import medoid only by its entry points, so that they can be copied', async () => {
+  const folder = fileURLToPath(new URL('../examples', import.meta.url))
+  const files = globSync(join(folder, '**/*.ts'))
+  assert.ok(files.length > 20)
+  for (const file of files)
+    assert.doesNotMatch(await readFile(file, 'utf8'), /'(?:\.\.\/)+(?:src|dist|test|bench)\//, file)
 })
