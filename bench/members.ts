@@ -64,7 +64,8 @@ class Daemon {
       if (this.marks.length > windows) measured.resolve()
     }
     this.process = new Medoid(['up', ...origin, ...options, ...quiet], { cli, onLog })
-    this.measured = Promise.race([measured.promise, this.process.succeeds()])
+    void this.process.ended().then(() => measured.reject(new Error(`a daemon ended: ${this.process.errors}`)))
+    this.measured = measured.promise
   }
 
   async #bytesIn(): Promise<number> {

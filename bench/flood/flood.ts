@@ -17,7 +17,7 @@ import { fetchDocument, join as joinSwarm } from '../../src/peer/membership/admi
 import { rosterDigest } from '../../src/peer/membership/roster.ts'
 import { abortable } from '../../src/util/signal.ts'
 import { HostilePeer } from '../../test/hostile-peer.ts'
-import { builtCli as cli, killAll, Medoid, setFlags } from '../../test/medoid-process.ts'
+import { killAll, Medoid, setFlags } from '../../test/medoid-process.ts'
 import { DatagramPeer } from '../../test/peer/datagram-peer.ts'
 import {
   type Flood,
@@ -49,6 +49,7 @@ if (chosen.length === 0)
 const maxGrowthMiB = 256
 const cwd = await mkdtemp(join(tmpdir(), 'medoid-flood-'))
 const daemons: Medoid[] = []
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
 const status = () => askStatus(join(cwd, 'victim'))
 
 function start(data: string, ...origin: readonly string[]): void {
@@ -64,7 +65,7 @@ function start(data: string, ...origin: readonly string[]): void {
     '--log-level',
     'error',
   ]
-  daemons.push(new Medoid(['up', ...origin, ...flags], { cli, cwd, onLog: console.error }))
+  daemons.push(new Medoid(['up', ...origin, ...flags], { cwd, onLog: console.error }))
 }
 
 async function reach(step: number) {
@@ -79,7 +80,7 @@ async function reach(step: number) {
 /** Starts the honest daemons, and returns the victim's address. */
 async function startDaemons(...own: readonly string[]): Promise<string> {
   const settings = [...own, 'training.steps=1000000', 'limits.readyTimeoutMs=1000']
-  await new Medoid(['init', 'swarm.yaml', '--data', 'victim', ...setFlags(settings)], { cli, cwd }).succeeds()
+  await new Medoid(['init', 'swarm.yaml', '--data', 'victim', ...setFlags(settings)], { cwd }).succeeds()
   start('victim', '--swarm', 'swarm.yaml', '--outside-proof')
   const [address = ''] = (await reach(0)).addresses
   for (const data of ['second', 'third', ...(isUdp ? ['fourth'] : [])])

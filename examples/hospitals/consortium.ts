@@ -36,6 +36,7 @@ export async function trainTogether(folder: string): Promise<DaemonReport[]> {
   const start = (site: Site, name = site.name) => {
     const network = site.trouble === 'dials out' ? ['--dial-only'] : loopback
     const options = [...origin, ...network, '--dataset', join(folder, site.name), '--publish-metrics']
+    if (site !== sites[0]) options.push('--no-page')
     const machine = new Machine(name, join(folder, `state-of-${name}`), options)
     current.set(site, machine)
     return machine

@@ -30,7 +30,7 @@ export class Machine {
   start(): void {
     const log = openSync(`${this.data}.log`, 'a')
     // Eight peers share this machine, so none needs threads of its own for the rule, or a GPU.
-    const modest = ['--no-page', '--threads', '1', '--backend', 'cpu']
+    const modest = ['--threads', '1', '--backend', 'cpu']
     const words = ['up', '--data', this.data, '--report', `${this.data}.json`, ...modest, ...this.#options]
     this.#child = fork(new URL('unreliable-medoid.ts', import.meta.url), words, {
       stdio: ['ignore', log, log, 'ipc'],
