@@ -30,10 +30,10 @@
 
 import { once } from 'node:events'
 import { constants } from 'node:fs'
-import { access, mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
+import { access, readdir, readFile, rm } from 'node:fs/promises'
 import { createServer } from 'node:net'
-import { hostname, tmpdir } from 'node:os'
-import { dirname, join, resolve } from 'node:path'
+import { hostname } from 'node:os'
+import { join, resolve } from 'node:path'
 import * as z from 'zod'
 import { maxOpenVotes } from '../../peer/limits.ts'
 import { rosterSchema } from '../../peer/membership/roster.ts'
@@ -42,6 +42,7 @@ import { documentSchema, peerIdSchema } from '../../peer/membership/swarm-docume
 import { voteSchema } from '../../peer/services/member-notes.ts'
 import { isCodedError, reasonOf } from '../../util/coded-error.ts'
 import { type FileLock, isLocked, lockFile } from '../../util/file-lock.ts'
+import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
 import { existingParent, makeDirectory, writeFileAtomic } from '../../util/write-file.ts'
 import { daemonError } from '../errors.ts'
 import { checkStateFormat } from './format.ts'
@@ -166,14 +167,14 @@ export async function takeLock(data: string): Promise<Lock> {
     throw daemonError({ code: 'DAEMON_DATA_IN_USE', data, ...(await readLockHolder(data)) })
   reserved.delete(resolve(data))
   await removeUnfinishedFiles(data)
-  const holder = { pid: process.pid, host: hostname(), socket: await chooseSocketPath(data) }
+  const socket = await chooseSocket(data)
+  const holder = { pid: process.pid, host: hostname(), socket: socket.path }
   await writeFileAtomic(holderPath(data), JSON.stringify(holder), { mode: 0o600 })
   return {
     socket: holder.socket,
     async release() {
       await rm(holderPath(data), { force: true })
-      const directory = dirname(holder.socket)
-      await rm(directory === data ? holder.socket : directory, { recursive: true, force: true })
+      await socket.remove()
       lock.release()
     },
   }
@@ -302,12 +303,15 @@ const inUsePath = (data: string) => join(data, '.in-use')
 const holderPath = (data: string) => join(data, 'lock')
 const membershipPath = (data: string) => join(data, 'swarm.json')
 
-async function chooseSocketPath(data: string): Promise<string> {
+async function chooseSocket(data: string): Promise<{ path: string; remove(): Promise<void> }> {
   const inside = join(data, 'control.sock')
-  if (process.platform === 'win32') return `\\\\.\\pipe\\medoid-${process.pid}`
-  await rm(inside, { force: true })
-  if (Buffer.byteLength(inside) <= maxSocketPathBytes && (await canListen(inside))) return inside
-  return join(await mkdtemp(join(tmpdir(), 'medoid-')), 'control.sock')
+  if (process.platform === 'win32') return { path: `\\\\.\\pipe\\medoid-${process.pid}`, async remove() {} }
+  const remove = () => rm(inside, { force: true })
+  await remove()
+  if (Buffer.byteLength(inside) <= maxSocketPathBytes && (await canListen(inside)))
+    return { path: inside, remove }
+  const folder = await makeTemporaryDirectory('medoid-')
+  return { path: join(folder.path, 'control.sock'), remove: folder.remove }
 }
 
 /** Whether the file system at `path` supports Unix sockets. exFAT and some network file systems do not. */

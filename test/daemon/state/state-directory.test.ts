@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { access, mkdtemp, rm, stat, writeFile } from 'node:fs/promises'
+import { access, mkdtemp, readdir, rm, stat, symlink, writeFile } from 'node:fs/promises'
 import { Server } from 'node:net'
 import { hostname, tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
+import { dirname, join, relative } from 'node:path'
 import { after, before, test } from 'node:test'
 import {
   makeStateDirectory,
@@ -108,6 +108,22 @@ test('the control socket is in the directory, or in a temporary one if the path 
   assert.equal((await stat(join(other.socket, '..'))).mode & 0o777, 0o700)
   await other.release()
   await assert.rejects(access(join(other.socket, '..')), { code: 'ENOENT' })
+})
+
+test('releasing the lock keeps the files of the directory, however its path is spelled', async () => {
+  const data = await directory('spelled')
+  await writeFile(join(data, 'notes.txt'), 'mine')
+  await symlink(data, join(root, 'link'))
+  for (const path of [
+    `${data}/`,
+    `${data}/.`,
+    `${root}//spelled`,
+    `./${relative('.', data)}`,
+    `${root}/link/`,
+  ]) {
+    await (await takeLock(path)).release()
+    assert.deepEqual((await readdir(data)).sort(), ['.in-use', 'notes.txt'], path)
+  }
 })
 
 test('on a disk without sockets, the control socket is in a temporary directory', async (t) => {
