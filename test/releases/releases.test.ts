@@ -16,7 +16,8 @@ import { swarmIdOf, verifyDocument } from '../../src/peer/membership/swarm-docum
 import { folderOf, readRecord, releases, restoreDirectory, wordsOf } from './releases.ts'
 
 test('the releases are found', () => {
-  for (const release of ['8ddb182', 'f7370257', 'c2db4067']) assert.ok(releases.includes(release), release)
+  for (const release of ['8ddb182', 'f7370257', 'c2db4067', 'bcc3c1fb'])
+    assert.ok(releases.includes(release), release)
 })
 
 test('every command, flag and choice of every release still exists', async () => {
