@@ -76,6 +76,10 @@ const privacy = z.object({
   /** What all runs on these data have cost so far, and the most that they may cost. */
   total: z.number(),
   budget: z.number(),
+  /** The delta at which `total` holds. */
+  totalDelta: z.number().optional(),
+  /** How many more runs like this one fit the budget, once it has ended. */
+  runsLeft: z.number().optional(),
   delta: z.number(),
   /** What counts as one record, such as `sample` or `value of patient`. */
   unit: z.string(),
