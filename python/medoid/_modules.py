@@ -14,6 +14,7 @@ from ._environment import some_of, warn
 from ._model import Model, Role, Use, is_instance, plain_role, tensor_of
 from ._nan import NanWatch
 from ._offloaded import OffloadedTensor, identities_of, sources_in
+from ._quantised import digest_of_scales
 from ._tensors import Tensor
 from ._torch import TorchTensor, is_dtensor
 
@@ -111,6 +112,10 @@ class Module(Model):
     def identities(self) -> dict[str, Hashable]:
         embeddings = {name for name, entry in entries_of(self._module) if isinstance(entry.owner, nn.Embedding)}
         return identities_of(self.tensors(), embeddings)
+
+    def scales(self) -> dict[str, bytes]:
+        weights = {name: one.owner for name, one in entries_of(self._module) if one.key == "weight"}
+        return {name: digest for name, layer in weights.items() if (digest := digest_of_scales(layer))}
 
     def without_offloaded(self) -> Model | None:
         if not sources_in(self._module):
