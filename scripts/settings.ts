@@ -1,5 +1,5 @@
 /**
- * Writes the tables of docs/SETTINGS.md from the code that they describe: `npx node scripts/settings.ts`. What stands between
+ * Writes the tables of docs/SETTINGS.md and docs/SWARMS.md from the code that they describe: `npx node scripts/settings.ts`. What stands between
  * them is written by hand. test/docs.test.ts fails while the page differs from what this would write.
  */
 import { readFile, writeFile } from 'node:fs/promises'
@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url'
 import { isDeepStrictEqual } from 'node:util'
 import { attackTable } from '../src/attack/attack-table.ts'
 import { newSwarm } from '../src/commands/swarm/init.ts'
+import { type StateFile, stateFiles } from '../src/daemon/state/state-files.ts'
 import { settingRows } from '../src/daemon/swarm/swarm-schema.ts'
 import { scenarioRows } from '../src/lab/scenario/scenario-schema.ts'
 import { protocolTable } from '../src/protocols/protocol-table.ts'
@@ -15,6 +16,7 @@ import type { SettingRow } from '../src/util/settings-table.ts'
 import { type Command, readUsage } from './usage.ts'
 
 const settingsPath = fileURLToPath(new URL('../docs/SETTINGS.md', import.meta.url))
+const swarmsPath = fileURLToPath(new URL('../docs/SWARMS.md', import.meta.url))
 
 /** The page with every table as the code has it now. */
 export function renewed(page: string, usage: readonly Command[]): string {
@@ -31,9 +33,25 @@ export function renewed(page: string, usage: readonly Command[]): string {
   )
 }
 
+/** The page with the table of the state directory as the code has it now. */
+export function withStateFiles(page: string): string {
+  const commands = { doctor: '`doctor`', rounds: '`--rounds`', from: '`--from`', rehearse: '`rehearse`' }
+  const rows = Object.entries<StateFile>(stateFiles).map(([name, { about, copiedBy = [] }]) => [
+    `\`${name}\``,
+    about,
+    copiedBy.map((copier) => commands[copier]).join(', '),
+  ])
+  return between(
+    page,
+    '<!-- files: generated -->',
+    '<!-- files: end -->',
+    table(['file', 'content', 'copied by'], rows),
+  )
+}
+
 function between(text: string, start: string, end: string, content: string): string {
   const [from, to] = [text.indexOf(start), text.indexOf(end)]
-  if (from < 0 || to < from) throw new Error(`docs/SETTINGS.md has no ${start} before ${end}`)
+  if (from < 0 || to < from) throw new Error(`the page has no ${start} before ${end}`)
   return `${text.slice(0, from + start.length)}\n\n${content}\n\n${text.slice(to)}`
 }
 
@@ -106,5 +124,7 @@ function table(head: readonly string[], rows: readonly (readonly string[])[]): s
   return [line(head), `|${head.map(() => '---|').join('')}`, ...rows.map(line)].join('\n')
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url))
+if (process.argv[1] === fileURLToPath(import.meta.url)) {
   await writeFile(settingsPath, renewed(await readFile(settingsPath, 'utf8'), await readUsage()))
+  await writeFile(swarmsPath, withStateFiles(await readFile(swarmsPath, 'utf8')))
+}

@@ -1,28 +1,11 @@
 /** The documents say what the code does: no code, option, setting, folder or file is left out, and none is made up. */
 import assert from 'node:assert/strict'
 import { existsSync, globSync, readFileSync } from 'node:fs'
-import { dirname, join, normalize } from 'node:path'
-import { test } from 'node:test'
-import { renewed } from '../scripts/settings.ts'
-import { readUsage } from '../scripts/usage.ts'
+import { join } from 'node:path'
 import { parseAttack, splitAttacks } from '../src/attack/parse-attack.ts'
-import { exitCodeOf, exitCodes } from '../src/commands/shared/exit-codes.ts'
 import { parseRule } from '../src/gar/pipeline.ts'
-import { faultKinds } from '../src/mesh/fault.ts'
-import { refusalVerdicts } from '../src/peer/errors.ts'
-import { CodedError } from '../src/util/coded-error.ts'
 import { isModulePath } from '../src/util/module-file.ts'
-import {
-  anchorsIn,
-  inlineCode,
-  linksIn,
-  pageOf,
-  pages,
-  root,
-  section,
-  shellCommands,
-  tableRows,
-} from './markdown.ts'
+import { pageOf, root } from './markdown.ts'
 
 const errors = pageOf('docs/ERRORS.md')
 const codePattern = /^[A-Z]+(?:_[A-Z]+)+$/
@@ -95,6 +78,11 @@ test('no document names a code that does not exist', () => {
           known.some((one) => covers(code, one)),
           `${page.path}: ${code}`,
         )
+})
+
+test('SWARMS.md lists the files of a state directory as the code has them', () => {
+  const { text } = pageOf('docs/SWARMS.md')
+  assert.equal(text, withStateFiles(text), 'run: npx node scripts/settings.ts')
 })
 
 test('SETTINGS.md lists every setting, command, option and attack as the code has them', () => {

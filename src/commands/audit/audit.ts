@@ -1,7 +1,4 @@
 /** `medoid audit`: three tests that can refute the epsilon of a private swarm, but never prove it. */
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { founderLearnerOptions } from '../../daemon/learner/try-model.ts'
 import { requireEpsilon } from '../../daemon/start/privacy-choices.ts'
 import { privacyTarget } from '../../daemon/swarm/private-swarm.ts'
@@ -9,6 +6,7 @@ import { readSwarmFile } from '../../daemon/swarm/swarm-file.ts'
 import type { BackendChoice } from '../../model/learner-options.ts'
 import { calibrateNoise } from '../../privacy/accountant.ts'
 import { privacyError } from '../../privacy/errors.ts'
+import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
 import type { CommandContext } from '../shared/declaration.ts'
 import { testCanaries } from './canaries.ts'
 import { testRandomness } from './randomness.ts'
@@ -44,27 +42,23 @@ export async function audit(
     if (!json) print(`${name.padEnd(12)} ${result.passed ? 'passed' : 'FAILED'}: ${result.finding}`)
     return result
   }
-  const directory = await mkdtemp(join(tmpdir(), 'medoid-audit-'))
-  try {
-    const learner = {
-      ...(await founderLearnerOptions(swarm, { directory, dataset, backend, signal })),
-      privacy,
-    }
-    if (!json)
-      print(
-        `claim        epsilon ${epsilon}, delta ${delta}: ${steps} steps with noise ${privacy.noise.toPrecision(3)}`,
-      )
-    const { momentum } = settings.training
-    const tests = {
-      canaries: show('canaries', await testCanaries({ target, privacy, protocol, momentum, signal })),
-      sensitivity: show('sensitivity', await testSensitivity(learner, signal)),
-      randomness: show('randomness', await testRandomness(learner, signal)),
-    }
-    const failed = Object.entries(tests).flatMap(([name, { passed }]) => (passed ? [] : [name]))
-    if (json) print(JSON.stringify({ epsilon, delta, steps, noise: privacy.noise, tests }))
-    if (failed.length > 0) throw privacyError({ code: 'PRIVACY_AUDIT_FAILED', failed })
-    if (!json) print('result       the claim is not refuted. An audit cannot prove it')
-  } finally {
-    await rm(directory, { recursive: true, force: true })
+  await using folder = await makeTemporaryDirectory('medoid-audit-')
+  const learner = {
+    ...(await founderLearnerOptions(swarm, { directory: folder.path, dataset, backend, signal })),
+    privacy,
   }
+  if (!json)
+    print(
+      `claim        epsilon ${epsilon}, delta ${delta}: ${steps} steps with noise ${privacy.noise.toPrecision(3)}`,
+    )
+  const { momentum } = settings.training
+  const tests = {
+    canaries: show('canaries', await testCanaries({ target, privacy, protocol, momentum, signal })),
+    sensitivity: show('sensitivity', await testSensitivity(learner, signal)),
+    randomness: show('randomness', await testRandomness(learner, signal)),
+  }
+  const failed = Object.entries(tests).flatMap(([name, { passed }]) => (passed ? [] : [name]))
+  if (json) print(JSON.stringify({ epsilon, delta, steps, noise: privacy.noise, tests }))
+  if (failed.length > 0) throw privacyError({ code: 'PRIVACY_AUDIT_FAILED', failed })
+  if (!json) print('result       the claim is not refuted. An audit cannot prove it')
 }

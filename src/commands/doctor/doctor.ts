@@ -1,13 +1,11 @@
 /** `medoid doctor`: checks whether this machine can run a peer, and says what to change. */
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { withKindOfData } from '../../daemon/learner/founder-data.ts'
 import { readMachine } from '../../daemon/start/machine.ts'
 import { withReadingOfRun } from '../../daemon/state/isolated-records.ts'
 import { hasRoster } from '../../peer/membership/admission-client.ts'
 import { Cleanup } from '../../util/cleanup.ts'
 import { isCodedError } from '../../util/coded-error.ts'
+import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
 import { existingParent } from '../../util/write-file.ts'
 import { founderDirectory } from '../shared/choices.ts'
 import { type ExitCode, exitCodes } from '../shared/exit-codes.ts'
@@ -78,8 +76,8 @@ export async function doctor(words: DoctorFlags, { print, signal }: DoctorContex
   cleanup.add(() => void delete process.env.MEDOID_PHASE)
   let hasSwarm = false
   try {
-    const directory = await mkdtemp(join(tmpdir(), 'medoid-doctor-'))
-    cleanup.add(() => rm(directory, { recursive: true }))
+    const { path: directory, remove } = await makeTemporaryDirectory('medoid-doctor-')
+    cleanup.add(remove)
     await examine('node', (say) => say('ok', `Node.js ${process.versions.node}`))
     const stored = (typed.swarm ?? typed.join ?? typed.swarmId) === undefined ? typed.data : undefined
     const flags = (stored && (await examine('swarm', () => recallFlags(stored, typed)))) || typed

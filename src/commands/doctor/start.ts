@@ -1,17 +1,19 @@
 /** Runs the code of `medoid up` until it would ask for admission, on a copy of the state directory. */
 import { existsSync } from 'node:fs'
-import { cp, mkdtemp, rm, symlink } from 'node:fs/promises'
+import { cp, symlink } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { Writable } from 'node:stream'
 import { type CheckedStart, checkStart } from '../../daemon/daemon.ts'
 import { daemonError } from '../../daemon/errors.ts'
 import type { DaemonOptions } from '../../daemon/start/options.ts'
 import { isInUse, keyPath, readLockHolder, writingDirectory } from '../../daemon/state/state-directory.ts'
+import { filesFor, rowOf } from '../../daemon/state/state-files.ts'
 import { canChangeRoster } from '../../daemon/swarm/resize-swarm.ts'
 import { Trainer } from '../../model/trainer/trainer.ts'
 import { peerError } from '../../peer/errors.ts'
 import { silentLog } from '../../util/log.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
+import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
 import { existingParent } from '../../util/write-file.ts'
 import { readOrigin } from '../shared/options.ts'
 import { chooseStateDirectory, rejectDatasetAsStateDirectory } from '../swarm/choose-state-directory.ts'
@@ -40,14 +42,6 @@ export interface TriedStart extends CheckedStart {
   readonly round: Promise<TrialRound> | undefined
 }
 
-/** The files of a state directory that decide whether a peer may start. */
-const decisiveFiles = [
-  ...['format.json', 'identity.key', 'swarm.json', 'changes.json', 'options.json'],
-  ...['privacy.json', 'isolated-records'],
-]
-/** These are only read or replaced, so a link does. */
-const largeFiles = ['first-model.bin', 'checkpoint.safetensors']
-
 /** With a script, also trains one round. @throws the errors with which `up` would refuse to start */
 export async function tryStart(flags: DoctorFlags, data: string, signal: AbortSignal): Promise<TriedStart> {
   if (flags.data !== undefined && flags.dataset === undefined && flags.trainer === undefined)
@@ -55,7 +49,10 @@ export async function tryStart(flags: DoctorFlags, data: string, signal: AbortSi
   if (await writingDirectory(data, () => isInUse(data)))
     throw daemonError({ code: 'DAEMON_DATA_IN_USE', data, ...(await readLockHolder(data)) })
   // On the same disk and with the same rights as the state directory.
-  const copy = await writingDirectory(data, () => mkdtemp(join(existingParent(data), '.medoid-doctor-')))
+  await using folder = await writingDirectory(data, () =>
+    makeTemporaryDirectory('.medoid-doctor-', existingParent(data)),
+  )
+  const copy = folder.path
   const watch = new ScriptWatch(signal)
   const isChecked = new Error('the start is checked')
   let tried: TriedStart | undefined
@@ -84,9 +81,12 @@ export async function tryStart(flags: DoctorFlags, data: string, signal: AbortSi
     ...(isReportInside && { report: join(copy, 'report') }),
   } as const
   try {
-    for (const name of decisiveFiles)
-      if (existsSync(join(data, name))) await cp(join(data, name), join(copy, name), { dereference: true })
-    for (const name of largeFiles) await symlink(resolve(data, name), join(copy, name)).catch(() => {})
+    for (const name of filesFor('doctor', data)) {
+      const [from, to] = [resolve(data, name), join(copy, name)]
+      await (rowOf(data, name)?.isLinked
+        ? symlink(from, to).catch(() => {})
+        : cp(from, to, { dereference: true }))
+    }
     await up(
       { colluders: [], page: false, ...flags, ...own },
       { stdout: log, stderr: log, signal: watch.signal, daemon },
@@ -94,8 +94,6 @@ export async function tryStart(flags: DoctorFlags, data: string, signal: AbortSi
   } catch (error) {
     if (error instanceof Error) error.message = error.message.replaceAll(copy, data)
     if (error !== isChecked) throw error
-  } finally {
-    await rm(copy, { recursive: true, force: true })
   }
   return tried as TriedStart
 }

@@ -1,8 +1,5 @@
 /** For `medoid data --swarm`: tries what `medoid up` does with the data before it trains. */
 import { existsSync } from 'node:fs'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { makeFirstModel } from '../../daemon/learner/first-model.ts'
 import { tryModel } from '../../daemon/learner/try-model.ts'
 import { requireOneBatch } from '../../daemon/start/preflight.ts'
@@ -10,6 +7,7 @@ import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import type { DataReport } from '../../data/check-data.ts'
 import { isModelFile } from '../../model/training/open-model.ts'
 import { isCodedError } from '../../util/coded-error.ts'
+import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
 
 /** Returns `report` with a further finding if the swarm's model cannot compute a gradient on the data. */
 export async function withModelTried(swarm: ResolvedSwarm, report: DataReport): Promise<DataReport> {
@@ -20,7 +18,7 @@ export async function withModelTried(swarm: ResolvedSwarm, report: DataReport): 
     findings: [...findings, { level: 'warning', text }],
   })
   const { model, weights, data, task } = swarm.settings
-  const directory = await mkdtemp(join(tmpdir(), 'medoid-data-'))
+  await using folder = await makeTemporaryDirectory('medoid-data-')
   try {
     requireOneBatch(swarm, report)
     const files = [...(isModelFile(`${model}`) ? [`${model}`] : []), ...(weights === 'none' ? [] : [weights])]
@@ -36,13 +34,11 @@ export async function withModelTried(swarm: ResolvedSwarm, report: DataReport): 
     const backend = swarm.protocol.data === 'own' ? 'cpu' : 'auto'
     const options = { dataset: path, backend, signal: new AbortController().signal } as const
     // Making a model file includes one gradient, and each further trial would read the data again.
-    if (swarm.modelKind === 'file') await makeFirstModel(swarm, { ...options, data: directory })
-    else await tryModel(swarm, { ...options, directory })
+    if (swarm.modelKind === 'file') await makeFirstModel(swarm, { ...options, data: folder.path })
+    else await tryModel(swarm, { ...options, directory: folder.path })
     return report
   } catch (error) {
     if (!isCodedError(error)) throw error
     return { ...report, findings: [{ level: 'error', text: error.message }, ...findings] }
-  } finally {
-    await rm(directory, { recursive: true })
   }
 }

@@ -1,5 +1,5 @@
 /** The members of a rehearsal: their keys, roles, data and attacks. */
-import { mkdtemp, rename } from 'node:fs/promises'
+import { rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { forEachAttacker, parseAttack, splitAttacks } from '../../attack/parse-attack.ts'
 import { keyPath, publicLedgerPath } from '../../daemon/state/state-directory.ts'
@@ -10,6 +10,7 @@ import { createIdentity } from '../../peer/identity.ts'
 import { listRosterRoles } from '../../peer/membership/roster.ts'
 import { peersWithRole } from '../../protocols/roles.ts'
 import { isScriptPath } from '../../settings/script-file.ts'
+import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
 import { commandError } from '../shared/errors.ts'
 
 export interface RehearsalMember {
@@ -49,7 +50,7 @@ export async function createMembers(
   const roles = listRosterRoles(swarm.roles)
   const keys = await Promise.all(
     roles.map(async () => {
-      const directory = await mkdtemp(join(root, 'key-'))
+      const { path: directory } = await makeTemporaryDirectory('key-', root)
       return { directory, peer: (await createIdentity(keyPath(directory))).peer }
     }),
   )

@@ -1,6 +1,6 @@
 /** Runs a whole swarm on this machine, with a process of `medoid up` for each member. */
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { availableParallelism, tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
+import { availableParallelism } from 'node:os'
 import { dirname, join } from 'node:path'
 import { parseAttack } from '../../attack/parse-attack.ts'
 import { requireGuarantee } from '../../daemon/start/preflight.ts'
@@ -10,6 +10,7 @@ import type { Poison } from '../../data/sampling/poison.ts'
 import type { BackendChoice } from '../../model/learner-options.ts'
 import { isScriptPath, readScriptFile } from '../../settings/script-file.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
+import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
 import { stateRoot } from '../shared/choices.ts'
 import { commandError } from '../shared/errors.ts'
 import { checkOutputFile, writeOutputFile } from '../shared/output-file.ts'
@@ -78,7 +79,7 @@ export async function runRehearsal(
   requireGuarantee(swarm, rehearsal.outsideProof ?? false)
   const hasBackdoor = (await poisonsOf(rehearsal)).includes('backdoor')
   await checkOutputFile(rehearsal.report)
-  const root = await mkdtemp(join(tmpdir(), `medoid-${kind}-`))
+  const { path: root, remove } = await makeTemporaryDirectory(`medoid-${kind}-`)
   try {
     const members = await createMembers(root, rehearsal)
     const { model, training, agreement } = swarm.settings
@@ -109,7 +110,7 @@ export async function runRehearsal(
     return report
   } finally {
     if (rehearsal.keep) screen.print(`kept: ${root}`)
-    else await rm(root, { recursive: true, force: true })
+    else await remove()
   }
 }
 

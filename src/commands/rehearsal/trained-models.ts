@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { cp } from 'node:fs/promises'
 import { basename, join, relative } from 'node:path'
 import { modelPath } from '../../daemon/state/state-directory.ts'
+import { rowOf } from '../../daemon/state/state-files.ts'
 import { readTensorFile } from '../../model/files/model-file.ts'
 import type { TensorFile } from '../../model/files/safetensors.ts'
 import { onnxName } from '../../model/files/trained-model.ts'
@@ -49,9 +50,11 @@ export async function backdoorSuccessAt(member: RehearsalMember): Promise<number
   return measureBackdoor({ ...options, model: join(member.data, onnxName), backend: 'cpu' })
 }
 
-/** The files that only the daemon needs. A key, above all, must not lie beside a model that the user passes on. */
-const workingFile =
-  /^(?:identity\.key|\.in-use|lock|log|medoid\.log.*|journal\.json|control\.sock|first-model\.(?:onnx|bin)|medoid-schedules\.json|checkpoint\.safetensors|runs\.sqlite.*|data-facts\.json.*|(?:floor|swarm|changes|member-ips|options|page|privacy|report)\.json|privacy\.ledger.*|.*\.tmp)$/
+/** A script's own files are results too. `log` and `report.json` are the rehearsal's. */
+function isResult(data: string, name: string): boolean {
+  const row = rowOf(data, name)
+  return row ? row.copiedBy?.includes('rehearse') === true : !['log', 'report.json'].includes(name)
+}
 
 /**
  * Copies the member's model, and the files that its script has put into the state directory, to a directory of its own
@@ -64,7 +67,7 @@ export async function keepModel({ data }: RehearsalMember, out: string): Promise
   const directory = join(out, basename(data))
   await cp(data, directory, {
     recursive: true,
-    filter: (path) => !workingFile.test(relative(data, path)),
+    filter: (path) => isResult(data, relative(data, path)),
   }).catch((cause: Error) => {
     throw commandError({ code: 'COMMAND_NOT_WRITTEN', file: directory, reason: cause.message }, { cause })
   })

@@ -1,10 +1,10 @@
 /** `medoid up --rounds`: turns the finished run in a state directory into the start of the next one. */
-import { constants, existsSync, readdirSync } from 'node:fs'
-import { copyFile, mkdir, rename } from 'node:fs/promises'
+import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { daemonError } from '../../daemon/errors.ts'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import { type NextRunChoice, planNextRun, readRoster } from '../../daemon/membership/next-run.ts'
+import { keepFinishedRun } from '../../daemon/state/kept-results.ts'
 import { openKey } from '../../daemon/state/key.ts'
 import { readMembership, takeLock, writingDirectory } from '../../daemon/state/state-directory.ts'
 import { isRunFinished } from '../../daemon/state/stored-model.ts'
@@ -85,7 +85,7 @@ export async function readNextOrigin(flags: ContinueFlags): Promise<SwarmOrigin>
   const lock = await takeLock(data)
   try {
     await writingDirectory(data, async () => {
-      if (isFinished) await keepResult(data, steps)
+      if (isFinished) await keepFinishedRun(data, steps)
       using record = new RunRecord(join(data, 'runs.sqlite'))
       record.carryOver(swarmIdOf(membership.document), swarmId, rounds)
     })
@@ -93,15 +93,4 @@ export async function readNextOrigin(flags: ContinueFlags): Promise<SwarmOrigin>
     await lock.release()
   }
   return origin
-}
-
-/** Copies the result of the finished run to `round-N`, because the next run overwrites it. */
-async function keepResult(data: string, step: number): Promise<void> {
-  const folder = join(data, `round-${step}`)
-  if (existsSync(folder)) return
-  await mkdir(`${folder}.tmp`, { recursive: true })
-  for (const name of readdirSync(data))
-    if (/^(?:model\.\w+|own\.\w+|(?:calibration|swarm|changes|names|record|journal)\.json)$/.test(name))
-      await copyFile(join(data, name), join(`${folder}.tmp`, name), constants.COPYFILE_FICLONE)
-  await rename(`${folder}.tmp`, folder)
 }

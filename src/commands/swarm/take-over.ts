@@ -16,6 +16,7 @@ import {
   readMembership,
   writingDirectory,
 } from '../../daemon/state/state-directory.ts'
+import { filesFor } from '../../daemon/state/state-files.ts'
 import { type SwarmSettings, swarmSchema } from '../../daemon/swarm/swarm-schema.ts'
 import { readWeights } from '../../model/files/weight-files.ts'
 import { isModelFile } from '../../model/training/open-model.ts'
@@ -123,13 +124,18 @@ async function copyMember({ data: from, peer }: Pick<RunToTakeOver, 'data' | 'pe
   if (present !== undefined && present.peer !== peer) throw notNew(data, from)
   const { path, ...bookmark } = (await readBookmark(bookmarkPath(from))) ?? {}
   const names = (await readSignedNames(from)).filter((one) => one.peer === peer)
-  const keep = async (path: string, contents: string | Uint8Array) => {
-    if (!existsSync(path))
-      await writingDirectory(data, () => writeFileAtomic(path, contents, { mode: 0o600, create: true }))
+  // Of these files, a member takes only its own part.
+  const parts = new Map<string, object | false>([
+    ['privacy.json', path !== undefined && { ...bookmark, isTakenOver: true }],
+    ['names.json', names.length > 0 && names],
+  ])
+  // The key comes last, so that no interrupted copy can start without the member's privacy choices.
+  for (const name of filesFor('from', from).reverse()) {
+    const [part, target] = [parts.get(name), join(data, name)]
+    if (part === false || existsSync(target)) continue
+    const content = part === undefined ? await readFile(join(from, name)) : JSON.stringify(part)
+    await writingDirectory(data, () => writeFileAtomic(target, content, { mode: 0o600, create: true }))
   }
-  if (path !== undefined) await keep(bookmarkPath(data), JSON.stringify({ ...bookmark, isTakenOver: true }))
-  if (names.length > 0) await keep(join(data, 'names.json'), JSON.stringify(names))
-  if (peer !== undefined) await keep(keyPath(data), await readFile(keyPath(from)))
 }
 
 function notNew(value: string, from: string): Error {

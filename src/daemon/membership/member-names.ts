@@ -1,5 +1,4 @@
 /** Keeps the signed names of a run's members in `names.json`, and puts them into the log. */
-import { join } from 'node:path'
 import * as z from 'zod'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { peerError } from '../../peer/errors.ts'
@@ -16,18 +15,16 @@ import {
 } from '../../peer/membership/names.ts'
 import { hasMember, type RosterHistory } from '../../peer/membership/roster-history.ts'
 import type { Log, LogFields } from '../../util/log.ts'
-import { writeFileAtomic } from '../../util/write-file.ts'
 import { daemonError } from '../errors.ts'
 import type { StoredMembership } from '../state/state-directory.ts'
-import { parseJson, readIfExists } from '../state/stored-file.ts'
+import { jsonFile } from '../state/stored-file.ts'
 import type { SwarmSettings } from '../swarm/swarm-schema.ts'
 
-const fileSchema = z.array(signedNameSchema)
-const fileIn = (data: string) => join(data, 'names.json')
+const fileIn = (data: string) => jsonFile(data, 'names.json', z.array(signedNameSchema))
 
 /** Does not check the signatures. A missing or damaged file counts as empty, because members send their names again. */
 export async function readSignedNames(data: string): Promise<SignedName[]> {
-  return fileSchema.safeParse(parseJson((await readIfExists(fileIn(data))) ?? '')).data ?? []
+  return (await fileIn(data).read()) ?? []
 }
 
 /**
@@ -56,6 +53,25 @@ export async function ownName(
   return fixed ?? name
 }
 
+function emptyBook(settings: SwarmSettings, { document, signed }: StoredMembership, history: RosterHistory) {
+  return new NameBook({
+    ...{ roster: signed.roster, founder: document.founder, listed: settings.membership.names },
+    isMember: (peer) => hasMember(history.current, peer) || history.current.removed.has(peer),
+  })
+}
+
+/** Returns the valid names of a stored run. */
+export async function readNames(
+  data: string,
+  settings: SwarmSettings,
+  membership: StoredMembership,
+  history: RosterHistory,
+): Promise<Map<PeerId, string>> {
+  const book = emptyBook(settings, membership, history)
+  for (const one of await readSignedNames(data)) book.add(one)
+  return book.names()
+}
+
 export interface MemberNames {
   /** The signatures so far. The list grows. */
   readonly signed: readonly SignedName[]
@@ -76,14 +92,12 @@ export interface MemberNamesOptions {
 export async function openMemberNames(
   { data, host, name, names, log }: MemberNamesOptions,
   settings: SwarmSettings,
-  { document, signed: { roster } }: StoredMembership,
+  membership: StoredMembership,
   history: RosterHistory,
   received: readonly SignedName[],
 ): Promise<MemberNames> {
-  const book = new NameBook({
-    ...{ roster, founder: document.founder, listed: settings.membership.names },
-    isMember: (peer) => hasMember(history.current, peer) || history.current.removed.has(peer),
-  })
+  const book = emptyBook(settings, membership, history)
+  const file = fileIn(data)
   let saved = Promise.resolve()
   let clashing: PeerId[] = []
   const update = () => {
@@ -95,13 +109,13 @@ export async function openMemberNames(
       })
     clashing = book.clashing()
     if (book.signed.length === 0) return
-    saved = saved
-      .then(() => writeFileAtomic(fileIn(data), JSON.stringify(book.signed, undefined, 2), { mode: 0o600 }))
+    saved = file
+      .write(book.signed)
       .catch(({ message }: Error) =>
         log.warn('the names of the members could not be saved', { reason: message }),
       )
   }
-  const own = name === undefined ? [] : [signName(host.sign, roster, host.self, name)]
+  const own = name === undefined ? [] : [signName(host.sign, membership.signed.roster, host.self, name)]
   for (const one of [...(await readSignedNames(data)), ...received, ...own]) book.add(one)
   update()
   if (name !== undefined && names.get(host.self) !== name)

@@ -12,6 +12,7 @@ import { readChanges, type StoredMembership } from '../state/state-directory.ts'
 import { historyOf, resizeSwarm, swarmUnder } from '../swarm/resize-swarm.ts'
 import { type ResolvedSwarm, resolveSwarm } from '../swarm/resolve-swarm.ts'
 import { parseSwarmDescription } from '../swarm/swarm-file.ts'
+import { readNames, withNames } from './member-names.ts'
 import { membersByShare, numberedMembers } from './member-number.ts'
 
 export interface NextRunChoice {
@@ -45,7 +46,7 @@ export async function readTakenRun(data: string, membership: StoredMembership): 
 export async function planNextRun(
   data: string,
   membership: StoredMembership,
-  { rounds, add = [], drop = [], outsideProof }: NextRunChoice,
+  { rounds, add = [], drop: dropped = [], outsideProof }: NextRunChoice,
 ): Promise<{ readonly swarm: ResolvedSwarm; readonly founder: PeerId }> {
   const { swarm, sized, history } = await readRoster(data, membership)
   const { settings, protocol } = swarm
@@ -58,10 +59,14 @@ export async function planNextRun(
     throw refuse(
       `it has ${step} rounds, and --rounds counts these too. For ${rounds} more, pass --rounds ${step + rounds}`,
     )
+  const names = await readNames(data, settings, membership, history)
+  const drop = dropped.map(
+    (word) => [...names].find(([, name]) => name === word.normalize('NFC'))?.[0] ?? word,
+  )
   for (const peer of drop)
     if (members.find((member) => member.peer === peer)?.role !== protocol.trainer)
       throw refuse(
-        `--drop names ${peer}, which is no member that trains. The members are ${members.map((one) => one.peer).join(', ')}`,
+        `--drop names ${peer}, which is no member that trains. The members are ${members.map((one) => withNames(one.peer, names)).join(', ')}`,
       )
   for (const peer of add)
     if (!isPeerId(peer) || removed.has(peer) || members.some((member) => member.peer === peer))

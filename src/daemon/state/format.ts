@@ -3,17 +3,17 @@
  * it does not know. The releases 8ddb182 and f7370257 wrote no number. Their formats count as 1 and 2.
  */
 import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import * as z from 'zod'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { daemonError } from '../errors.ts'
+import { statePath } from './state-files.ts'
 import { parseJson, readIfExists } from './stored-file.ts'
 
 /** Raise this number when an older medoid would misread a stored file, or would do harm by ignoring one. */
 export const stateFormat = 4
 
 const formatSchema = z.object({ format: z.int().positive(), medoid: z.string().max(64) })
-const formatPath = (data: string) => join(data, 'format.json')
+const formatPath = (data: string) => statePath(data, 'format.json')
 
 /**
  * Returns the format that the directory names, if it names one.

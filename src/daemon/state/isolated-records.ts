@@ -3,14 +3,14 @@
  * on with the same samples, although its files may now be refused. No founder can choose this for a member.
  */
 import { existsSync } from 'node:fs'
-import { join } from 'node:path'
 import type { Log } from '../../util/log.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { isolatesRecords } from '../swarm/private-swarm.ts'
 import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
 import { readMembership, writingDirectory } from './state-directory.ts'
+import { statePath } from './state-files.ts'
 
-const markPath = (data: string) => join(data, 'isolated-records')
+const markPath = (data: string) => statePath(data, 'isolated-records')
 
 /** Returns `swarm` as the member in the state directory `data` reads its data. @throws DAEMON_BAD_STATE */
 export async function withReadingOfRun<Swarm extends ResolvedSwarm>(

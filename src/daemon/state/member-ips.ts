@@ -4,8 +4,11 @@
  * During a flood of connections, this peer may refuse unknown addresses (`peer/base/work-budget.ts`). Without the saved
  * addresses, it would refuse its members too.
  */
+
+import * as z from 'zod'
 import type { WorkBudget } from '../../peer/base/work-budget.ts'
-import { readMemberIps, writeMemberIps } from './state-directory.ts'
+import { peerIdSchema } from '../../peer/membership/swarm-document.ts'
+import { jsonFile } from './stored-file.ts'
 
 /**
  * The minimum time between two writes of the members' IP addresses. Without it, a member could force constant writes by
@@ -21,7 +24,8 @@ const saveIntervalMs = 5_000
  * @param work the rate limiter, which needs the addresses to tell members from strangers
  */
 export async function keepMemberIps(data: string, work: WorkBudget): Promise<() => Promise<void>> {
-  const stored = await readMemberIps(data)
+  const file = jsonFile(data, 'member-ips.json', z.record(peerIdSchema, z.string()))
+  const stored = (await file.read().catch(() => undefined)) ?? {}
   work.expectMembersAt(stored)
   let saved = JSON.stringify(stored)
   let saving = Promise.resolve()
@@ -29,7 +33,7 @@ export async function keepMemberIps(data: string, work: WorkBudget): Promise<() 
     const ips = work.memberAddresses()
     // Before the roster is known, nobody is a member.
     if (Object.keys(ips).length === 0 || JSON.stringify(ips) === saved) return
-    await writeMemberIps(data, ips)
+    await file.write(ips)
     saved = JSON.stringify(ips)
   }
   // A failed write must not end the peer. The next one tries again.

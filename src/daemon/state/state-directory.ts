@@ -1,36 +1,7 @@
-/**
- * The state directory of a peer:
- *
- *     format.json         the format version of all these files, and the version of medoid that introduced it here
- *     identity.key        the private key, which is the peer's identity
- *     floor.json          a step number: this peer has published nothing for later steps
- *     swarm.json          the swarm document, the roster, the members' addresses, and whether training started
- *     changes.json        the changes of the roster, and the changes that this peer votes for
- *     names.json          the members' names, with their signatures
- *     end.json            whether this peer votes to end the run early
- *     member-ips.json     the IP address from which each member last connected
- *     options.json        the options of the last `medoid up`
- *     privacy.json        in a private swarm: where the ledger of the data lies, and the member's own epsilon
- *     privacy.ledger      in a private swarm on the public MNIST data: the ledger
- *     isolated-records    in a private swarm: empty; absent if the run began with a release that did not isolate records
- *     first-model.onnx    the first model of the run; absent for the models of the demo
- *     first-model.bin     the same for a script, as one vector of float32
- *     data-facts.json     the facts about the data that all members share: means, categories, vocabulary
- *     data-facts.json.<roster>.sent  what this peer has sent so far in the agreement on these facts
- *     model.safetensors   the saved model
- *     checkpoint.safetensors  the model as one vector, from which this peer continues after a restart
- *     journal.json        what this peer has observed of each member, for its statement
- *     record.json         the members' signed statements about the finished run
- *     best-METRIC/        the model of the best round by this metric
- *     round-N/            the result of a run that was continued after round N
- *     .in-use             locked while the peer runs; always empty
- *     lock                exists while the peer runs: its process id, its host and the path of its control socket
- *     control.sock        exists while the peer runs: the control socket
- */
-
+/** Creates and locks the state directory of a peer, and stores its membership and votes. `state-files.ts` lists all files. */
 import { once } from 'node:events'
 import { constants } from 'node:fs'
-import { access, readdir, readFile, rm } from 'node:fs/promises'
+import { access, readdir, rm, rmdir } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import { hostname } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -42,12 +13,13 @@ import { documentSchema, peerIdSchema } from '../../peer/membership/swarm-docume
 import { voteSchema } from '../../peer/services/member-notes.ts'
 import { isCodedError, reasonOf } from '../../util/coded-error.ts'
 import { type FileLock, isLocked, lockFile } from '../../util/file-lock.ts'
-import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
+import { makeTemporaryDirectory, type TemporaryDirectory } from '../../util/temporary-directory.ts'
 import { existingParent, makeDirectory, writeFileAtomic } from '../../util/write-file.ts'
 import { daemonError } from '../errors.ts'
 import { checkStateFormat } from './format.ts'
 import type { Reservation } from './reservation.ts'
-import { parseJson, readIfExists } from './stored-file.ts'
+import { statePath } from './state-files.ts'
+import { jsonFile, parseJson, readIfExists } from './stored-file.ts'
 
 /**
  * The longest path for a socket, in bytes. The system's limit is 104 on macOS and 108 on Linux, including a
@@ -76,37 +48,14 @@ const membershipSchema = z.strictObject({
 /** The data that a member needs to return to its swarm. */
 export type StoredMembership = z.infer<typeof membershipSchema>
 
-export function keyPath(data: string): string {
-  return join(data, 'identity.key')
-}
-
-export function modelPath(data: string): string {
-  return join(data, 'model.safetensors')
-}
-
-export function firstModelPath(data: string): string {
-  return join(data, 'first-model.onnx')
-}
-
-export function scriptModelPath(data: string): string {
-  return join(data, 'first-model.bin')
-}
-
-export function dataFactsPath(data: string): string {
-  return join(data, 'data-facts.json')
-}
-
-export function bookmarkPath(data: string): string {
-  return join(data, 'privacy.json')
-}
-
-export function publicLedgerPath(data: string): string {
-  return join(data, 'privacy.ledger')
-}
-
-export function checkpointPath(data: string): string {
-  return join(data, 'checkpoint.safetensors')
-}
+export const keyPath = (data: string): string => statePath(data, 'identity.key')
+export const modelPath = (data: string): string => statePath(data, 'model.safetensors')
+export const firstModelPath = (data: string): string => statePath(data, 'first-model.onnx')
+export const scriptModelPath = (data: string): string => statePath(data, 'first-model.bin')
+export const dataFactsPath = (data: string): string => statePath(data, 'data-facts.json')
+export const bookmarkPath = (data: string): string => statePath(data, 'privacy.json')
+export const publicLedgerPath = (data: string): string => statePath(data, 'privacy.ledger')
+export const checkpointPath = (data: string): string => statePath(data, 'checkpoint.safetensors')
 
 /**
  * Creates the directory if it does not exist. Only its owner may read it.
@@ -115,7 +64,7 @@ export function checkpointPath(data: string): string {
  */
 export async function makeStateDirectory(data: string): Promise<void> {
   await writingDirectory(data, async () => {
-    await makeDirectory(data, { mode: 0o700 })
+    await makeDirectory(resolve(data), { mode: 0o700 })
     await checkStateFormat(data)
   })
 }
@@ -169,7 +118,7 @@ export async function takeLock(data: string): Promise<Lock> {
   await removeUnfinishedFiles(data)
   const socket = await chooseSocket(data)
   const holder = { pid: process.pid, host: hostname(), socket: socket.path }
-  await writeFileAtomic(holderPath(data), JSON.stringify(holder), { mode: 0o600 })
+  await jsonFile(data, 'lock', holderSchema).write(holder)
   return {
     socket: holder.socket,
     async release() {
@@ -180,19 +129,30 @@ export async function takeLock(data: string): Promise<Lock> {
   }
 }
 
+const unfinishedPrefix = (pid: number) => `.unfinished-${pid}-`
+
+/** Creates a folder for files that are being written. If the peer is killed, its next start removes the folder. */
+export function makeWorkFolder(data: string): Promise<TemporaryDirectory> {
+  return makeTemporaryDirectory(unfinishedPrefix(process.pid), data)
+}
+
 /** Removes the temporary files left by a process that was killed while writing. Each can be as large as the model. */
 async function removeUnfinishedFiles(data: string): Promise<void> {
   const killed = await readLockHolder(data)
   if (killed === undefined) return
-  for (const name of await readdir(data))
-    if (name.endsWith(`.${killed.pid}.tmp`)) await rm(join(data, name), { force: true })
+  for (const name of await readdir(resolve(data))) {
+    const path = join(data, name)
+    if (name.endsWith(`.${killed.pid}.tmp`)) await rm(path, { force: true })
+    else if (name.startsWith(unfinishedPrefix(killed.pid))) {
+      for (const file of await readdir(path)) await rm(join(path, file))
+      await rmdir(path)
+    }
+  }
 }
 
 /** Returns the process that holds the state directory, or that crashed while holding it; undefined if there is none. */
 export async function readLockHolder(data: string): Promise<LockHolder | undefined> {
-  const text = await readIfExists(holderPath(data))
-  if (text === undefined) return undefined
-  return holderSchema.safeParse(parseJson(text)).data
+  return jsonFile(data, 'lock', holderSchema).read()
 }
 
 /**
@@ -216,45 +176,45 @@ export async function writeMembership(data: string, membership: StoredMembership
 }
 
 const floorSchema = z.strictObject({ run: z.string(), floor: z.int().min(0), changes: z.int().min(0) })
+const floorFile = (data: string) => jsonFile(data, 'floor.json', floorSchema)
 
 /**
  * Reads `floor.json`: the last step of `run` that this peer has reserved for publishing. Returns undefined if the
  * file is missing, damaged or from another run.
  */
 export async function readReservation(data: string, run: string): Promise<Reservation | undefined> {
-  const text = await readIfExists(floorPath(data))
-  const { data: stored } = floorSchema.safeParse(text === undefined ? undefined : parseJson(text))
+  const stored = await floorFile(data).read()
   return stored?.run === run ? stored : undefined
 }
 
 export async function writeReservation(data: string, floor: z.infer<typeof floorSchema>): Promise<void> {
-  await writeFileAtomic(floorPath(data), JSON.stringify(floor), { mode: 0o600 })
+  await floorFile(data).write(floor)
 }
 
 const patienceSchema = z.strictObject({ run: z.string(), voteMs: voteSchema })
-const patiencePath = (data: string) => join(data, 'patience.json')
+const patienceFile = (data: string) => jsonFile(data, 'patience.json', patienceSchema)
 
 /** Returns the operator's vote on the patience. A file that is missing, damaged or not of a given `run` is no vote. */
 export async function readPatience(data: string, run?: string): Promise<number | null> {
-  const { data: stored } = patienceSchema.safeParse(parseJson((await readIfExists(patiencePath(data))) ?? ''))
+  const stored = await patienceFile(data).read()
   return run === undefined || stored?.run === run ? (stored?.voteMs ?? null) : null
 }
 
 export async function writePatience(data: string, vote: z.infer<typeof patienceSchema>): Promise<void> {
-  await writeFileAtomic(patiencePath(data), JSON.stringify(vote), { mode: 0o600 })
+  await patienceFile(data).write(vote)
 }
 
 const endVoteSchema = z.strictObject({ run: z.string(), isWanted: z.boolean() })
-const endVotePath = (data: string) => join(data, 'end.json')
+const endVoteFile = (data: string) => jsonFile(data, 'end.json', endVoteSchema)
 
 /** Whether this peer votes to end `run` early. A file that is missing or damaged is no vote. */
 export async function readEndVote(data: string, run: string): Promise<boolean> {
-  const { data: stored } = endVoteSchema.safeParse(parseJson((await readIfExists(endVotePath(data))) ?? ''))
+  const stored = await endVoteFile(data).read()
   return stored?.run === run && stored.isWanted
 }
 
 export async function writeEndVote(data: string, vote: z.infer<typeof endVoteSchema>): Promise<void> {
-  await writeFileAtomic(endVotePath(data), JSON.stringify(vote), { mode: 0o600 })
+  await endVoteFile(data).write(vote)
 }
 
 export const changeRequestSchema = z.strictObject({ proposal: proposalSchema, outsideProof: z.boolean() })
@@ -267,44 +227,27 @@ const storedChangesSchema = z.strictObject({
   requests: z.array(changeRequestSchema).max(maxOpenVotes),
 })
 export type StoredChanges = z.infer<typeof storedChangesSchema>
+const changesFile = (data: string) => jsonFile(data, 'changes.json', storedChangesSchema)
 
 /**
  * Reads the roster changes in `changes.json`, without checking their signatures. A file that is missing, damaged or
  * from another run counts as empty, because the other members send the changes again.
  */
 export async function readChanges(data: string, run: string): Promise<StoredChanges> {
-  const { data: stored } = storedChangesSchema.safeParse(
-    parseJson((await readIfExists(changesPath(data))) ?? ''),
-  )
+  const stored = await changesFile(data).read()
   return stored?.run === run ? stored : { run, changes: [], requests: [] }
 }
 
 export async function writeChanges(data: string, changes: StoredChanges): Promise<void> {
-  await writeFileAtomic(changesPath(data), JSON.stringify(changes, undefined, 2), { mode: 0o600 })
+  await changesFile(data).write(changes)
 }
 
-const memberIpsSchema = z.record(peerIdSchema, z.string())
-type MemberIps = z.infer<typeof memberIpsSchema>
-
-/** Reads the IP address from which each member last connected. A missing or damaged file counts as empty. */
-export async function readMemberIps(data: string): Promise<MemberIps> {
-  const text = await readFile(memberIpsPath(data), 'utf8').catch(() => '')
-  return memberIpsSchema.safeParse(parseJson(text)).data ?? {}
-}
-
-export async function writeMemberIps(data: string, ips: MemberIps): Promise<void> {
-  await writeFileAtomic(memberIpsPath(data), JSON.stringify(ips), { mode: 0o600 })
-}
-
-const memberIpsPath = (data: string) => join(data, 'member-ips.json')
-const changesPath = (data: string) => join(data, 'changes.json')
-const floorPath = (data: string) => join(data, 'floor.json')
-const inUsePath = (data: string) => join(data, '.in-use')
-const holderPath = (data: string) => join(data, 'lock')
-const membershipPath = (data: string) => join(data, 'swarm.json')
+const inUsePath = (data: string) => statePath(data, '.in-use')
+const holderPath = (data: string) => statePath(data, 'lock')
+const membershipPath = (data: string) => statePath(data, 'swarm.json')
 
 async function chooseSocket(data: string): Promise<{ path: string; remove(): Promise<void> }> {
-  const inside = join(data, 'control.sock')
+  const inside = statePath(data, 'control.sock')
   if (process.platform === 'win32') return { path: `\\\\.\\pipe\\medoid-${process.pid}`, async remove() {} }
   const remove = () => rm(inside, { force: true })
   await remove()

@@ -1,12 +1,18 @@
 /** What a start finds of the model that an earlier process saved. A start that trains nothing must not change it. */
 import { existsSync } from 'node:fs'
-import { mkdtemp, rename, rm } from 'node:fs/promises'
+import { rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Step } from '../../mesh/mesh.ts'
 import { calibrationName } from '../../model/calibration.ts'
 import { onnxName } from '../../model/files/trained-model.ts'
 import { readWeights } from '../../model/files/weight-files.ts'
-import { checkpointPath, modelPath, readReservation, type StoredMembership } from './state-directory.ts'
+import {
+  checkpointPath,
+  makeWorkFolder,
+  modelPath,
+  readReservation,
+  type StoredMembership,
+} from './state-directory.ts'
 
 const metadataOf = (path: string) =>
   readWeights(path, new Set()).then(
@@ -52,11 +58,7 @@ export async function isRunFinished(data: string, run: string, steps: Step): Pro
 /** Writes `model.onnx` if it is missing, and leaves all other files as they are. @param save writes a model's files */
 export async function restoreOnnx(data: string, save: (directory: string) => Promise<void>): Promise<void> {
   if (existsSync(join(data, onnxName))) return
-  const aside = await mkdtemp(join(data, 'restoring-'))
-  try {
-    await save(aside)
-    if (existsSync(join(aside, onnxName))) await rename(join(aside, onnxName), join(data, onnxName))
-  } finally {
-    await rm(aside, { recursive: true, force: true })
-  }
+  await using aside = await makeWorkFolder(data)
+  await save(aside.path)
+  if (existsSync(join(aside.path, onnxName))) await rename(join(aside.path, onnxName), join(data, onnxName))
 }

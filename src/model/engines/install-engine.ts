@@ -2,8 +2,9 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
-import { chmod, cp, mkdir, mkdtemp, realpath, rename, rm, writeFile } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { chmod, cp, mkdir, realpath, rename, writeFile } from 'node:fs/promises'
+import { basename, dirname, join } from 'node:path'
+import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
 import {
   type AddedEngine,
   addedEngines,
@@ -28,10 +29,10 @@ export async function installEngine(
 ): Promise<boolean> {
   const directory = engineDirectory(engine)
   if (existsSync(directory)) return false
-  let partial: string | undefined
   try {
     await mkdir(dirname(directory), { recursive: true })
-    partial = await mkdtemp(`${directory}.partial-`)
+    await using folder = await makeTemporaryDirectory(`${basename(directory)}.partial-`, dirname(directory))
+    const partial = folder.path
     await (engine === 'cuda' ? addCuda(partial, signal, digests) : addTensorflow(partial, signal))
     // The peer may run as another user.
     await chmod(partial, 0o755)
@@ -48,8 +49,6 @@ export async function installEngine(
       { code: 'MODEL_ENGINE_NOT_ADDED', engine, reason, ...(reason !== noCuda && { remedy }) },
       { cause },
     )
-  } finally {
-    if (partial !== undefined) await rm(partial, { recursive: true, force: true })
   }
 }
 
@@ -70,8 +69,7 @@ async function addCuda(directory: string, signal: AbortSignal, digests: CudaDige
     dereference: true,
   })
   const { HTTPS_PROXY, https_proxy, NO_PROXY, no_proxy } = process.env
-  const download = join(directory, 'download')
-  await mkdir(download)
+  await using download = await makeTemporaryDirectory('download-', directory)
   await run(
     process.execPath,
     ['--import', keepDownload, join(copy, 'script/install.js')],
@@ -84,12 +82,11 @@ async function addCuda(directory: string, signal: AbortSignal, digests: CudaDige
       ONNXRUNTIME_NODE_INSTALL: 'true',
       // The script's own dependencies are not copied.
       NODE_PATH: dirname(own),
-      TMPDIR: download,
+      TMPDIR: download.path,
     },
   )
   if (!existsSync(cudaProviderOf(copy))) throw new Error('the download ended early')
-  await checkDownload(download, digests[versionOf('cuda')])
-  await rm(download, { recursive: true })
+  await checkDownload(download.path, digests[versionOf('cuda')])
 }
 
 async function addTensorflow(directory: string, signal: AbortSignal): Promise<void> {

@@ -1,0 +1,156 @@
+/** The table of a state directory. The manual's table is written from it. A name without a row belongs to the user. */
+import { existsSync, realpathSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
+
+/**
+ * - `doctor`: it decides whether a peer may start, so the trial start gets it.
+ * - `rounds`: it belongs to a run's result, which is kept when another run begins.
+ * - `from`: it belongs to the member, who takes it into a new swarm.
+ * - `rehearse`: it is handed out with the model. A key must never be.
+ */
+export type Copier = 'doctor' | 'rounds' | 'from' | 'rehearse'
+
+export interface StateFile {
+  /** Markdown, with links relative to docs/. */
+  readonly about: string
+  readonly copiedBy?: readonly Copier[]
+  /** It is large, and is replaced but never changed in place. So a link can stand for a copy. */
+  readonly isLinked?: true
+  /** Set for a folder: the file in it that tells it from a user's folder with such a name. */
+  readonly holds?: string
+}
+
+const result = ['rounds', 'rehearse'] as const
+
+/** In a name, `*` stands for any text. */
+export const stateFiles = {
+  'format.json': {
+    about:
+      'the format version of all these files. medoid refuses a newer one. [CHANGELOG.md](../CHANGELOG.md) says how to go on from an earlier release',
+    copiedBy: ['doctor', 'rehearse'],
+  },
+  'identity.key': {
+    about:
+      "the peer's private Ed25519 key, which is its identity. **Back it up.** medoid never overwrites it, and refuses it if other users can read it",
+    copiedBy: ['doctor', 'from'],
+  },
+  'model.safetensors': {
+    about: 'the model. Its metadata has the swarm, step, seed and accuracy',
+    copiedBy: result,
+  },
+  'model.onnx': { about: 'the same for ONNX Runtime; absent with `--trainer`', copiedBy: result },
+  'agreed.safetensors': {
+    about: 'with batch normalisation: the model that [all vouch for](RECORD.md)',
+    copiedBy: result,
+  },
+  'agreed.onnx': { about: 'the same for ONNX Runtime', copiedBy: result },
+  'own.safetensors': { about: 'the [own model](TRAINED-MODELS.md#a-model-of-ones-own)', copiedBy: result },
+  'own.onnx': { about: 'the same for ONNX Runtime', copiedBy: result },
+  'calibration.json': {
+    about: "the member's own [class frequencies](TRAINED-MODELS.md#calibrated-probabilities)",
+    copiedBy: result,
+  },
+  'record.json': { about: "the members' [signed record](RECORD.md) of the finished run", copiedBy: result },
+  'journal.json': { about: 'what this peer has observed for the record', copiedBy: ['rounds'] },
+  'best-*': {
+    about: 'the model of the [best round](TRAINED-MODELS.md#the-best-round) by a metric',
+    copiedBy: ['rehearse'],
+    holds: 'best.json',
+  },
+  'round-*': {
+    about: 'the result of a run that was [continued](#more-rounds) after this round',
+    holds: 'swarm.json',
+  },
+  'earlier-*': { about: 'models and records that were here when a new swarm began', copiedBy: ['rehearse'] },
+  'checkpoint.safetensors': {
+    about: 'the model as one vector, from which the peer continues after a restart',
+    copiedBy: ['doctor'],
+    isLinked: true,
+  },
+  'swarm.json': {
+    about:
+      "the signed swarm document, the signed roster and the members' addresses. With it `medoid up` returns to the swarm",
+    copiedBy: ['doctor', 'rounds'],
+  },
+  'changes.json': {
+    about: 'the changes of the roster, and those that this peer votes for',
+    copiedBy: ['doctor', 'rounds'],
+  },
+  'names.json': {
+    about: "the members' [names](MEMBERS.md#names), with their signatures",
+    copiedBy: ['doctor', 'from', ...result],
+  },
+  'patience.json': { about: 'the vote on [how long to wait](WAITING.md#change-the-patience-during-a-run)' },
+  'end.json': { about: 'the vote to [end the run early](MEMBERS.md#end-a-run-early)' },
+  'floor.json': {
+    about:
+      'a step after which the peer has published nothing. It keeps a restarted peer from [signing a step twice](ARCHITECTURE.md#recovery)',
+  },
+  'member-ips.json': { about: 'the IP address from which each member last connected' },
+  'options.json': { about: '[some options](RECOVERY.md) of the last `medoid up`', copiedBy: ['doctor'] },
+  'privacy.json': {
+    about: "in a [private swarm](PRIVACY.md#the-ledger): where the ledger lies, and the member's own limits",
+    copiedBy: ['doctor', 'from'],
+  },
+  'privacy.ledger': { about: "the ledger of a private swarm on the demo's data" },
+  'privacy.ledger.lock': { about: 'empty; locked while the ledger is in use' },
+  'isolated-records': {
+    about: 'empty; marks a private run that [reads each record on its own](DATA.md#in-a-private-swarm)',
+    copiedBy: ['doctor'],
+  },
+  'first-model.onnx': { about: 'the first model of the run, if members get it as a file' },
+  'first-model.bin': {
+    about: 'the same with `--trainer`, as one vector',
+    copiedBy: ['doctor'],
+    isLinked: true,
+  },
+  'trial-model.onnx': { about: 'the first model while the founder tries it' },
+  'medoid-schedules.json': { about: "how far a script's schedules of the learning rate have advanced" },
+  'data-facts.json': { about: 'the [facts about the data](DATA.md#what-members-agree-on) that all share' },
+  'data-facts.json.*.sent': { about: 'what this peer has sent in the agreement on them' },
+  'medoid.log*': { about: '[the log](INSTALL.md#what-to-send-for-help)' },
+  'runs.sqlite*': { about: 'the curves and the last status, for [the page](INSTALL.md#the-page-of-a-run)' },
+  'page.json': { about: "the page's port and token" },
+  '.in-use': {
+    about:
+      'empty. A running peer keeps it locked, so that no second peer uses the directory. This also works between containers with a common volume, and on network disks that support locks (NFS with its lock service, SMB)',
+  },
+  lock: { about: 'while the peer runs: its process id, its host and the path of its control socket' },
+  'control.sock': {
+    about:
+      'while the peer runs: the socket for `medoid status`. If this path is too long, or the disk has no sockets, it is in a temporary directory',
+  },
+  '*.tmp': { about: 'a file that is being written. The next start removes those of a killed peer' },
+  '.unfinished-*': { about: 'the same for a folder' },
+} as const satisfies Record<string, StateFile>
+
+export type StateFileName = Exclude<keyof typeof stateFiles, `${string}*${string}`>
+
+export const statePath = (data: string, name: StateFileName): string => join(data, name)
+
+/** Returns the row for the entry `name` of the directory `data`; undefined if the entry is the user's. */
+export function rowOf(data: string, name: string): StateFile | undefined {
+  return Object.entries<StateFile>(stateFiles).find(([pattern, { holds }]) => {
+    const [start = '', end] = pattern.split('*')
+    const fits = end === undefined ? name === start : name.startsWith(start) && name.endsWith(end)
+    return fits && (holds === undefined || existsSync(join(data, name, holds)))
+  })?.[1]
+}
+
+/** Returns the names of the present files that `copier` takes. */
+export function filesFor(copier: Copier, data: string): string[] {
+  return Object.entries<StateFile>(stateFiles)
+    .filter(([name, { copiedBy }]) => copiedBy?.includes(copier) && existsSync(join(data, name)))
+    .map(([name]) => name)
+}
+
+/** Whether writing to `path` would replace a file of a state directory or of a kept result, now or at a later start. */
+export function isStateFile(path: string): boolean {
+  const real = existsSync(path) ? realpathSync(path) : path
+  const [folder, name] = [dirname(real), basename(real)]
+  const isNamed = Object.hasOwn(stateFiles, name) || ['runs.sqlite', 'medoid.log', 'best.json'].includes(name)
+  return (
+    isNamed &&
+    ['identity.key', 'medoid.log', 'journal.json', 'best.json'].some((mark) => existsSync(join(folder, mark)))
+  )
+}
