@@ -4,6 +4,7 @@ import { dirname, join, resolve } from 'node:path'
 import { daemonError } from '../../daemon/errors.ts'
 import { keyPath, makeStateDirectory, writingDirectory } from '../../daemon/state/state-directory.ts'
 import { withDirectory } from '../../daemon/swarm/data-directory.ts'
+import { withFormat } from '../../daemon/swarm/file-format.ts'
 import { ownRuleSetting } from '../../daemon/swarm/own-rule-setting.ts'
 import { checkPrivateSettings, missingFacts, protectedUnit } from '../../daemon/swarm/private-swarm.ts'
 import { checkFounder, type ResolvedSwarm, resolveUncheckedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
@@ -111,8 +112,8 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   await writeFileAtomic(
     file,
     flags.script
-      ? formatScriptSwarmFile(withDirectory(swarm), stated)
-      : formatSwarmFile(withDirectory(swarm)),
+      ? withFormat(formatScriptSwarmFile(withDirectory(swarm), stated), 'script-1')
+      : withFormat(formatSwarmFile(withDirectory(swarm)), 'swarm-1'),
   )
   print(`swarm file   ${file}`)
   if (earlier?.model !== undefined)
@@ -126,6 +127,10 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
     print(`swarm id     ${modelKind === 'file' ? 'medoid up prints it, once it has read the model' : id}`)
   const { standing, sentence } = protocol.assess({ ...plan, rule: ownRule?.rule ?? plan.rule })
   print(standing === 'proven' ? `proof        ${shortStanding(sentence, false)}` : `no proof     ${sentence}`)
+  if (standing !== 'proven' && settings.n <= 3 && settings.f > 0)
+    print(
+      'note         fewer than 4 members cannot outvote an attacker. If all trust each other, write f: 0 in the file, or pass --set f=0',
+    )
   for (const note of optimiserNote(settings.training)) print(`note         ${note}`)
   for (const note of privacyNotes(swarm, missing, records)) print(`privacy      ${note}`)
   // Without --data, `medoid up` finds the directory as this function does.

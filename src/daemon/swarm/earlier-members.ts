@@ -68,8 +68,9 @@ export function forMembersOf(release: EarlierRelease, swarm: ResolvedSwarm): Res
  * id that it had then. A file that a person wrote belongs to no release.
  */
 export function forMembersOfFile(text: string, swarm: ResolvedSwarm): ResolvedSwarm {
-  const isWrittenByMedoid = /# (?:A swarm of medoid\.|Another value of any setting makes)/.test(text)
-  if (!isWrittenByMedoid || laterSetting(swarm.settings) !== undefined) return swarm
+  if (swarm.fileFormat === 'script-1' || laterSetting(swarm.settings) !== undefined) return swarm
+  if (swarm.fileFormat === 'swarm-1') return forMembersOf('c2db4067', swarm)
+  if (!/# (?:A swarm of medoid\.|Another value of any setting makes)/.test(text)) return swarm
   // medoid writes every setting that it knows, if only as a comment.
   return forMembersOf(/^[\s#]*scriptModel:/m.test(text) ? 'c2db4067' : 'f7370257', swarm)
 }

@@ -13,6 +13,7 @@ import { resolvePlan } from '../../settings/agreement.ts'
 import { type ModelName, modelNames } from '../../settings/training.ts'
 import { firstProblem } from '../../util/settings-table.ts'
 import { daemonError } from '../errors.ts'
+import { type FileFormat, withoutFormat } from './file-format.ts'
 import { isOwnRuleSetting, matchOwnRule, type OwnRuleCopy, standInFor } from './own-rule-setting.ts'
 import { type SwarmInput, type SwarmSettings, swarmSchema } from './swarm-schema.ts'
 
@@ -40,6 +41,8 @@ export interface ResolvedSwarm {
   readonly window: number
   /** The directory that the founder's own swarm file names in `task.data`. It is not signed, and no member receives it. */
   readonly dataset?: string
+  /** The key `format` of the swarm file, which `medoid init` writes since 0.4.0. It is not signed. */
+  readonly fileFormat?: FileFormat
   /** Whether `medoid init --script` wrote the swarm file. It is not signed. */
   readonly isForScript?: boolean
   /** Whether this member began the private run with a release that did not isolate records. It is not signed. */
@@ -63,7 +66,7 @@ export interface ResolvedSwarm {
  * @throws AGREEMENT_UNKNOWN_PROTOCOL, AGREEMENT_BAD_PARAMETER for an invalid protocol
  */
 export function resolveSwarm(input: SwarmInput): ResolvedSwarm {
-  return resolveUncheckedSwarm(input)
+  return resolveUncheckedSwarm(withoutFormat(input).input)
 }
 
 /** Like `resolveSwarm`, but for an unchecked value from a file, a command line or another peer. */

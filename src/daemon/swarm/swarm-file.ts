@@ -16,6 +16,7 @@ import {
   forMembersOfFile,
   withoutUpgradeNotice,
 } from './earlier-members.ts'
+import { withoutFormat } from './file-format.ts'
 import { type ResolvedSwarm, resolveUncheckedSwarm } from './resolve-swarm.ts'
 import { scriptFileTitle } from './script-swarm-file.ts'
 import { withReadingOf, withSignedReading } from './signed-reading.ts'
@@ -59,9 +60,12 @@ export function parseSwarmFile(text: string, oldestMember?: EarlierRelease): Res
     const [reason = ''] = String(cause instanceof Error ? cause.message : cause).split(':\n')
     throw daemonError({ code: 'SWARM_NOT_YAML', reason }, { cause })
   }
+  const { input, format } = withoutFormat(value ?? {})
+  const isForScript = format === undefined ? text.includes(scriptFileTitle) : format === 'script-1'
   const swarm = {
-    ...resolveOwnSwarm(value ?? {}),
-    ...(text.includes(scriptFileTitle) && { isForScript: true }),
+    ...resolveOwnSwarm(input),
+    ...(format && { fileFormat: format }),
+    ...(isForScript && { isForScript }),
   }
   return oldestMember === undefined ? forMembersOfFile(text, swarm) : forMembersOf(oldestMember, swarm)
 }
