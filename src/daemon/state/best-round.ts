@@ -1,6 +1,6 @@
 /** Keeps the model of a member's best round by a metric, in the folder `best-METRIC` of its state directory. */
 import { existsSync } from 'node:fs'
-import { mkdir, rename, rm } from 'node:fs/promises'
+import { rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as z from 'zod'
 import type { Step } from '../../mesh/mesh.ts'
@@ -9,7 +9,8 @@ import { printable, reasonOf } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { daemonError } from '../errors.ts'
-import { parseJson, readIfExists } from './stored-file.ts'
+import { replaceFolder, settleFolder } from './replace-folder.ts'
+import { jsonFile, parseJson, readIfExists } from './stored-file.ts'
 
 export interface BestMetric {
   readonly name: string
@@ -30,6 +31,7 @@ export function parseBestMetric(text: string): BestMetric {
 }
 
 const recordSchema = z.object({ metric: z.string(), step: z.int(), value: z.number(), samples: z.number() })
+const storedSchema = recordSchema.extend({ sign: z.literal([1, -1]).optional() })
 
 /** A round, its value on this many test samples, and the folder with its model. */
 export type KeptRound = Readonly<z.infer<typeof recordSchema> & { path: string }>
@@ -43,13 +45,25 @@ export interface BestRound {
   readonly report: () => KeptRound | undefined
 }
 
+/** 0.3.0 stored the direction only among the options of its last start. */
+async function rememberedSign(data: string, name: string): Promise<BestMetric['sign'] | undefined> {
+  const options = await jsonFile(
+    data,
+    'options.json',
+    z.object({ other: z.object({ best: z.string() }) }),
+  ).read()
+  const text = options?.other.best ?? ''
+  return [name, `max:${name}`, `min:${name}`].includes(text) ? parseBestMetric(text).sign : undefined
+}
+
 export async function openBestRound(data: string, { name, sign }: BestMetric, log: Log): Promise<BestRound> {
   const path = join(data, `best-${name.replace(/[^\w-]/g, '_')}`)
-  const [fresh, old] = [`${path}.new`, `${path}.old`]
-  const remove = (folder: string) => rm(folder, { recursive: true, force: true })
-  // A crash between the two renames leaves the earlier round here.
-  if (!existsSync(path) && existsSync(old)) await rename(old, path)
-  let best = recordSchema.safeParse(parseJson((await readIfExists(join(path, 'best.json'))) ?? '')).data
+  // A crash of 0.3.0 between its two renames leaves both folders.
+  if (!existsSync(path) && [`${path}.new`, `${path}.old`].every(existsSync)) await rename(`${path}.old`, path)
+  await settleFolder(path)
+  const stored = storedSchema.safeParse(parseJson((await readIfExists(join(path, 'best.json'))) ?? '')).data
+  const storedSign = stored?.sign ?? (await rememberedSign(data, name)) ?? sign
+  let best = stored?.metric === name && storedSign === sign ? recordSchema.parse(stored) : undefined
   const warned = new Set<string>()
   const warnOnce = (kind: string, reason: string) => {
     if (!warned.has(kind))
@@ -59,13 +73,14 @@ export async function openBestRound(data: string, { name, sign }: BestMetric, lo
   if (best === undefined && existsSync(path)) {
     const aside = `${path}.${Date.now()}`
     await rename(path, aside)
-    warnOnce(
-      'damaged',
-      `best.json is damaged, so the earlier rounds no longer compete. Their best model is in ${aside}`,
-    )
+    const cause = stored
+      ? `the kept round was chosen by ${storedSign > 0 ? 'max' : 'min'}:${printable(stored.metric)}`
+      : 'best.json is missing or damaged'
+    warnOnce('aside', `${cause}, so the earlier rounds no longer compete. Their best model is in ${aside}`)
   }
   return {
     async consider(step, { loss, accuracy, samples, figures, fromScript }, save) {
+      if (!existsSync(path)) best = undefined
       if (step === 0) return
       // Figures of training do not belong to the swarm's model.
       if (fromScript?.source === 'training')
@@ -89,18 +104,13 @@ export async function openBestRound(data: string, { name, sign }: BestMetric, lo
       if (best !== undefined && sign * value <= sign * best.value) return
       const record = { metric: name, step, value, samples }
       try {
-        for (const folder of [fresh, old]) await remove(folder)
-        await mkdir(fresh, { mode: 0o700 })
-        await save(fresh)
-        await writeFileAtomic(join(fresh, 'best.json'), JSON.stringify(record))
-        if (existsSync(path)) await rename(path, old)
-        await rename(fresh, path)
+        await replaceFolder(path, async (folder) => {
+          await save(folder)
+          await writeFileAtomic(join(folder, 'best.json'), JSON.stringify({ ...record, sign }))
+        })
         best = record
-        await remove(old)
       } catch (error) {
         log.warn('the best round could not be saved', { step, reason: reasonOf(error) })
-        if (!existsSync(path)) await rename(old, path).catch(() => {})
-        await remove(fresh).catch(() => {})
       }
     },
     report: () => best && { ...best, path },

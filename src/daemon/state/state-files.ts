@@ -1,5 +1,5 @@
 /** The table of a state directory. The manual's table is written from it. A name without a row belongs to the user. */
-import { existsSync, realpathSync } from 'node:fs'
+import { existsSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 
 /**
@@ -46,6 +46,11 @@ export const stateFiles = {
   'agreed.onnx': { about: 'the same for ONNX Runtime', copiedBy: result },
   'own.safetensors': { about: 'the [own model](TRAINED-MODELS.md#a-model-of-ones-own)', copiedBy: result },
   'own.onnx': { about: 'the same for ONNX Runtime', copiedBy: result },
+  'local.safetensors': { about: "a script's tensors under `local=`", copiedBy: result },
+  'local-*.safetensors': {
+    about: 'earlier ones that did not fit the script or the swarm',
+    copiedBy: ['rehearse'],
+  },
   'calibration.json': {
     about: "the member's own [class frequencies](TRAINED-MODELS.md#calibrated-probabilities)",
     copiedBy: result,
@@ -121,7 +126,8 @@ export const stateFiles = {
       'while the peer runs: the socket for `medoid status`. If this path is too long, or the disk has no sockets, it is in a temporary directory',
   },
   '*.tmp': { about: 'a file that is being written. The next start removes those of a killed peer' },
-  '.unfinished-*': { about: 'the same for a folder' },
+  '.replaced-*': { about: 'the best round while a better one takes its place' },
+  '.unfinished-*': { about: 'a folder that is being written' },
 } as const satisfies Record<string, StateFile>
 
 export type StateFileName = Exclude<keyof typeof stateFiles, `${string}*${string}`>
@@ -146,7 +152,7 @@ export function filesFor(copier: Copier, data: string): string[] {
 
 /** Whether writing to `path` would replace a file of a state directory or of a kept result, now or at a later start. */
 export function isStateFile(path: string): boolean {
-  const real = existsSync(path) ? realpathSync(path) : path
+  const real = existsSync(path) && statSync(path).isFile() ? realpathSync.native(path) : path
   const [folder, name] = [dirname(real), basename(real)]
   const isNamed = Object.hasOwn(stateFiles, name) || ['runs.sqlite', 'medoid.log', 'best.json'].includes(name)
   return (

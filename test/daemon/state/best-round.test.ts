@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { cp, mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -13,8 +13,8 @@ async function member(t: TestContext, metric: string) {
   const warnings: string[] = []
   const log = { ...silentLog, warn: (message: string) => void warnings.push(message) }
   /** Each call is a new process. Returns the step of the kept model. */
-  const measure = async (step: number, result: Partial<Evaluation>, isDiskFull = false) => {
-    const best = await openBestRound(data, parseBestMetric(metric), log)
+  const measure = async (step: number, result: Partial<Evaluation>, isDiskFull = false, by = metric) => {
+    const best = await openBestRound(data, parseBestMetric(by), log)
     await best.consider(
       step,
       { loss: Number.NaN, accuracy: Number.NaN, samples: 9, ...result },
@@ -35,7 +35,7 @@ test('the first of the best rounds stays, across restarts, a crash and a full di
   const kept = []
   for (const [step, loss] of [0, 3, 2, 2, 4].entries()) kept.push(await measure(step, { loss }))
   assert.deepEqual([kept, warnings], [[undefined, 1, 2, 2, 2], []])
-  await rename(join(data, 'best-loss'), join(data, 'best-loss.old'))
+  await rename(join(data, 'best-loss'), join(data, '.replaced-best-loss'))
   assert.equal(await measure(5, { loss: 3 }), 2)
   assert.equal(await measure(6, { loss: 1 }, true), 2)
   assert.equal(await measure(7, { loss: 1, samples: 5 }), 7)
@@ -61,3 +61,41 @@ test("a script's metric needs a direction, and counts only from an evaluation", 
   assert.equal(await measure(4, result({ 'val/iou': 0.3 })), 4)
   assert.deepEqual(await readdir(data), ['best-val_iou'])
 })
+
+test("a better round keeps the user's files in the folder, and a copy beside it", async (t) => {
+  const { data, measure } = await member(t, 'loss')
+  await measure(1, { loss: 2 })
+  await writeFile(join(data, 'best-loss/notes.txt'), 'mine')
+  await cp(join(data, 'best-loss'), join(data, 'best-loss.old'), { recursive: true })
+  assert.equal(await measure(2, { loss: 1 }), 2)
+  assert.equal(await readFile(join(data, 'best-loss/notes.txt'), 'utf8'), 'mine')
+  assert.equal(await readFile(join(data, 'best-loss.old/model'), 'utf8'), '1')
+})
+
+test('the best round outlives a crash of 0.3.0 between its renames', async (t) => {
+  const { data, measure } = await member(t, 'loss')
+  await measure(1, { loss: 1 })
+  await rename(join(data, 'best-loss'), join(data, 'best-loss.old'))
+  await mkdir(join(data, 'best-loss.new'))
+  assert.equal(await measure(2, { loss: 2 }), 1)
+})
+
+for (const [next, isOld] of [
+  ['min:a/b', false],
+  ['min:a/b', true],
+  ['max:a_b', false],
+] as const)
+  test(`a round that ${isOld ? '0.3.0' : 'was'} kept by max:a/b does not compete by ${next}`, async (t) => {
+    const { data, warnings, measure } = await member(t, 'max:a/b')
+    const result = (value: number) =>
+      ({ fromScript: { source: 'evaluation', metrics: { 'a/b': value, a_b: 0 } } }) as const
+    await measure(4, result(4))
+    if (isOld) {
+      await writeFile(join(data, 'best-a_b/best.json'), '{"metric":"a/b","step":4,"value":4,"samples":9}')
+      await writeFile(join(data, 'options.json'), '{"other":{"best":"max:a/b"}}')
+    }
+    assert.equal(await measure(0, result(0), false, next), undefined)
+    assert.equal(await measure(5, result(5), false, next), 5)
+    const aside = /chosen by max:a\/b.* is in (\S+)\.$/.exec(warnings.join())?.[1] ?? ''
+    assert.equal(await readFile(join(aside, 'model'), 'utf8'), '4')
+  })
