@@ -1,6 +1,6 @@
 /** Who may import whom: the table of docs/ARCHITECTURE.md, held. */
 import assert from 'node:assert/strict'
-import { globSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
@@ -356,4 +356,11 @@ test("only internals.ts reaches into libp2p's private fields", () => {
       ),
   )
   assert.deepEqual(reaching, ['src/peer/base/internals.ts'])
+})
+
+test('only one function removes a directory with its content, and it has made that directory', () => {
+  const removing = files.filter((file) =>
+    /\bmkdtemp|\brm(?:dir)?(?:Sync)?\(.*(?:\n.*)?recursive/.test(readFileSync(join(root, file), 'utf8')),
+  )
+  assert.deepEqual(removing, ['src/util/temporary-directory.ts'])
 })

@@ -5,8 +5,10 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import type { DoctorFlags } from '../../src/commands/doctor/checks.ts'
 import { doctor } from '../../src/commands/doctor/doctor.ts'
+import { readNextOrigin } from '../../src/commands/swarm/continue-run.ts'
 import { init } from '../../src/commands/swarm/init.ts'
 import { key } from '../../src/commands/swarm/key.ts'
+import { rowOf } from '../../src/daemon/state/state-files.ts'
 import { normalisedTrainer } from '../model/trainer/line-trainer.ts'
 import { MedoidProcess, temporaryDirectory } from './daemons.ts'
 
@@ -127,4 +129,30 @@ test('doctor tells a late joiner whether it can still be admitted', async () => 
     assert.deepEqual([late.errors, /members add/.test(late.text)], [errors, errors.length === 0])
     founder.kill('SIGKILL')
   }
+})
+
+test("a member's stored name holds for doctor and for --drop", async () => {
+  const home = await temporaryDirectory()
+  const [file, data] = [join(home, 's.yaml'), join(home, 'state')]
+  await init({ file, data, script: true, set: ['n=1', 'f=0', 'training.steps=1'] }, () => {})
+  await new MedoidProcess(
+    home,
+    'up',
+    '--swarm',
+    file,
+    '--data',
+    data,
+    '--name',
+    'Geneva',
+    ...local,
+    trainer,
+  ).succeeds()
+  assert.deepEqual(
+    (await readdir(data)).filter((name) => !rowOf(data, name)),
+    [],
+  )
+  assert.deepEqual((await examine({ data, trainer, name: 'Basel' })).errors, ['SWARM_BAD_VALUE'])
+  const drop = (name: string) => readNextOrigin({ data, rounds: 2, drop: [name], outsideProof: false })
+  await assert.rejects(drop('Geneva'), /no member would be left/)
+  await assert.rejects(drop('Basel'), /The members are Geneva \(12D3/)
 })

@@ -11,6 +11,7 @@ import type { PeerId, Step } from '../../mesh/mesh.ts'
 import { isExternal } from '../../model/learner.ts'
 import { attackConditionsFor } from '../../protocols/attack-conditions.ts'
 import type { CodedError } from '../../util/coded-error.ts'
+import { CodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 import { checkLearner, dataSource, requiredBackend } from '../learner/open-learner.ts'
@@ -81,11 +82,18 @@ export function momentumWarning({ settings }: ResolvedSwarm): CodedError | undef
  *
  * @throws AGREEMENT_* if the swarm is impossible, or if nothing is proven and `outsideProof` is not set
  */
-export function requireGuarantee({ protocol, plan }: ResolvedSwarm, outsideProof: boolean): Guarantee {
+export function requireGuarantee(
+  { protocol, plan, isFileEmpty }: ResolvedSwarm,
+  outsideProof: boolean,
+): Guarantee {
   const guarantee = protocol.assess(plan)
   if (guarantee.standing === 'proven') return guarantee
   if (guarantee.standing === 'outside-proof' && outsideProof) return guarantee
-  throw guarantee.error
+  if (!isFileEmpty) throw guarantee.error
+  throw new CodedError(
+    guarantee.error.problem,
+    'The swarm file is empty. Remove it, and write one with medoid init.',
+  )
 }
 
 /**

@@ -43,6 +43,8 @@ export interface ResolvedSwarm {
   readonly dataset?: string
   /** The key `format` of the swarm file, which `medoid init` writes since 0.4.0. It is not signed. */
   readonly fileFormat?: FileFormat
+  /** Whether the swarm file has no setting at all. It is not signed. */
+  readonly isFileEmpty?: boolean
   /** Whether `medoid init --script` wrote the swarm file. It is not signed. */
   readonly isForScript?: boolean
   /** Whether this member began the private run with a release that did not isolate records. It is not signed. */

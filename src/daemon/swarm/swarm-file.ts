@@ -65,6 +65,7 @@ export function parseSwarmFile(text: string, oldestMember?: EarlierRelease): Res
   const swarm = {
     ...resolveOwnSwarm(input),
     ...(format && { fileFormat: format }),
+    ...(value === null && { isFileEmpty: true }),
     ...(isForScript && { isForScript }),
   }
   return oldestMember === undefined ? forMembersOfFile(text, swarm) : forMembersOf(oldestMember, swarm)

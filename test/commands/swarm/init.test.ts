@@ -3,8 +3,11 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
+import { parse } from 'yaml'
 import { init, newSwarm } from '../../../src/commands/swarm/init.ts'
-import { readSwarmFile } from '../../../src/daemon/swarm/swarm-file.ts'
+import { requireGuarantee } from '../../../src/daemon/start/preflight.ts'
+import { resolveSwarm } from '../../../src/daemon/swarm/resolve-swarm.ts'
+import { parseSwarmFile, readSwarmFile } from '../../../src/daemon/swarm/swarm-file.ts'
 
 let directory: string
 before(async () => {
@@ -161,4 +164,21 @@ test('the file for a script has at most 40 lines, and differs from the long one 
     assert.equal(training.learningRate.rate === 0.25, i === 1)
     assert.equal(short.oldestMember, undefined)
   }
+})
+
+test('a new file is read alike without its comments, also by a program that parses it itself', async () => {
+  for (const script of [false, true]) {
+    const file = join(directory, `bare-${script}.yaml`)
+    await init({ file, script, set: ['agreement.protocol=learn'], data: join(directory, 'bare') }, () => {})
+    const text = await readFile(file, 'utf8')
+    const { settings, isForScript, oldestMember } = parseSwarmFile(text.replaceAll(/#.*/g, ''))
+    assert.deepEqual([isForScript, oldestMember], script ? [true, undefined] : [undefined, 'c2db4067'])
+    assert.deepEqual(resolveSwarm(parse(text)).settings, settings)
+  }
+  assert.throws(() => parseSwarmFile('format: swarm-2'), /SWARM_BAD_VALUE.*upgrade/)
+})
+
+test('too few members, and an empty file, get the remedy that fits', async () => {
+  assert.match((await run('three.yaml', ['n=3'])).printed, /--set f=0/)
+  assert.throws(() => requireGuarantee(parseSwarmFile('\n'), false), /file is empty/)
 })
