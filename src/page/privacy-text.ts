@@ -1,9 +1,13 @@
 import type { DaemonStatus } from '../daemon/status/status.ts'
 import { formatEpsilon } from '../util/format.ts'
 
+export const roomText = (runs: number): string => `room for ${runs || 'no'} more run${runs === 1 ? '' : 's'}`
+
 /** Says what a member has spent, for the page and the terminal. */
 export function privacyText(privacy: NonNullable<DaemonStatus['privacy']>): string {
-  const { epsilon, limit, total, budget, delta, unit, isDeclared } = privacy
+  const { epsilon, limit, total, budget, delta, totalDelta, runsLeft, unit, isDeclared } = privacy
   const source = isDeclared ? ', as declared by the script or learner' : ''
-  return `epsilon ${formatEpsilon(epsilon)} of ${limit} spent in this run, ${formatEpsilon(total)} of ${budget} in all runs on these data (delta ${delta}, for each ${unit}${source})`
+  const deltas = totalDelta && totalDelta !== delta ? `${delta}, and ${totalDelta} in all` : delta
+  const room = runsLeft === undefined ? '' : `; ${roomText(runsLeft)} like this one`
+  return `epsilon ${formatEpsilon(epsilon)} of ${limit} spent in this run, ${formatEpsilon(total)} of ${budget} in all runs on these data (delta ${deltas}, for each ${unit}${source})${room}`
 }

@@ -16,6 +16,7 @@ import {
 import {
   type BudgetTerms,
   type ChargedRun,
+  countFitting,
   epsilonOfAll,
   epsilonOfRun,
   orderFor,
@@ -31,6 +32,8 @@ export class Ledger {
   readonly #contents: LedgerContents
   /** The runs by swarm id, the first run first. */
   readonly #runs = new Map<string, StoredRun>()
+  /** `total` is read after every charge, and only one run has changed then. */
+  readonly #epsilons = new WeakMap<StoredRun, number>()
 
   /** @throws PRIVACY_LEDGER_DAMAGED */
   constructor(path: string, contents: LedgerContents) {
@@ -71,11 +74,26 @@ export class Ledger {
     return this.#contents.entries.length
   }
 
-  /** The epsilon of all runs together. */
-  get spent(): number {
-    const [first, ...later] = this.#runs.values()
-    if (first === undefined) return 0
-    return later.length === 0 ? epsilonOfRun(first) : epsilonOfAll([first, ...later], this.#terms(first))
+  /**
+   * The cost of all runs together: the smaller of two valid bounds. The order that admits runs is tight only near the
+   * budget. Far below it, the plain sums of the epsilons and of the deltas say more.
+   */
+  get total(): { readonly epsilon: number; readonly delta: number } {
+    const runs = [...this.#runs.values()]
+    const sum = (of: (run: StoredRun) => number) => runs.reduce((sum, run) => sum + of(run), 0)
+    const plain = {
+      epsilon: sum((run) => this.#epsilonOf(run)),
+      delta: Number(sum(({ delta }) => delta).toPrecision(12)),
+    }
+    if (runs[0] === undefined) return plain
+    const terms = this.#terms(runs[0])
+    const epsilon = epsilonOfAll(runs, terms)
+    return epsilon < plain.epsilon ? { epsilon, delta: terms.delta } : plain
+  }
+
+  /** Returns how many runs like `run` fit beside the other runs, `run` itself included. */
+  countFitting(run: PlannedRun): number {
+    return countFitting(this.#beside(run), run, this.#terms(run))
   }
 
   runOf(swarm: string): StoredRun | undefined {
@@ -108,7 +126,7 @@ export class Ledger {
       code: 'PRIVACY_OVER_BUDGET',
       ledger: this.path,
       budget: this.budget,
-      spent: formatEpsilon(this.spent),
+      spent: formatEpsilon(this.total.epsilon),
       epsilon: run.epsilon,
       fitting: this.#fittingEpsilon(run),
     })
@@ -154,9 +172,18 @@ export class Ledger {
     return { budget, delta: (first ?? next).delta, order: first?.order ?? orderFor(next, budget) }
   }
 
+  #epsilonOf(run: StoredRun): number {
+    const epsilon = this.#epsilons.get(run) ?? epsilonOfRun(run)
+    this.#epsilons.set(run, epsilon)
+    return epsilon
+  }
+
+  #beside(run: PlannedRun): StoredRun[] {
+    return [...this.#runs.values()].filter(({ swarm }) => swarm !== run.swarm)
+  }
+
   #fits(run: ChargedRun): boolean {
-    const others = [...this.#runs.values()].filter(({ swarm }) => swarm !== run.swarm)
-    return epsilonOfAll([...others, run], this.#terms(run)) <= this.budget
+    return epsilonOfAll([...this.#beside(run), run], this.#terms(run)) <= this.budget
   }
 
   /** Returns the largest epsilon, in tenths, at which a new run like `run` fits. */

@@ -61,6 +61,22 @@ export function epsilonOfAll(runs: readonly ChargedRun[], { order, delta }: Budg
   return releases.length === 0 ? 0 : epsilonAtOrder(renyiCost(releases, order), order, delta)
 }
 
+/** Returns how many whole runs like `next` fit the budget after `runs`. */
+export function countFitting(
+  runs: readonly ChargedRun[],
+  next: PlannedRun,
+  { budget, order, delta }: BudgetTerms,
+): number {
+  const room = budget - epsilonAtOrder(renyiCost(releasesIn(runs), order), order, delta)
+  return Math.max(0, Math.floor(room / renyiCost(releasesOf(next, next.steps), order)))
+}
+
+/** Returns the least budget, in hundredths, that has room for `count` runs like `run`. */
+export function budgetForRuns(run: PrivacyTarget & NoiseLevels, count: number): number {
+  const releases = releasesOf(run, run.steps).map((part) => ({ ...part, steps: count * part.steps }))
+  return Math.ceil(100 * accountFor(releases, run.delta).epsilon) / 100
+}
+
 /** Explains a noise ratio above `maxSafeNoiseRatio`. */
 export function noiseWarning(ratio: number): string {
   return `The noise ratio ${ratio.toFixed(2)} is above ${maxSafeNoiseRatio}: attackers can make this swarm worse than training alone without privacy. Train fewer parameters (a smaller model, or training.freeze), bring more records, or allow a larger epsilon.`

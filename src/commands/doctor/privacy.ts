@@ -15,9 +15,15 @@ import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
 import { Ledger } from '../../privacy/ledger.ts'
 import { locateLedger } from '../../privacy/open-ledger.ts'
 import { planRun } from '../../privacy/spending.ts'
-import { formatEpsilon } from '../../util/format.ts'
 import type { PrivacyFlags } from '../shared/options.ts'
-import { countParameters, forecastLines, forecastPrivacy, shareOfMnist } from '../swarm/privacy-forecast.ts'
+import {
+  budgetLine,
+  countParameters,
+  forecastLines,
+  forecastPrivacy,
+  ledgerBalance,
+  shareOfMnist,
+} from '../swarm/privacy-forecast.ts'
 import type { ReportFinding } from './checks.ts'
 
 interface PrivacyCheck {
@@ -57,7 +63,8 @@ export async function checkPrivacy(
   const { path, ledger: found } = await locateLedger(choices)
   const budget = found?.budgetFor(flags.budget, target.epsilon) ?? flags.budget ?? target.epsilon
   const ledger = found?.budget === budget ? found : Ledger.draft(path, budget)
-  say('ok', `${formatEpsilon(ledger.spent)} of the budget of ${ledger.budget} is spent, according to ${path}`)
+  say('ok', ledgerBalance(ledger, target).sentence)
+  if (forecast && ledger.length === 0) say('ok', budgetLine(forecast))
   const document = (await readMembership(flags.data))?.document
   const begun = document && ledger.runOf(swarmIdOf(document))
   if (begun && begun.charged < begun.steps)

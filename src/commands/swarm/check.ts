@@ -1,22 +1,29 @@
 /** `medoid check`: what is proven for a swarm file. */
+
+import { realpath } from 'node:fs/promises'
 import { effectiveLate } from '../../agreement/contraction.ts'
 import type { Guarantee, PhaseGuarantee } from '../../agreement/guard.ts'
 import { momentumWarning, requireGuarantee } from '../../daemon/start/preflight.ts'
-import { readMembership } from '../../daemon/state/state-directory.ts'
+import { bookmarkPath, readMembership } from '../../daemon/state/state-directory.ts'
 import { isOwnRuleSetting } from '../../daemon/swarm/own-rule-setting.ts'
-import { checkPrivateSwarm } from '../../daemon/swarm/private-swarm.ts'
+import { checkPrivateSwarm, privacyTarget } from '../../daemon/swarm/private-swarm.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import { parseSwarmDescription, readSwarmFile } from '../../daemon/swarm/swarm-file.ts'
 import { clampedText } from '../../gar/clamp.ts'
 import { isModelFile, openModel } from '../../model/training/open-model.ts'
 import { warningsOfFile } from '../../model/use/export-warnings.ts'
+import { readBookmark } from '../../privacy/bookmarks.ts'
+import { locateLedger } from '../../privacy/open-ledger.ts'
 import type { Protocol } from '../../protocols/protocol.ts'
+import { reasonOf } from '../../util/coded-error.ts'
 import { alignColumns } from '../shared/terminal.ts'
 import {
+  budgetLine,
   countParameters,
   forecastLines,
   forecastPrivacy,
   type KnownSizes,
+  ledgerBalance,
   shareOfMnist,
 } from './privacy-forecast.ts'
 import { askScriptSizes } from './script-sizes.ts'
@@ -54,9 +61,14 @@ export async function check(
   const forecast = privacy && forecastPrivacy(swarm, await findSizes(swarm, flags, signal))
   const isFile = stored === undefined && typeof model === 'string' && isModelFile(model)
   const warnings = isFile ? warningsOfFile(await openModel(model, { seed }), training) : []
+  const ledger =
+    privacy &&
+    (await readBalance(swarm, stored && file, flags.dataset).catch((error) => ({
+      sentence: reasonOf(error),
+    })))
   const guarantee = swarm.protocol.assess(swarm.plan)
   const report = checkReport(swarm, guarantee)
-  if (json) print(JSON.stringify({ ...report, privacy: forecast }))
+  if (json) print(JSON.stringify({ ...report, privacy: forecast, ledger }))
   else {
     const notes = [...clampNote(swarm), ...momentumNote(swarm)].map((note) => `note       ${note}`)
     for (const line of formatCheck(report, swarm.protocol).toSpliced(-1, 0, ...notes)) print(line)
@@ -65,11 +77,22 @@ export async function check(
   if (!json && forecast) for (const line of forecastLines(forecast)) print(`privacy    ${line}`)
   if (!json && forecast && flags.trainer === undefined)
     print('privacy    a script has another model, and so another noise ratio; --trainer COMMAND prints it')
+  if (!json && forecast) print(`privacy    ${ledger?.sentence ?? budgetLine(forecast)}`)
   if (!json)
     for (const warning of [...warnings, ...(forecast?.warnings ?? [])]) print(`warning    ${warning}`)
   if (!json && swarm.settings.saveEverySteps === 0)
     print('warning    with saveEverySteps=0, a power cut of all members leads back to the first model')
   requireGuarantee(swarm, outsideProof)
+}
+
+/** Reads the ledger of the state directory `data`, or of the data set. Returns undefined if nothing is charged yet. */
+async function readBalance(swarm: ResolvedSwarm, data: string | undefined, given: string | undefined) {
+  const remembered = data === undefined ? undefined : await readBookmark(bookmarkPath(data))
+  const dataset = given === undefined ? remembered?.dataset : await realpath(given)
+  const target = privacyTarget(swarm, remembered?.epsilon)
+  if (target === undefined || (remembered ?? dataset) === undefined) return undefined
+  const { ledger } = await locateLedger({ dataset, remembered, chosen: undefined })
+  return ledger?.length ? ledgerBalance(ledger, target) : undefined
 }
 
 async function findSizes(

@@ -10,9 +10,17 @@ import type { ModelTask } from '../../model/built-in/define-model.ts'
 import { sizeOf } from '../../model/graph/graph.ts'
 import { parametersOf } from '../../model/graph/parameters.ts'
 import { isModelFile, openModel } from '../../model/training/open-model.ts'
-import { calibrateNoise, maxSafeNoiseRatio, noiseRatio } from '../../privacy/accountant.ts'
-import { noiseWarning } from '../../privacy/spending.ts'
+import { roomText } from '../../page/privacy-text.ts'
+import {
+  calibrateNoise,
+  maxSafeNoiseRatio,
+  noiseRatio,
+  type PrivacyTarget,
+} from '../../privacy/accountant.ts'
+import type { Ledger } from '../../privacy/ledger.ts'
+import { budgetForRuns, noiseWarning, planRun } from '../../privacy/spending.ts'
 import { printable } from '../../util/coded-error.ts'
+import { formatEpsilon } from '../../util/format.ts'
 
 const mnistImages = 60_000
 
@@ -34,6 +42,8 @@ export interface PrivacyForecast {
   readonly noiseRatio: number | null
   /** The number of records from which the noise ratio gives no warning. */
   readonly enoughRecords: number | null
+  /** The least `--budget` for some numbers of such runs. */
+  readonly budgets: readonly { readonly runs: number; readonly budget: number }[]
   readonly warnings: readonly string[]
 }
 
@@ -53,7 +63,7 @@ export function forecastPrivacy(swarm: ResolvedSwarm, sizes: KnownSizes): Privac
   const { settings, protocol, plan } = swarm
   const { epsilon, delta, sampling, steps } = target
   const { parameters = null, records = null, model = modelOf(swarm) } = sizes
-  const { noise } = calibrateNoise(target)
+  const { noise, countNoise } = calibrateNoise(target)
   const local = protocol.localSteps ?? 1
   const ofOne = parameters && noiseRatio({ noise, sampling, dimension: parameters, records: 1, local })
   const ratio = ofOne && records && ofOne / records
@@ -77,6 +87,10 @@ export function forecastPrivacy(swarm: ResolvedSwarm, sizes: KnownSizes): Privac
     records,
     noiseRatio: ratio,
     enoughRecords: ofOne && Math.ceil(ofOne / maxSafeNoiseRatio),
+    budgets: [1, 2, 3, 5, 10].map((runs) => ({
+      runs,
+      budget: budgetForRuns({ ...target, noise, countNoise }, runs),
+    })),
     warnings: warnings.filter((warning) => warning !== false),
   }
 }
@@ -93,6 +107,20 @@ export function shareOfMnist({ settings: { task, n }, modelKind }: ResolvedSwarm
 }
 
 const counted = (count: number) => count.toLocaleString('en')
+
+export function budgetLine({ budgets }: PrivacyForecast): string {
+  const all = budgets.map(({ runs, budget }) => `${budget} for ${runs}`).join(', ')
+  return `the first run fixes --budget; it must be at least ${all} such runs`
+}
+
+/** Returns what the data have spent, and how many new runs at `target` fit. */
+export function ledgerBalance(ledger: Ledger, target: PrivacyTarget) {
+  const { path, budget, total } = ledger
+  const runsLeft = ledger.countFitting(planRun({ ...target, swarm: 'a new run', unit: '' }))
+  const spent = `${formatEpsilon(total.epsilon)} of the budget of ${budget} is spent${total.delta > 0 ? ` at delta ${total.delta}` : ''}`
+  const sentence = `${spent}, according to ${path}: ${roomText(runsLeft)} at epsilon ${target.epsilon}`
+  return { path, budget, ...total, runsLeft, sentence }
+}
 
 export function forecastLines(forecast: PrivacyForecast): string[] {
   const {

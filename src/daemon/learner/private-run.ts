@@ -36,10 +36,12 @@ export interface PrivateRunOptions {
   readonly log: Log
 }
 
+type Spent = Pick<PrivacyStatus, 'epsilon' | 'total' | 'totalDelta' | 'runsLeft' | 'steps'>
+
 export class PrivateRun implements MemberPrivacy {
   readonly mechanism: RealPrivacy
   readonly #options: PrivateRunOptions
-  #spent: Pick<PrivacyStatus, 'epsilon' | 'total' | 'steps'>
+  #spent: Spent
   #noiseRatio: number | undefined
   #charging: Promise<unknown> = Promise.resolve()
   #isClosed = false
@@ -106,10 +108,18 @@ export class PrivateRun implements MemberPrivacy {
     return true
   }
 
-  #readSpent(): Pick<PrivacyStatus, 'epsilon' | 'total' | 'steps'> {
+  #readSpent(): Spent {
     const { ledger, run } = this.#options
     const stored = ledger.runOf(run.swarm)
-    return { epsilon: stored ? epsilonOfRun(stored) : 0, total: ledger.spent, steps: stored?.charged ?? 0 }
+    const { epsilon: total, delta: totalDelta } = ledger.total
+    const runsLeft = Math.max(0, ledger.countFitting(run) - 1)
+    return {
+      epsilon: stored ? epsilonOfRun(stored) : 0,
+      total,
+      totalDelta,
+      runsLeft,
+      steps: stored?.charged ?? 0,
+    }
   }
 
   #judgeNoise(dimension: number, counts: readonly number[]): void {
