@@ -5,29 +5,40 @@ The ranks meet in torchrun's store, which exists before the script's process gro
 
 from __future__ import annotations
 
+import atexit
 import hmac
 import ipaddress
 import json
 import os
 import secrets
 import socket
+import tempfile
 from datetime import timedelta
 from functools import lru_cache
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Callable
+
+from ._phase import is_outside_swarm
 
 if TYPE_CHECKING:
     from torch.distributed import Store
 
-#: The variables that must be equal at all ranks.
-_FACTS = [f"MEDOID_{name}" for name in ("SOCKET", "MEMBER", "NAME", "PHASE", "STEPS", "ROUNDS", "TENSORS", "DOCTOR")]
+#: These count only on a file system that the machines share. All other variables of medoid are equal at all ranks.
+_PATHS = ("MEDOID_STATE", "MEDOID_DATASET")
 #: The ranks may reach `import medoid` and `medoid.join` at very different times.
 _WAIT = timedelta(days=1)
 _TOKEN_SECONDS = 10
+#: The store refuses values over 8 MiB.
+_PIECE_BYTES = 1 << 22
 #: Seconds of silence, seconds between probes, and lost probes, after which the other machine counts as dead.
-_KEEPALIVE = {"TCP_KEEPIDLE": 60, "TCP_KEEPINTVL": 20, "TCP_KEEPCNT": 6}
+#: macOS has another name for the first.
+_KEEPALIVE = {"TCP_KEEPIDLE": 60, "TCP_KEEPALIVE": 60, "TCP_KEEPINTVL": 20, "TCP_KEEPCNT": 6}
 _WRONG_MACHINE = (
     "medoid must run on the machine of rank 0, and on no other machine of this torchrun. "
     "Give torchrun --node-rank 0 there, and no --rdzv-backend."
+)
+NEEDS_TORCHRUN = (
+    "This rank runs on another machine than rank 0, or has another TMPDIR. Start the script with torchrun --nnodes "
+    "and --node-rank, also under srun. docs/FRAMEWORKS.md has the commands."
 )
 
 
@@ -38,7 +49,10 @@ def has_several() -> bool:
 
 def is_remote() -> bool:
     """Whether this rank runs on another machine than rank 0."""
-    return int(os.environ.get("GROUP_RANK") or os.environ.get("NODE_RANK") or 0) > 0
+    get = os.environ.get
+    # Slurm may also run one member on each machine. The ranks of each are then its local ranks.
+    slurm = get("SLURM_NODEID") if int(get("RANK") or 0) > int(get("LOCAL_RANK") or get("RANK") or 0) else None
+    return int(get("GROUP_RANK") or get("NODE_RANK") or slurm or 0) > 0
 
 
 @lru_cache(maxsize=None)
@@ -57,17 +71,45 @@ def share_environment() -> None:
     if os.environ["RANK"] == "0":
         if own is not None and not os.path.exists(own):
             raise RuntimeError(_WRONG_MACHINE)
-        names = [*_FACTS, "MEDOID_STATE", "MEDOID_DATASET"]
-        _store().set("environment", json.dumps({name: os.environ[name] for name in names if name in os.environ}))
+        _store().set("environment", json.dumps(_variables()))
     elif is_remote():
         shared = json.loads(_store().get("environment"))
         if own is not None and own != shared.get("MEDOID_SOCKET"):
             raise RuntimeError(_WRONG_MACHINE)
-        for name in _FACTS:
-            os.environ.pop(name, None)
-        # A path counts only on a file system that the machines share.
-        paths = {name: path for name, path in shared.items() if name not in os.environ and os.path.exists(path)}
-        os.environ.update({name: shared[name] for name in _FACTS if name in shared}, **paths)
+        _adopt(shared)
+
+
+def _variables() -> dict[str, str]:
+    return {name: value for name, value in os.environ.items() if name.startswith("MEDOID_")}
+
+
+def _adopt(shared: dict[str, str]) -> None:
+    for name in _variables().keys() - _PATHS:
+        del os.environ[name]
+    for name, value in shared.items():
+        if name not in _PATHS or os.path.exists(value):
+            os.environ.setdefault(name, value)
+    if is_outside_swarm():
+        # Any state directory but a temporary one may hold the results of the swarm's run.
+        state = shared.get("MEDOID_STATE", "")
+        if not os.path.exists(state):
+            temporary = tempfile.TemporaryDirectory(prefix="medoid-")
+            atexit.register(temporary.cleanup)
+            state = temporary.name
+        os.environ["MEDOID_STATE"] = state
+
+
+def from_rank_0(key: str, read: Callable[[], bytes]) -> bytes:
+    """The result of `read` on rank 0's machine. Rank 0 must call this too."""
+    if has_several() and is_remote():
+        return b"".join(_store().get(f"{key}/{start}") for start in json.loads(_store().get(key)))
+    data = read()
+    if has_several() and os.environ["RANK"] == "0":
+        starts = range(0, len(data), _PIECE_BYTES)
+        for start in starts:
+            _store().set(f"{key}/{start}", data[start : start + _PIECE_BYTES])  # type: ignore[arg-type]
+        _store().set(key, json.dumps(list(starts)))
+    return data
 
 
 class Gate:
@@ -105,10 +147,7 @@ class Gate:
 def enter_gate() -> socket.socket:
     """Waits until rank 0 has joined, and connects to it."""
     if not has_several():
-        raise RuntimeError(
-            "This rank runs on another machine than rank 0. Start the script with torchrun --nnodes and --node-rank, "
-            "or call medoid.join on rank 0 only and broadcast the model in the script."
-        )
+        raise RuntimeError(NEEDS_TORCHRUN)
     port, token = _store().get("gate").split()
     host = os.environ["MASTER_ADDR"]
     try:

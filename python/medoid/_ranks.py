@@ -1,7 +1,7 @@
 """Several processes of one script, as torchrun starts them.
 
 Rank 0 talks to medoid, and passes each request on. The ranks of its machine share its memory, and others get a copy.
-The script's process group is not used: it may not exist yet, and its timeout is shorter than the wait for a round.
+The script's process group carries no model: it may not exist yet, and its timeout is shorter than a round's wait.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ import tempfile
 import threading
 import time
 from pathlib import Path
-from typing import Mapping
+from typing import Any, Mapping
 
 from . import _machines
 from ._connection import AbortedError, Alone, Connection, Daemon, Lines, Report, Request
@@ -28,6 +28,10 @@ from ._environment import say
 #: How long rank 0 holds back the first request for ranks that have not joined. They may still join later.
 _GATHER_SECONDS = 20
 _POLL_SECONDS = 0.1
+#: The longest path of a socket on macOS. Linux allows 107 bytes.
+_MAX_SOCKET_BYTES = 103
+#: The key under which rank 0 tells the script's process group where it listens.
+_PLACE = "medoid/place"
 _LOST_RANK = "Another rank of the script has ended. Its output says why."
 _LOST_LEADER = "Rank 0 of the script has ended. Its output says why."
 
@@ -41,9 +45,19 @@ def connect() -> Connection:
     return connection if ranks == 1 else Leader(connection, ranks - 1)
 
 
+def _distributed() -> Any:
+    """`torch.distributed`, or None if the script has no process group."""
+    found = sys.modules.get("torch.distributed")
+    return found if found is not None and found.is_available() and found.is_initialized() else None
+
+
+def _group_store() -> Any:
+    return _distributed() and _distributed().distributed_c10d._get_default_store()
+
+
 def rank_and_count() -> tuple[int, int]:
-    distributed = sys.modules.get("torch.distributed")
-    if distributed is not None and distributed.is_available() and distributed.is_initialized():
+    distributed = _distributed()
+    if distributed is not None:
         return distributed.get_rank(), distributed.get_world_size()
     # Launchers set LOCAL_RANK. A site may use RANK and WORLD_SIZE alone to choose its share of the data.
     ranks = int(os.environ.get("WORLD_SIZE") or 1) if "LOCAL_RANK" in os.environ else 1
@@ -69,13 +83,21 @@ def end_with_torchrun() -> None:
 
 def _meeting_point() -> Path:
     """The path of rank 0's socket, in a folder that only this user can open."""
+    run = os.environ.get("MEDOID_SOCKET") or os.environ.get("MASTER_PORT") or str(os.getppid())
+    name = hashlib.sha256(run.encode()).hexdigest()[:16]
     folder = Path(tempfile.gettempdir(), f"medoid-ranks-{os.getuid()}")
+    if len(os.fsencode(folder / name)) > _MAX_SOCKET_BYTES:
+        folder = Path("/tmp", folder.name)
     folder.mkdir(0o700, exist_ok=True)
     status = folder.lstat()
     if status.st_uid != os.getuid() or status.st_mode & 0o077:
         raise PermissionError(f"Other users have access to {folder}. Remove it, or set TMPDIR to another folder.")
-    run = os.environ.get("MEDOID_SOCKET") or os.environ.get("MASTER_PORT") or str(os.getppid())
-    return folder / hashlib.sha256(run.encode()).hexdigest()[:16]
+    return folder / name
+
+
+def _place() -> bytes:
+    """Ranks with the same place can meet at a local socket."""
+    return os.fsencode(f"{socket.gethostname()} {_meeting_point().parent}")
 
 
 class Leader:
@@ -99,6 +121,8 @@ class Leader:
         server = socket.socket(socket.AF_UNIX)
         server.bind(str(self._path))
         server.listen(local)
+        if _group_store() is not None:
+            _group_store().set(_PLACE, _place())
         threading.Thread(target=self._accept_local, args=(server, local, os.dup(memory), digest), daemon=True).start()
         if remote > 0:
             facts = (_machines.Gate(), remote, mmap.mmap(memory, size), digest)
@@ -192,19 +216,23 @@ class Follower:
         self._lines = Lines(self._socket, _LOST_LEADER)
 
     def _connect(self) -> socket.socket:
-        path = str(_meeting_point())
+        path, store = str(_meeting_point()), _group_store()
         attempt = 0
         while True:
             attempt += 1
             if attempt == round(_GATHER_SECONDS / _POLL_SECONDS):
                 say("This rank waits for rank 0 to call medoid.join. If the script has one process, unset WORLD_SIZE.")
+            # srun and mpirun do not say which ranks share the machine of rank 0. Older stores have no `check`.
+            is_elsewhere = hasattr(store, "check") and store.check([_PLACE]) and store.get(_PLACE) != _place()
             connected = socket.socket(socket.AF_UNIX)
             try:
                 connected.connect(path)
                 return connected
             except (FileNotFoundError, ConnectionRefusedError):
                 connected.close()
-                time.sleep(_POLL_SECONDS)
+            if is_elsewhere:
+                raise RuntimeError(_machines.NEEDS_TORCHRUN)
+            time.sleep(_POLL_SECONDS)
 
     def greet(self, hello: Mapping[str, object], size: int) -> int:
         own = _digest_of(hello)

@@ -12,6 +12,7 @@ import sys
 import medoid
 import numpy
 import pytest
+import torch
 
 TORCHRUN = [sys.executable, "-m", "torch.distributed.run", "--standalone", "--local-addr=127.0.0.1"]
 TORCHRUN += ["--nproc-per-node=2", "train.py"]
@@ -245,3 +246,40 @@ def test_medoid_on_another_machine_than_rank_0_is_refused_before_joining(daemon,
     with machines(tmp_path, "train.py", medoid_at=1) as outcome:
         errors, code = outcome(1)
     assert code != 0 and "Give torchrun --node-rank 0 there" in errors and not hasattr(mock, "hello")
+
+
+def test_ranks_meet_although_tmpdir_is_too_long_for_a_socket(daemon, tmp_path, monkeypatch):
+    daemon()
+    (tmp_path / ("x" * 100)).mkdir()
+    monkeypatch.setenv("TMPDIR", str(tmp_path / ("x" * 100)))
+    assert ranks(LOOP) == [("final\n", 0)] * 2
+
+
+@pytest.mark.parametrize("has_group", [False, True])
+def test_a_remote_rank_without_torchrun_is_refused(monkeypatch, has_group):
+    monkeypatch.setattr("medoid._ranks.time.sleep", lambda _: pytest.fail("The rank waits."))
+    for name, value in {"RANK": "1", "LOCAL_RANK": "0", "WORLD_SIZE": "2"}.items():
+        monkeypatch.setenv(name, value)
+    if has_group:
+        store = torch.distributed.HashStore()
+        store.set("medoid/place", "another machine")
+        monkeypatch.setattr("medoid._ranks._group_store", lambda: store)
+    else:
+        monkeypatch.setenv("SLURM_NODEID", "1")
+    with pytest.raises(RuntimeError, match="also under srun"):
+        medoid.join({"w": [0.0]})
+
+
+def test_another_machine_gets_all_facts_and_no_state_of_the_swarm_in_a_run_alone(monkeypatch, tmp_path):
+    store = torch.distributed.HashStore()
+    monkeypatch.setattr("medoid._machines._store", lambda: store)
+    torchrun = {"TORCHELASTIC_USE_AGENT_STORE": "True", "LOCAL_WORLD_SIZE": "1", "WORLD_SIZE": "2"}
+    facts = {"MEDOID_PHASE": "alone", "MEDOID_MEMBERS": "3", "MEDOID_SHARES": "1 4 3", "MEDOID_FROZEN": "ab"}
+    first = {**torchrun, **facts, "RANK": "0", "MEDOID_STATE": str(tmp_path / "not shared")}
+    second = {**torchrun, "RANK": "1", "GROUP_RANK": "1", "MEDOID_MEMBERS": "9", "MEDOID_STATE": str(tmp_path)}
+    for environment in (first, second):
+        with monkeypatch.context() as machine:
+            machine.setattr(os, "environ", environment)
+            medoid._machines.share_environment()
+    assert facts.items() <= second.items()
+    assert second["MEDOID_STATE"] != str(tmp_path) and os.listdir(second["MEDOID_STATE"]) == []
