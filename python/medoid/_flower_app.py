@@ -30,6 +30,7 @@ from flwr.serverapp.strategy import Strategy
 from . import _environment
 from ._connection import planned_steps
 from ._flower_rounds import MessageRounds, Options, ProxyRounds
+from ._phase import is_outside_swarm
 
 _RUN_ID = 1
 #: Flower's `SUPERLINK_NODE_ID`. Nodes have higher ids.
@@ -62,7 +63,9 @@ def run_app(arguments: Sequence[str]) -> None:
     server, client = (_load(components[name], folder) for name in ("serverapp", "clientapp"))
     context = Context(_RUN_ID, _SERVER_ID + _environment.member, node_config, RecordDict(), dict(run_config))
     grid = LocalGrid(client, context, members)
-    with _rounds_of_the_swarm(grid, Options(flags.exchange, flags.local, not flags.no_evaluate_fn)):
+    # Many apps save their model in `evaluate_fn`, and an absolute path leads out of the working copy.
+    calls_evaluate_fn = flags.always_evaluate_fn or not (flags.no_evaluate_fn or is_outside_swarm())
+    with _rounds_of_the_swarm(grid, Options(flags.exchange, flags.local, calls_evaluate_fn)):
         server(grid, Context(_RUN_ID, _SERVER_ID, {}, RecordDict(), run_config))
     if not grid.has_run:
         raise RuntimeError("The ServerApp has ended without training. Let it call start of a strategy, such as FedAvg.")
@@ -92,7 +95,9 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
     parser.add_argument("app", type=Path, help="the folder with the app's pyproject.toml")
     parser.add_argument("--run-config", "-c", action="append", help="as for flwr run")
     parser.add_argument("--node-config", action="append", help="as for flower-supernode")
-    parser.add_argument("--no-evaluate-fn", action="store_true", help="leave out the ServerApp's own evaluation")
+    central = parser.add_mutually_exclusive_group()
+    central.add_argument("--no-evaluate-fn", action="store_true", help="leave out the ServerApp's own evaluation")
+    central.add_argument("--always-evaluate-fn", action="store_true", help="call it for the verdict and doctor too")
     parser.add_argument("--exchange", action="append", default=[], metavar="NAME", help="as in medoid.join")
     parser.add_argument("--local", action="append", default=[], metavar="NAME", help="as in medoid.join")
     return parser.parse_args(arguments)
@@ -116,8 +121,8 @@ def _rounds_of_the_swarm(local: LocalGrid, options: Options) -> Iterator[None]:
         _environment.warn(f"medoid runs the rounds, so the code in {type(strategy).__name__}.start does not run.")
         return start(strategy, *arguments, **named)
 
-    def fit(server: Server, *_: object, **__: object) -> object:
-        return ProxyRounds(server.strategy, local, options).fit(server)
+    def fit(server: Server, num_rounds: int, *_: object, **__: object) -> object:
+        return ProxyRounds(server.strategy, local, options).fit(server, num_rounds)
 
     def is_no_sample(record: logging.LogRecord) -> bool:
         return not str(record.msg).startswith("configure_")

@@ -13,9 +13,11 @@ from flwr.app import ArrayRecord, ConfigRecord, Message, MetricRecord
 from flwr.server.client_proxy import ClientProxy
 from flwr.serverapp.strategy import FedAvg, Result, Strategy
 
+from ._connection import planned_steps
 from ._environment import say, some_of, warn
 from ._flower_arrays import ClientArrays, guess_roles, numbers_in
 from ._model import Role, Use
+from ._phase import is_outside_swarm
 from ._swarm import Swarm
 
 if TYPE_CHECKING:
@@ -53,6 +55,15 @@ class _Rounds(ABC):
     @abstractmethod
     def evaluate_centrally(self, round: int, arrays: Arrays) -> Metrics:
         """The `ServerApp`'s evaluation on its own data."""
+
+    def check_rounds(self, rounds: int) -> None:
+        """medoid corrects only Flower's usual key. An app may take its number of rounds from anywhere."""
+        steps = planned_steps(is_private=False)
+        if rounds > 0 and steps > 0 and rounds != steps:
+            warn(
+                f"The ServerApp plans {rounds} rounds, but this run has {steps}. So its last round and its schedules "
+                f"are wrong. Set its key with --run-config 'KEY={steps}', or let it read num-server-rounds."
+            )
 
     def run(self, first: Arrays) -> Arrays:
         """Returns the final model."""
@@ -125,14 +136,19 @@ def _with_usual_names(metrics: Metrics, stage: str = "eval|test|val|valid|valida
     return {**usual, **metrics}
 
 
-def _check_aggregation(strategy: object, plain: type, method: str) -> None:
+def _check_aggregation(strategy: object, plain: type, training: str, *functions: str) -> None:
+    """`training` is the method that combines models. `functions` are the attributes that combine metrics."""
     name = type(strategy).__name__
     if any(kind.__name__.startswith(("DifferentialPrivacy", "DPFedAvg")) for kind in type(strategy).__mro__):
         raise ValueError(
             f"{name} adds its noise at a server, and a swarm has none. Write a private script: see docs/TRAINER.md."
         )
-    if getattr(type(strategy), method) is not getattr(plain, method):
-        warn(f"The swarm's rule combines the models, so the code in {name}.{method} does not run.")
+    if getattr(type(strategy), training) is not getattr(plain, training):
+        warn(f"The swarm's rule combines the models, so the code in {name}.{training} does not run.")
+    for attribute in ("aggregate_evaluate", *functions):
+        function = getattr(strategy, attribute, None)
+        if function is not None and not str(getattr(function, "__module__", "")).startswith("flwr."):
+            warn(f"Each member reports its own metrics, so the code in {name}.{attribute} does not run.")
 
 
 class MessageRounds(_Rounds):
@@ -148,7 +164,9 @@ class MessageRounds(_Rounds):
         evaluate_fn: Callable[[int, ArrayRecord], MetricRecord | None] | None = None,
     ) -> Result:
         """Replaces `Strategy.start`, and has its parameters but `grid`."""
-        _check_aggregation(self.strategy, FedAvg, "aggregate_train")
+        functions = ("train_metrics_aggr_fn", "evaluate_metrics_aggr_fn")
+        _check_aggregation(self.strategy, FedAvg, "aggregate_train", *functions)
+        self.check_rounds(num_rounds)
         self._result = Result()
         self._train_config = ConfigRecord() if train_config is None else train_config
         self._evaluate_config = ConfigRecord() if evaluate_config is None else evaluate_config
@@ -156,6 +174,8 @@ class MessageRounds(_Rounds):
         handlers = getattr(self.grid.client, "_registered_funcs", ())
         self._has_handler = any(name.startswith("evaluate.") for name in handlers)
         self.evaluates = self._has_handler or self._evaluate_fn is not None
+        if evaluate_fn is not None and not self.evaluates and is_outside_swarm():
+            say("evaluate_fn may save files, so this run does not call it. For a verdict, pass --always-evaluate-fn.")
         self.validates = "evaluate.validate" in handlers
         with self.grid.opened_for(self.strategy):
             self._result.arrays = _record_of(self.run(_arrays_in(initial_arrays)))
@@ -206,9 +226,11 @@ def _arrays_in(record: Mapping[str, Stored]) -> Arrays:
 class ProxyRounds(_Rounds):
     """For an app with a `server_fn` and a `client_fn`. Its strategy reaches each client by a proxy."""
 
-    def fit(self, flower: server.Server) -> tuple[server.History, float]:
+    def fit(self, flower: server.Server, num_rounds: int) -> tuple[server.History, float]:
         """Replaces `Server.fit`."""
-        _check_aggregation(self.strategy, server.strategy.FedAvg, "aggregate_fit")
+        functions = ("fit_metrics_aggregation_fn", "evaluate_metrics_aggregation_fn")
+        _check_aggregation(self.strategy, server.strategy.FedAvg, "aggregate_fit", *functions)
+        self.check_rounds(num_rounds)
         self._proxies, started = flower.client_manager(), time.monotonic()
         with self.grid.opened_for(self.strategy):
             first = _numbered(flower._get_initial_parameters(server_round=0, timeout=None))

@@ -2,11 +2,11 @@
 
 import json
 import sys
+from pathlib import Path
 
 import numpy
 import pytest
-from medoid import _environment
-from medoid._flower_app import run_app
+from medoid import _environment, flower
 from safetensors.numpy import load_file
 from test_daemons import medoid
 
@@ -96,10 +96,10 @@ def run(tmp_path, monkeypatch):
     monkeypatch.setattr(_environment, "state_directory", tmp_path)
     monkeypatch.setattr(sys, "path", list(sys.path))
 
-    def start(more="", *flags):
-        write(tmp_path, more)
+    def start(more="", *flags, folder=tmp_path):
+        write(folder, more)
         try:
-            run_app([str(tmp_path), *flags])
+            flower._main([str(folder), *flags])
             return sys.modules["line.app"]
         finally:
             sys.modules.pop("line.app", None), sys.modules.pop("line", None)
@@ -242,3 +242,55 @@ def test_two_members_train_an_app_and_its_evaluations_judge_and_choose_their_mod
     assert [peer["loss"] for peer in peers] == pytest.approx([5, 5], abs=0.1)
     own = sorted(load_file(path)["w"][0] for path in tmp_path.rglob("own.safetensors"))
     assert own == pytest.approx([0, 10], abs=0.1)
+
+
+SAVING = """
+from pathlib import Path
+
+def save(round, arrays):
+    Path(%r).write_text("alone")
+
+def step(arrays, context):
+    seen.append([Path(name).read_text() for name in ("../data", "large", "out/head", "state/identity.key")])
+    seen.append([Path(name).is_symlink() for name in ("large", "state")])
+    for path in ("out/head", "linked/head", "new", Path(__file__).parent / "beside"):
+        Path(path).write_text("alone")
+    return arrays
+
+options = {"evaluate_fn": save}
+"""
+
+
+@pytest.mark.parametrize(("phase", "flags"), [("alone", []), ("doctor", []), ("own", ["--always-evaluate-fn"])])
+def test_a_run_outside_the_swarm_leaves_the_files_of_an_app_alone(daemon, run, tmp_path, monkeypatch, phase, flags):
+    site = tmp_path / "site"
+    files = {name: "swarm" for name in ("data", "final", "far/head", "app/out/head", "app/state/identity.key")}
+    files["app/large"] = "x" * 10_001
+    for name, text in files.items():
+        (site / name).parent.mkdir(parents=True, exist_ok=True)
+        (site / name).write_text(text)
+    (site / "app/linked").symlink_to("../far")
+    (site / "app/out/loop").symlink_to("..")
+    monkeypatch.chdir(site / "app")
+    monkeypatch.setenv("PWD", str(site / "app"))
+    monkeypatch.setenv("MEDOID_PHASE", phase)
+    monkeypatch.setattr("medoid._working_copy._MAX_BYTES", 10_000)
+    daemon(request(1), "evaluate", "end")
+    app = run(SAVING % str(site / "final"), *flags, folder=Path())
+    assert app.seen[1:] == [["swarm", files["app/large"], "swarm", "swarm"], [True, True]]
+    assert {name: (site / name).read_text() for name in files} == {**files, "final": "alone" if flags else "swarm"}
+    assert not (site / "app/new").exists() and not (site / "app/line/beside").exists()
+
+
+@pytest.mark.parametrize(
+    ("more", "warning"),
+    [
+        ("strategy = FedAvg(evaluate_metrics_aggr_fn=lambda *_: None)", "evaluate_metrics_aggr_fn does not run"),
+        ("class Own(FedAvg):\n  def aggregate_evaluate(*_): ...\nstrategy = Own()", "Own.aggregate_evaluate does not"),
+        (OWN_MAIN % "strategy.start(grid, record(first), 9)", "plans 9 rounds, but this run has 4"),
+    ],
+)
+def test_code_that_does_not_run_and_another_number_of_rounds_get_a_warning(daemon, run, capsys, more, warning):
+    daemon()
+    run(more)
+    assert warning in capsys.readouterr().err
