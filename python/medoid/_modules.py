@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import copy
 import gc
+import os
 from typing import Hashable, Iterator, Mapping, NamedTuple
 
 import torch
@@ -65,6 +66,8 @@ def live_models() -> list[nn.Module]:
 
     A `state_dict` or a list of arrays does not say which tensors are frozen or buffers. Its module does.
     """
+    if os.environ.get("MEDOID_WATCH") == "0":
+        return []
     # `isinstance` would read attributes of every object, which wakes lazy modules and proxies.
     modules = [one for one in gc.get_objects() if issubclass(type(one), nn.Module) and "_modules" in vars(one)]
     return [
@@ -75,9 +78,15 @@ def live_models() -> list[nn.Module]:
     ]
 
 
+def is_older_fsdp(module: nn.Module) -> bool:
+    """Whether `module` is FullyShardedDataParallel, or a wrapper around that."""
+    inner = inner_of(module)
+    return inner is not None and ("_fsdp_wrapped_module" in module._modules or is_older_fsdp(inner))
+
+
 def is_sharded(module: nn.Module) -> bool:
     parts = list(module.modules())
-    wrappers = [part for part in parts if "_fsdp_wrapped_module" in part._modules]
+    wrappers = list(filter(is_older_fsdp, parts))
     wrapped = {id(value) for wrapper in wrappers for value in wrapper.parameters()}
     if any(getattr(value, "_fsdp_flattened", False) and id(value) not in wrapped for value in module.parameters()):
         raise ValueError("This module is inside FullyShardedDataParallel. Pass that wrapper to medoid.join.")
@@ -93,6 +102,8 @@ class Module(Model):
         for name, (_, _, value) in entries_of(module):
             if nn.parameter.is_lazy(value) or (value.is_meta and value.requires_grad):
                 raise ValueError(f"{name} has no values yet. Load the model, or run it once, before medoid.join.")
+            if value.numel() < getattr(value, "ds_numel", 0):
+                raise ValueError("DeepSpeed's ZeRO 3 cannot take the swarm's model. Use stage 1 or 2, or FSDP.")
         self._watch = NanWatch([module, unwrapped(module)] if check_output else [])
         self._reads_offloaded = True
         sources = sources_in(module)
@@ -140,6 +151,10 @@ class Module(Model):
 
     def begin(self) -> None:
         self._watch.start()
+        for value in self._module.parameters():
+            # DeepSpeed trains its own copy in float32, and writes it over the model at each step.
+            if hasattr(value, "set_full_hp_param"):
+                value.set_full_hp_param(value.detach())
 
     def finish(self, has_trained: bool) -> bool:
         return self._watch.stop()
@@ -164,8 +179,11 @@ class StateDict(Model):
 
     def roles(self) -> dict[str, Role]:
         owners: dict[Hashable, tuple[Entry, nn.Module]] = {}
+        tensors = [one for one in self._values.values() if isinstance(one, torch.Tensor)]
+        shows_roles = all(isinstance(one, nn.Parameter) or one.requires_grad for one in tensors)
+        self.has_searched_heap = not shows_roles and os.environ.get("MEDOID_WATCH") != "0"
         # The largest module comes last, so each tensor gets its outermost module.
-        for root in sorted(live_models(), key=lambda module: len(list(module.modules()))):
+        for root in sorted([] if shows_roles else live_models(), key=lambda module: len(list(module.modules()))):
             owners.update({TorchTensor(entry.value).identity(): (entry, root) for _, entry in entries_of(root)})
         owners.pop(None, None)
         roles = {}

@@ -1,6 +1,7 @@
-"""Watches the first step that each optimiser of PyTorch takes in a round.
+"""Watches the first steps that the optimisers of PyTorch take in a round.
 
-By then the script has loaded whatever it loads. So the weights must be the swarm's, and the schedule at its round.
+By the first, the script has loaded whatever it loads. So the weights must be the swarm's, and the schedule at its
+round. By the second, an optimiser with its own copy of the weights has written that over them.
 """
 
 from __future__ import annotations
@@ -11,7 +12,7 @@ from typing import Collection, Dict, Mapping
 
 import torch
 from torch import nn
-from torch.optim import Optimizer
+from torch.optim import LBFGS, Optimizer
 
 from ._ending import REPLACED
 from ._environment import warn
@@ -28,12 +29,21 @@ Sample = Dict[str, torch.Tensor]
 
 
 class StepWatch:
-    """`names` are the exchanged parameters of `model`. Unless that is a module or a dict, only schedules count."""
+    """`names` are the exchanged parameters of `model`. Unless that is a module or a dict, only schedules count.
 
-    def __init__(self, model: object, names: Collection[str]) -> None:
-        self._model, self._names = model, names
-        self._schedules = Schedules()
-        self._round = 0
+    If the script names its `optimizers`, the weights are compared only at their steps.
+    """
+
+    def __init__(
+        self,
+        model: object,
+        names: Collection[str],
+        schedules: Schedules | None = None,
+        optimizers: Collection[object] = (),
+    ) -> None:
+        self._model, self._names, self._optimizers = model, names, optimizers
+        self._schedules = schedules or Schedules()
+        self._round = self._steps = 0
         self._stepped: set[int] = set()
         self._received: Sample = {}
         #: The script's first model, and its latest results.
@@ -43,7 +53,7 @@ class StepWatch:
     def begin(self, round: int) -> None:
         _in_round.clear()
         _in_round.add(self)
-        self._round, self._stepped = round, set()
+        self._round, self._steps, self._stepped = round, 0, set()
         self._received = _sample(self._model, self._names)
 
     def finish(self) -> None:
@@ -52,28 +62,60 @@ class StepWatch:
         del self._own[1:-_RESULTS]
 
     def before_step(self, optimizer: Optimizer) -> None:
-        if id(optimizer) in self._stepped:
+        if not self._has_warned and (not self._optimizers or optimizer in self._optimizers):
+            self._check(optimizer)
+        if id(optimizer) not in self._stepped:
+            self._stepped.add(id(optimizer))
+            self._schedules.place(optimizer, self._round)
+
+    def _check(self, optimizer: Optimizer) -> None:
+        # The first steps of several optimisers count as one.
+        if self._steps > 0 and id(optimizer) not in self._stepped:
             return
-        if not self._stepped and not self._has_warned and self._is_replaced():
-            self._has_warned = True
-            warn(
+        self._steps += 1
+        if self._steps == 1 and self._is_replaced():
+            self._warn(
                 f"{REPLACED} in round {self._round}, before its first step. So it trains on from other weights. Load "
                 "checkpoints only before medoid.join. With transformers or Lightning, use medoid's SwarmCallback."
             )
-        self._stepped.add(id(optimizer))
-        self._schedules.place(optimizer, self._round)
+        # One step of L-BFGS is many iterations, which may well end where those of the last round did.
+        elif self._steps == 2 and not isinstance(optimizer, LBFGS) and self._is_undone():
+            self._warn(
+                f"{REPLACED} in round {self._round}: its first step leads back to its own last result. So it trains "
+                "alone. If the optimiser keeps its own copy of the weights, refresh that copy after each receive."
+            )
+        elif self._steps == 1 and optimizer.state and "ScheduleFree" in type(optimizer).__name__:
+            self._warn(
+                f"{type(optimizer).__name__} keeps its own sequence of weights, which undoes a part of the other "
+                "members' work in each round. Use another optimiser, such as AdamW."
+            )
+
+    def _warn(self, text: str) -> None:
+        self._has_warned = True
+        warn(text)
+
+    def _vectors(self) -> tuple[list[int], list[torch.Tensor]]:
+        """The size of each tensor's sample. Then the samples of the present, the received and the own weights."""
+        sample, earlier = _sample(self._model, self._names), [self._received, *self._own]
+        names = [name for name, one in sample.items() if _fits(one, *(other.get(name) for other in earlier))]
+        parts = [[one[name].to(sample[name].dtype).double() for name in names] for one in (sample, *earlier)]
+        return [len(sample[name]) for name in names], [torch.cat(one) for one in parts if one]
+
+    def _is_undone(self) -> bool:
+        """Whether the weights are back at the script's last result. One honest step of several gets about half way."""
+        sizes, vectors = self._vectors()
+        if not sizes:
+            return False
+        now, received, *_, own = vectors
+        return bool(3 * (now - own).norm() < (now - received).norm())
 
     def _is_replaced(self) -> bool:
         """Whether the weights are back at the script's own, or unlike the swarm's. Clips and norms are neither."""
-        sample, earlier = _sample(self._model, self._names), [self._received, *self._own]
-        names = [name for name, one in sample.items() if _fits(one, *(other.get(name) for other in earlier))]
-        if not names:
+        sizes, vectors = self._vectors()
+        if not sizes:
             return False
-        now, received, *owns = (
-            torch.cat([one[name].to(sample[name].dtype).double() for name in names]) for one in (sample, *earlier)
-        )
+        now, received, *owns = vectors
         # Each tensor may have been scaled on its own.
-        sizes = [len(sample[name]) for name in names]
         kept = sum(b.norm() * (a @ b) / a.norm() for a, b in zip(now.split(sizes), received.split(sizes)) if a.any())
         is_unlike = kept < 0.7 * (received @ received) and (now != received).double().mean() > 0.5
         return bool(is_unlike or min((now - own).norm() for own in owns) < 0.5 * (now - received).norm())
