@@ -17,7 +17,13 @@ from torch import distributed, nn
 if torch.__version__ < "2.7":
     raise RuntimeError(f"A sharded model needs PyTorch 2.7, and this is {torch.__version__}. Upgrade it, or use DDP.")
 
-from torch.distributed.fsdp import FSDPModule, FullStateDictConfig, FullyShardedDataParallel, StateDictType
+from torch.distributed.fsdp import (
+    FSDPModule,
+    FullStateDictConfig,
+    FullyShardedDataParallel,
+    ShardingStrategy,
+    StateDictType,
+)
 from torch.distributed.tensor import DTensor, distribute_tensor
 
 from ._exchange import Exchange
@@ -92,7 +98,7 @@ class ShardedModule(Module):
             yield
             return
         # The older wrapper has names and shapes only while it is gathered. A graphics card may be too small for that.
-        gathered = units[0].summon_full_params(self._module, writeback=writes, offload_to_cpu=_is_on_card(units[0]))
+        gathered = units[0].summon_full_params(self._module, writeback=writes, offload_to_cpu=_can_offload(units))
         with contextlib.ExitStack() as stack:
             with _quietly():
                 stack.enter_context(gathered)
@@ -148,9 +154,14 @@ def _keys_of_state_dict(module: nn.Module) -> Iterable[str]:
     units = FullyShardedDataParallel.fsdp_modules(module)
     if not units:
         return module.state_dict()
-    config = FullStateDictConfig(offload_to_cpu=_is_on_card(units[0]))
+    config = FullStateDictConfig(offload_to_cpu=_can_offload(units))
     with _quietly(), FullyShardedDataParallel.state_dict_type(module, StateDictType.FULL_STATE_DICT, config):
         return module.state_dict()
+
+
+def _can_offload(units: Sequence[FullyShardedDataParallel]) -> bool:
+    """PyTorch refuses it for NO_SHARD, which it also chooses for a single rank."""
+    return all(_is_on_card(unit) and unit.sharding_strategy != ShardingStrategy.NO_SHARD for unit in units)
 
 
 def _is_on_card(unit: FullyShardedDataParallel) -> bool:

@@ -21,6 +21,7 @@ class TorchTensor(Tensor):
         self._value = torch.view_as_real(value) if value.is_complex() else value
         self.shape = list(self._value.shape)
         self.device = str(value.device)
+        self.is_wide = self._value.dtype in (torch.float64, torch.int32, torch.int64)
 
     def _refuse_shards(self) -> None:
         if is_dtensor(self._value):
@@ -28,7 +29,7 @@ class TorchTensor(Tensor):
 
     def _view(self, memory: memoryview) -> torch.Tensor:
         self._refuse_shards()
-        return torch.frombuffer(memory, dtype=torch.float32).view(self.shape)
+        return torch.frombuffer(memory, dtype=torch.float64 if memory.format == "d" else torch.float32).view(self.shape)
 
     def load(self, memory: memoryview) -> None:
         self._value.copy_(self._view(memory))
@@ -92,14 +93,6 @@ class TorchTensor(Tensor):
             squares, first, second = squares + float(x @ x), first + float(x @ i.cos()), second + float(x @ i.sin())
             start += len(x)
         return squares, first, second
-
-
-def size_of(batch: object) -> int:
-    """The number of samples in a batch, or 0 if the batch has no tensor that shows it."""
-    if isinstance(batch, torch.Tensor):
-        return len(batch) if batch.ndim > 0 else 1
-    parts = batch.values() if isinstance(batch, Mapping) else batch if isinstance(batch, (tuple, list)) else ()
-    return next((size for size in map(size_of, parts) if size > 0), 0)
 
 
 def in_eval_mode(

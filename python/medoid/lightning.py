@@ -18,10 +18,13 @@ from typing import TYPE_CHECKING, Mapping, Sequence
 
 import torch
 
+from ._batches import size_of
 from ._environment import say, warn
+from ._modules import is_older_fsdp
+from ._phase import disable, is_outside_swarm
 from ._schedules import repeat
 from ._swarm import Evaluate, Swarm
-from ._torch import in_eval_mode, size_of
+from ._torch import in_eval_mode
 
 # Lightning comes in two packages, and a Trainer accepts only the callbacks of its own.
 _PACKAGES = [name for name in ("lightning.pytorch", "pytorch_lightning") if name in sys.modules] or [
@@ -62,6 +65,15 @@ class SwarmCallback(Callback):
         self._has_validated = self._has_warned = False
         #: The state of each schedule and its rates, before a checkpoint or a step has changed them.
         self._first_schedules: list[tuple[dict[str, object], list[float]]] = []
+        for package in _PACKAGES if is_outside_swarm() else ():
+            # A CSVLogger with a fixed version deletes its earlier file before any callback runs.
+            disable(importlib.import_module(f"{package}.loggers.csv_logs").ExperimentWriter, "_check_log_dir_exists")
+
+    def setup(self, trainer: Trainer, pl_module: LightningModule, stage: str) -> None:
+        if is_outside_swarm():
+            disable(trainer, "save_checkpoint")
+            for logger in trainer.loggers:
+                disable(logger, "log_hyperparams", "log_graph", "log_metrics", "save")
 
     def on_fit_start(self, trainer: Trainer, pl_module: LightningModule) -> None:
         for config in trainer.lr_scheduler_configs:
@@ -77,10 +89,12 @@ class SwarmCallback(Callback):
         evaluate, validate = (
             None if one is None else partial(in_eval_mode, pl_module, one) for one in (self._evaluate, self._validate)
         )
-        if os.environ.get("MEDOID_PHASE", "swarm") != "swarm":
+        if is_outside_swarm():
             # The checkpoints belong to the swarm's run.
             _remove(trainer, trainer.checkpoint_callbacks)
-        self.swarm = Swarm(pl_module, evaluate, validate=validate, exchange=self._exchange, local=self._local)
+        wrapper = trainer.strategy.model
+        model = wrapper if wrapper is not None and is_older_fsdp(wrapper) else pl_module
+        self.swarm = Swarm(model, evaluate, validate=validate, exchange=self._exchange, local=self._local)
         self._receive(trainer, self.swarm)
         if trainer.is_global_zero:
             say(f"The swarm decides when fit ends. It has {self.swarm.rounds} rounds, with epochs={self._epochs}.")

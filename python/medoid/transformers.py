@@ -12,28 +12,33 @@ import inspect
 import itertools
 import json
 import math
-import os
 import sys
 from functools import partial
 from pathlib import Path
-from typing import Callable, Iterator, Mapping, Sequence, SupportsFloat
+from typing import Any, Callable, Iterator, Mapping, Sequence, SupportsFloat
 
 import torch
 from transformers import Trainer, TrainerCallback, TrainerControl, TrainerState, TrainingArguments
 from transformers.trainer_utils import SaveStrategy, has_length
 
 from . import _environment
+from ._batches import size_of_step
 from ._connection import planned_steps
+from ._phase import disable, is_outside_swarm
 from ._schedules import repeat
 from ._swarm import Evaluate, Swarm
-from ._torch import in_eval_mode, size_of
+from ._torch import in_eval_mode
+
+#: The modules of the callbacks for `report_to`, and for a checkpoint on SIGTERM.
+_WRITERS = ("transformers.integrations", "transformers.trainer_jit_checkpoint")
 
 
 class SwarmCallback(TrainerCallback):
     """Makes `epochs` epochs, or `steps` steps of the optimiser, one round. The swarm decides when `train` ends.
 
     By default a round is one epoch, or its share of `max_steps` if that is set. `evaluate` defaults to the Trainer's
-    evaluation on its `eval_dataset`. `medoid.join` describes the other arguments.
+    evaluation on its `eval_dataset`. `samples` is the member's size, by default the number of records in the round.
+    `medoid.join` describes the other arguments.
     """
 
     def __init__(
@@ -43,24 +48,27 @@ class SwarmCallback(TrainerCallback):
         validate: Evaluate | None = None,
         epochs: int | None = None,
         steps: int | None = None,
+        samples: int | None = None,
         exchange: Sequence[str] = (),
         local: Sequence[str] = (),
     ) -> None:
         if epochs is not None and steps is not None:
             raise ValueError("A round has either epochs or steps. Pass only one of them.")
-        for name, value in (("epochs", epochs), ("steps", steps)):
+        for name, value in (("epochs", epochs), ("steps", steps), ("samples", samples)):
             if value is not None and (type(value) is not int or value < 1):
                 raise ValueError(f"{name} is {value!r}. Set it to a whole number above 0.")
         #: The connection to the swarm, once training has started.
         self.swarm: Swarm | None = None
         self._evaluate, self._validate, self._exchange, self._local = evaluate, validate, exchange, local
-        self._epochs, self._steps = epochs, steps
+        self._epochs, self._steps, self._size = epochs, steps, samples
         self._trainer: Trainer = None
         self._is_training = self._must_evaluate = self._must_save = self._has_voted = False
         #: The epochs in a row without a step, counting the current one.
         self._idle_epochs = 1
         self._steps_of_round = self._steps_done = self._samples = self._batches_to_skip = self._epoch = 0
         self._loss: torch.Tensor | float = 0.0
+        #: The number of means in `_loss`. A stream that ends within a step gives that step two.
+        self._means = 0
 
     def on_init_end(self, *_: object, **__: object) -> None:
         # A callback gets no Trainer, and its events can change neither the number of steps nor the place in the data.
@@ -72,6 +80,9 @@ class SwarmCallback(TrainerCallback):
             if not hasattr(trainer, name):
                 raise RuntimeError("SwarmCallback needs a newer transformers. Run: pip install -U transformers")
             setattr(trainer, name, partial(getattr(self, f"_{name}"), getattr(trainer, name)))
+        if is_outside_swarm():
+            # Any callback may ask for a checkpoint, whatever `save_strategy` says.
+            disable(trainer, "_save_checkpoint", "save_model")
 
     def _train(
         self, train: Callable[..., object], resume_from_checkpoint: object = None, *rest: object, **options: object
@@ -79,9 +90,10 @@ class SwarmCallback(TrainerCallback):
         if self.swarm is not None:
             raise RuntimeError("The script calls train twice. With SwarmCallback, one train runs all rounds.")
         args, callbacks = self._trainer.args, self._trainer.callback_handler.callbacks
-        if os.environ.get("MEDOID_PHASE", "swarm") != "swarm":
-            # The checkpoints belong to the swarm's run.
+        if is_outside_swarm():
+            # The checkpoints and the logs belong to the swarm's run.
             args.save_strategy, resume_from_checkpoint = SaveStrategy.NO, None
+            callbacks[:] = [one for one in callbacks if not type(one).__module__.startswith(_WRITERS)]
         if resume_from_checkpoint is True:
             # medoid uses one command for the first start and for restarts.
             resume_from_checkpoint = _last_whole_checkpoint(Path(args.output_dir))
@@ -130,7 +142,7 @@ class SwarmCallback(TrainerCallback):
 
     def _begin_round(self, swarm: Swarm, state: TrainerState, control: TrainerControl) -> None:
         """Moves the count of steps and the schedule to the swarm's round."""
-        self._steps_done, self._samples, self._loss = 0, 0, 0.0
+        self._steps_done, self._samples, self._means, self._loss = 0, 0, 0, 0.0
         control.should_training_stop = not self._is_training
         if not self._is_training:
             return
@@ -151,18 +163,24 @@ class SwarmCallback(TrainerCallback):
         if set_epoch is not None:
             vars(loader)["set_epoch"] = lambda _: set_epoch(self._epoch)
 
-    def _get_batch_samples(self, get: Callable[..., object], batches: Iterator[object], *rest: object) -> object:
+    def _get_batch_samples(
+        self, get: Callable[..., tuple[list[object], object]], batches: Iterator[object], *rest: object
+    ) -> object:
         # The Trainer takes at least one step, also if the script starts after the last round.
         if not self._is_training:
             return [], None
         next(itertools.islice(batches, self._batches_to_skip, self._batches_to_skip), None)
         self._batches_to_skip = 0
-        return get(batches, *rest)
+        drawn, items = get(batches, *rest)
+        if drawn:
+            loader, ranks = self._trainer.callback_handler.train_dataloader, self._trainer.args.world_size
+            self._samples += size_of_step(drawn, loader, ranks)
+            self._means += 1
+        return drawn, items
 
     def _training_step(
         self, step: Callable[..., torch.Tensor], model: object, inputs: object, *rest: object
     ) -> torch.Tensor:
-        self._samples += size_of(inputs) * self._trainer.args.world_size
         loss = step(model, inputs, *rest)
         self._loss = self._loss + loss.detach().float()
         return loss
@@ -175,7 +193,7 @@ class SwarmCallback(TrainerCallback):
         control.should_training_stop &= state.global_step < state.max_steps
         self._vote(control)
         if self._steps_done == self._steps_of_round:
-            self.swarm.send(self._samples, loss=torch.as_tensor(self._loss / self._steps_done))
+            self.swarm.send(self._size or self._samples, loss=torch.as_tensor(self._loss / max(self._means, 1)))
             self._is_training = self.swarm.receive()
             self._begin_round(self.swarm, state, control)
         if not self._is_training:
@@ -230,9 +248,21 @@ class SwarmCallback(TrainerCallback):
             return metrics
         times = ("_runtime", "_per_second", "_preparation_time", "epoch", "num_input_tokens_seen")
         named = {name.replace("eval_", "", 1): value for name, value in metrics.items() if not name.endswith(times)}
-        if measure == trainer.evaluate and "loss" in named and has_length(trainer.eval_dataset):
-            named["samples"] = len(trainer.eval_dataset)
-        return named
+        return {**named, **_totals(named, trainer.eval_dataset)} if measure == trainer.evaluate else named
+
+
+def _totals(metrics: Mapping[str, SupportsFloat], data: Any) -> dict[str, float]:
+    """`loss`, `accuracy` and `samples` of all data sets together. Streams have no sizes, and count equally."""
+    parts = {f"{name}_": part for name, part in data.items()} if isinstance(data, dict) else {"": data}
+    has_sizes = all(map(has_length, parts.values()))
+    sizes = {prefix: len(part) if has_sizes else 1 for prefix, part in parts.items()}
+    total = sum(sizes.values())
+    means = {
+        name: sum(size / total * float(metrics[prefix + name]) for prefix, size in sizes.items())
+        for name in ("loss", "accuracy")
+        if total > 0 and all(prefix + name in metrics for prefix in sizes)
+    }
+    return {**means, "samples": total} if has_sizes and means else means
 
 
 def _last_whole_checkpoint(folder: Path) -> str | None:

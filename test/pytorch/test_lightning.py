@@ -9,6 +9,7 @@ import pytorch_lightning
 import torch
 from medoid.lightning import SwarmCallback
 from torch import nn
+from torch.distributed.fsdp import FullyShardedDataParallel
 
 DATA = torch.utils.data.DataLoader(torch.linspace(-1, 1, 24).view(12, 2), batch_size=4)
 QUIET = dict(logger=False, enable_checkpointing=False, enable_progress_bar=False, enable_model_summary=False)
@@ -154,3 +155,34 @@ def test_training_alone_for_the_verdict_saves_no_checkpoint(daemon, tmp_path, mo
     daemon()
     fit(SwarmCallback(), lightning.pytorch.callbacks.ModelCheckpoint(tmp_path))
     assert not list(tmp_path.iterdir())
+
+
+def test_a_run_outside_the_swarm_keeps_its_logs_and_the_checkpoints_of_a_hook(daemon, tmp_path, monkeypatch):
+    def files_after(phase):
+        monkeypatch.setenv("MEDOID_PHASE", phase)
+        daemon()
+        model = module_of(lightning)
+        model.on_train_epoch_end = lambda: model.trainer.save_checkpoint(tmp_path / "own.ckpt")
+        options = {**QUIET, "logger": lightning.pytorch.loggers.CSVLogger(tmp_path, version=0), "log_every_n_steps": 1}
+        lightning.Trainer(callbacks=[SwarmCallback()], **options).fit(model, DATA)
+        return {path.name: (path.read_bytes(), path.stat().st_mtime_ns) for path in tmp_path.rglob("*.*")}
+
+    saved = files_after("swarm")
+    assert {"own.ckpt", "metrics.csv"} <= saved.keys() and files_after("alone") == saved
+
+
+def test_a_strategy_with_the_older_fsdp_trains_on_one_card(daemon, monkeypatch, request):
+    """Lightning's own strategy needs a card. This one wraps the module in the same way."""
+
+    class Wrapping(lightning.pytorch.strategies.SingleDeviceStrategy):
+        def _setup_model(self, model):
+            return FullyShardedDataParallel(model, device_id=torch.device("cpu"), use_orig_params=True)
+
+    monkeypatch.setenv("GLOO_SOCKET_IFNAME", "lo")
+    monkeypatch.setattr("medoid._sharded._is_on_card", lambda _: True)
+    torch.distributed.init_process_group("gloo", store=torch.distributed.HashStore(), rank=0, world_size=1)
+    request.addfinalizer(torch.distributed.destroy_process_group)
+    mock, model = daemon("train", ("end", numpy.ones_like)), module_of(lightning)
+    lightning.Trainer(strategy=Wrapping("cpu"), callbacks=[SwarmCallback()], **QUIET).fit(model, DATA)
+    assert mock.names[0] == "net.0.weight" and (mock.returned[0][:4] != mock.sent[0][:4]).all()
+    assert (model.net[0].weight == 1).all()

@@ -5,7 +5,14 @@ import pytest
 import torch
 from medoid.transformers import SwarmCallback
 from safetensors.torch import load_file
-from transformers import EarlyStoppingCallback, LlamaConfig, LlamaForCausalLM, Trainer, TrainerCallback
+from transformers import (
+    DataCollatorWithFlattening,
+    EarlyStoppingCallback,
+    LlamaConfig,
+    LlamaForCausalLM,
+    Trainer,
+    TrainerCallback,
+)
 from transformers import TrainingArguments as Arguments
 
 pytestmark = pytest.mark.filterwarnings("ignore:.*pin_memory")
@@ -206,3 +213,50 @@ def test_wrong_uses_are_refused_in_words(make, swarm):
         trainer.train()
     with pytest.raises(RuntimeError, match="calls train twice"):
         trainer.train()
+
+
+def test_no_callback_saves_in_a_run_outside_the_swarm(make, swarm, tmp_path, monkeypatch):
+    class Saver(TrainerCallback):
+        def on_step_end(self, args, state, control, **_):
+            control.should_save = True
+            trainer.save_model()
+
+    monkeypatch.setenv("MEDOID_PHASE", "own")
+    swarm(1, "end")
+    trainer = make(SwarmCallback(), Saver())
+    trainer.train()
+    assert not list(tmp_path.iterdir())
+
+
+def pack(rows):
+    """Takes each row for two records, as after TRL's packing."""
+    return DataCollatorWithFlattening()([{"input_ids": half} for row in rows for half in row["input_ids"].chunk(2)])
+
+
+@pytest.mark.parametrize(
+    ("data", "collator", "rounds", "size"),
+    [
+        (DATA[:9], DataCollatorWithFlattening(), {"epochs": 1}, 9),
+        (DATA[:9], DataCollatorWithFlattening(return_position_ids=False), {"epochs": 1}, 9),
+        (DATA[:9], pack, {"epochs": 1}, 18),
+        (Stream(), DataCollatorWithFlattening(), {"steps": 2}, 8),
+        (DATA, pack, {"steps": 1, "samples": 77}, 77),
+    ],
+)
+def test_the_size_does_not_depend_on_the_collator(make, swarm, data, collator, rounds, size):
+    mock = swarm(1, "end")
+    trainer = make(SwarmCallback(**rounds), data=data, max_steps=1)
+    trainer.data_collator = collator
+    trainer.train()
+    assert mock.reports[0]["samples"] == size
+
+
+def test_a_stream_that_ends_within_a_step_and_several_test_sets_report_true_losses(make, swarm):
+    mock = swarm(1, "evaluate", "end")
+    options = dict(max_steps=1, gradient_accumulation_steps=3, learning_rate=0)
+    trainer = make(SwarmCallback(steps=3), data=Stream(), test={"a": DATA[:2], "b": DATA[2:8]}, **options)
+    trainer.train()
+    loss, (trained, evaluated) = trainer.evaluate(DATA[:8])["eval_loss"], mock.reports
+    assert trained["metrics"]["loss"] == pytest.approx(loss, rel=0.02)
+    assert (evaluated["samples"], list(evaluated["metrics"])) == (8, ["a_loss", "b_loss", "loss"])
+    assert evaluated["metrics"]["loss"] == pytest.approx(loss)
