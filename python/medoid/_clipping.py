@@ -17,7 +17,7 @@ from ._origin import type_and_place
 from ._records import Reader, Record
 from ._vmap import Divergence, Failure, Meter
 
-#: The most records of a chunk, and the most numbers in their gradients.
+#: The most records of a chunk, and without a graphics card the most numbers in their gradients.
 _MAX_CHUNK, _MAX_CHUNK_NUMBERS = 256, 2**23
 #: The most memory for the activations and gradients of a chunk. On a graphics card it is a quarter of the free memory.
 _MAX_CHUNK_BYTES = 2**28
@@ -121,8 +121,10 @@ class ClippedSum:
 
     def _chunk_size(self, bytes_of_one: int) -> int:
         device = self._gradients.device
-        memory = torch.cuda.mem_get_info(device)[0] // 4 if device.type == "cuda" else _MAX_CHUNK_BYTES
-        return min(_MAX_CHUNK, _MAX_CHUNK_NUMBERS // len(self.total), memory // max(1, bytes_of_one))
+        if device.type == "cuda":
+            # Clipping holds each gradient in float32, and its square.
+            return min(_MAX_CHUNK, torch.cuda.mem_get_info(device)[0] // 4 // max(8 * len(self.total), bytes_of_one))
+        return min(_MAX_CHUNK, _MAX_CHUNK_NUMBERS // len(self.total), _MAX_CHUNK_BYTES // max(1, bytes_of_one))
 
     def _add_chunk(self, chunk: list[Record], path: list[bool]) -> list[Record]:
         """Returns the records that leave `path`. A failed chunk is halved, so a bad record costs few calls."""

@@ -39,6 +39,12 @@ def model_of(model: object, check_output: bool, exchange: Sequence[str] = (), lo
             return Module(model, check_output)
     if isinstance(model, HasStateDict):
         return WholeStateDict(model)
+    parts = model.values() if isinstance(model, Mapping) else model if isinstance(model, (list, tuple)) else ()
+    if any(is_instance(part, "torch.nn", "Module") for part in parts):
+        raise TypeError(
+            f"medoid.join cannot train a {type(model).__name__} of modules. "
+            "Put them into one module, such as nn.ModuleDict({'generator': g, 'discriminator': d})."
+        )
     if isinstance(model, Mapping) and not is_tree(model):
         return _flat_model_of(model)
     if isinstance(model, MutableMapping):

@@ -11,6 +11,7 @@ import medoid
 import numpy
 import pytest
 import torch
+from medoid._clipping import ClippedSum
 from torch import nn
 
 
@@ -274,3 +275,16 @@ def test_a_buffer_that_only_the_training_loop_writes_travels(play):
     started = play(model, train=lambda: model.centers.mul_(2))
     assert started.buffers == ["centers"]
     assert list(started.returned[0][-4:]) == [2, 4, 6, 8]
+
+
+@pytest.mark.parametrize("collect", [list, tuple, lambda parts: dict(zip("gd", parts))])
+def test_several_modules_belong_into_a_module_dict(collect):
+    with pytest.raises(TypeError, match=r"nn\.ModuleDict"):
+        medoid.join(collect([nn.Sequential(nn.Linear(2, 2)), nn.Linear(2, 2)]))
+
+
+@pytest.mark.parametrize(("device", "records"), [("cpu", 1), ("cuda", 64)])
+def test_only_the_free_memory_of_a_card_limits_a_private_chunk(monkeypatch, device, records):
+    monkeypatch.setattr(torch.cuda, "mem_get_info", lambda _: (2**34, 2**35))
+    gradients = types.SimpleNamespace(device=torch.device(device), parameters={"w": torch.empty(2**23)})
+    assert ClippedSum(gradients, None, 1, {})._chunk_size(2**25) == records
