@@ -1,0 +1,47 @@
+/** Every command and option is either drawn by the search, or listed here with the reason why it need not be. */
+
+export const drawn: Record<string, string> = {
+  init: '--data --set --script --private --records --facts --from',
+  key: '--data --json',
+  check: '--json',
+  doctor:
+    '--swarm --join --swarm-id --data --listen --dataset --trainer --json --epsilon --budget --unit --ledger',
+  up: `--swarm --join --swarm-id --name --rounds --from --add --drop --data --listen --announce --dial-only --certificate
+    --dataset --common-test --no-calibration --baseline --no-baseline --no-own --trainer --rule --threads --stream
+    --no-stream --outside-proof --no-page --publish-metrics --no-publish-metrics --sign-script --best --report --json
+    --log-level --log --epsilon --budget --unit --ledger --no-ledger --trainer-timeout`,
+  status: '--data --json',
+  members: '--data --outside-proof --json',
+  open: '--data --no-browser',
+  curves: '--data --run --out',
+  pack: '--data --out --whole-log',
+  evaluate: '--own --no-calibration --json',
+  predict: '--own --no-calibration --out --json',
+  verify: '--swarm-id --roster --card --json',
+}
+
+/** By reason. A command without options stands for all of them. */
+export const harmless: Record<string, readonly string[]> = {
+  'opens no state directory': [
+    'install',
+    'audit',
+    'data',
+    'model',
+    'aggregate',
+    'conformance',
+    'simulate',
+    'compare',
+    'break',
+  ],
+  'makes state directories of its own, and opens none of a member': ['rehearse', 'demo'],
+  'chooses where the same numbers are computed': ['up --backend --gpu --kernels', 'doctor --backend --gpu'],
+  'speaks to the local network; test/hosts tries it in namespaces': ['up --mdns --upnp', 'doctor --upnp'],
+  'changes only the messages to other members': ['up --attack --colluders'],
+  'changes only the settings of a new swarm': ['init --rule', 'up --oldest-member'],
+  'changes only the answer of a command that reads': [
+    'check --outside-proof --records --trainer --dataset',
+    'doctor --announce --dial-only --certificate --rule --outside-proof --no-ledger',
+    'evaluate --set --batch',
+    'predict --set --batch --id --length --seed',
+  ],
+}

@@ -1,0 +1,52 @@
+/** No key, model, record, ledger or user's file is lost, or replaced by a worse one. */
+import { basename, dirname, join } from 'node:path'
+import { digestOf, filesUnder, readModel, readStatements, readText } from '../files.ts'
+import type { Life } from '../life.ts'
+import { type Site, userFiles } from '../site.ts'
+
+/** The things of a site that must stay for good. A result may move to another folder. */
+function belongings(site: Site): string[] {
+  const fixed = ['identity.key', 'table.csv', 'train.py', 'swarm.yaml', ...userFiles]
+  return filesUnder(site.home).flatMap((path) => {
+    const [file, name] = [site.file(path), basename(path)]
+    if (dirname(path).endsWith('.tmp')) return []
+    if (fixed.some((end) => path.endsWith(end))) return [`${path} (${digestOf(readText(file)).slice(0, 8)})`]
+    if (name.endsWith('.ledger'))
+      return readText(file)
+        .split('\n')
+        .slice(0, -1)
+        .map((line, i) => `line ${i + 1} of ${path}: ${line}`)
+    if (name === 'record.json')
+      return readStatements(file).map(({ signer, swarm }) => `the statement of ${signer} on ${swarm}`)
+    if (name === 'own.safetensors') return [`the own model of ${readModel(file)?.swarm}`]
+    const model = name === 'model.safetensors' ? readModel(file) : undefined
+    if (model === undefined) return []
+    const isSigned = readStatements(join(dirname(file), 'record.json')).some(
+      ({ swarm }) => swarm === model.swarm,
+    )
+    return isSigned ? [`the final model of round ${model.step} (${model.weights.slice(0, 8)})`] : []
+  })
+}
+
+export function checkNothingLost(life: Life): void {
+  for (const site of life.sites) {
+    const now = belongings(site)
+    const lost = site.seen.belongings.filter((thing) => !now.includes(thing))
+    life.expect(lost.length === 0, 'nothing is lost', `${site.name}: ${lost.join(', ')}`)
+    const step = site.model?.step ?? 0
+    life.expect(
+      step >= site.seen.step,
+      'no older model replaces a newer',
+      `${site.name}: round ${step} after ${site.seen.step}`,
+    )
+    site.seen = { belongings: now, step }
+    if (life.has('local')) checkLocalTensors(life, site)
+  }
+}
+
+/** The head counts its trainings. A restart may lose those since the last save, which `init` sets to every second round. */
+function checkLocalTensors(life: Life, site: Site): void {
+  const heads = site.events('trained').map(({ head = 0 }) => head)
+  const isKept = heads.every((head, i) => head >= (heads[i - 1] ?? 0) - 1)
+  life.expect(isKept, 'local tensors keep their training', `${site.name}: ${heads}`)
+}

@@ -1,0 +1,140 @@
+/** At the end of a run, exit codes, reports and files agree with what has happened. */
+import { join, resolve } from 'node:path'
+import { readJson, readModel } from '../files.ts'
+import { type Life, lastWords } from '../life.ts'
+import type { Site } from '../site.ts'
+import { checkNothingLost } from './nothing-lost.ts'
+import { checkRecord } from './record.ts'
+import { checkStatus } from './status.ts'
+
+export async function checkResult(life: Life): Promise<void> {
+  checkNothingLost(life)
+  for (const site of life.members) {
+    checkReport(life, site)
+    checkBest(life, site)
+    if (life.setup.kind === 'script') checkSavedFile(life, site)
+    if (life.setup.kind === 'private') checkEpsilon(life, site)
+  }
+  // Each command costs a process, so the members take turns.
+  const site = life.member(life.processes.length)
+  await checkStatus(life, site)
+  await checkRecord(life, site)
+}
+
+function checkReport(life: Life, site: Site): void {
+  const { run, members } = life
+  const { report, model, process } = site
+  if (!report || !model || !process) life.giveUp('a finished member has a model', site.name)
+  const said = `${site.name}: ${lastWords(process)}`
+  if (life.has('fails-afterwards'))
+    life.expect(JSON.stringify(report).includes('no room'), "the report has the script's failure", said)
+  else life.expect(process.child.exitCode === 0 && !report.failure, 'a good run exits with 0', said)
+
+  const votes = members
+    .flatMap((member) => member.events('voted'))
+    .filter(({ start }) => start >= run.firstStart)
+  const earliest = Math.min(
+    run.rounds,
+    (run.endVotedIn ?? Infinity) - 1,
+    ...votes.map(({ round = 0 }) => round),
+  )
+  const steps = `${site.name}: report ${report.step}, model ${model.step}, agreed ${earliest} to ${run.rounds}`
+  life.expect(
+    report.step >= earliest && (run.isDisturbed || report.step <= run.rounds),
+    'a run has the agreed rounds',
+    steps,
+  )
+  if (run.endVotedIn !== undefined && run.endVotedIn < run.rounds - 4)
+    life.expect(report.step < run.rounds, 'a vote of all ends the run', steps)
+  life.expect(
+    model.step === report.step && model.swarm === run.swarm,
+    'the model is that of the report',
+    steps,
+  )
+  life.expect(model.weights === life.member(0).model?.weights, 'all members have one model', site.name)
+  const listed = report.members.map(({ peer }) => peer).sort()
+  life.expect(
+    `${listed}` === `${members.map(({ peer }) => peer).sort()}`,
+    'the report lists the members',
+    `${listed}`,
+  )
+  if (life.setup.isNamed)
+    life.expect(report.names?.[site.peer] === site.name, 'a member keeps its name', site.name)
+  life.expect(report.faults.length === 0, 'no honest member is blamed', JSON.stringify(report.faults))
+  if (report.ownModel)
+    life.expect(
+      readModel(resolve(site.home, report.ownModel.path))?.swarm === run.swarm,
+      'the reported own model is current',
+      said,
+    )
+}
+
+const sumOf = (values: readonly number[] = []) => values.reduce((sum, value) => sum + value, 0)
+const isNear = (a = Number.NaN, b = Number.NaN) => Math.abs(a - b) < 1e-4
+
+function checkSavedFile(life: Life, site: Site): void {
+  const saved = readJson<{ w: number[]; head: number[] }>(site.file('saved.json'))
+  const final = site.model?.tensor('w')
+  life.expect(
+    `${saved?.w}` === `${final}`,
+    "the script's file has the swarm's model",
+    `${site.name}: ${saved?.w} for ${final}`,
+  )
+  const head = site.events('trained').at(-1)?.head ?? 0
+  life.expect(
+    (saved?.head[0] ?? 0) >= head,
+    'local tensors keep their training',
+    `${site.name} saved ${saved?.head} after ${head}`,
+  )
+  const score = site.report?.evaluation?.metrics?.score
+  if (!life.has('never-evaluates'))
+    life.expect(
+      isNear(score, sumOf(final)),
+      'the report measures the final model',
+      `${site.name}: ${score} for ${final}`,
+    )
+}
+
+function checkBest(life: Life, site: Site): void {
+  const choice = site.starts.at(-1)?.best
+  const { best, evaluation } = site.report ?? {}
+  if (choice === undefined) return
+  const evidence = `${site.name}, --best ${choice}: ${JSON.stringify(best)}`
+  const kept = best && readModel(join(best.path, 'model.safetensors'))
+  life.expect(kept && kept.step === best?.step, 'the best round is kept', evidence)
+  if (best === undefined || life.setup.kind !== 'script') return
+  const metric = choice === 'loss' ? 'loss' : 'score'
+  const isBetter = (value = 0) => (choice.startsWith('max:') ? value - best.value : best.value - value) > 1e-4
+  const all = site.events('evaluated')
+  const competing = all.filter(({ start }) =>
+    site.starts.some(({ id, best }) => id === start && best === choice),
+  )
+  // A round that was measured under another choice may stay only if no trained model beats it.
+  const hasWon =
+    competing.some((event) => isNear(event[metric], best.value)) ||
+    !all.some((event) => event.score !== all[0]?.score && isBetter(event[metric]))
+  const last = metric === 'loss' ? evaluation?.loss : evaluation?.metrics?.score
+  life.expect(hasWon && !isBetter(last), 'the best round is the best', evidence)
+  if (metric === 'score')
+    life.expect(isNear(sumOf(kept?.tensor('w')), best.value), 'the best round is kept', evidence)
+}
+
+function checkEpsilon(life: Life, site: Site): void {
+  const { privacy } = site.report ?? {}
+  if (privacy === undefined) life.giveUp('a private run reports its epsilon', site.name)
+  const limit = life.run.epsilon ?? 3
+  site.epsilons.set(`${life.run.swarm}`, { limit, spent: privacy.spent })
+  const runs = [...site.epsilons.values()]
+  const evidence = `${site.name}: ${JSON.stringify({ runs, privacy })}`
+  life.expect(privacy.spent <= limit + 1e-6, "a run keeps to its member's epsilon", evidence)
+  life.expect(
+    runs.every(({ spent }) => privacy.total >= spent - 1e-6),
+    'the total epsilon covers each run',
+    evidence,
+  )
+  life.expect(
+    privacy.total <= sumOf(runs.map(({ limit }) => limit)) + 1e-6,
+    'the total epsilon is at most the sum',
+    evidence,
+  )
+}

@@ -1,0 +1,68 @@
+/** The choices that hold for a whole sequence. The first value of each is the one that shrinking prefers. */
+import { existsSync } from 'node:fs'
+import fc from 'fast-check'
+import { folderOf, releases } from '../releases/releases.ts'
+
+export const folders = {
+  plain: 'state',
+  spaces: "Zoë's state dir",
+  default: '.medoid/founder',
+  // Too long for the path of a socket.
+  long: `${'deep-'.repeat(20)}/state`,
+}
+
+export interface Setup {
+  readonly kind: 'script' | 'table' | 'private'
+  readonly members: number
+  readonly folder: keyof typeof folders
+  /** The arguments of train.py. */
+  readonly habits?: readonly string[]
+  /** The sequence begins with an upgrade: with the directories that this release has stored. */
+  readonly release?: string
+  readonly isNamed?: boolean
+  readonly isListed?: boolean
+  /** Only the first member has a port. */
+  readonly dialOnly?: boolean
+  readonly namesLedger?: boolean
+}
+
+/** Draws at most one word of each group. */
+export const someOf = (...groups: string[][]): fc.Arbitrary<string[]> =>
+  fc
+    .tuple(...groups.map((group) => fc.constantFrom('', ...group)))
+    .map((words) => words.filter((word) => word !== ''))
+
+const habits = someOf(
+  ['validates', 'validates', 'local', 'local', 'never-evaluates'],
+  ['', 'breaks', 'breaks', 'leaves', 'stops'],
+  ['', 'crashes', 'idles', 'fails-afterwards'],
+  ['', 'odd-metrics'],
+  ['with'],
+)
+const folder = fc.constantFrom('plain', 'spaces', 'default', 'long')
+const common = { folder, isNamed: fc.boolean(), isListed: fc.boolean(), dialOnly: fc.boolean() }
+const members = fc.constantFrom(1, 1, 2)
+/** Earlier releases have stored only runs on MNIST, which take too long. */
+const release = fc.constantFrom(...releases.filter((name) => existsSync(folderOf(name, 'stored/table.csv'))))
+
+export const setups: fc.Arbitrary<Setup> = fc.oneof(
+  {
+    weight: 12,
+    arbitrary: fc.record({
+      kind: fc.constant('script'),
+      members: fc.constantFrom(1, 1, 1, 1, 2, 2, 2, 3),
+      habits,
+      ...common,
+    }),
+  },
+  { weight: 2, arbitrary: fc.record({ kind: fc.constant('table'), members, ...common }) },
+  {
+    weight: 3,
+    arbitrary: fc.record({ kind: fc.constant('private'), members, namesLedger: fc.boolean(), ...common }),
+  },
+  { weight: 2, arbitrary: fc.record({ kind: fc.constant('table'), members, folder, release }) },
+  {
+    weight: 1,
+    arbitrary: fc.record({ kind: fc.constant('private'), members: fc.constant(1), folder, release }),
+  },
+)

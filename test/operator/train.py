@@ -1,0 +1,83 @@
+"""A member's script of plain lists. Its arguments are its habits, and it notes all that it does in events.jsonl."""
+
+from __future__ import annotations
+
+import json
+import os
+import sys
+import time
+from pathlib import Path
+
+import medoid
+
+habits = set(sys.argv[1:])
+start = int(os.environ["OPERATOR_START"])
+model = {"w": [0.0, 0.0], "head": [0.0]}
+
+
+def note(kind: str, **facts: float) -> None:
+    if medoid.phase == "swarm":
+        with open("events.jsonl", "a") as events:
+            events.write(json.dumps({"kind": kind, "start": start, **facts}) + "\n")
+
+
+def validate() -> dict[str, float]:
+    return {"loss": abs(sum(model["w"]) - 7.25), "score": sum(model["w"]), "samples": 50}
+
+
+def evaluate() -> dict[str, float]:
+    note("evaluated", **validate())
+    odd = {"step": 0.5, "time": 2, "a,b": 1, "=1+1": 2, "<b>|": 3, "\x1b[31m": 4, "nan": float("nan")}
+    return {**validate(), **(odd if "odd-metrics" in habits else {})}
+
+
+def wait_at_gate(swarm: medoid.Swarm) -> None:
+    """The last rounds have no gate, so that a member which is stopped at one cannot finish."""
+    noted = None
+    while medoid.phase == "swarm" and swarm.round < swarm.rounds - 1 and not Path(f"../released-{start}").exists():
+        gate = int(Path("../gate").read_text())
+        if swarm.round < gate:
+            return
+        if gate != noted:
+            note("waits", round=swarm.round, gate=gate)
+            noted = gate
+        time.sleep(0.02)
+
+
+def train(swarm: medoid.Swarm) -> None:
+    while swarm.receive():
+        wait_at_gate(swarm)
+        if "crashes" in habits and medoid.phase == "swarm" and swarm.round == 4 and not Path("crashed").exists():
+            Path("crashed").touch()
+            raise MemoryError("once")
+        if "idles" not in habits:
+            model["w"][swarm.member % 2] += 1
+        if "local" in habits:
+            model["head"][0] += 1
+        note("trained", round=swarm.round, head=model["head"][0])
+        swarm.send(samples=100, loss=0.5)
+        if swarm.round == 5 and habits & {"stops", "breaks", "leaves"}:
+            note("voted", round=swarm.round)
+            if "stops" not in habits:
+                break
+            swarm.stop()
+    if "leaves" in habits:
+        swarm.leave()
+
+
+joined = medoid.join(
+    model,
+    None if "never-evaluates" in habits else evaluate,
+    validate=validate if "validates" in habits else None,
+    local=["head"] if "local" in habits else [],
+)
+# Releases before 0.4.0 have no `with`.
+if "with" in habits and hasattr(joined, "__enter__"):
+    with joined as entered:
+        train(entered)
+else:
+    train(joined)
+Path("saved.tmp").write_text(json.dumps(model))
+os.replace("saved.tmp", "saved.json")
+if "fails-afterwards" in habits:
+    raise OSError("no room for the plots")
