@@ -30,7 +30,15 @@ export interface Start {
 }
 
 /** The user's own files in the state directory. Some have names like medoid's. */
-export const userFiles = ['notes.txt', 'plots/loss.svg', 'draft.tmp', 'model.pt', 'round-table/minutes.txt']
+export const userFiles = [
+  'notes.txt',
+  'plots/loss.svg',
+  'draft.tmp',
+  'model.pt',
+  'round-12/minutes.txt',
+  'best-loss/why.txt',
+  'best-score.old/why.txt',
+]
 
 export class Site {
   readonly name: string

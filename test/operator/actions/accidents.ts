@@ -37,6 +37,7 @@ export const giveUpGathering = action({
       early,
     )
     await stop(life, early, signal)
+    await checkStatus(life, life.member(0))
   },
 })
 
@@ -105,6 +106,9 @@ const mistakes = [
   'init other.yaml --from missing',
   'members end',
   'curves --run 99',
+  'up --report STATE/record.json',
+  'curves --out STATE/model.safetensors',
+  'pack --out STATE/identity.key',
 ]
 
 export const mistake = action({
@@ -113,7 +117,9 @@ export const mistake = action({
   async run(life, { manner, who, typed }) {
     await finish(life, manner)
     const site = life.member(who)
-    const words = [...typed.split(' '), '--data', site.spell(manner.path)]
+    const words = `${typed} --data STATE`
+      .split(' ')
+      .map((word) => word.replace('STATE', site.spell(manner.path)))
     if (words[0] === 'up') words.push(...onLoopback, ...sourceWords(life))
     await changesNothing(life, site, 'a refused command', results, async () => {
       const { code, text } = await life.type(site, words)

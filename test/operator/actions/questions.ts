@@ -145,4 +145,11 @@ export const verify = question(1, [], async (life, { site, data, ask }) => {
   life.expect(code !== 0, 'verify refuses a model that nobody has signed', text)
   const foreign = await ask('verify', `${data}/record.json`, '--roster', '0'.repeat(64))
   life.expect(foreign.code !== 0, 'verify refuses the record of other members', foreign.text)
+  if (!life.search.offers('verify', '--signer')) return
+  const signers = life.members.flatMap(({ peer }) => ['--signer', peer])
+  const files = [`${data}/record.json`, `${data}/model.safetensors`]
+  const known = await ask('verify', ...files, ...signers)
+  life.expect(known.code === 0, "verify accepts an honest swarm's model", known.text)
+  const unknown = await ask('verify', ...files, '--strict')
+  life.expect(unknown.code !== 0, 'a verdict without known keys says so', unknown.text)
 })

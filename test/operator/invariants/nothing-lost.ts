@@ -1,5 +1,6 @@
 /** No key, model, record, ledger or user's file is lost, or replaced by a worse one. */
 import { basename, dirname, join } from 'node:path'
+import { rowOf } from '../../../src/daemon/state/state-files.ts'
 import { digestOf, filesUnder, readModel, readStatements, readText } from '../files.ts'
 import type { Life } from '../life.ts'
 import { type Site, userFiles } from '../site.ts'
@@ -9,9 +10,10 @@ function belongings(site: Site): string[] {
   const fixed = ['identity.key', 'table.csv', 'train.py', 'swarm.yaml', ...userFiles]
   return filesUnder(site.home).flatMap((path) => {
     const [file, name] = [site.file(path), basename(path)]
-    if (dirname(path).endsWith('.tmp')) return []
+    if (/\.tmp$|\.unfinished-/.test(dirname(path))) return []
     if (fixed.some((end) => path.endsWith(end))) return [`${path} (${digestOf(readText(file)).slice(0, 8)})`]
-    if (name.endsWith('.ledger'))
+    // The head of a ledger may change until the first payment.
+    if (name.endsWith('.ledger') && readText(file).includes('"charged"'))
       return readText(file)
         .split('\n')
         .slice(0, -1)
@@ -40,6 +42,15 @@ export function checkNothingLost(life: Life): void {
       `${site.name}: round ${step} after ${site.seen.step}`,
     )
     site.seen = { belongings: now, step }
+    const unknown = filesUnder(site.state()).filter(
+      (path) =>
+        ![...userFiles, 'report.json'].includes(path) && !rowOf(site.state(), path.replace(/\/.*/, '')),
+    )
+    life.expect(
+      site.isRunning || unknown.length === 0,
+      'the table of the state directory has every file',
+      `${unknown}`,
+    )
     if (life.has('local')) checkLocalTensors(life, site)
   }
 }

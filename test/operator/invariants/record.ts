@@ -7,6 +7,7 @@ import type { Site } from '../site.ts'
 interface Findings {
   readonly swarm: string
   readonly step: number
+  readonly unobservedRounds?: readonly [first: number, last: number][]
   readonly members: readonly { peer: string; stated?: object; observed?: { trained: number } }[]
 }
 
@@ -26,7 +27,7 @@ export async function checkRecord(life: Life, site: Site): Promise<void> {
   checkCard(life, readText(site.file('card.md')))
 }
 
-function checkRounds(life: Life, site: Site, { members, step }: Findings): void {
+function checkRounds(life: Life, site: Site, { members, step, unobservedRounds = [] }: Findings): void {
   const { run, setup } = life
   const { observed, stated } = members.find(({ peer }) => peer === site.peer) ?? {}
   life.expect(stated, 'the record has the statement of each member', site.name)
@@ -35,10 +36,15 @@ function checkRounds(life: Life, site: Site, { members, step }: Findings): void 
   const trained = observed?.trained ?? 0
   const evidence = `${site.name} trained ${known} rounds: ${JSON.stringify(observed)}`
   life.expect(trained <= known, 'the record invents no rounds', evidence)
+  // Only an upgrade excuses rounds that nobody has observed.
+  const unknown =
+    setup.release === undefined
+      ? 0
+      : unobservedRounds.reduce((sum, [first, last]) => sum + last - first + 1, 0)
   // An early end may cut off the round under way.
   const least = Math.min(known, step - run.after)
   if (!run.isDisturbed && !life.has('idles'))
-    life.expect(trained >= least, 'the record denies no rounds', evidence)
+    life.expect(trained + unknown >= least, 'the record denies no rounds', evidence)
 }
 
 function checkCard(life: Life, card: string): void {

@@ -98,7 +98,7 @@ function checkSavedFile(life: Life, site: Site): void {
 function checkBest(life: Life, site: Site): void {
   const choice = site.starts.at(-1)?.best
   const { best, evaluation } = site.report ?? {}
-  if (choice === undefined) return
+  if (choice === undefined || (!best && /warn.*--best/.test(`${site.process?.errors}`))) return
   const evidence = `${site.name}, --best ${choice}: ${JSON.stringify(best)}`
   const kept = best && readModel(join(best.path, 'model.safetensors'))
   life.expect(kept && kept.step === best?.step, 'the best round is kept', evidence)
@@ -114,7 +114,7 @@ function checkBest(life: Life, site: Site): void {
     competing.some((event) => isNear(event[metric], best.value)) ||
     !all.some((event) => event.score !== all[0]?.score && isBetter(event[metric]))
   const last = metric === 'loss' ? evaluation?.loss : evaluation?.metrics?.score
-  life.expect(hasWon && !isBetter(last), 'the best round is the best', evidence)
+  life.expect(hasWon && !isBetter(last ?? best.value), 'the best round is the best', evidence)
   if (metric === 'score')
     life.expect(isNear(sumOf(kept?.tensor('w')), best.value), 'the best round is kept', evidence)
 }
@@ -123,10 +123,10 @@ function checkEpsilon(life: Life, site: Site): void {
   const { privacy } = site.report ?? {}
   if (privacy === undefined) life.giveUp('a private run reports its epsilon', site.name)
   const limit = life.run.epsilon ?? 3
-  site.epsilons.set(`${life.run.swarm}`, { limit, spent: privacy.spent })
+  site.epsilons.set(`${life.run.swarm}`, { limit, spent: privacy.epsilon })
   const runs = [...site.epsilons.values()]
   const evidence = `${site.name}: ${JSON.stringify({ runs, privacy })}`
-  life.expect(privacy.spent <= limit + 1e-6, "a run keeps to its member's epsilon", evidence)
+  life.expect(privacy.epsilon <= limit + 1e-6, "a run keeps to its member's epsilon", evidence)
   life.expect(
     runs.every(({ spent }) => privacy.total >= spent - 1e-6),
     'the total epsilon covers each run',

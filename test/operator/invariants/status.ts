@@ -26,6 +26,8 @@ export async function checkStatus(
         'status shows a finished run',
         evidence,
       )
-  } else if (site.hasJoined && (site.model?.step ?? 0) < run.rounds)
+  } else if (!site.hasJoined)
+    life.expect(run.after === 0 || step >= run.after, 'status forgets no finished rounds', evidence)
+  else if ((site.model?.step ?? 0) < run.rounds)
     life.expect(code !== 0 && ended !== 'finished', 'status does not call a stopped run finished', evidence)
 }
