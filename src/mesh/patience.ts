@@ -14,6 +14,9 @@ export const tolerance = 4
 /** No size earns an extension of more than this many times the time that the others have needed. */
 export const maxStretch = 128
 
+/** The operator is told of a wait for a member that claims at least this many times the size of a small one. */
+export const hugeRatio = 10
+
 /** What a member says about its own work. Nobody can check it. */
 export interface WorkClaim {
   /** Its number of records: 0 if it names none, and null while it learns the number in its first training. */
@@ -33,6 +36,8 @@ export interface PatienceOptions {
   readonly sizeOf?: (peer: PeerId, claimed: number | null) => number | null
   /** Asks a member for its claim. The answer must be passed to `hear`. */
   readonly ask: (peer: PeerId) => void
+  /** Called once for a member that is waited for past the usual deadline: for a huge size, or twice for an unknown one. */
+  readonly onLongWait?: (peer: PeerId, size: number | null) => void
 }
 
 /** The part of `Patience` in one exchange. */
@@ -55,6 +60,10 @@ export class Patience {
   readonly #options: PatienceOptions
   readonly #claims = new Map<PeerId, WorkClaim & { readonly heardAt: Milliseconds }>()
   readonly #limits = new Map<PeerId, Milliseconds>()
+  readonly #waitedMs = new Map<PeerId, Milliseconds>()
+  /** The members that have used an extension in an earlier exchange. */
+  readonly #extended = new Set<PeerId>()
+  readonly #reported = new Set<PeerId>()
   #onChange = () => {}
   #computesSince: Milliseconds
   #votedMs: Milliseconds = 0
@@ -67,6 +76,11 @@ export class Patience {
   /** The members that have an extension in the current exchange, each with the time at which it ends at the latest. */
   get limits(): ReadonlyMap<PeerId, Milliseconds> {
     return this.#limits
+  }
+
+  /** How long the exchanges have waited for each member in all. A wait for several members counts for each. */
+  get waitedMs(): ReadonlyMap<PeerId, Milliseconds> {
+    return this.#waitedMs
   }
 
   /** The least and the greatest extension that the votes allow. */
@@ -119,10 +133,22 @@ export class Patience {
     // A member that has been silent for this long counts as dead. The usual deadline gives it no less.
     const silenceMs = delayBudgetMs + ownMs
     const askEveryMs = silenceMs / 4
+    const extended = new Set<PeerId>()
+    let wait = { awaited: [] as readonly PeerId[], since: 0, usualEnd: 0 }
+    const countWait = (now: Milliseconds) => {
+      for (const peer of wait.awaited) {
+        this.#waitedMs.set(peer, (this.#waitedMs.get(peer) ?? 0) + now - wait.since)
+        if (now <= wait.usualEnd + this.#votedMs || !this.#limits.has(peer)) continue
+        extended.add(peer)
+        this.#reportSize(peer)
+      }
+    }
     return {
       arrived: () => void arrivals.push(clock.now() - since),
       extend: (awaited, usualEnd) => {
         const now = clock.now()
+        countWait(now)
+        wait = { awaited, since: now, usualEnd }
         // Attackers can make neither of these later than the slowest honest member.
         const othersMs = Math.max(ownMs, arrivals[quorum - 1] ?? 0, arrivals.at(-f - 1) ?? 0)
         const extensionOf = this.#extensions(othersMs)
@@ -140,6 +166,8 @@ export class Patience {
       watch: async (onChange, signal) => {
         this.#onChange = onChange
         const end = () => {
+          countWait(clock.now())
+          for (const peer of extended) this.#extended.add(peer)
           this.#onChange = () => {}
           this.#limits.clear()
           this.resume()
@@ -151,6 +179,14 @@ export class Patience {
         }
       },
     }
+  }
+
+  #reportSize(peer: PeerId): void {
+    const size = this.#sizeOf(peer)
+    const isOdd = size === null ? this.#extended.has(peer) : size >= hugeRatio * this.#smallSize()
+    if (!isOdd || this.#reported.has(peer)) return
+    this.#reported.add(peer)
+    this.#options.onLongWait?.(peer, size)
   }
 
   /** @param othersMs how long the other members have needed for the step */

@@ -36,6 +36,13 @@ export type PeerProblem =
   // The network.
   | { readonly code: 'PEER_CANNOT_LISTEN'; readonly addresses: string; readonly reason: string }
   | { readonly code: 'PEER_NO_PORT_MAPPING'; readonly reason: string }
+  | { readonly code: 'PEER_BAD_PROXY'; readonly variable: string; readonly isIgnored: boolean }
+  | {
+      readonly code: 'PEER_LONG_WAIT'
+      readonly peer: string
+      readonly size: number | null
+      readonly votes: number
+    }
   | { readonly code: 'PEER_BAD_LIMITS'; readonly reason: string }
   | { readonly code: 'PEER_NOT_IN_ROSTER'; readonly self: string }
   | { readonly code: 'PEER_FOREIGN_KEY'; readonly peer: string }
@@ -80,6 +87,12 @@ export const peerSentences: Sentences<PeerProblem> = {
     `Cannot listen on ${addresses}: ${reason}. Choose another address or port, or stop the program that uses it.`,
   PEER_NO_PORT_MAPPING: ({ reason }) =>
     `The router forwards no port to this peer: ${reason}. Switch on UPnP in the router, or leave out --upnp: members relay for this peer.`,
+  PEER_BAD_PROXY: ({ variable, isIgnored }) =>
+    isIgnored
+      ? `${variable} does not begin with http:// or https://, so WebSockets are dialled without the proxy. Write it as http://HOST:PORT`
+      : `${variable} is not a valid URL, so no WebSocket can be dialled through it. Check its host and port. In a password, write # as %23, / as %2F, ? as %3F and % as %25`,
+  PEER_LONG_WAIT: ({ peer, size, votes }) =>
+    `The swarm waits past its deadline for ${peer}, which ${size === null ? 'still names no size' : `claims ${size.toLocaleString('en')} records, far more than others`}. Nobody can check a size. To stop waiting, run at ${votes} members: ${medoidCommand('members', 'patience', '0s')}`,
   PEER_BAD_LIMITS: ({ reason }) =>
     `The network limits contradict each other: ${reason}. Correct the swarm file.`,
   PEER_NOT_IN_ROSTER: ({ self }) =>

@@ -3,9 +3,11 @@ import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
 import { Patience, type WorkClaim } from '../../mesh/patience.ts'
 import { isExternal } from '../../model/learner.ts'
 import { systemClock } from '../../peer/base/system.ts'
+import { peerError } from '../../peer/errors.ts'
 import { openMemberNotes } from '../../peer/services/member-notes.ts'
-import { reasonOf } from '../../util/coded-error.ts'
+import { type CodedError, reasonOf } from '../../util/coded-error.ts'
 import type { MissCause } from '../../util/format.ts'
+import { logLineOf } from '../../util/log.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import type { GatheredSwarm } from '../membership/gather-members.ts'
 import type { PeerContext } from '../start/open-peer.ts'
@@ -15,6 +17,8 @@ import type { Ending } from './open-ending.ts'
 
 export interface Pace {
   readonly patience: Patience
+  /** The members whose claimed size has made this peer wait long. */
+  readonly warnings: readonly CodedError[]
   /** Records that the script has answered in `step`, or that this peer goes on without its answer. */
   readonly onScriptStep: (step: Step, hasAnswered: boolean) => void
   /** Completes this peer's counts after its last step, and sends them before the others write their reports. */
@@ -58,6 +62,7 @@ export async function openPace(
       tracker.isTakingPart && overtaken === undefined && (isPrivate || script?.health?.() !== 'restarting'),
     voteMs,
   })
+  const warnings: CodedError[] = []
   const patience = new Patience({
     self: identity.peer,
     clock: systemClock,
@@ -68,6 +73,12 @@ export async function openPace(
     ownClaim,
     sizeOf: (member, claimed) => (followsSizes ? (plan.sizes?.get(member) ?? claimed) : 0),
     ask: (member) => notes.ask(member),
+    onLongWait(member, size) {
+      const votes = history.current.members.length - history.current.f - protocol.serverF
+      const warning = peerError({ code: 'PEER_LONG_WAIT', peer: member, size, votes })
+      warnings.push(warning)
+      log.warn(...logLineOf(warning))
+    },
   })
   const end = new AbortController()
   cleanup.add(() => end.abort())
@@ -106,6 +117,7 @@ export async function openPace(
     .catch((error) => log.warn(reasonOf(error)))
   return {
     patience,
+    warnings,
     onScriptStep(step, hasAnswered) {
       markSkippedUpTo(step - 1)
       // A private script that fails answers with zeros.
