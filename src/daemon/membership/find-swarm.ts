@@ -144,6 +144,9 @@ async function openOrigin(
       return parseReceived(
         await fetchDocument((await openHost()).node, {
           ...origin,
+          ...(membership &&
+            origin.mayContinue &&
+            origin.swarmId && { earlierId: swarmIdOf(membership.document) }),
           onRetry: (problem) => log.warn(...logLineOf(problem)),
           signal,
         }),

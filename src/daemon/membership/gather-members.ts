@@ -14,6 +14,7 @@ import type { RosterHistory } from '../../peer/membership/roster-history.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { logLineOf } from '../../util/log.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'
+import { keepForeignResults } from '../state/kept-results.ts'
 import {
   type ChangeRequest,
   readChanges,
@@ -49,6 +50,8 @@ export interface GatheredSwarm {
   readonly requests: readonly ChangeRequest[]
   /** Returns the addresses of the current members. */
   readonly addresses: () => AddressBook
+  /** The same for the other members that are not connected. */
+  readonly unreached: () => AddressBook
   readonly names: MemberNames
   /** The admission server. It keeps answering late joiners and returning members. */
   readonly server: AdmissionServer
@@ -91,11 +94,15 @@ export async function gatherMembers(options: GatherMembersOptions): Promise<Gath
     )
   const addresses = () =>
     Object.fromEntries(history.current.members.map(({ peer }) => [peer, addressesOf(peer)]))
+  const unreached = () =>
+    Object.fromEntries(
+      Object.entries(addresses()).filter(([peer]) => peer !== host.self && !host.links.connection(peer)),
+    )
   if (canChangeRoster(swarm)) server.follow({ history, addresses })
   const names = await openMemberNames(options, swarm.settings, membership, history, received ?? [])
   server.settle({ ...membership, names: names.signed })
   await (swarm.membership === undefined ? server.announce() : server.open())
-  return { membership, server, history, requests, addresses, names }
+  return { membership, server, history, requests, addresses, unreached, names }
 }
 
 /**
@@ -149,6 +156,7 @@ async function completeMembership(
     ...(complete.changes && { changes: [...complete.changes] }),
     hasBegun: false,
   }
+  await keepForeignResults(data, roster.run, log)
   await writeMembership(data, membership)
   return [membership, complete.names]
 }

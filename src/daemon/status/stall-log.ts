@@ -1,6 +1,7 @@
 /** Logs the beginning and the end of a stall. */
 
 import type { Step } from '../../mesh/mesh.ts'
+import type { AddressBook } from '../../peer/membership/admission-frames.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 
@@ -15,13 +16,32 @@ interface Waiting {
  * Returns a function that logs when the swarm stalls and when it continues.
  *
  * @param usual the number of members that must answer before a step can end, unless the exchange names its quorum
+ * @param unreached returns the addresses at which this peer dials the members that are not connected
  */
-export function stallLogger(log: Log, usual: number): (waiting: Waiting) => void {
+export function stallLogger(
+  log: Log,
+  usual: number,
+  unreached: () => AddressBook = () => ({}),
+): (waiting: Waiting) => void {
   let wasStalled = false
   return ({ step, waitingFor, stalled, quorum: least = usual }) => {
-    if (stalled && !wasStalled)
-      log.warn(...logLineOf(daemonError({ code: 'DAEMON_STALLED', step, missing: waitingFor, least })))
+    if (stalled && !wasStalled) {
+      const [text, fields] = logLineOf(
+        daemonError({ code: 'DAEMON_STALLED', step, missing: waitingFor, least }),
+      )
+      log.warn(text + adviceOn(unreached()), fields)
+    }
     if (wasStalled && !stalled) log.info('the swarm goes on', { step })
     wasStalled = stalled
   }
+}
+
+/** The addresses come last, because a long line is cut. */
+function adviceOn(unreached: AddressBook): string {
+  const tried = Object.entries(unreached).map(
+    ([peer, all]) =>
+      `${peer} at ${all.map((one) => one.replace(/\/p2p\/.*/, '')).join(', ') || 'no address'}`,
+  )
+  if (tried.length === 0) return ''
+  return ` If a member has moved, restart this peer with --join and that member's new address, and without --swarm. Tried: ${tried.join('; ')}`
 }

@@ -55,6 +55,8 @@ export interface FetchDocumentOptions {
    * @default any
    */
   readonly swarmId?: string
+  /** The id of the swarm that `swarmId` continues. A member that still answers with that one is asked again. */
+  readonly earlierId?: string
   /** Called when the first attempt fails and will be retried, and again whenever the error code changes. */
   readonly onRetry?: (problem: CodedError) => void
   readonly signal: AbortSignal
@@ -84,6 +86,10 @@ async function fetchOnce(
     for await (const answer of request(host, [target], { ask: 'document' }, signal)) {
       if (answer.is !== 'document')
         throw peerError({ code: 'PEER_BAD_ANSWER', peer, reason: 'it did not send the swarm document' })
+      if (swarmIdOf(answer.document) === options.earlierId) {
+        const reason = 'it is still in the earlier run, and must be started with the same --rounds'
+        throw peerError({ code: 'PEER_ADMISSION_LOST', peer, reason })
+      }
       await verifyDocument(answer.document, options.swarmId)
       return answer.document
     }

@@ -25,6 +25,8 @@ export const measurementSchema = z.object({
   accuracy: share.nullable(),
   loss: z.number().nullable(),
   samples: z.int().min(0),
+  fromScript: z.enum(['evaluation', 'training']).optional(),
+  neverEvaluates: z.boolean().optional(),
   metrics: z
     .object({
       balancedAccuracy: share.exactOptional(),
