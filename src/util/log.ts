@@ -6,6 +6,7 @@
  */
 import pino from 'pino'
 import { type CodedError, printable } from './coded-error.ts'
+import { withoutCredentials } from './credentials.ts'
 import { LogLimit } from './log-limit.ts'
 
 export const logLevels = ['debug', 'info', 'warn', 'error', 'silent'] as const
@@ -69,9 +70,18 @@ export function createLog({
       const isLimited = code !== undefined || name === 'warn' || name === 'error'
       // Without a code, lines that differ only in their numbers are about the same problem.
       if (!isLimited || limit.allows(code ?? message.replace(/\d+/g, 'N'), peer?.toString()))
-        logger[name](fields, message)
+        logger[name](fieldsWithoutCredentials(fields), withoutCredentials(message))
     }
   return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') }
+}
+
+function fieldsWithoutCredentials(fields: LogFields): LogFields {
+  return Object.fromEntries(
+    Object.entries(fields).map(([name, value]) => [
+      name,
+      typeof value === 'string' ? withoutCredentials(value) : value,
+    ]),
+  )
 }
 
 /** Converts a coded error to the arguments of a log call: its message, and its code as a field. */

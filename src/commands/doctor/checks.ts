@@ -21,6 +21,7 @@ import { newIdentity } from '../../peer/identity.ts'
 import { fetchDocument } from '../../peer/membership/admission-client.ts'
 import { type ReachableAddress, reachOf } from '../../peer/network/address-scope.ts'
 import { requestDialBacks } from '../../peer/network/dial-back.ts'
+import { findProxyProblem } from '../../peer/network/proxy.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { formatBytes, shortStanding } from '../../util/format.ts'
@@ -49,6 +50,8 @@ export async function checkListening(
   else if (addresses.some((address) => address.endsWith('/tcp/0')))
     say('ok', 'any free port. To open one in a firewall, choose it: --listen /ip4/0.0.0.0/tcp/4001')
   else say('ok', `${addresses.join(', ')} is free`)
+  const proxy = findProxyProblem()
+  if (proxy) say('warning', proxy.error.message)
   if (network.upnp)
     try {
       const { mapPorts } = await import('../../peer/host/port-mapping.ts')

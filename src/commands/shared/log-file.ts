@@ -15,6 +15,10 @@ export const logPaths = (data: string) => [join(data, 'medoid.log.1'), join(data
 export const versionText = (): string =>
   `medoid ${medoidVersion()}, Node.js ${process.versions.node}, ${process.platform} ${process.arch}`
 
+/** Blanks the script's command in the `join` lines of a log, because any of its words may be a password. */
+export const withoutTrainer = (lines: string): string =>
+  lines.replace(/^(\S+ info +join .*? --trainer ).*/gm, '$1(blanked)')
+
 /** Writes at once, so that the lines before a crash are on disk. Never throws: a run matters more than its log. */
 export class LogFile {
   readonly #onFailure: (reason: string) => void
@@ -45,7 +49,7 @@ export class LogFile {
       if (size >= maxLogBytes) renameSync(path, previous)
       const isFirst = this.#needsVersion || size === 0 || size >= maxLogBytes
       const version = isFirst ? `${line.split(' ', 1)[0]} info  ${versionText()}\n` : ''
-      appendFileSync(path, `${version}${line}\n`, { mode: 0o600 })
+      appendFileSync(path, `${version}${withoutTrainer(line)}\n`, { mode: 0o600 })
       this.#needsVersion = false
     } catch (error) {
       if (this.#hasFailed) return

@@ -9,11 +9,12 @@ import { decodeSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
 import { formatCsv } from '../../page/figures.ts'
 import { curveNames } from '../../page/member-view.ts'
 import { reasonOf } from '../../util/coded-error.ts'
+import { credentialFilter, withoutCredentials } from '../../util/credentials.ts'
 import { formatBytes } from '../../util/format.ts'
 import { stateRoot } from '../shared/choices.ts'
 import { commandError } from '../shared/errors.ts'
 import { readRecordedRun } from '../shared/last-run.ts'
-import { logPaths, versionText } from '../shared/log-file.ts'
+import { logPaths, versionText, withoutTrainer } from '../shared/log-file.ts'
 import { refuseInputs, writeOutputFile } from '../shared/output-file.ts'
 import { recentDirectories, recordPath } from '../shared/page.ts'
 import { formatStatus, latestStatus } from '../swarm/status.ts'
@@ -71,16 +72,20 @@ export async function pack(flags: PackFlags, print: (line: string) => void): Pro
   if (![recordPath(data), ...logPaths(data)].some(existsSync))
     throw commandError({ code: 'COMMAND_NO_RUNS', data })
   await refuseStateFile(out, data)
-  const json = (value: unknown) => JSON.stringify(value, undefined, 2)
+  const json = (value: unknown) =>
+    JSON.stringify(value, (_, one) => (typeof one === 'string' ? withoutCredentials(one) : one), 2)
   const parts: Record<string, () => Promise<string | undefined>> = {
     'version.txt': async () => `${versionText()}\n`,
     async 'medoid.log'() {
-      const log = (await Promise.all(logPaths(data).map(readIfExists))).join('')
+      const stored = (await Promise.all(logPaths(data).map(readIfExists))).join('')
+      // Earlier releases logged credentials, and a script may have printed those of its command.
+      const hide = credentialFilter(stored.match(/ --trainer .*/g) ?? [])
+      const log = withoutCredentials(hide(withoutTrainer(stored)))
       return wholeLog ? log : log.replace(/[^\n]+/g, withoutRecords)
     },
     async 'status.txt'() {
       const found = await latestStatus(data)
-      return found && formatStatus(data, found).join('\n')
+      return found && withoutCredentials(formatStatus(data, found).join('\n'))
     },
     'status.json': async () => json(await latestStatus(data)),
     async 'settings.json'() {

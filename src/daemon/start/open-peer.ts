@@ -4,6 +4,7 @@ import type { PeerId } from '../../mesh/mesh.ts'
 import { type ConnectionRefusal, refusalSentences, refusalVerdicts } from '../../peer/errors.ts'
 import { createHost, type Host } from '../../peer/host/host.ts'
 import type { Identity } from '../../peer/identity.ts'
+import { findProxyProblem } from '../../peer/network/proxy.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import { type CodedError, isCodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
@@ -59,6 +60,8 @@ export async function openPeer(options: CompleteOptions, cleanup: Cleanup): Prom
   cleanup.add(() => lock.release())
   const identity = await openKey(data, log)
   await writingDirectory(data, () => recordStateFormat(data))
+  const proxy = findProxyProblem()
+  if (proxy) log.warn(...logLineOf(proxy.error))
   const faults = new FaultCounter(log.warn)
   // In a healthy swarm, many messages arrive on two paths.
   const drops = new FaultCounter((message, fields) =>

@@ -14,6 +14,7 @@ import { WebSocket } from 'ws'
 import { maxWebSocketMessageBytes, webSocketOverheadBytes } from '../limits.ts'
 import { endpointOf, isInBlockList, lookupDialable, loopback, usesTls } from './addresses.ts'
 import { abortOnError } from './control-messages.ts'
+import { findProxyProblem } from './proxy.ts'
 
 /**
  * WebSocket options for both client and server. Compression is off, because the traffic is encrypted and would not
@@ -103,6 +104,8 @@ export async function dialWebSocket(
   const { host, port } = endpointOf(remoteAddr)
   const url = `${usesTls(remoteAddr) ? 'wss' : 'ws'}://${isIPv6(host) ? `[${host}]` : host}:${port}/`
   const mayUseProxy = usesTls(remoteAddr) && !isInBlockList(loopback, host)
+  const problem = mayUseProxy ? findProxyProblem() : undefined
+  if (problem?.isIgnored === false) throw problem.error
   const agent = mayUseProxy ? new Agent({ proxyEnv: process.env, timeout: proxyTimeoutMs }) : undefined
   const webSocket = new WebSocket(url, {
     ...webSocketOptions,

@@ -1,0 +1,56 @@
+/**
+ * Hides credentials in text that is printed, logged or sent for help. It knows them by their place, as in a URL or after
+ * `--password`, and then hides the same value wherever else it stands.
+ */
+
+const hidden = '***'
+
+/** A shorter value is hidden only in its place, because it may also be an ordinary word or number. */
+const minKnownLength = 8
+
+/** How the name of a credential ends. The tokens of a language model are none. */
+const name = String.raw`(?:pass(?:word|wd|phrase)|(?<=[_-])pass|secret|(?:api|access|secret|private|account|wandb)[_-]?key|(?<!(?:pad|[be]os|unk|sep|cls|mask|per|next)[ _-]|\w/)token)`
+
+/** A word, or the inside of quotes. `quoteWord` writes a quote as `'\''`. */
+const value = String.raw`(?:'\\''|['"])?(?<secret>(?<=')[^'\n]+|(?<=")[^"\n]+|[^\s'"-][^\s'"]*)`
+
+/** Each match ends with its secret. Lengths are bounded where a long line could otherwise take quadratic time. */
+const places = [
+  // Node.js quotes such a URL whole, and logs of earlier releases have it.
+  /Invalid proxy URL: (?<secret>.+?)(?=\. Check the address|$)/gm,
+  // A password that lacks its escapes may contain any character.
+  /:\/\/[^\s/:]{0,256}:(?<secret>\S{1,2048})(?=@)/g,
+  /(?::\/\/|_proxy=['"]?)(?<secret>[^\s/]{1,2048})(?=@)/gi,
+  /[?&](?:[\w-]{0,32}(?:signature|credential)|sig|key|auth|jwt)=(?<secret>[^\s&'"]+)/gi,
+  // The address of the page.
+  /:\/\/(?:127\.0\.0\.1|localhost):\d+\/(?<secret>[0-9a-f]{32})/g,
+  /authorization['"]?: ['"]?(?:basic|bearer|token) (?<secret>[^\s'"]+)/gi,
+  new RegExp(String.raw`(?:${name}(?:=|['"]: ?(?=['"]))|--[\w-]{0,64}${name}(?: +|['"], ))${value}`, 'gi'),
+]
+
+/** Returns a function that hides credentials. Those that it finds in `sources`, it hides in any place. */
+export function credentialFilter(sources: readonly string[]): (text: string) => string {
+  const found = sources.flatMap((text) =>
+    places.flatMap((place) => [...text.matchAll(place)].map(({ groups }) => groups?.secret ?? '')),
+  )
+  const known = [...new Set(found)]
+    .filter(({ length }) => length >= minKnownLength)
+    .sort((a, b) => b.length - a.length)
+  const hideEnd = (match: string, secret: string) => match.slice(0, -secret.length) + hidden
+  return (text) =>
+    places.reduce(
+      (rest, place) => rest.replace(place, hideEnd),
+      known.reduce((rest, secret) => rest.replaceAll(secret, hidden), text),
+    )
+}
+
+let ofProcess: ((text: string) => string) | undefined
+
+/** Hides credentials, among them those in the arguments and the environment of this process. */
+export function withoutCredentials(text: string): string {
+  ofProcess ??= credentialFilter([
+    ...process.argv,
+    ...Object.entries(process.env).map((one) => one.join('=')),
+  ])
+  return ofProcess(text)
+}
