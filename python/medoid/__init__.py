@@ -2,17 +2,17 @@
 
     import medoid
 
-    swarm = medoid.join(model)                    # 1. your model
-    while swarm.receive():                        # 2. the swarm's model is now in `model`
-        loss = train_one_epoch(model, data)       #    train as before
-        swarm.send(samples=len(data), loss=loss)  # 3. send it back
+    with medoid.join(model) as swarm:                 # 1. your model
+        while swarm.receive():                        # 2. the swarm's model is now in `model`
+            loss = train_one_epoch(model, data)       #    train as before
+            swarm.send(samples=len(data), loss=loss)  # 3. send it back
 
 Start the script with medoid, or without it for a local baseline:
 
     medoid up --swarm swarm.yaml --trainer 'python train.py'
 
 medoid hands every script the founder's first model.
-When `receive` returns False, training is over, and `model` is the final one.
+After the block, training is over, and `model` is the final one.
 
 This package needs nothing but Python 3.8, and the libraries of your model. docs/TRAINER.md is its manual.
 """

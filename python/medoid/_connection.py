@@ -8,11 +8,12 @@ import json
 import mmap
 import os
 import socket
+import stat
 import tempfile
+import time
 from typing import Iterator, Mapping, Protocol, TypedDict
 
 from ._environment import say, warn
-from ._farewell import Farewell
 
 VERSION = 1
 
@@ -20,6 +21,13 @@ _DEFAULT_ROUNDS = 10
 #: The requests to train in a round of a private swarm, by default.
 _PRIVATE_STEPS = 10
 _PRIVATE_SAMPLING = 0.1
+_JOINS_ONCE = "A script may join only once. Start several processes with torchrun."
+_UNSEEN_SOCKET = (
+    "The script must run on medoid's machine and see its temporary folder: "
+    "start medoid itself within srun, ssh or the container."
+)
+#: The sockets to which this process has connected.
+_joined: set[str] = set()
 
 
 class AbortedError(ConnectionError):
@@ -55,16 +63,19 @@ class Request(TypedDict, total=False):
     name: str
     reason: str
     privacy: Privacy
+    last: bool
+    swarms: list[str]
 
 
 class Report(TypedDict, total=False):
-    """The result of training or of an evaluation, or `stop`. None stands for NaN and infinity, which JSON lacks."""
+    """A result of training or evaluation, `stop` or `exit`. None stands for NaN and infinity, which JSON lacks."""
 
     kind: str
     samples: int
     metrics: dict[str, float | None]
     nanOutput: bool
     left: bool
+    error: str
 
 
 class Connection(Protocol):
@@ -133,11 +144,12 @@ class Daemon:
         except OSError as error:
             connected.close()
             raise ConnectionError(
-                "medoid accepts no connection. A script may join only once. Start several processes with torchrun."
+                f"medoid accepts no connection at MEDOID_SOCKET ({error.strerror}). "
+                + (_JOINS_ONCE if path in _joined else f"{_UNSEEN_SOCKET} Or another process has joined. {_JOINS_ONCE}")
             ) from error
+        _joined.add(path)
         self._lines = Lines(connected, "medoid has ended the connection. Its log says why.")
-        self._farewell = Farewell()
-        atexit.register(self._exit)
+        atexit.register(self._lines.close)
 
     def greet(self, hello: Mapping[str, object], size: int) -> int:
         self._lines.write({"kind": "hello", "version": VERSION, "aborts": True, **hello})
@@ -147,7 +159,6 @@ class Daemon:
         self._lines.write({"kind": "ready"})
 
     def read(self) -> Request:
-        self._farewell.enter_loop()
         return self._lines.read()
 
     def loaded(self) -> None:
@@ -158,14 +169,15 @@ class Daemon:
 
     def close(self) -> None:
         """The socket stays open, because the code after the loop may still fail."""
-        self._farewell.end_loop()
 
-    def _exit(self) -> None:
-        message = self._farewell.message()
-        if message is not None:
-            with contextlib.suppress(OSError):
-                self._lines.write(message)
-        self._lines.close()
+
+def say_alone(text: str) -> None:
+    """medoid knows these lines by their first words, and ends a script of its own that has lost MEDOID_SOCKET."""
+    say(text)
+    with contextlib.suppress(OSError):
+        # medoid reads a script's output from a socket. A quick script must not reach its end before that.
+        if stat.S_ISSOCK(os.fstat(2).st_mode):
+            time.sleep(1)
 
 
 def rounds_alone() -> int:
@@ -207,7 +219,7 @@ class Alone:
         yield {"kind": "end"}
 
     def greet(self, hello: Mapping[str, object], size: int) -> int:
-        say(
+        say_alone(
             f"This script runs alone, as a local baseline: {self._rounds} rounds (MEDOID_ROUNDS). "
             "To train in a swarm, start it with medoid up --trainer."
         )
@@ -230,7 +242,7 @@ class Alone:
         pass
 
     def answer(self, report: Report) -> None:
-        if report["kind"] == "stop" or report.get("left"):
+        if report["kind"] in ("stop", "exit") or report.get("left"):
             self._is_stopped = True
             return
         metrics = report["metrics"].items()

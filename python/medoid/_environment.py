@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Sequence
 
 from ._machines import share_environment
+from ._phase import is_outside_swarm
 
 share_environment()
 
@@ -19,8 +20,15 @@ name: str = os.environ.get("MEDOID_NAME") or f"member-{member}"
 state_directory: Path = Path(os.environ.get("MEDOID_STATE") or ".")
 #: The path of `--dataset`, if it was given.
 dataset: Path | None = Path(os.environ["MEDOID_DATASET"]) if os.environ.get("MEDOID_DATASET") else None
-#: `swarm`, `doctor` in a trial round, or `alone` and `own` after the swarm's run. Without medoid, it is `alone`.
+#: `swarm` in the run, `doctor`, `check` or `probe` before it, `alone` or `own` after it. Without medoid, `alone`.
 phase: str = os.environ.get("MEDOID_PHASE") or ("swarm" if "MEDOID_SOCKET" in os.environ else "alone")
+#: Whether medoid has started the script outside the swarm's run. It must then save no results.
+is_disposable: bool = is_outside_swarm() and "MEDOID_SOCKET" in os.environ
+
+
+def may_inspect() -> bool:
+    """The switch of all watchers that read the script's source, bytecode, lines, file accesses or heap."""
+    return os.environ.get("MEDOID_WATCH") != "0"
 
 
 def say(text: str) -> None:

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import hashlib
-import json
 import math
 from fnmatch import fnmatchcase
 from typing import Hashable, Iterator, Sequence
 
 from ._environment import some_of, warn
+from ._frozen import frozen_digest
 from ._model import Model, Use
 from ._tensors import Tensor
 
@@ -18,6 +17,7 @@ class Exchange:
         self._model = model
         tensors, roles = model.tensors(), model.roles()
         self._names = set(tensors)
+        kept = {name: roles[name].use for name in _matching(list(tensors), local)}
         for use, patterns in ((Use.EXCHANGED, exchange), (Use.LOCAL, local)):
             for name in _matching(list(tensors), patterns):
                 roles[name] = roles[name]._replace(use=use)
@@ -34,6 +34,8 @@ class Exchange:
                     self._ties[name] = first[identity]
                 roles[name] = roles[name]._replace(use=Use.LOCAL)
 
+        #: The tensors of `local`, with the use that each would have otherwise.
+        self.local = {name: use for name, use in kept.items() if name not in self._ties}
         self._shapes = {name: tensor.shape for name, tensor in tensors.items() if roles[name].use is Use.EXCHANGED}
         self._places: dict[str, slice] = {}
         #: The size of the shared memory, in bytes.
@@ -61,15 +63,7 @@ class Exchange:
 
     def frozen_digest(self) -> str | None:
         """The field `frozen` of `hello`."""
-        description, tensors = self._model.description(), self._model.tensors()
-        digest = hashlib.sha256(description.encode())
-        for name in self._fixed:
-            tensor = tensors[name]
-            is_exact = self._roles[name].use is Use.FROZEN
-            digest.update(json.dumps([name, tensor.shape, None if is_exact else tensor.outline()]).encode())
-            for piece in tensor.pieces() if is_exact else ():
-                digest.update(piece)
-        return digest.hexdigest() if self._fixed or description else None
+        return frozen_digest(self._model, {name: self._roles[name] for name in self._fixed})
 
     def load(self, memory: memoryview) -> None:
         tensors = self._current()

@@ -2,23 +2,35 @@
 
 from __future__ import annotations
 
+import atexit
+import contextlib
 import dis
 import functools
 import inspect
 import os
 import sys
+import traceback
 from types import CodeType, FrameType
 
+from . import _environment
+from ._connection import Connection, Report
 from ._origin import is_library
 
 _MAX_ERROR_LENGTH = 1000
 
 
 class Farewell:
-    def __init__(self) -> None:
+    def __init__(self, connection: Connection) -> None:
+        self._connection = connection
         self._process = os.getpid()
         self._earlier_error = getattr(sys, "last_value", None)
         self._loop: FrameType | None = None
+        atexit.register(self._at_exit)
+
+    def precede_exit_handlers(self) -> None:
+        """Python calls the last registered handler first."""
+        atexit.unregister(self._at_exit)
+        atexit.register(self._at_exit)
 
     def enter_loop(self) -> None:
         """Remembers the innermost function of the script that has a loop, or else the outermost one."""
@@ -30,19 +42,38 @@ class Farewell:
     def end_loop(self) -> None:
         self._loop = None
 
-    def message(self) -> dict[str, object] | None:
-        """The message `exit`, if there is anything to say. Call it when Python exits."""
+    def fail(self, error: BaseException) -> None:
+        """Tells medoid that the script has failed, whatever its exit code will be. Ends a disposable script."""
+        if _environment.is_disposable:
+            with contextlib.suppress(OSError):
+                traceback.print_exception(type(error), error, error.__traceback__)
+        self._say(_failure(error))
+
+    def _at_exit(self) -> None:
         loop, self._loop = self._loop, None
         # Python keeps an uncaught exception here.
         error = getattr(sys, "last_value", None)
-        if os.getpid() != self._process:
-            return None
         if error is not self._earlier_error:
-            return {"kind": "exit", "error": f"{type(error).__name__}: {error}"[:_MAX_ERROR_LENGTH]}
+            self._say(_failure(error))
         # A frame that has ended still knows its last instruction.
-        if loop is not None and dis.opname[loop.f_code.co_code[loop.f_lasti]].startswith("RETURN"):
-            return {"kind": "exit", "left": True}
-        return None
+        elif loop is not None and dis.opname[loop.f_code.co_code[loop.f_lasti]].startswith("RETURN"):
+            self._say({"kind": "exit", "left": True})
+        else:
+            self._say(None)
+
+    def _say(self, message: Report | None) -> None:
+        if os.getpid() != self._process:
+            return
+        if message is not None:
+            with contextlib.suppress(OSError):
+                self._connection.answer(message)
+        if _environment.is_disposable:
+            # A `finally` block or an exit handler could save this model over the swarm's.
+            os._exit(0 if message is not None and "left" in message else 1)
+
+
+def _failure(error: object) -> Report:
+    return {"kind": "exit", "error": f"{type(error).__name__}: {error}"[:_MAX_ERROR_LENGTH]}
 
 
 @functools.lru_cache(maxsize=256)

@@ -37,9 +37,10 @@ class FileWatch:
         self._own: dict[str, tuple[str, int]] = {}
         self._round = self._lines_left = 0
         self._has_warned = False
-        sys.addaudithook(self._on_event)
 
     def begin(self, round: int) -> None:
+        if self._round == 0:
+            sys.addaudithook(self._on_event)
         tensors = self._model.tensors()
         own = self._own if self._written and not self._has_warned else {}
         self._own = {name: one for name, one in own.items() if tensors[name].checksum() != one}

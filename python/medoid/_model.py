@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import contextlib
 import numbers
 import sys
 from abc import ABC, abstractmethod
 from enum import Enum, auto
-from typing import Hashable, Mapping, MutableMapping, NamedTuple
+from typing import ContextManager, Hashable, Mapping, MutableMapping, NamedTuple
 
 from ._tensors import Number, NumberList, Numbers, Tensor
 
@@ -32,6 +33,8 @@ class Model(ABC):
     has_shapes = True
     #: True if reading the tensors needs all ranks.
     is_sharded = False
+    #: True once `roles` has looked for the tensors' module among all objects of the process.
+    has_searched_heap = False
 
     @abstractmethod
     def tensors(self) -> dict[str, Tensor]:
@@ -46,6 +49,14 @@ class Model(ABC):
     def description(self) -> str:
         """Facts beside the tensors that must be equal for all members."""
         return ""
+
+    def scales(self) -> dict[str, bytes]:
+        """For each quantised tensor, a digest of the scales that give its values their meaning."""
+        return {}
+
+    def readable(self, writes: bool = False) -> ContextManager[None]:
+        """Within it, `tensors` has the parameters that the model trains."""
+        return contextlib.nullcontext()
 
     def without_offloaded(self) -> Model | None:
         """The model without the values of its offloaded tensors. None if it has no such tensors."""
@@ -86,7 +97,7 @@ def tensor_of(owner: Mapping[str, object], name: str) -> Tensor:
         if tensor is not None:
             return tensor
     elif isinstance(value, numbers.Real) and isinstance(owner, MutableMapping):
-        return Number(owner, name, float(value))
+        return Number(owner, name, int(value) if isinstance(value, numbers.Integral) else float(value))
     elif isinstance(value, NumberList) and not isinstance(value, Mapping):
         is_flat = len(value) == 0 or not hasattr(value[0], "__len__")
         if is_flat:

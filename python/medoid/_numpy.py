@@ -26,13 +26,18 @@ def tensor_of_array(owner: Mapping[str, Any], name: str) -> Tensor | None:
     return ReplacedTensor(value, functools.partial(owner.__setitem__, name))
 
 
+def _is_wide(dtype: numpy.dtype[Any]) -> bool:
+    return dtype.itemsize >= 4 and dtype != numpy.float32
+
+
 class NumpyTensor(Tensor):
     def __init__(self, value: NDArray[numpy.generic]) -> None:
         self._value = value[..., None].view(numpy.real(value).dtype) if value.dtype.kind == "c" else value
         self.shape = list(self._value.shape)
+        self.is_wide = _is_wide(self._value.dtype)
 
-    def _view(self, memory: memoryview) -> NDArray[numpy.float32]:
-        return numpy.frombuffer(memory, numpy.float32).reshape(self.shape)
+    def _view(self, memory: memoryview) -> NDArray[Any]:
+        return numpy.frombuffer(memory, "d" if memory.format == "d" else "f").reshape(self.shape)
 
     def load(self, memory: memoryview) -> None:
         self._value[...] = self._view(memory)
@@ -63,6 +68,7 @@ class ReplacedTensor(Tensor):
     def __init__(self, value: Any, replace: Callable[[Any], object]) -> None:
         self._value, self._replace = value, replace
         self._dtype = numpy.dtype(getattr(value.dtype, "as_numpy_dtype", value.dtype))
+        self.is_wide = _is_wide(self._dtype)
         self._sharding = getattr(value, "sharding", None)
         self.shape = [*value.shape, 2] if self._dtype.kind == "c" else [*value.shape]
         if self._sharding is not None:

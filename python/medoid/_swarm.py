@@ -6,29 +6,35 @@ import math
 import os
 import sys
 from pathlib import Path
-from types import SimpleNamespace
-from typing import TYPE_CHECKING, Callable, Mapping, Sequence, SupportsFloat
+from types import SimpleNamespace, TracebackType
+from typing import TYPE_CHECKING, Callable, Mapping, Sequence, SupportsFloat, TypeVar
 
 from . import _environment
-from ._connection import Report, map_memory, planned_steps
+from ._connection import Report, Request, map_memory, planned_steps, say_alone
 from ._device import with_device
 from ._ending import watch_final
 from ._exchange import Exchange, exchange_of
 from ._fallback import has_own_fallback, script_frame
+from ._farewell import Farewell
 from ._files import FileWatch
 from ._kinds import model_of
-from ._model import Model, is_instance
+from ._local import LocalTensors
+from ._model import is_instance
 from ._ranks import connect, rank_and_count
 
 if TYPE_CHECKING:
     import torch
+    from torch.optim import Optimizer
+    from torch.optim.lr_scheduler import LRScheduler
 
     from ._gradients import Batch
     from ._private import PrivateModule
     from ._records import Records
+    from ._schedules import Schedules
     from ._steps import StepWatch
 
 Evaluate = Callable[[], Mapping[str, SupportsFloat]]
+AnySwarm = TypeVar("AnySwarm", bound="Swarm")
 
 #: medoid refuses a longer name of a metric.
 _MAX_NAME_LENGTH = 64
@@ -43,8 +49,13 @@ def join(
     local: Sequence[str] = (),
     check_output: bool = True,
     private_records: int | None = None,
+    optimizers: Sequence[Optimizer] = (),
+    schedules: Sequence[LRScheduler] | None = None,
 ) -> Swarm:
     """Connects to medoid, with the first model. Under torchrun, every rank calls it.
+
+    Write `with medoid.join(model) as swarm:`, and save the model after the block. It is then the final one, also after
+    a `break`, which is a vote to end the run. An exception that leaves the block is a failure, and no vote.
 
     model: a PyTorch module, a Keras model, a scikit-learn estimator, or a dict from names to tensors, arrays of NumPy
         or JAX, lists of numbers, or trees of these. It is changed in place.
@@ -53,10 +64,13 @@ def join(
     validate: like `evaluate`, but on training records on which the loop does not train. With it, the member gets a
         model of its own after the run: the one with the highest `accuracy`, or else the lowest `loss`.
     exchange: names of tensors to exchange although they look frozen or constant. A `*` matches any text.
-    local: names of tensors that each member keeps for itself.
+    local: names of tensors that each member keeps for itself, in its state directory.
     check_output: whether to look for NaN in the output of a module.
     private_records: the number of training records. With it, the script promises to train only by
         `Swarm.private_gradient`. A private swarm needs this, and any other swarm refuses it.
+    optimizers: PyTorch's optimisers that train `model`. medoid checks that they start each round from the swarm's
+        model. By default it checks those that take a step.
+    schedules: PyTorch's learning-rate schedules that medoid moves to the swarm's round after a restart.
     """
     return Swarm(
         model,
@@ -66,6 +80,8 @@ def join(
         local=local,
         check_output=check_output,
         private_records=private_records,
+        optimizers=optimizers,
+        schedules=schedules,
     )
 
 
@@ -98,10 +114,14 @@ class Swarm:
         local: Sequence[str] = (),
         check_output: bool = True,
         private_records: int | None = None,
+        optimizers: Sequence[Optimizer] = (),
+        schedules: Sequence[LRScheduler] | None = None,
     ) -> None:
+        _check_list("optimizers", optimizers, "torch.optim", "Optimizer")
+        _check_list("schedules", schedules or (), "torch.optim.lr_scheduler", "LRScheduler")
         if validate is not None:
             _check_validate(validate, evaluate, local)
-        elif not (exchange or local or private_records) and check_output:
+        elif not (exchange or local or private_records or optimizers) and schedules is None and check_output:
             _leave_to_own_fallback()
         self.__facts = SimpleNamespace(
             round=0,
@@ -121,10 +141,29 @@ class Swarm:
         self.__is_leader = rank_and_count()[0] == 0
         #: Rank 0 can read a sharded model only together with the other ranks.
         self.__reads_model = self.__is_leader or self.__model.is_sharded
-        self.__is_training = False
-        self.__has_ended = False
+        self.__is_training = self.__is_last = self.__has_ended = False
+        self.__may_inspect = _environment.may_inspect()
+        self.__optimizers = optimizers
+        self.__schedules = _schedules(schedules)
+        self.__watch: StepWatch | FileWatch | None = None
         if self.__model.has_shapes:
             self.__connect()
+
+    def __enter__(self: AnySwarm) -> AnySwarm:
+        self.__may_inspect = False
+        if isinstance(self.__watch, FileWatch):
+            self.__watch = None
+        if self.__schedules is not None:
+            self.__schedules.may_search = False
+        if self.__model.has_searched_heap:
+            _environment.say("join has searched the heap for the module of this dict. Pass the module to avoid that.")
+        return self
+
+    def __exit__(self, kind: type | None, error: BaseException | None, trace: TracebackType | None) -> None:
+        if error is None:
+            Swarm.leave(self)
+        elif self.__model.has_shapes and not self.__has_ended:
+            self.__farewell.fail(error)
 
     if not TYPE_CHECKING:
         # Python asks here last, so the script's own attributes win.
@@ -145,13 +184,27 @@ class Swarm:
             hello["frozen"] = frozen
         if self.__private is not None:
             hello.update(private=True, records=self.__records)
+        self.__local = LocalTensors(self.__model, self.__exchange.local, self.__is_leader)
         self.__connection = connect()
+        self.__farewell = Farewell(self.__connection)
         size = self.__exchange.size
         self.__memory = memoryview(map_memory(self.__connection.greet(hello, size), size))
         if self.__reads_model:
             self.__exchange.store_first(self.__memory)
-        self.__watch = _round_watch(self.__given if self.__is_leader else None, self.__model, self.__exchange)
+        self.__watch = self.__round_watch()
         self.__connection.ready()
+        if _environment.is_disposable and _environment.phase in ("check", "probe"):
+            # medoid has seen all that it needs, and kills the script while it waits here.
+            Swarm.receive(self)
+
+    def __round_watch(self) -> StepWatch | FileWatch | None:
+        parameters = {str(one["name"]) for one in self.__exchange.listing() if "buffer" not in one}
+        if self.__schedules is not None:
+            from ._steps import StepWatch
+
+            model = self.__given if self.__is_leader else None
+            return StepWatch(model, parameters, self.__schedules, self.__optimizers)
+        return FileWatch(self.__model, parameters) if self.__may_inspect and "MEDOID_SOCKET" in os.environ else None
 
     def __frozen_digest(self) -> str | None:
         digest, known = self.__exchange.frozen_digest(), os.environ.get("MEDOID_FROZEN", "").split()
@@ -173,33 +226,54 @@ class Swarm:
         if not self.__model.has_shapes:
             self.__is_training = True
             return True
+        if not _environment.is_disposable:
+            return self.__await_round()
+        self.__farewell.precede_exit_handlers()
+        try:
+            return self.__await_round()
+        except BaseException as error:
+            self.__farewell.fail(error)
+            raise
+
+    def __await_round(self) -> bool:
         while not self.__has_ended:
+            if self.__may_inspect and "MEDOID_SOCKET" in os.environ:
+                self.__farewell.enter_loop()
             request = self.__connection.read()
+            self.__local.restore(request.get("swarms", ()))
             self.__exchange.load(self.__memory)
             if request["kind"] == "end":
-                self.__has_ended = True
-                self.__connection.close()
-                self.__watch_final()
+                self.__end()
                 break
             if not self.__is_leader:
                 self.__connection.loaded()
             self.__model.begin()
             if request["kind"] == "train":
-                self.__facts.round = request.get("round", request["step"])
-                self.__facts.rounds = request.get("steps", self.__facts.rounds)
-                self.__facts.member = request.get("member", self.__facts.member)
-                self.__facts.name = request.get("name", self.__facts.name)
-                if self.__private is not None:
-                    if "privacy" not in request:
-                        raise RuntimeError("The script is private, but the swarm is not. Use medoid init --private.")
-                    self.__private.allow(request["privacy"])
-                if self.__watch is not None:
-                    self.__watch.begin(self.__facts.round)
-                self.__is_training = True
+                self.__begin_round(request)
                 return True
             metrics = self.__measure(request["kind"])
             self.__answer("evaluated", metrics.pop("samples", 0), metrics)
         return False
+
+    def __begin_round(self, request: Request) -> None:
+        self.__facts.round = request.get("round", request["step"])
+        self.__facts.rounds = request.get("steps", self.__facts.rounds)
+        self.__facts.member = request.get("member", self.__facts.member)
+        self.__facts.name = request.get("name", self.__facts.name)
+        self.__local.warn_of_missing(is_first_round=self.__facts.round == 1)
+        if self.__private is not None:
+            if "privacy" not in request:
+                raise RuntimeError("The script is private, but the swarm is not. Use medoid init --private.")
+            self.__private.allow(request["privacy"])
+        if self.__watch is not None:
+            self.__watch.begin(self.__facts.round)
+        self.__is_training, self.__is_last = True, request.get("last", False)
+
+    def add_schedule(self, schedule: LRScheduler) -> None:
+        """Adds to the `schedules` of `join`. This is for a schedule whose length is `swarm.steps`."""
+        _check_list("schedules", [schedule], "torch.optim.lr_scheduler", "LRScheduler")
+        if self.__schedules is not None:
+            self.__schedules.named = [*(self.__schedules.named or ()), schedule]
 
     def private_gradient(self, loss_of_one_record: Callable[[Batch], torch.Tensor], dataset: Records) -> None:
         """Sets `grad` of the model's parameters to one step of DP-SGD. Call it once after each `receive`.
@@ -222,6 +296,9 @@ class Swarm:
             if self.__watch is not None:
                 self.__watch.finish()
             self.__answer("trained", samples, metrics)
+            if self.__is_last:
+                # This answers evaluations until medoid kills the script. A loop that counts would go on to save.
+                Swarm.receive(self)
         else:
             self.__model.make_first()
             self.__connect()
@@ -232,7 +309,7 @@ class Swarm:
             self.__connection.answer({"kind": "stop"})
 
     def leave(self) -> None:
-        """Call it after a loop that may `break`. Votes to end the run, and puts the final model into yours.
+        """Votes to end the run, and puts the final model into yours. The end of a `with` block calls it.
 
         This member trains no more while it waits. If the run has ended already, nothing happens.
         """
@@ -246,7 +323,12 @@ class Swarm:
                 self.__connection.loaded()
                 self.__connection.answer({"kind": "trained", "left": True})
 
-    def __watch_final(self) -> None:
+    def __end(self) -> None:
+        self.__has_ended = True
+        self.__farewell.end_loop()
+        self.__local.warn_of_missing(is_first_round=False)
+        self.__local.save(has_trained=self.__facts.round > 0)
+        self.__connection.close()
         self.__watch = None
         if self.__is_leader and not self.__model.is_sharded and os.environ.get("MEDOID_PHASE") == "swarm":
             module = self.__given if is_instance(self.__given, "torch.nn", "Module") else None
@@ -264,7 +346,7 @@ class Swarm:
         has_nan = self.__model.finish(has_trained=kind == "trained")
         if not self.__is_leader:
             if self.__reads_model and kind == "trained":
-                self.__exchange.store(self.__memory)
+                self.__store()
             return
         numbers = {str(name)[:_MAX_NAME_LENGTH]: _number(name, value) for name, value in metrics.items()}
         report: Report = {
@@ -275,21 +357,27 @@ class Swarm:
         }
         self.__connection.loaded()
         if kind == "trained":
-            self.__exchange.store(self.__memory)
+            self.__store()
             report = with_device(report, self.__model)
         self.__connection.answer(report)
 
+    def __store(self) -> None:
+        self.__exchange.store(self.__memory)
+        self.__local.save(has_trained=True)
 
-def _round_watch(given: object, model: Model, exchange: Exchange) -> StepWatch | FileWatch | None:
-    """None if the script runs alone."""
-    if "MEDOID_SOCKET" not in os.environ:
+
+def _schedules(named: Sequence[LRScheduler] | None) -> Schedules | None:
+    """None if the script runs alone, or without PyTorch."""
+    if "MEDOID_SOCKET" not in os.environ or "torch" not in sys.modules:
         return None
-    parameters = {str(one["name"]) for one in exchange.listing() if "buffer" not in one}
-    if "torch" not in sys.modules:
-        return FileWatch(model, parameters)
-    from ._steps import StepWatch
+    from ._schedules import Schedules
 
-    return StepWatch(given, parameters)
+    return Schedules(named)
+
+
+def _check_list(argument: str, values: object, module: str, kind: str) -> None:
+    if not isinstance(values, (list, tuple)) or not all(is_instance(one, module, kind) for one in values):
+        raise TypeError(f"{argument} must be a list of {module}.{kind}. Pass the objects inside any wrappers.")
 
 
 def _check_validate(validate: Evaluate, evaluate: Evaluate | None, local: Sequence[str]) -> None:
@@ -303,11 +391,11 @@ def _check_validate(validate: Evaluate, evaluate: Evaluate | None, local: Sequen
 
 def _leave_to_own_fallback() -> None:
     """Raises if medoid has not started the script, and the script has its own way to train then."""
-    if "MEDOID_SOCKET" in os.environ or os.environ.get("MEDOID_ROUNDS"):
+    if "MEDOID_SOCKET" in os.environ or os.environ.get("MEDOID_ROUNDS") or not _environment.may_inspect():
         return
     caller = script_frame()
     if caller is not None and has_own_fallback(caller):
-        _environment.say("This script catches the errors of join. To run medoid's local baseline, set MEDOID_ROUNDS.")
+        say_alone("This script catches the errors of join. To run medoid's local baseline, set MEDOID_ROUNDS.")
         raise RuntimeError("Start this script with medoid: medoid up --trainer 'python train.py'")
 
 

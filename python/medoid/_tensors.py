@@ -6,24 +6,38 @@ import array
 import math
 import zlib
 from abc import ABC, abstractmethod
-from typing import Hashable, Iterator, MutableMapping, Protocol, Sequence, runtime_checkable
+from typing import Any, Hashable, Iterator, MutableMapping, Protocol, Sequence, runtime_checkable
 
 #: Large tensors are read in pieces of this many numbers, which bounds the memory for copies.
 PIECE = 1 << 22
 
 
 class Tensor(ABC):
-    """A tensor of the script. `memory` is its place in the shared memory, as bytes of float32."""
+    """A tensor of the script. `memory` is its place in the shared memory, as bytes of float32.
+
+    Unless a class has its own `exact` and `load_exact`, its `load` and `store` also take a view of float64.
+    """
 
     #: A complex tensor has one more axis, of length 2: the real and the imaginary part.
     shape: list[int]
     device = "cpu"
+    #: Whether float32 would round its values.
+    is_wide = False
 
     @abstractmethod
     def load(self, memory: memoryview) -> None: ...
 
     @abstractmethod
     def store(self, memory: memoryview) -> None: ...
+
+    def exact(self) -> memoryview:
+        """The values as bytes of float64 if the tensor is wide, and else of float32."""
+        data = memoryview(bytearray((8 if self.is_wide else 4) * math.prod(self.shape)))
+        self.store(_typed(data, self.is_wide))
+        return data
+
+    def load_exact(self, data: memoryview, is_wide: bool) -> None:
+        self.load(_typed(data, is_wide))
 
     def store_change(self, memory: memoryview, is_buffer: bool) -> None:
         """Stores the tensor over the values that it was loaded from, and undoes the rounding of that load.
@@ -74,6 +88,10 @@ class Tensor(ABC):
         return squares, first, second
 
 
+def _typed(data: memoryview, is_wide: bool) -> memoryview[Any]:
+    return data.cast("d") if is_wide else data
+
+
 @runtime_checkable
 class NumberList(Protocol):
     """A list of numbers, an `array.array`, or anything that is indexed like them."""
@@ -86,6 +104,8 @@ class NumberList(Protocol):
 
 
 class Numbers(Tensor):
+    is_wide = True
+
     def __init__(self, values: NumberList) -> None:
         self.shape = [len(values)]
         self._values = values
@@ -93,6 +113,14 @@ class Numbers(Tensor):
     def load(self, memory: memoryview) -> None:
         for i, value in enumerate(memory.cast("f")):
             self._values[i] = value
+
+    def exact(self) -> memoryview:
+        return memoryview(array.array("d", (self._values[i] for i in range(len(self._values))))).cast("B")
+
+    def load_exact(self, data: memoryview, is_wide: bool) -> None:
+        for i, value in enumerate(data.cast("d" if is_wide else "f")):
+            # A counter or an index must stay a whole number.
+            self._values[i] = int(value) if isinstance(self._values[i], int) and value.is_integer() else value
 
     def store(self, memory: memoryview) -> None:
         memory[:] = b"".join(self.pieces())
@@ -111,4 +139,8 @@ class Number(Numbers):
 
     def load(self, memory: memoryview) -> None:
         super().load(memory)
+        self._owner[self._key] = self._values[0]
+
+    def load_exact(self, data: memoryview, is_wide: bool) -> None:
+        super().load_exact(data, is_wide)
         self._owner[self._key] = self._values[0]

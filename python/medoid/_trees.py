@@ -66,10 +66,12 @@ class Tree(Model):
         return self._flat.tensors()
 
     def roles(self) -> dict[str, Role]:
+        roles = self._flat.roles()
+        self.has_searched_heap = self._flat.has_searched_heap
         # Flax keeps the statistics of BatchNorm under this key.
         return {
             name: role._replace(is_buffer=True) if "batch_stats" in name.split(".") else role
-            for name, role in self._flat.roles().items()
+            for name, role in roles.items()
         }
 
     def begin(self) -> None:

@@ -16,8 +16,14 @@ export type ModelProblem =
   | { readonly code: 'MODEL_TRAINER_BAD_MESSAGE'; readonly reason: string }
   | { readonly code: 'MODEL_TRAINER_NOT_FINITE'; readonly tensor: string }
   | { readonly code: 'MODEL_TRAINER_OTHER_MODEL' }
-  | { readonly code: 'MODEL_TRAINER_NO_FINAL_MODEL'; readonly reason?: string | undefined }
+  | {
+      readonly code: 'MODEL_TRAINER_NO_FINAL_MODEL'
+      readonly reason?: string | undefined
+      readonly isStopped?: boolean
+    }
   | { readonly code: 'MODEL_TRAINER_LEFT' }
+  | { readonly code: 'MODEL_TRAINER_NO_SOCKET' }
+  | { readonly code: 'MODEL_TRAINER_UNGUARDED' }
   | { readonly code: 'MODEL_TRAINER_LOST_ROUND'; readonly round: number }
   | { readonly code: 'MODEL_TRAINER_REPLACED'; readonly text: string }
   | { readonly code: 'MODEL_TRAINER_IGNORES_MODEL'; readonly round: number }
@@ -32,6 +38,7 @@ export type ModelProblem =
   | { readonly code: 'MODEL_TRAINER_WARNING'; readonly text: string }
   | {
       readonly code: 'MODEL_TRAINER_BAD_END'
+      readonly isStopped?: boolean
       readonly how: string
       readonly lastLine: string
       readonly seconds: number
@@ -82,6 +89,7 @@ export type ModelProblem =
       readonly found: string
     }
 
+const afterStop = 'The run is not finished. Start the member again to continue it.'
 const afterBadEnd =
   'Its own files may be missing, but model.safetensors in the state directory is complete. Start the member again to hand it to the script.'
 
@@ -111,11 +119,17 @@ export const modelSentences: Sentences<ModelProblem> = {
   MODEL_TRAINER_LOST_ROUND: (p) =>
     `The trainer failed in round ${p.round} and could not repeat that training, so the model lacks it. The log has the failure. Repair the script before the next run.`,
   MODEL_TRAINER_LEFT: () =>
-    'The trainer left its loop and exited, and did not run to its end again with the final model. So its own files may not hold that model: it is model.safetensors in the state directory. To get it in the script, call swarm.leave() after the loop.',
+    'The trainer left its loop and exited, and did not run to its end again with the final model. So its own files may not hold that model: it is model.safetensors in the state directory. To get it in the script, put the loop into `with medoid.join(model) as swarm:`.',
+  MODEL_TRAINER_NO_SOCKET: () =>
+    'The trainer began to train alone, because its environment lacks MEDOID_SOCKET. A wrapper such as docker, ssh or env -i must pass on all MEDOID_* variables, and share the temporary folder and /dev/shm. Or start medoid itself within that wrapper.',
+  MODEL_TRAINER_UNGUARDED: () =>
+    'The trainer left its loop early and ran on, so a run alone could overwrite the files that it saves. It gets an own model only with --baseline. Put the loop into `with medoid.join(model) as swarm:`, and save after that block.',
   MODEL_TRAINER_NO_FINAL_MODEL: (p) =>
-    `The trainer ${p.reason === undefined ? 'was still training or restarting' : 'could not be started again'} at the end, so it never received the final model. ${afterBadEnd}${p.reason === undefined ? '' : ` The last failure: ${printable(p.reason, 1024)}`}`,
+    p.isStopped
+      ? `The trainer was busy or had ended when this member stopped, so it did not receive the latest model. ${afterStop}`
+      : `The trainer ${p.reason === undefined ? 'was still training or restarting' : 'could not be started again'} at the end, so it never received the final model. ${afterBadEnd}${p.reason === undefined ? '' : ` The last failure: ${printable(p.reason, 1024)}`}`,
   MODEL_TRAINER_BAD_END: (p) =>
-    `The trainer failed after it received the final model (${p.how}), or took over ${p.seconds} s (--trainer-timeout). Its last line: ${printable(p.lastLine)}. ${afterBadEnd}`,
+    `The trainer failed after ${p.isStopped ? 'this member was stopped' : 'it received the final model'} (${p.how}), or took over ${p.seconds} s (--trainer-timeout). Its last line: ${printable(p.lastLine)}. ${p.isStopped ? afterStop : afterBadEnd}`,
   MODEL_TRAINER_NAN_OUTPUT: (p) =>
     `The model's output contained NaN at round ${p.step}, so the model may be useless. Check the script's data for NaN, and lower its learning rate.`,
   MODEL_TRAINER_NAN_METRIC: (p) =>

@@ -1,5 +1,4 @@
 /** `medoid doctor --trainer`: lets a script train one round. No other member and no ledger learns of it. */
-import { resolve } from 'node:path'
 import { privacyTarget, withoutNoise } from '../../daemon/swarm/private-swarm.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import { delayBudgetMs } from '../../mesh/adaptive-deadline.ts'
@@ -16,6 +15,7 @@ import { type Log, silentLog } from '../../util/log.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { newSwarm } from '../swarm/init.ts'
 import { defaultEpsilon } from '../swarm/private-defaults.ts'
+import { scriptFacts, withTemporaryScript } from '../swarm/script-facts.ts'
 import type { DoctorFlags, ReportFinding } from './checks.ts'
 
 /** Reads a log. `up` restarts a script that fails, and waits for an absent founder. A trial must end with that error. */
@@ -54,8 +54,9 @@ export async function tryRound(
     await startPrivate(trainer, { ...mechanism, noise, countNoise })
   }
   const startedAt = performance.now()
-  for (let step = 1; step <= (swarm.protocol.localSteps ?? 1); step++)
-    await trainer.descend({ step, round: 1 }, () => false)
+  const { localSteps = 1 } = swarm.protocol
+  for (let step = 1; step <= localSteps; step++)
+    await trainer.descend({ step, round: 1, last: step === localSteps }, () => false)
   const ms = performance.now() - startedAt
   await trainer.evaluate()
   await trainer.whenReady()
@@ -133,35 +134,27 @@ export function judgeWaiting(
 }
 
 interface AloneContext {
-  readonly directory: string
   readonly say: ReportFinding
   readonly signal: AbortSignal
 }
 
 /** Checks a script before there is a swarm, with the settings of `medoid init`. @throws MODEL_TRAINER_* */
 export async function checkAlone(
-  { trainer: command, trainerTimeout, dataset }: DoctorFlags & { readonly trainer: string },
-  { directory: state, say, signal }: AloneContext,
+  {
+    trainer: command,
+    trainerTimeout,
+    dataset,
+  }: Pick<DoctorFlags, 'trainerTimeout' | 'dataset'> & { readonly trainer: string },
+  { say, signal }: AloneContext,
 ): Promise<void> {
   const watch = new ScriptWatch(signal)
   const plain = newSwarm(['agreement.protocol=local-steps:local=1'])
-  const run = {
-    member: 1,
-    name: 'doctor',
-    steps: plain.settings.training.steps,
-    state,
-    dataset: dataset && resolve(dataset),
-  }
-  const trainer = await startTrainer({
-    command,
-    run,
-    timeoutMs: trainerTimeout && trainerTimeout * 1000,
-    ...watch,
-  })
-  try {
-    const swarm = trainer.isPrivate ? newSwarm([`privacy.epsilon=${defaultEpsilon}`]) : plain
-    reportRound(await tryRound(trainer, swarm, { watch }), undefined, say)
-  } finally {
-    await trainer.abort()
-  }
+  await withTemporaryScript(
+    scriptFacts(plain, { member: 1, name: 'doctor', dataset }, 'doctor'),
+    (run) => startTrainer({ command, run, timeoutMs: trainerTimeout && trainerTimeout * 1000, ...watch }),
+    async (trainer) => {
+      const swarm = trainer.isPrivate ? newSwarm([`privacy.epsilon=${defaultEpsilon}`]) : plain
+      reportRound(await tryRound(trainer, swarm, { watch }), undefined, say)
+    },
+  )
 }

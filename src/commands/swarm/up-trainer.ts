@@ -1,10 +1,8 @@
 /** Starts the training script of `medoid up --trainer`, and completes a founder's settings with the script's model. */
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { basename, join, resolve } from 'node:path'
+import { basename, resolve } from 'node:path'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import { ownName } from '../../daemon/membership/member-names.ts'
-import { memberNumber, sharesVariable } from '../../daemon/membership/member-number.ts'
+import { memberNumber } from '../../daemon/membership/member-number.ts'
 import type { DaemonOptions } from '../../daemon/start/options.ts'
 import { openKey } from '../../daemon/state/key.ts'
 import {
@@ -17,16 +15,19 @@ import { formatSwarmDescription, parseSwarmDescription } from '../../daemon/swar
 import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
 import { turnTf32Off } from '../../model/engines/cuda/tf32.ts'
 import { startTrainer, type Trainer, type TrainerOptions } from '../../model/trainer/trainer.ts'
-import { parseProtocol, withTrainerDefaults } from '../../protocols/protocol-table.ts'
+import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
 import { commandError } from '../shared/errors.ts'
 import { type ChoiceOptions, chooseStateDirectory, readFoundedRuns } from './choose-state-directory.ts'
 import { awaitsScript, type FoundingModel, foundingModel } from './founding-model.ts'
+import { type ScriptSwarm, scriptFacts, scriptProtocol, withTemporaryScript } from './script-facts.ts'
 
 export interface TrainerFlags extends Pick<TrainerOptions, 'command' | 'timeoutMs' | 'log' | 'signal'> {
   /** The state directory. @default a free directory under `.medoid` */
   readonly data: string | undefined
   readonly dataset: string | undefined
   readonly name?: string | undefined
+  /** @default swarm */
+  readonly phase?: 'doctor' | undefined
   /** Called with a founder's state directory, before its script starts. */
   readonly onDirectory?: (data: string) => void
   /** Called with each script that has started. The caller must end the last one. */
@@ -66,12 +67,23 @@ async function found(given: ResolvedSwarm, options: TrainerFlags): Promise<Scrip
   await makeStateDirectory(data)
   options.onDirectory?.(data)
   const { settings } = given
+  const oldestMember = oldestAdmitted(given)
   const membership = await readMembership(data)
   const stored = membership && storedSettings(membership)
   const startAs = (isPlain: boolean) =>
-    start({ ...options, data }, { settings, isPlain, member: 1, runs: stored && [stored] })
+    start(
+      { ...options, data },
+      {
+        settings,
+        oldestMember,
+        membership: stored && membership,
+        isPlain,
+        member: 1,
+        runs: stored && [stored],
+      },
+    )
   let learner = await startAs(
-    stored ? isPlainSwarm(stored) : isPlainSwarm(settings) || given.oldestMember === 'f7370257',
+    stored ? isPlainSwarm(stored) : isPlainSwarm(settings) || oldestMember === 'f7370257',
   )
   // A swarm file without `scriptModel` may count tied weights and constant buffers.
   const hasOtherSize = typeof settings.model === 'number' && settings.model !== learner.dimension
@@ -99,29 +111,38 @@ export async function chooseDirectory(
     return isRunOf(withModelOf(model, given), stored) ? [{ data, stored }] : []
   })
   const runs = places.map(({ stored }) => stored)
+  const { command, timeoutMs, log, signal, name = 'probe', dataset } = options
   for (const isPlain of new Set(runs.map(isPlainSwarm))) {
-    const data = await mkdtemp(join(tmpdir(), 'medoid-probe-'))
-    try {
-      options.log.info('the trainer starts once to show its model, and which stored run it belongs to')
-      const probe = await start({ ...options, data }, { settings: given.settings, isPlain, member: 1, runs })
-      await probe.abort()
-      // A run with this very model comes first.
-      for (const isExact of [true, false])
-        for (const { data, stored } of places) {
-          if (
-            isExact
-              ? given.settings.weights === 'none' && probe.firstModel !== stored.firstModel
-              : !(await awaitsScript(data, stored, probe))
-          )
-            continue
-          const swarm = withModelOf(await foundingModel(probe, given, { stored }), given)
-          if (isRunOf(swarm, stored)) return await chooseStateDirectory({ kind: 'found', swarm }, options)
-        }
-    } finally {
-      await rm(data, { recursive: true, force: true })
-    }
+    if (given.settings.privacy !== undefined) await turnTf32Off()
+    log.info('the trainer starts once to show its model, and which stored run it belongs to')
+    const probe = await withTemporaryScript(
+      scriptFacts(
+        { settings: given.settings, oldestMember: oldestAdmitted(given), runs },
+        { member: 1, name, dataset },
+        'probe',
+      ),
+      (run) => startTrainer({ command, timeoutMs, log, signal, isPlain, run }),
+      (trainer) => trainer,
+    )
+    // A run with this very model comes first.
+    for (const isExact of [true, false])
+      for (const { data, stored } of places) {
+        if (
+          isExact
+            ? given.settings.weights === 'none' && probe.firstModel !== stored.firstModel
+            : !(await awaitsScript(data, stored, probe))
+        )
+          continue
+        const swarm = withModelOf(await foundingModel(probe, given, { stored }), given)
+        if (isRunOf(swarm, stored)) return await chooseStateDirectory({ kind: 'found', swarm }, options)
+      }
   }
   return chooseStateDirectory({ kind: 'found', swarm: given }, { ...options, belongs: () => false })
+}
+
+/** A swarm file that names no format was written for 0.3.0 or before, so members of that release may join. */
+function oldestAdmitted({ oldestMember, fileFormat }: ResolvedSwarm): string | undefined {
+  return oldestMember ?? (fileFormat === undefined ? '0.3.0' : undefined)
 }
 
 /** Whether the settings name a first model whose buffers count as parameters. */
@@ -142,48 +163,37 @@ function isRunOf({ settings }: ResolvedSwarm, stored: SwarmSettings): boolean {
   return formatSwarmDescription(settings) === formatSwarmDescription(stored)
 }
 
-interface KnownRun {
-  readonly settings: SwarmSettings
+interface KnownRun extends ScriptSwarm {
   readonly isPlain: boolean
-  readonly membership?: StoredMembership | undefined
   readonly member?: number
-  /** The stored runs that the script may belong to. @default the run of `settings` */
-  readonly runs?: readonly SwarmSettings[] | undefined
 }
 
 async function start(
-  { data, dataset, name, onStart, ...options }: TrainerFlags & { readonly data: string },
-  { settings, isPlain, membership, member, runs = [settings] }: KnownRun,
+  { data, dataset, name, phase, onStart, ...options }: TrainerFlags & { readonly data: string },
+  swarm: KnownRun,
 ): Promise<Trainer> {
+  const { settings, isPlain, membership } = swarm
   await makeStateDirectory(data)
   const { peer } = await openKey(data, options.log)
   if (settings.privacy !== undefined) await turnTf32Off()
-  const trainer = await startTrainer({
-    ...options,
-    isPlain,
-    environment: sharesVariable(settings, membership),
-    run: {
-      // Until the roster is complete, a joiner knows only that it is not the founder.
-      member:
-        member ??
-        (membership === undefined
-          ? (settings.continues?.members.indexOf(peer) ?? 1) + 1 || 2
-          : memberNumber(membership, peer)),
-      name: (await ownName(data, settings, peer, name)) ?? peer,
-      members: settings.n,
-      steps: settings.training.steps,
-      local: parseProtocol(scriptProtocol(settings)).localSteps,
-      frozen: runs.flatMap(({ scriptModel }) => scriptModel?.frozen ?? []),
-      state: resolve(data),
-      dataset: dataset && resolve(dataset),
-    },
-  })
+  // Until the roster is complete, a joiner knows only that it is not the founder.
+  const member =
+    swarm.member ??
+    (membership === undefined
+      ? (settings.continues?.members.indexOf(peer) ?? 1) + 1 || 2
+      : memberNumber(membership, peer))
+  const own = { member, name: (await ownName(data, settings, peer, name)) ?? peer, dataset }
+  const run = { ...scriptFacts(swarm, own, phase ?? 'swarm'), state: resolve(data) }
+  const trainer = await startTrainer({ ...options, isPlain, run, swarms: () => storedSwarms(data) })
   onStart(trainer)
   return trainer
 }
 
-function scriptProtocol({ privacy, agreement: { protocol } }: SwarmSettings): string {
-  return privacy ? protocol : withTrainerDefaults(protocol)
+/** Returns the ids of the directory's swarm, and of the swarm that it continues. */
+async function storedSwarms(data: string): Promise<string[]> {
+  const membership = await readMembership(data)
+  if (membership === undefined) return []
+  return [swarmIdOf(membership.document), storedSettings(membership)?.continues?.swarm ?? []].flat()
 }
 
 /**

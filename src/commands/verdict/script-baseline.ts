@@ -4,24 +4,21 @@
  * Each run is a new process, so its optimiser and its schedule start anew. It has a temporary state directory, and is
  * ended within its loop. So the code after the loop runs only once, with the swarm's model.
  */
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
 import { daemonError } from '../../daemon/errors.ts'
 import { readScriptModel } from '../../daemon/learner/script-model.ts'
 import { ownName } from '../../daemon/membership/member-names.ts'
-import { memberNumber, sharesVariable } from '../../daemon/membership/member-number.ts'
+import { memberNumber } from '../../daemon/membership/member-number.ts'
 import { readTakenRun } from '../../daemon/membership/next-run.ts'
 import { modelPath, readMembership } from '../../daemon/state/state-directory.ts'
 import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
 import { readModel, writeModel } from '../../model/files/model-file.ts'
 import type { ScriptRunFacts, TrainerReport } from '../../model/trainer/messages.ts'
-import { chosenIdentity } from '../../model/trainer/script-environment.ts'
 import { firstModelDigest } from '../../model/trainer/script-tensors.ts'
 import { TrainerScript } from '../../model/trainer/trainer-script.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { bytesOf } from '../../util/typed-array.ts'
 import { commandError } from '../shared/errors.ts'
+import { scriptFacts, withTemporaryScript } from '../swarm/script-facts.ts'
 import type { BaselineOptions, BaselineResult } from './baseline.ts'
 import { type Candidate, competes, type OwnModel, ownNotes, ownPath, ownRounds } from './own-model.ts'
 import type { TrainedMember } from './stored-learner.ts'
@@ -35,6 +32,7 @@ export interface LoneScriptOptions {
   readonly identity?: Pick<ScriptRunFacts, 'member' | 'name'>
   readonly environment?: NodeJS.ProcessEnv
   readonly onOutput?: (line: string) => void
+  readonly onWarning?: (text: string) => void
 }
 
 /** The best model so far. */
@@ -57,29 +55,15 @@ export async function measureScript(
   const { settings, protocol } = await readTakenRun(data, membership)
   const { training, scriptModel, firstModel } = settings
   const { localSteps: local = 1 } = protocol
-  const facts = {
-    ...{
-      member: memberNumber(membership, peer),
-      name: (await ownName(data, settings, peer)) ?? peer,
-      ...(identity ?? chosenIdentity()),
-    },
-    ...{ local, frozen: scriptModel && [scriptModel.frozen], dataset: dataset && resolve(dataset) },
-  }
-  const withScript = async <T>(phase: string, steps: number, use: (script: TrainerScript) => Promise<T>) => {
-    const state = await mkdtemp(join(tmpdir(), 'medoid-alone-'))
-    let script: TrainerScript | undefined
-    try {
-      script = await TrainerScript.start({
-        ...{ command, timeoutMs, onOutput, signal, isPlain: scriptModel === undefined },
-        run: { ...facts, members: settings.n, steps, state },
-        environment: { ...sharesVariable(settings, membership), ...environment, MEDOID_PHASE: phase },
-      })
-      return await use(script)
-    } finally {
-      await script?.stop()
-      await rm(state, { recursive: true, force: true })
-    }
-  }
+  const name = (await ownName(data, settings, peer)) ?? peer
+  const member = { member: memberNumber(membership, peer), name, dataset }
+  const options = { command, timeoutMs, onOutput, signal, environment, isPlain: scriptModel === undefined }
+  const withScript = <T>(phase: 'alone' | 'own', steps: number, use: (script: TrainerScript) => Promise<T>) =>
+    withTemporaryScript(
+      { ...scriptFacts({ settings, membership }, member, phase), ...identity, steps, local },
+      (run) => TrainerScript.start({ ...options, run }),
+      use,
+    )
 
   let best: Best | undefined
   const compete = async (script: TrainerScript, model: Float32Array, candidate: Candidate) => {
@@ -88,11 +72,16 @@ export async function measureScript(
   }
   const train = async (script: TrainerScript, model: Float32Array, { from, rounds }: Candidate) => {
     const privacy = withoutNoise(settings, script)
-    for (let round = 1, step = 1; round <= rounds; round++) {
-      for (; step <= round * local; step++)
-        await script.train(model, { step, round, ...privacy }, ({ read }) => read(model))
-      if (own && script.validates && competes(round, rounds))
-        await compete(script, model, { from, rounds: round })
+    for (let step = 1; step <= rounds * local; step++) {
+      const round = Math.ceil(step / local)
+      const request = { step, round, last: step === rounds * local, ...privacy }
+      const hasLeft = await script.train(model, request, async ({ read, report }) => {
+        await read(model)
+        return report.left
+      })
+      if (own && script.validates && (hasLeft || (step % local === 0 && competes(round, rounds))))
+        await compete(script, model, { from, rounds: hasLeft ? Math.ceil((step - 1) / local) : round })
+      if (hasLeft) return
     }
   }
 

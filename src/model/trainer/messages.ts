@@ -78,23 +78,31 @@ export type TrainerReport = Pick<
   'samples' | 'metrics' | 'nanOutput' | 'device' | 'left'
 >
 
+/** Why a script was started. Only in the phase `swarm` may it run to its end. */
+export type ScriptPhase = 'swarm' | 'doctor' | 'check' | 'probe' | 'alone' | 'own'
+
 /** What a script learns about its run, from its environment and with each request to train. */
 export interface ScriptRunFacts {
+  readonly phase: ScriptPhase
   /** The member's number, from 1. */
   readonly member: number
   readonly name: string
   /** The swarm's setting `n`. */
-  readonly members?: number | undefined
+  readonly members: number
+  /** The members' numbers in the order of their shares of the data, once the members are known. */
+  readonly shares: string | undefined
   /** The number of rounds. */
   readonly steps: number
-  /** The requests to train in a round. @default 1 */
-  readonly local?: number | undefined
+  /** The requests to train in a round. */
+  readonly local: number
   /** The digests of the frozen weights of the stored runs that the script may belong to. */
-  readonly frozen?: readonly string[] | undefined
+  readonly frozen: readonly string[]
+  /** The oldest release that a founder wants to admit. */
+  readonly oldestMember: string | undefined
   /** The absolute path of the state directory. */
   readonly state: string
   /** The absolute path of `--dataset`. */
-  readonly dataset?: string | undefined
+  readonly dataset: string | undefined
 }
 
 /** How a private script must train until its next answer. docs/TRAINER.md has the formula. */
@@ -118,6 +126,8 @@ export type TrainerRequest =
       readonly step: number
       readonly round: number
       readonly privacy?: ScriptPrivacy
+      /** Outside the swarm's run: no training follows, and no `end`. */
+      readonly last?: boolean | undefined
     } & Partial<Pick<ScriptRunFacts, 'steps' | 'member' | 'name'>>)
   /** Evaluate the model in the shared memory. */
   | { readonly kind: 'evaluate' }

@@ -41,13 +41,15 @@ export class ScriptProcess {
     })
   }
 
-  /** Waits for the exit. Kills the script after `timeoutMs`, or when `signal` aborts. */
-  async waitForExit(timeoutMs: number, signal?: AbortSignal): Promise<ScriptExit> {
-    const timer = setTimeout(this.kill, timeoutMs)
-    signal?.addEventListener('abort', this.kill)
+  /** Waits for the exit. Kills the script after `timeoutMs`, or `graceMs` after `signal` has aborted. */
+  async waitForExit(timeoutMs: number, signal?: AbortSignal, graceMs = 0): Promise<ScriptExit> {
+    const timers = [setTimeout(this.kill, timeoutMs)]
+    const hurry = () => timers.push(setTimeout(this.kill, graceMs))
+    if (signal?.aborted) hurry()
+    signal?.addEventListener('abort', hurry)
     const exit = await this.exited
-    clearTimeout(timer)
-    signal?.removeEventListener('abort', this.kill)
+    for (const timer of timers) clearTimeout(timer)
+    signal?.removeEventListener('abort', hurry)
     return exit
   }
 

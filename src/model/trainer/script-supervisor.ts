@@ -9,12 +9,13 @@ import { type CodedError, isCodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { modelError } from '../errors.ts'
 import type { ScriptHealth } from '../learner.ts'
+import { LeftMark } from './left-mark.ts'
 import { chosenIdentity, type EnvironmentOptions } from './script-environment.ts'
 import { describeTensors } from './script-tensors.ts'
 import { ScriptWarnings } from './script-warnings.ts'
 import { TrainerScript, type TrainerScriptOptions } from './trainer-script.ts'
 
-export interface TrainerOptions extends EnvironmentOptions {
+export interface TrainerOptions extends EnvironmentOptions, Pick<TrainerScriptOptions, 'swarms'> {
   /** The command that starts the script, such as `python train.py`. A shell runs it. */
   readonly command: string
   /**
@@ -40,6 +41,7 @@ const maxLastStarts = 3
 
 export class ScriptSupervisor {
   readonly warnings: ScriptWarnings
+  readonly leftMark: LeftMark
   /** Aborts with the caller's signal, and when the script has been ended. */
   readonly signal: AbortSignal
   /** Resolves with the running script, after its restart if necessary. Undefined if there will be no other. */
@@ -77,7 +79,9 @@ export class ScriptSupervisor {
     run,
     isPlain,
     environment,
+    swarms,
   }: TrainerOptions) {
+    this.leftMark = new LeftMark(run?.state)
     this.warnings = new ScriptWarnings(log)
     this.signal = AbortSignal.any([this.#closed.signal, ...(signal ? [signal] : [])])
     this.#log = log
@@ -85,6 +89,7 @@ export class ScriptSupervisor {
     this.#options = {
       ...{ command, timeoutMs, isPlain, signal: this.signal, run: run && { ...run, ...chosenIdentity() } },
       environment,
+      swarms,
       onOutput: (line) => {
         if (!this.warnings.addOutput(line)) log.info(`trainer: ${line}`)
       },
@@ -155,6 +160,7 @@ export class ScriptSupervisor {
   /** Records that `script` has answered a request to train. */
   onTrained(script: TrainerScript, hasLeft: boolean): void {
     this.#pauseMs = this.#firstPauseMs
+    this.leftMark.set(this.#hasRunOut)
     if (hasLeft) this.#leave()
     // If the script has failed meanwhile, a restart is under way.
     if (!script.hasFailed) [this.idle, this.#health] = [script, 'sound']
@@ -211,6 +217,7 @@ export class ScriptSupervisor {
     this.idle = undefined
     if (error.code === 'MODEL_TRAINER_LEFT') {
       this.#hasRunOut = true
+      this.leftMark.set(true)
       this.#leave()
     } else this.#health = 'restarting'
     this.running = this.#restart(script, error)

@@ -6,13 +6,13 @@
  * are not finite.
  */
 
-import { mkdtemp, rm } from 'node:fs/promises'
 import { createServer, type Server, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import type { CodedError } from '../../util/coded-error.ts'
 import type { StoredBytes } from '../../util/stored-data.ts'
+import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
 import { allFinite } from '../../util/typed-array.ts'
 import { modelError } from '../errors.ts'
 import { DiscardWatch, watchedLength } from './discard-watch.ts'
@@ -20,7 +20,6 @@ import {
   maxMessageLength,
   parseScriptMessage,
   type ScriptMessage,
-  type ScriptPrivacy,
   splitLines,
   type TrainerReport,
   type TrainerRequest,
@@ -41,6 +40,8 @@ export interface TrainerScriptOptions extends EnvironmentOptions {
   readonly timeoutMs: number | undefined
   /** Called with each line that the script prints. */
   readonly onOutput: (line: string) => void
+  /** Returns the ids of the member's swarm and of the one that it continues. None while they are unknown. */
+  readonly swarms?: (() => Promise<readonly string[]>) | undefined
   /** Called when the script asks for the end of the run. */
   readonly onStop?: () => void
   /**
@@ -86,6 +87,9 @@ const minEndMs = 30_000
 const abortMs = 5_000
 const exitMs = 60_000
 
+/** The Python package prints this if it has no MEDOID_SOCKET. */
+const alonePattern = /medoid: This script (?:runs alone|catches the errors of join)/
+
 export class TrainerScript {
   /** The names, shapes and positions of the model's tensors, from the script's first message. */
   tensors: ScriptTensors = { layout: [], dimension: 0, script: undefined, stretches: [] }
@@ -111,6 +115,7 @@ export class TrainerScript {
   #failure: CodedError | undefined
   #onFailure: ((error: CodedError) => void) | undefined
   #farewell: Extract<ScriptMessage, { kind: 'exit' }> | undefined
+  #swarms: readonly string[] = []
   #hasUnread = false
   #isEnding = false
   #aborts = false
@@ -119,7 +124,11 @@ export class TrainerScript {
   private constructor(options: TrainerScriptOptions, socketPath: string) {
     this.#options = options
     const { command, onOutput } = options
-    this.#process = new ScriptProcess(command, scriptEnvironment(socketPath, options), onOutput)
+    this.#process = new ScriptProcess(command, scriptEnvironment(socketPath, options), (line) => {
+      if (this.#socket === undefined && alonePattern.test(line))
+        this.#fail(modelError({ code: 'MODEL_TRAINER_NO_SOCKET' }))
+      else onOutput(line)
+    })
     // The socket's last events may come in the same turn as the exit.
     this.#closed = this.#process.exited.then((exit) => setImmediate(exit)).then((exit) => this.#onExit(exit))
   }
@@ -134,13 +143,14 @@ export class TrainerScript {
     options.signal.throwIfAborted()
     if (process.platform === 'win32') throw modelError({ code: 'MODEL_TRAINER_NEEDS_UNIX' })
     // The path of a socket has at most 103 bytes on macOS, and 107 on Linux.
-    const folder = await mkdtemp(
-      join(Buffer.byteLength(tmpdir()) <= 70 ? tmpdir() : '/tmp', 'medoid-trainer-'),
+    await using folder = await makeTemporaryDirectory(
+      'medoid-trainer-',
+      Buffer.byteLength(tmpdir()) <= 70 ? tmpdir() : '/tmp',
     )
     const server = createServer()
     let script: TrainerScript | undefined
     try {
-      const path = join(folder, 'socket')
+      const path = join(folder.path, 'socket')
       await listen(server, path)
       script = new TrainerScript(options, path)
       await script.#greet(server)
@@ -150,7 +160,6 @@ export class TrainerScript {
       throw options.signal.aborted ? options.signal.reason : error
     } finally {
       server.close()
-      await rm(folder, { recursive: true, force: true })
     }
   }
 
@@ -168,7 +177,7 @@ export class TrainerScript {
    */
   train<T>(
     model: Float32Array,
-    request: { readonly step: number; readonly round: number; readonly privacy?: ScriptPrivacy },
+    request: Omit<Extract<TrainerRequest, { kind: 'train' }>, 'kind'>,
     take: (training: Training) => Promise<T>,
   ): Promise<T> {
     return this.#inTurn(async () => {
@@ -208,14 +217,15 @@ export class TrainerScript {
    * @param isHurried whether the script gets only the time to save its files, and not that of an answer
    */
   async end(model: Float32Array, isHurried: boolean): Promise<CodedError | undefined> {
+    if (this.#isDisposable) return void (await this.stop())
     this.#isEnding = true
     let error: CodedError | undefined = modelError({ code: 'MODEL_TRAINER_NO_FINAL_MODEL' })
     if (this.#isIdle) {
       await this.#memory?.write(model, this.tensors.stretches)
-      this.#send({ kind: 'end' })
+      await this.#request({ kind: 'end' })
       const savingMs = minEndMs + 2000 * Math.round((this.#longestTrainingMs ?? 0) / 1000)
       const endMs = Math.max(savingMs, isHurried ? 0 : this.#timeoutMs)
-      const exit = await this.#process.waitForExit(endMs, isHurried ? undefined : this.#options.signal)
+      const exit = await this.#process.waitForExit(endMs, this.#options.signal, savingMs)
       await this.#closed
       const { how, lastLine, hasSucceeded } = this.#withError(exit)
       const isUnread = this.#hasUnread || this.#farewell?.left
@@ -227,9 +237,9 @@ export class TrainerScript {
   }
 
   /** Ends the script without a final model. An idle script that understands it first receives the reason. */
-  async abort(reason: string): Promise<void> {
+  async abort(reason?: string): Promise<void> {
     this.#isEnding = true
-    if (this.#isIdle && this.#aborts) {
+    if (reason && this.#isIdle && this.#aborts && !this.#isDisposable) {
       this.#send({ kind: 'abort', reason })
       await this.#process.waitForExit(abortMs)
     }
@@ -244,6 +254,11 @@ export class TrainerScript {
     const longest = this.#longestTrainingMs
     const usual = longest === undefined ? firstTimeoutMs : Math.max(minTimeoutMs, Math.ceil(4 * longest))
     return Math.min(maxTimerMs, this.#options.timeoutMs ?? usual)
+  }
+
+  /** Outside the swarm's run, a script is killed. After `end` or `abort` it could save its model over the swarm's. */
+  get #isDisposable(): boolean {
+    return (this.#options.run?.phase ?? 'swarm') !== 'swarm'
   }
 
   get #isIdle(): boolean {
@@ -317,7 +332,7 @@ export class TrainerScript {
       const bytes = model.byteLength
       throw this.#fail(modelError({ code: 'MODEL_TRAINER_NO_MEMORY', bytes, reason: String(error) }))
     }
-    this.#send(request)
+    await this.#request(request)
     return answer
   }
 
@@ -400,6 +415,13 @@ export class TrainerScript {
     if (typeof message !== 'string' && waiting !== undefined) return waiting.resolve(message)
     this.#waiting = waiting
     this.#fail(badMessage(typeof message === 'string' ? message : `"${message.kind}" answers no request`))
+  }
+
+  /** A founder's script starts before its swarm has an id, so requests carry the ids. */
+  async #request(request: TrainerRequest): Promise<void> {
+    if (this.#swarms.length === 0 && !this.#isDisposable)
+      this.#swarms = (await this.#options.swarms?.()) ?? []
+    this.#send({ ...request, ...(this.#swarms.length > 0 && { swarms: this.#swarms }) })
   }
 
   #send(request: TrainerRequest): void {

@@ -12,7 +12,7 @@ import { type CodedError, isCodedError } from '../../util/coded-error.ts'
 import type { Log } from '../../util/log.ts'
 import type { StoredBytes } from '../../util/stored-data.ts'
 import { freeArray } from '../../util/typed-array.ts'
-import { modelError } from '../errors.ts'
+import { type ModelProblem, modelError } from '../errors.ts'
 import { type Layout, requireLength } from '../flatten.ts'
 import type {
   Evaluation,
@@ -51,6 +51,11 @@ export async function startTrainer(options: TrainerOptions): Promise<Trainer> {
   return new Trainer(script, model, supervisor, options.log)
 }
 
+interface TrainingOptions extends GradientOptions {
+  /** Whether this is the last step of a trial. */
+  readonly last?: boolean
+}
+
 /** The model from which a training began. */
 interface TrainingStart {
   readonly before: Float32Array
@@ -66,13 +71,12 @@ export class Trainer implements ExternalLearner {
   readonly script: ScriptModel | undefined
   readonly warnings: ScriptWarnings
   readonly isPrivate: boolean
-  /** Whether the script asks for a model of its own. */
-  readonly validates: boolean
   /** The true number of records that a private script declared at its first start. */
   readonly privateRecords: number | undefined
   readonly wantsToEnd: Promise<void>
   readonly #supervisor: ScriptSupervisor
   readonly #log: Log
+  readonly #validates: boolean
   readonly #model: CurrentModel
   /** Settles when the script has answered its latest request, or has failed. Never rejects. */
   #answered: Promise<unknown> = Promise.resolve()
@@ -96,13 +100,18 @@ export class Trainer implements ExternalLearner {
     this.warnings = supervisor.warnings
     this.isPrivate = script.privateRecords !== undefined
     this.privateRecords = script.privateRecords
-    this.validates = script.validates
+    this.#validates = script.validates
     this.wantsToEnd = supervisor.wantsToEnd
     this.#supervisor = supervisor
     this.#log = log
     this.#model = new CurrentModel(model)
     // Reading moves the model out of the shared memory. If the script has destroyed that, its last training is lost.
     supervisor.beforeFreeing = () => this.#model.read(async () => {}).catch(() => {})
+  }
+
+  /** Whether the script asks for a model of its own, and is not known to save after a `break`. Read it after `finish`. */
+  get validates(): boolean {
+    return this.#validates && !this.#supervisor.leftMark.isSet
   }
 
   setMember(member: number): Promise<void> {
@@ -137,7 +146,7 @@ export class Trainer implements ExternalLearner {
     return gradient ?? new Float32Array(this.dimension)
   }
 
-  descend(options: GradientOptions, isLate: () => boolean): Promise<Float32Array | undefined> {
+  descend(options: TrainingOptions, isLate: () => boolean): Promise<Float32Array | undefined> {
     return this.#train(options, async (training, start) => {
       this.#trained = undefined
       if (isLate() || start.version !== this.#model.version) {
@@ -158,7 +167,7 @@ export class Trainer implements ExternalLearner {
    * @throws MODEL_TRAINER_WASTES_BUDGET
    */
   async #train<T>(
-    { step, round = step }: GradientOptions,
+    { step, round = step, last }: TrainingOptions,
     take: (training: Training, start: TrainingStart) => Promise<T>,
   ): Promise<T | undefined> {
     const supervisor = this.#supervisor
@@ -177,7 +186,7 @@ export class Trainer implements ExternalLearner {
       const { version } = this.#model
       try {
         return await this.#ask((before, release) =>
-          script.train(before, { step, round, ...(privacy && { privacy }) }, async (training) => {
+          script.train(before, { step, round, last, ...(privacy && { privacy }) }, async (training) => {
             const { left = false } = training.report
             supervisor.onTrained(script, left)
             if (left) return undefined
@@ -299,24 +308,32 @@ export class Trainer implements ExternalLearner {
    */
   async finish(): Promise<CodedError | undefined> {
     await this.endRounds()
-    return this.#supervisor.end(async (script) => {
+    const failure = await this.#supervisor.end(async (script) => {
       const error = await this.#model.read((model) => script.end(model, false))
       if (error !== undefined) this.#supervisor.signal.throwIfAborted()
       return error
     }, true)
+    if (this.#validates && !this.validates) this.warnings.add(modelError({ code: 'MODEL_TRAINER_UNGUARDED' }))
+    return failure
   }
 
   /** Ends the script. An idle script first receives the model, and has some time to save its own files. */
   async close(): Promise<void> {
+    const { isOver } = this.#supervisor
     const warning = await this.#supervisor.end((script) =>
       this.#model.read((model) => script.end(model, true)),
     )
-    if (warning !== undefined) this.warnings.add(warning)
+    if (warning === undefined) return
+    // The supervisor's sentences speak of the final model, which a run that is stopped midway does not have.
+    const { problem } = warning as CodedError<ModelProblem>
+    const isOfEnd =
+      problem.code === 'MODEL_TRAINER_NO_FINAL_MODEL' || problem.code === 'MODEL_TRAINER_BAD_END'
+    this.warnings.add(isOfEnd && !isOver ? modelError({ ...problem, isStopped: true }) : warning)
   }
 
   /** Ends the script without telling it that training is over, so that it saves no final model. */
   async abort(reason?: string): Promise<void> {
-    await this.#supervisor.end(async (script) => void (reason && (await script.abort(reason))))
+    await this.#supervisor.end(async (script) => void (await script.abort(reason)))
   }
 }
 

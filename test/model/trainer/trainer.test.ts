@@ -301,6 +301,14 @@ test('the end is an error if the script cannot be started for it, or fails with 
   assert.equal((await failing.trainer.finish())?.code, 'MODEL_TRAINER_BAD_END')
 })
 
+test('a signal at the end leaves a script the time to save', async () => {
+  const stop = new AbortController()
+  const log = { ...silentLog, info: (line: string) => void (line === 'trainer: saving' && stop.abort()) }
+  const command = `${normalisedTrainer()} && echo saving && sleep 0.3`
+  const { trainer } = await open(command, { log, signal: stop.signal })
+  assert.deepEqual([await trainer.finish(), stop.signal.aborted], [undefined, true])
+})
+
 test('a restarted script with other tensors is refused, and started again', async () => {
   const { trainer, codes } = await open(nodeTrainer(0, join(folder, 'rename'), 'rename'))
   await trainer.load(Float32Array.of(3, 0))
@@ -326,6 +334,7 @@ test('closing a trainer ends a call that waits for a broken script', async () =>
     trainer.warnings.all.map(({ code }) => code),
     ['MODEL_TRAINER_NO_FINAL_MODEL'],
   )
+  assert.doesNotMatch(`${trainer.warnings.all}`, /the end|complete/)
 })
 
 test('a script that is busy ends when medoid is killed', async (t) => {
@@ -411,8 +420,12 @@ test('an aborted script gets the reason if it understands that, and never the en
   }
 })
 
+const run = {
+  ...{ member: 2, name: 'north', members: 4, steps: 9, local: 1, state: '/state', dataset: '/scans' },
+  ...{ phase: 'swarm', frozen: [], shares: undefined, oldestMember: undefined },
+} as const
+
 test('a script learns its run and round, and starts again only if its number changes', async () => {
-  const run = { member: 2, name: 'north', steps: 9, state: '/state', dataset: '/scans' }
   const { trainer, log, codes } = await open(normalisedTrainer(), { run })
   await trainer.setMember(2)
   await trainer.setMember(3)
@@ -433,7 +446,6 @@ test("the error of a crash names the script's exception, not the summary of torc
 })
 
 test('a script that fails under its real number is an error at once', async () => {
-  const run = { member: 2, name: 'north', steps: 9, state: '/state' }
   const { trainer } = await open(`[ $MEDOID_MEMBER = 2 ] && ${normalisedTrainer()}`, { run })
   await assert.rejects(trainer.setMember(3), { code: 'MODEL_TRAINER_EXITED' })
   await trainer.close()

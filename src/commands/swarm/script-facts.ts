@@ -1,0 +1,59 @@
+/** The one way to start a member's script: with all facts of its swarm, in every phase. */
+import { resolve } from 'node:path'
+import { sharesVariable } from '../../daemon/membership/member-number.ts'
+import type { StoredMembership } from '../../daemon/state/state-directory.ts'
+import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
+import type { ScriptPhase, ScriptRunFacts } from '../../model/trainer/messages.ts'
+import { chosenIdentity } from '../../model/trainer/script-environment.ts'
+import { parseProtocol, withTrainerDefaults } from '../../protocols/protocol-table.ts'
+import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
+
+export interface ScriptSwarm {
+  readonly settings: SwarmSettings
+  readonly membership?: StoredMembership | undefined
+  /** Only a founder sets this. */
+  readonly oldestMember?: string | undefined
+  /** The stored runs that the script may belong to. @default the run of `settings` */
+  readonly runs?: readonly SwarmSettings[] | undefined
+}
+
+type ScriptFacts = Omit<ScriptRunFacts, 'state'>
+
+export function scriptFacts(
+  { settings, membership, oldestMember, runs = [settings] }: ScriptSwarm,
+  { member, name, dataset }: Pick<ScriptFacts, 'member' | 'name' | 'dataset'>,
+  phase: ScriptPhase,
+): ScriptFacts {
+  return {
+    phase,
+    member,
+    name,
+    ...chosenIdentity(),
+    members: settings.n,
+    shares: sharesVariable(settings, membership).MEDOID_SHARES,
+    steps: settings.training.steps,
+    local: parseProtocol(scriptProtocol(settings)).localSteps ?? 1,
+    frozen: runs.flatMap(({ scriptModel }) => scriptModel?.frozen ?? []),
+    oldestMember,
+    dataset: dataset && resolve(dataset),
+  }
+}
+
+/** Runs a script outside the swarm: gives it a temporary state directory, and kills it within its loop after `use`. */
+export async function withTemporaryScript<Script extends { abort(): Promise<void> }, T>(
+  facts: ScriptFacts,
+  start: (run: ScriptRunFacts) => Promise<Script>,
+  use: (script: Script) => Promise<T> | T,
+): Promise<T> {
+  await using state = await makeTemporaryDirectory(`medoid-${facts.phase}-`)
+  const script = await start({ ...facts, state: state.path })
+  try {
+    return await use(script)
+  } finally {
+    await script.abort()
+  }
+}
+
+export function scriptProtocol({ privacy, agreement: { protocol } }: SwarmSettings): string {
+  return privacy ? protocol : withTrainerDefaults(protocol)
+}
