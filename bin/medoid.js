@@ -1,5 +1,7 @@
 #!/usr/bin/env node
 // Plain JavaScript that any Node can read, so that a Node which is too old is told so instead of failing on syntax.
+// Without a listener, SIGUSR1 opens Node's debugger to every user of this machine.
+process.on('SIGUSR1', () => {})
 const [major, minor] = process.versions.node.split('.').map(Number)
 if (major < 22 || (major === 22 && minor < 18)) {
   console.error(
@@ -7,6 +9,14 @@ if (major < 22 || (major === 22 && minor < 18)) {
   )
   process.exitCode = 2
 } else {
+  // The signal may have come while Node started.
+  if (
+    process.features.inspector &&
+    !/--inspect(?!-port)/.test(`${process.execArgv} ${process.env.NODE_OPTIONS}`)
+  ) {
+    const inspector = await import('node:inspector')
+    if (inspector.url()) inspector.close()
+  }
   // Node's thread pool decodes pictures. It has four threads unless this is set before its first job.
   const cores = (await import('node:os')).availableParallelism()
   if (cores > 4 && !process.env.UV_THREADPOOL_SIZE)

@@ -107,11 +107,11 @@ function optionDescription(option: Option): string {
 }
 
 /**
- * Handles a request to stop. After the first request, the command has `graceMs` to finish its work. A second request
+ * Handles a request to stop. After the first request, the command has `graceMs` to finish its work. An urgent request
  * ends the process immediately.
  */
-function onInterrupt(): void {
-  if (interrupt.signal.aborted) process.exit(exitCodes.interrupted)
+function onInterrupt(isUrgent: boolean): void {
+  if (isUrgent) process.exit(exitCodes.interrupted)
   stopWith(exitCodes.interrupted)
 }
 

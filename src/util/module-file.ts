@@ -1,4 +1,5 @@
 /** Finds and loads module files: modules that users wrote, and the entry points of threads and child processes. */
+import { type ChildProcess, type ForkOptions, fork } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { extname, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -25,6 +26,16 @@ export function importModule(path: string): Promise<Readonly<Record<string, unkn
 export function siblingModule(importMetaUrl: string, name: string): URL {
   const extension = importMetaUrl.endsWith('.ts') ? 'ts' : 'js'
   return new URL(`${name}.${extension}`, importMetaUrl)
+}
+
+/** The option for every child process of Node.js. Otherwise SIGUSR1 opens its debugger to all users of the machine. */
+export const noDebugger = '--disable-sigusr1'
+
+/** Starts `module` in a child process with an IPC channel. */
+export function forkModule(module: URL | string, options: ForkOptions = {}): ChildProcess {
+  // Only with the default `execArgv` does Node.js leave out the parent's `--eval`.
+  const env = { ...process.env, NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ''} ${noDebugger}` }
+  return fork(module, { ...options, env })
 }
 
 /**

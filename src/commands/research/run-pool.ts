@@ -1,10 +1,10 @@
 /** Executes the runs of a scenario in parallel processes. */
-import { type ChildProcess, fork } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import type { Run } from '../../lab/report/runs.ts'
 import type { CurvePoint } from '../../lab/results.ts'
 import type { ArmResult } from '../../lab/run/run-arm.ts'
-import { siblingModule } from '../../util/module-file.ts'
+import { forkModule, siblingModule } from '../../util/module-file.ts'
 import type { RunReply, RunRequest } from './run-process.ts'
 
 export interface PoolOptions {
@@ -37,7 +37,7 @@ export async function runInProcesses(runs: readonly Run[], options: PoolOptions)
     for (let run = waiting.shift(); run !== undefined; run = waiting.shift()) {
       signal.throwIfAborted()
       if (child === undefined || child.exitCode !== null || child.signalCode !== null) {
-        child = fork(siblingModule(import.meta.url, 'run-process'))
+        child = forkModule(siblingModule(import.meta.url, 'run-process'))
         processes.add(child)
       }
       onStart(run)

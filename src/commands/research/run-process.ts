@@ -55,5 +55,5 @@ process.on('message', (request: RunRequest) => {
   )
 })
 // Ctrl-C and the end of the terminal also reach this process. The parent decides when it ends.
-for (const signal of ['SIGINT', 'SIGHUP']) process.on(signal, () => {})
+for (const signal of ['SIGINT', 'SIGHUP', 'SIGUSR2']) process.on(signal, () => {})
 process.on('disconnect', () => process.exit())

@@ -306,8 +306,11 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
     .action(async (flags: UpFlags) => {
       const { up } = await import('./up.ts')
       outliveOutput()
-      setGraceMs(30_000)
-      await up(await withDevices(flags), { stdout: process.stdout, stderr: process.stderr, signal })
+      // A script may need minutes to save its files.
+      setGraceMs(flags.trainer === undefined ? 30_000 : 600_000)
+      await up(await withDevices(flags), { stdout: process.stdout, stderr: process.stderr, signal }).finally(
+        () => setGraceMs(30_000),
+      )
     })
   addPrivacyOptions(command)
 }

@@ -2,12 +2,12 @@
  * Tries a model on each engine (a backend such as `cpu` or `cuda`). The trials run in a child process, so that this
  * process survives if an engine crashes.
  */
-import { type ChildProcess, fork } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync } from 'node:fs'
 import { formatBytes } from '../../util/format.ts'
 import { memoryLimit } from '../../util/memory-limit.ts'
-import { siblingModule } from '../../util/module-file.ts'
+import { forkModule, siblingModule } from '../../util/module-file.ts'
 import { openLogFile } from './cuda/placement.ts'
 import type { EngineName, GradientTask } from './engine.ts'
 import { engineError } from './errors.ts'
@@ -86,7 +86,7 @@ async function runProcess(
   { seconds = 120, maxBytes = memoryLimit() / 2, signal, module }: TrialOptions,
 ): Promise<ProcessResult> {
   const log = engines.includes('cuda') ? openLogFile() : undefined
-  const child = fork(module ?? siblingModule(import.meta.url, 'trial-process'), {
+  const child = forkModule(module ?? siblingModule(import.meta.url, 'trial-process'), {
     serialization: 'advanced',
     // The runtimes write warnings to both outputs, which the user should not see.
     stdio: ['ignore', 'ignore', log ?? 'ignore', 'ipc'],
