@@ -7,6 +7,7 @@ import type { PeerId } from '../mesh/mesh.ts'
 import { requireEngine } from '../model/engines/choose-engine.ts'
 import { turnTf32Off } from '../model/engines/cuda/tf32.ts'
 import type { Learner } from '../model/learner.ts'
+import { Trainer } from '../model/trainer/trainer.ts'
 import { watchDuplicateKeys } from '../peer/membership/duplicate-key.ts'
 import { openPublishedMetrics } from '../peer/services/published-metrics.ts'
 import { Cleanup } from '../util/cleanup.ts'
@@ -144,17 +145,15 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
     ending,
     best,
   })
-  const all = [tracker.ignoredWarning ?? [], tracker.histories.missWarnings()].flat()
-  const warnings = all.length > 0 && {
-    warnings: all.map(({ code, message }) => ({ code, message: withNames(message, peer.names) })),
-  }
-  return {
+  const report = {
     ...tracker.status(),
     ...outcome,
-    ...warnings,
     ...(best && { best: best.report() }),
     seconds: (performance.now() - startedAt) / 1000,
   }
+  if (options.onFinished) tracker.enterPhase('done', 'completing its own results')
+  await options.onFinished?.(report)
+  return report
 }
 
 /**
@@ -201,12 +200,23 @@ async function startStatus(
     names: peer.names,
     privacy: () => privacy?.status(),
   })
+  tracker.warnings = () => {
+    const ofRun = tracker.isDone
+      ? [tracker.ignoredWarning ?? [], tracker.histories.missWarnings()].flat()
+      : []
+    const ofScript = options.learner instanceof Trainer ? options.learner.warnings.all : []
+    return [...ofRun, ...ofScript].map(({ code, message }) => ({
+      code,
+      message: withNames(message, peer.names),
+    }))
+  }
   let publishing = Promise.resolve()
   cleanup.add(() => publishing)
   tracker.onEvaluation = (evaluation) => {
     options.onEvaluation?.(evaluation)
-    if (options.publishMetrics && evaluation.fromScript !== 'training')
-      publishing = metrics.publish(evaluation)
+    // No epsilon covers figures of the training records.
+    const isShared = evaluation.fromScript !== 'training' || (evaluation.neverEvaluates && !privacy)
+    if (options.publishMetrics && isShared) publishing = metrics.publish(evaluation)
   }
   const control = await serveControl(peer.socket, () => tracker.status(), votes)
   cleanup.add(() => control.close())

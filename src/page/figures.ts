@@ -1,5 +1,6 @@
 /** Merges, averages and formats measurements such as loss and accuracy, for the page and its server. */
 import type { TestResult } from '../daemon/status/status.ts'
+import { printable } from '../util/coded-error.ts'
 import type { FiguresByName, PlottedPoint } from './page-state.ts'
 
 export type StepEvaluation = TestResult & { readonly step: number; readonly common?: TestResult | undefined }
@@ -17,7 +18,14 @@ export const inTraining = ' in training'
  * Returns the loss, the accuracy and the task's metrics as one record. Leaves out `count`, which is only the number of
  * predictions.
  */
-export function figuresOf({ accuracy, loss, metrics, common, fromScript }: StepEvaluation): FiguresByName {
+export function figuresOf({
+  accuracy,
+  loss,
+  metrics,
+  common,
+  fromScript,
+  neverEvaluates,
+}: StepEvaluation): FiguresByName {
   const figures = finiteFigures({
     ...metrics,
     accuracy,
@@ -27,7 +35,9 @@ export function figuresOf({ accuracy, loss, metrics, common, fromScript }: StepE
     commonLoss: common?.loss,
   })
   if (fromScript !== 'training') return figures
-  return Object.fromEntries(Object.entries(figures).map(([name, value]) => [name + inTraining, value]))
+  const marked = Object.entries(figures).map(([name, value]) => [name + inTraining, value])
+  // Programs read them under both names. The plain ones can mix with no test here.
+  return { ...(neverEvaluates && figures), ...Object.fromEntries(marked) }
 }
 
 export const figureNames = (all: readonly FiguresByName[]): string[] => [...new Set(all.flatMap(Object.keys))]
@@ -72,8 +82,22 @@ export function formatCsv(
     ...(members.size > 0 ? [members.get(curve) ?? ''] : []),
   ])
   const quote = (cell: string) => (/[",\r\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)
-  // A training script chooses the names, and a spreadsheet would take some of them for formulas.
-  const header = ['curve', 'step', 'time', ...names.map((name) => name.replace(/^(?=[=+\-@\t\r])/, "'"))]
-  if (members.size > 0) header.push('member')
+  const [first, last] = [['curve', 'step', 'time'], members.size > 0 ? ['member'] : []]
+  const header = [...first, ...columnTitles(names, [...first, 'member']), ...last]
   return [header, ...rows].map((row) => `${row.map(quote).join(',')}\n`).join('')
+}
+
+/**
+ * A training script chooses the names. Their titles are distinct, and have no control character and nothing that a
+ * spreadsheet takes for a formula. A harmless name stays as it is.
+ */
+function columnTitles(names: readonly string[], reserved: readonly string[]): string[] {
+  const taken = new Set([...reserved, ...names])
+  return names.map((name) => {
+    let title = printable(name, name.length).replace(/(?<=^|;)(?=[ "]*[=+\-@])/g, "'")
+    if (title === name && !reserved.includes(name)) return name
+    while (taken.has(title)) title = `metric ${title}`
+    taken.add(title)
+    return title
+  })
 }

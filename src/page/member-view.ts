@@ -63,11 +63,13 @@ export function listNames(names: readonly string[]): string {
 
 /** Says who vouches for the final model in the signed record, and whether that is enough. */
 export function vouchText(
-  { signers, needed }: NonNullable<DaemonStatus['record']>,
+  { signers, needed, takeFrom = [] }: NonNullable<DaemonStatus['record']>,
   nameOf: MemberContext['nameOf'],
 ): string {
   const enough = signers.length < needed ? 'too few' : 'enough'
-  return `vouched for by ${signers.map(nameOf).sort().join(', ')} (${enough}: ${needed} needed)`
+  const advice =
+    takeFrom.length === 0 ? '' : `; take the model of ${takeFrom.map(nameOf).sort().join(' or ')}`
+  return `vouched for by ${signers.map(nameOf).sort().join(', ')} (${enough}: ${needed} needed)${advice}`
 }
 
 export function viewMember(member: MemberStatus, { observer, own, nameOf }: MemberContext): MemberView {

@@ -14,8 +14,9 @@ interface Metric {
   ) => readonly (readonly [value: number | null | undefined, ...labels: string[]])[]
 }
 
+/** A script that never evaluates has only its figures of training. */
 const tested = ({ evaluation }: DaemonStatus) =>
-  evaluation?.fromScript === 'training' ? undefined : evaluation
+  evaluation?.fromScript === 'training' && !evaluation.neverEvaluates ? undefined : evaluation
 
 const metrics: readonly Metric[] = [
   {
@@ -54,12 +55,12 @@ const metrics: readonly Metric[] = [
   },
   {
     name: 'medoid_accuracy_ratio',
-    help: 'Share of test samples that the model classified correctly when it was last measured.',
+    help: 'Share of test samples that the model classified correctly when it was last measured; of training samples if a script never evaluates.',
     values: (status) => [[tested(status)?.accuracy]],
   },
   {
     name: 'medoid_loss',
-    help: 'Mean loss on the test samples when the model was last measured.',
+    help: 'Mean loss on the test samples when the model was last measured; on the training samples if a script never evaluates.',
     values: (status) => [[tested(status)?.loss]],
   },
   {

@@ -9,6 +9,8 @@ export interface WatchedPeer {
   readonly status?: DaemonStatus | undefined
   /** Whether the peer's process ended before the run did, so that `status` is out of date. */
   readonly isStopped?: boolean
+  /** True until `medoid up` has saved and signed the model, and its script has ended. */
+  readonly isUnfinished?: boolean
   readonly verdict?: ShownVerdict | undefined
 }
 

@@ -2,7 +2,7 @@
 import { statfsSync } from 'node:fs'
 import type { DatabaseSync } from 'node:sqlite'
 import { loadSqlite } from '../util/file-lock.ts'
-import type { PlottedPoint, RecordedRun, RunContent } from './page-state.ts'
+import type { PlottedPoint, RecordedRun, RunContent, RunState } from './page-state.ts'
 
 /**
  * Maximum number of points in a curve. A longer curve is downsampled to about half this number, evenly spaced over its
@@ -48,9 +48,10 @@ export interface NewRun {
   readonly settings: string
 }
 
-/** Linux's numbers for NFS, SMB (three versions), 9P, Ceph, Lustre and GPFS. WAL mode needs a local disk. */
+/** Linux's numbers for NFS, SMB (three versions), 9P, Ceph, Lustre, GPFS, BeeGFS and FUSE. WAL mode needs a local disk. */
 const remoteFileSystems = new Set([
-  0x6969, 0x517b, 0xff534d42, 0xfe534d42, 0x01021997, 0x00c36400, 0x0bd00bd0, 0x47504653,
+  0x6969, 0x517b, 0xff534d42, 0xfe534d42, 0x01021997, 0x00c36400, 0x0bd00bd0, 0x47504653, 0x19830326,
+  0x65735546,
 ])
 
 export class RunRecord implements Disposable {
@@ -67,23 +68,39 @@ export class RunRecord implements Disposable {
     )
   }
 
-  /** Begins a run, or continues the last one if it belongs to the same swarm. Returns the id of the run. */
-  begin({ swarm, name, settings }: NewRun): number {
-    const last = this.#database.prepare('SELECT id, swarm FROM runs ORDER BY id DESC LIMIT 1').get()
-    if (last?.swarm === swarm) return Number(last.id)
+  /**
+   * Begins a run, or continues the last one of the same swarm. Returns the id of the run.
+   *
+   * @param isFresh whether the swarm starts from its beginning. It then does not continue a run that has ended
+   */
+  begin({ swarm, name, settings }: NewRun, isFresh = false): number {
+    const last = this.lastRunOf(swarm)
+    if (last !== undefined && !(isFresh && this.#hasEnded(last))) return last
     const { lastInsertRowid } = this.#database
       .prepare('INSERT INTO runs (swarm, name, settings, started_ms) VALUES (?, ?, ?, ?)')
       .run(swarm, name, settings, Date.now())
     return Number(lastInsertRowid)
   }
 
+  lastRunOf(swarm: string): number | undefined {
+    const last = this.#database.prepare('SELECT id FROM runs WHERE swarm = ? ORDER BY id DESC').get(swarm)
+    return last && Number(last.id)
+  }
+
+  #hasEnded(run: number): boolean {
+    return this.#database.prepare('SELECT ended_ms FROM runs WHERE id = ?').get(run)?.ended_ms !== null
+  }
+
   /**
-   * Replaces the state of a run and extends its learning curves, in one transaction. A run that has ended does not
-   * change.
+   * Replaces the state of a run and extends its learning curves, in one transaction. Of a run that has ended, only
+   * the result changes.
    */
-  add(run: number, { state, points }: RunContent): void {
+  add(run: number, content: RunContent): void {
     const database = this.#database
-    if (database.prepare('SELECT ended_ms FROM runs WHERE id = ?').get(run)?.ended_ms !== null) return
+    const { state, points } = this.#hasEnded(run)
+      ? { state: withLaterResult(this.read(run)?.state, content.state), points: [] }
+      : content
+    if (state === undefined) return
     const count = database.prepare('SELECT COUNT(*) AS count FROM curves WHERE run = ? AND curve = ?')
     const insert = database.prepare(
       'INSERT INTO curves VALUES (?, ?, ?, ?, ?) ON CONFLICT DO UPDATE SET figures = json_patch(figures, excluded.figures)',
@@ -153,4 +170,18 @@ export class RunRecord implements Disposable {
   [Symbol.dispose](): void {
     this.#database.close()
   }
+}
+
+/**
+ * A later start of a finished run trains nothing, so its counts are empty. But it can fail, or complete what the first
+ * start left undone. Returns undefined if `later` has no result yet.
+ */
+function withLaterResult(ended: RunState | undefined, later: RunState): RunState | undefined {
+  const [old, peer] = [ended, later].map((state) => (state?.kind === 'swarm' ? state.peers[0] : undefined))
+  if (peer?.isUnfinished !== false || peer.status === undefined) return undefined
+  if (old?.status?.step !== peer.status.step) return later
+  const { failure: _failure, warnings: _warnings, ...counts } = old.status
+  const { failure, warnings, record = counts.record, evaluation = counts.evaluation } = peer.status
+  const status = { ...counts, record, evaluation, ...(failure && { failure }), ...(warnings && { warnings }) }
+  return { kind: 'swarm', peers: [{ ...peer, status }] }
 }

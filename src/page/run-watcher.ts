@@ -18,6 +18,8 @@ export interface RunWatcherOptions {
   readonly record: RunRecord
   /** The live run to watch. If absent, the page shows only recorded runs. */
   readonly source?: RunSource | undefined
+  /** See `RunRecord.begin`. */
+  readonly isFresh?: boolean | undefined
   /**
    * Called the first time that reading or writing the run's record fails, for example because the disk is full. The run
    * continues.
@@ -69,10 +71,15 @@ export class RunWatcher implements Disposable {
   [Symbol.dispose](): void {
     clearInterval(this.#recordTimer)
     clearInterval(this.#updateTimer)
+    this.flush()
+    this.#sendHistory()
+  }
+
+  /** Records the state now, and ends the run in the record if it is complete. */
+  flush(): void {
     const sample = this.#save()
     const run = this.#run
     if (run !== undefined && sample?.isComplete) this.#tryRecord(() => this.record.end(run))
-    this.#sendHistory()
   }
 
   #update(): RunSample | undefined {
@@ -89,7 +96,7 @@ export class RunWatcher implements Disposable {
     if (sample === undefined) return undefined
     this.#tryRecord(() => {
       const isNew = this.#run === undefined
-      this.#run ??= this.record.begin(sample.run)
+      this.#run ??= this.record.begin(sample.run, this.#options.isFresh)
       this.record.add(this.#run, { state: sample.state, points: this.#unsaved })
       if (isNew) this.#sendHistory()
     })

@@ -50,7 +50,9 @@ export function viewSwarm(peers: readonly WatchedPeer[]): SwarmView | undefined 
     .concat(viewFormerMembers({ observer, nameOf }))
     .sort((a, b) => rank(a) - rank(b) || a.name.localeCompare(b.name, 'en', { numeric: true }))
   return {
-    summary: [summarise(observer, members), ...spentLines(observer, nameOf)].join(' '),
+    summary: [summarise(observer, members), ...problemLines(observer), ...spentLines(observer, nameOf)].join(
+      ' ',
+    ),
     status: observer,
     figures: meanFigures(honest.flatMap(({ evaluation }) => (evaluation ? [figuresOf(evaluation)] : []))),
     members,
@@ -58,6 +60,14 @@ export function viewSwarm(peers: readonly WatchedPeer[]): SwarmView | undefined 
     isRehearsal: peers.length > 1,
     nameOf,
   }
+}
+
+function problemLines({ failure, warnings = [] }: DaemonStatus): string[] {
+  const codes = new Set(warnings.map(({ code }) => code).filter((code) => code.startsWith('MODEL_TRAINER_')))
+  return [
+    ...(failure ? [`This peer has failed with ${failure.code}.`] : []),
+    ...(codes.size > 0 ? [`The log warns about the script: ${[...codes].join(', ')}.`] : []),
+  ]
 }
 
 function spentLines({ peer, privacy }: DaemonStatus, nameOf: SwarmView['nameOf']): string[] {

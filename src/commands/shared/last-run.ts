@@ -1,25 +1,36 @@
 /** Reads what a state directory has recorded about a run, while or after the peer runs. */
 import { existsSync } from 'node:fs'
 import { checkStateFormat } from '../../daemon/state/format.ts'
-import type { RunContent } from '../../page/page-state.ts'
+import { keyPath, readMembership } from '../../daemon/state/state-directory.ts'
+import type { RunContent, WatchedPeer } from '../../page/page-state.ts'
 import { RunRecord } from '../../page/run-record.ts'
+import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { commandError } from './errors.ts'
 import { recordPath } from './page.ts'
 
 /**
- * Returns the run with the number `id`, or else the latest one. Undefined if there is none.
+ * Returns the run with the number `id`, or else the peer's current one. Undefined if there is none. A next run
+ * becomes the current one only when its members have met.
  *
  * @throws COMMAND_BAD_OPTION if the file is damaged, DAEMON_UNKNOWN_FORMAT
  */
 export async function readRecordedRun(data: string, id?: number): Promise<RunContent | undefined> {
   if (!existsSync(recordPath(data))) return undefined
   await checkStateFormat(data)
+  const membership = await readMembership(data).catch(() => undefined)
   try {
     using record = new RunRecord(recordPath(data))
-    return record.read(id ?? record.runs()[0]?.id ?? 0)
+    const current = membership ? record.lastRunOf(swarmIdOf(membership.document)) : record.runs()[0]?.id
+    return record.read(id ?? current ?? 0)
   } catch (cause) {
     const allowed = `a directory whose runs.sqlite this user can open (${reasonOf(cause)})`
     throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--data', value: data, allowed }, { cause })
   }
+}
+
+/** Returns undefined for the directory of a demo or a sweep, which belongs to no peer. */
+export async function readRecordedPeer(data: string): Promise<WatchedPeer | undefined> {
+  const run = existsSync(keyPath(data)) ? await readRecordedRun(data) : undefined
+  return run?.state.kind === 'swarm' ? run.state.peers[0] : undefined
 }

@@ -29,6 +29,8 @@ export interface WatchOptions {
   readonly directory: string
   /** Whether to serve the page. The run is recorded in either case. */
   readonly page: boolean
+  /** See `RunRecord.begin`. */
+  readonly isFresh?: boolean
   /** Called if recording the run or serving the page fails, for example because the disk is full. */
   readonly warn: (message: string) => void
 }
@@ -36,6 +38,8 @@ export interface WatchOptions {
 export interface WatchedRun extends AsyncDisposable {
   /** The address of the page; undefined if there is none. */
   readonly url: string | undefined
+  /** Records the state now. */
+  readonly save: () => void
 }
 
 /**
@@ -44,7 +48,7 @@ export interface WatchedRun extends AsyncDisposable {
  */
 export async function watchRun(
   source: RunSource,
-  { directory, page, warn }: WatchOptions,
+  { directory, page, isFresh, warn }: WatchOptions,
 ): Promise<WatchedRun> {
   const record = await mkdir(directory, { recursive: true, mode: 0o700 })
     .then(() => new RunRecord(recordPath(directory)))
@@ -53,7 +57,7 @@ export async function watchRun(
       return new RunRecord(':memory:')
     })
   const onRecordError = (error: unknown) => warn(`the record of this run has gaps: ${String(error)}`)
-  const watcher = new RunWatcher({ record, source, onRecordError })
+  const watcher = new RunWatcher({ record, source, isFresh, onRecordError })
   let server: PageServer | undefined
   try {
     if (page) {
@@ -67,6 +71,7 @@ export async function watchRun(
   }
   return {
     url: server?.url,
+    save: () => watcher.flush(),
     async [Symbol.asyncDispose]() {
       watcher[Symbol.dispose]()
       await server?.[Symbol.asyncDispose]()

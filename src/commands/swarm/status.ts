@@ -1,10 +1,9 @@
 /** `medoid status`: shows the status of the peers that run on this machine, or else their last one. */
-import { existsSync } from 'node:fs'
-import { readdir } from 'node:fs/promises'
+import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { daemonError } from '../../daemon/errors.ts'
-import { keyPath } from '../../daemon/state/state-directory.ts'
-import { askStatus } from '../../daemon/status/control-socket.ts'
+import { isInUse, readLockHolder } from '../../daemon/state/state-directory.ts'
+import { askStatus, explainSilence } from '../../daemon/status/control-socket.ts'
 import type { DaemonStatus } from '../../daemon/status/status.ts'
 import {
   countTimes,
@@ -16,11 +15,11 @@ import {
 } from '../../page/member-view.ts'
 import { privacyText } from '../../page/privacy-text.ts'
 import { formatInvitation } from '../../peer/network/invitation.ts'
-import { isCodedError } from '../../util/coded-error.ts'
+import { type CodedError, isCodedError, printable } from '../../util/coded-error.ts'
 import { describeMisses, describeModel, formatBytes, shortStanding } from '../../util/format.ts'
 import { stateRoot } from '../shared/choices.ts'
 import { printEarlierRuns } from '../shared/earlier-runs.ts'
-import { readRecordedRun } from '../shared/last-run.ts'
+import { readRecordedPeer } from '../shared/last-run.ts'
 import { recentDirectories } from '../shared/page.ts'
 import { describeActivity, evaluationText, patienceText, swarmLine } from '../shared/progress-line.ts'
 
@@ -31,7 +30,7 @@ export interface StatusFlags {
 }
 
 export async function status({ data, json }: StatusFlags, print: (line: string) => void): Promise<void> {
-  const found = data === undefined ? await statusesUnder(stateRoot) : await statusIn(data)
+  const found = data === undefined ? await answersUnder(stateRoot) : await statusIn(data)
   const ended = found.length > 0 ? [] : data === undefined ? recentDirectories() : [data]
   const shown: (readonly [data: string, status: ShownStatus])[] = [...found]
   for (const directory of ended) {
@@ -41,48 +40,75 @@ export async function status({ data, json }: StatusFlags, print: (line: string) 
   }
   for (const [directory, status] of shown) {
     if (!json) for (const line of formatStatus(directory, status)) print(line)
-    else if (status.ended !== 'stopped') print(JSON.stringify(status))
+    else if (found.length > 0 || status.ended === 'finished' || status.ended === 'failed')
+      print(JSON.stringify(status))
   }
-  // A peer that has stopped before the end of its run needs its operator.
-  if (shown.some(([, status]) => status.ended !== 'stopped')) return
+  // A peer that has failed, or has stopped before the end of its run, needs its operator.
+  const ends = shown.map(([, status]) => status.ended)
+  if (found.length > 0 || (ends.includes('finished') && !ends.includes('failed'))) return
   if (!json) await printEarlierRuns(data, print)
-  throw daemonError({ code: 'DAEMON_NOT_RUNNING', data: data ?? stateRoot })
+  throw (await findSilent(ended)) ?? daemonError({ code: 'DAEMON_NOT_RUNNING', data: data ?? stateRoot })
 }
 
 export interface ShownStatus extends DaemonStatus {
-  /** Present if the peer no longer runs. */
-  readonly ended?: 'finished' | 'stopped'
+  /** Present if the peer does not answer. `failed` has taken all steps. An `unknown` peer may run out of reach. */
+  readonly ended?: 'finished' | 'failed' | 'stopped' | 'unknown'
   readonly verdictText?: string | undefined
 }
 
-/** Returns the status of the peer in `data`, whether it runs or not. */
+/** Returns the status of the peer in `data`, whether it runs or not, without the messages that may quote its data. */
 export async function latestStatus(data: string): Promise<ShownStatus | undefined> {
   const [running] = await statusIn(data).catch(() => [])
-  return running?.[1] ?? recordedStatus(data)
-}
-
-/** Returns undefined for the directory of a demo or a sweep, which belongs to no peer. */
-async function recordedStatus(data: string): Promise<ShownStatus | undefined> {
-  const { state } = (existsSync(keyPath(data)) && (await readRecordedRun(data))) || {}
-  const { status, verdict } = (state?.kind === 'swarm' && state.peers[0]) || {}
+  const status = running?.[1] ?? (await recordedStatus(data))
   if (status === undefined) return undefined
-  const ended = status.phase === 'done' && status.step >= status.swarm.steps ? 'finished' : 'stopped'
-  return { ...status, ended, verdictText: verdict?.sentence }
+  const { failure, warnings } = status
+  const blank = ({ code }: { readonly code: string }) => ({ code, message: code })
+  return {
+    ...status,
+    ...(failure && { failure: blank(failure) }),
+    ...(warnings && { warnings: warnings.map(blank) }),
+  }
 }
 
-/** Returns the state directories of all running peers, with their statuses. */
-export async function statusesUnder(
-  root: string,
-): Promise<(readonly [data: string, status: DaemonStatus])[]> {
-  const names = await readdir(root).catch((error) => {
-    if (error.code === 'ENOENT') return []
-    throw error
-  })
-  const found = await Promise.all(names.sort().map((name) => statusIn(join(root, name))))
-  return found.flat()
+async function recordedStatus(data: string): Promise<ShownStatus | undefined> {
+  const { status, verdict, isUnfinished } = (await readRecordedPeer(data)) ?? {}
+  if (status === undefined) return undefined
+  const isOver = status.phase === 'done' && status.step >= status.swarm.steps && !isUnfinished
+  const mayRun = (await findSilent([data])) !== undefined && (!isOver || isInUse(data))
+  const end = status.failure ? 'failed' : 'finished'
+  return { ...status, ended: mayRun ? 'unknown' : isOver ? end : 'stopped', verdictText: verdict?.sentence }
 }
 
-async function statusIn(data: string): Promise<(readonly [data: string, status: DaemonStatus])[]> {
+/** Of directories whose peers have not answered, explains the first whose peer may run all the same. */
+async function findSilent(directories: readonly string[]): Promise<CodedError | undefined> {
+  for (const data of directories) {
+    const holder = await readLockHolder(data)
+    const error = holder && explainSilence(data, holder)
+    if (error !== undefined) return error
+  }
+  return undefined
+}
+
+type Answer = readonly [data: string, status: DaemonStatus]
+
+/**
+ * Returns the state directories of all running peers, with their statuses.
+ *
+ * @throws DAEMON_NOT_RUNNING if none answers, but one may run out of reach
+ */
+export async function statusesUnder(root: string): Promise<Answer[]> {
+  const found = await answersUnder(root)
+  const silent = found.length === 0 && (await findSilent(directoriesIn(root)))
+  if (silent) throw silent
+  return found
+}
+
+const directoriesIn = (root: string) =>
+  (existsSync(root) ? readdirSync(root) : []).sort().map((name) => join(root, name))
+
+const answersUnder = async (root: string) => (await Promise.all(directoriesIn(root).map(statusIn))).flat()
+
+async function statusIn(data: string): Promise<Answer[]> {
   try {
     return [[data, await askStatus(data)]]
   } catch (error) {
@@ -100,8 +126,13 @@ export function formatStatus(directory: string, status: ShownStatus): string[] {
   const megabytes = (bytes: number) => `${(bytes / 1e6).toFixed(1)} MB`
   const spread = (name: string, value: DaemonStatus['model']) =>
     value === undefined ? [] : [`${name.padEnd(10)} spread ${spreadText(value)}`]
+  const { ended, failure, warnings = [] } = status
+  const life = ended === 'unknown' ? 'out of reach; as last recorded' : (ended ?? `process ${status.pid}`)
+  const oneLine = (message: string) => printable(message.replaceAll('\n', ' '), message.length)
   return [
-    `peer       ${status.peer} (${status.ended ?? `process ${status.pid}`}, in ${directory})`,
+    `peer       ${status.peer} (${life}, in ${directory})`,
+    ...(failure ? [`failure    ${oneLine(failure.message)}`] : []),
+    ...warnings.map(({ message }) => `warning    ${oneLine(message)}`),
     ...(status.names?.[status.peer] === undefined ? [] : [`name       ${nameOf(status.peer)}`]),
     `swarm      ${swarm.name} ${swarm.id}`,
     `settings   ${swarmLine(swarm)}, ${describeModel(swarm.model)}`,
@@ -110,7 +141,7 @@ export function formatStatus(directory: string, status: ShownStatus): string[] {
     ...quorumText(status),
     ...(privacy ? [`privacy    ${privacyText(privacy)}`, `ledger     ${privacy.ledger}`] : []),
     ...(status.attack === undefined ? [] : [`attack     ${status.attack}`]),
-    `step       ${status.step} of ${swarm.steps}: ${status.ended === 'finished' ? 'done' : `${status.phase}, ${describeActivity(status)}`}`,
+    `step       ${status.step} of ${swarm.steps}: ${ended === 'finished' || ended === 'failed' ? 'done' : `${status.phase}, ${describeActivity(status)}`}`,
     ...(status.patience === undefined ? [] : [`patience   ${patienceText(status)}`]),
     ...(status.backend === undefined ? [] : [`backend    ${status.backend}`]),
     ...(status.gpu === undefined ? [] : [`gpu        ${status.gpu}`]),

@@ -1,5 +1,5 @@
 /** Trains a built-in or ONNX model without the swarm: from the first model for comparison, and for an own model. */
-import { mkdtemp, rename, rm } from 'node:fs/promises'
+import { rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { modelPath } from '../../daemon/state/state-directory.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
@@ -8,6 +8,7 @@ import type { Evaluation, Learner } from '../../model/learner.ts'
 import type { BackendChoice, LearnerOptions, LocalLearner } from '../../model/learner-options.ts'
 import { startLearner } from '../../model/thread/worker-learner.ts'
 import { abortable } from '../../util/signal.ts'
+import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
 import {
   type Candidate,
   chooseCandidate,
@@ -170,14 +171,10 @@ async function saveOwnModel(
   learner: LocalLearner,
   own: OwnModel,
 ): Promise<void> {
-  const aside = await mkdtemp(join(data, 'own-'))
-  try {
-    await learner.save(aside, await ownNotes(data, own, swarm.settings.privacy !== undefined))
-    await rename(join(aside, onnxName), join(data, ownOnnxName))
-    await rename(modelPath(aside), own.path)
-  } finally {
-    await rm(aside, { recursive: true, force: true })
-  }
+  await using aside = await makeTemporaryDirectory('own-', data)
+  await learner.save(aside.path, await ownNotes(data, own, swarm.settings.privacy !== undefined))
+  await rename(join(aside.path, onnxName), join(data, ownOnnxName))
+  await rename(modelPath(aside.path), own.path)
 }
 
 /** Returns undefined if training has diverged, or if there are no samples. */

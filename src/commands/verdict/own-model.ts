@@ -14,7 +14,7 @@ export interface Candidate {
 export interface OwnModel extends Candidate {
   /** The file `own.safetensors`. */
   readonly path: string
-  /** The number of held-out training samples that chose it; null if a script does not count them. */
+  /** The number of held-out training samples that chose it; null if it is not known. */
   readonly heldOut: number | null
 }
 
@@ -82,6 +82,6 @@ export function describeOwnModel(name: string, { from, rounds, heldOut, path }: 
   const choice =
     heldOut === 0
       ? 'as it has too few samples to choose'
-      : `chosen on ${heldOut === null ? "its script's" : heldOut} held-out training samples`
+      : `chosen on ${heldOut ?? 'its'} held-out training samples`
   return `The own model of ${name} is ${from === 'swarm' ? ofSwarm : `its model after ${count} alone`}, ${choice}: ${path}`
 }

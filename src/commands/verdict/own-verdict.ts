@@ -3,13 +3,17 @@ import type { DaemonReport } from '../../daemon/status/status.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import type { Log } from '../../util/log.ts'
 import { canTrainAlone, findOutcome, type Outcome, type OutcomeOptions } from './outcome.ts'
+import { isOwnModelStale, readOwnModel, retireOwnModel } from './stored-own-model.ts'
+import type { MemberVerdict } from './verdict.ts'
 
 export interface OwnVerdictOptions extends OutcomeOptions {
   /** The state directory. */
   readonly data: string
   readonly dataset: string | undefined
-  /** Whether to train alone. @default if that takes under a minute */
+  /** Whether to train alone. @default if that takes under a minute, or if the script validates */
   readonly baseline: boolean | undefined
+  /** The outcome that an earlier start in this run has recorded. */
+  readonly earlier?: Outcome | undefined
   readonly log: Log
 }
 
@@ -24,11 +28,50 @@ export function isBaselineCheap({
   return swarm.n > 1 && stepMs.length > 0 && (times.compute / stepMs.length) * swarm.steps < cheapMs
 }
 
-/** Trains the member alone after its run, and compares. A failure or Ctrl-C costs only this outcome. */
+/**
+ * Trains the member alone after its run, and compares. A later start returns the first one's outcome, unless it asks for
+ * an own model that is missing, or for a baseline on other test data.
+ */
 export async function findOwnVerdict(
   report: DaemonReport,
-  { data, dataset, baseline, log, ...options }: OwnVerdictOptions,
+  { earlier, ...options }: OwnVerdictOptions,
 ): Promise<Outcome> {
+  const { data, baseline, own, script, log } = options
+  const hasNewModel = report.stepMs.length > 0 && report.modelPath !== undefined
+  if (hasNewModel || (await isOwnModelStale(data)))
+    await retireOwnModel(data).then(
+      (path) => path && log.info('the own model of the earlier run is moved', { path }),
+      (error) => log.warn('own.safetensors belongs to an earlier run', { reason: reasonOf(error) }),
+    )
+  if (hasNewModel || report.modelPath === undefined) return trainAlone(report, options)
+
+  const stored = await readOwnModel(data)
+  const ownModel = stored && { ...stored, heldOut: earlier?.ownModel?.heldOut ?? null }
+  const verdict = earlier?.verdict && isSameTest(earlier.verdict, report) ? earlier.verdict : undefined
+  const lacksModel = own && ownModel === undefined && (script === undefined || report.validates)
+  const lacksVerdict = baseline && verdict === undefined
+  if (!lacksModel && !lacksVerdict) return { verdict, ownModel }
+  const added = await trainAlone(report, options)
+  return { verdict: added.verdict ?? verdict, ownModel: added.ownModel ?? ownModel }
+}
+
+function isSameTest({ samples, together }: MemberVerdict, { evaluation }: DaemonReport): boolean {
+  // The last bits depend on the threads and the card.
+  const isClose = (a: number | null, b: number | null) =>
+    Math.abs(Number(a) - Number(b)) <= 1e-4 * Math.abs(Number(a))
+  return (
+    samples === evaluation?.samples &&
+    isClose(together.loss, evaluation.loss) &&
+    isClose(together.accuracy, evaluation.accuracy)
+  )
+}
+
+/** A failure or Ctrl-C costs only this outcome. */
+async function trainAlone(
+  report: DaemonReport,
+  { data, dataset, baseline: asked, log, ...options }: OwnVerdictOptions,
+): Promise<Outcome> {
+  const baseline = asked ?? (options.script && report.validates === true)
   if (!(baseline ?? (dataset !== undefined && isBaselineCheap(report)))) return {}
   if (!canTrainAlone(report, options.own)) {
     const needs = options.script ? 'a script that evaluates' : 'test samples'

@@ -107,10 +107,14 @@ export function withoutOldMomentum(learner: Learner): Learner {
 }
 
 /** Returns callbacks that update the log and the status while this peer waits for others or rejoins the run. */
-function recoveryReports({ mesh, tracker, log, swarm, data, pace }: TrainOptions, wait: AgreementWait) {
+function recoveryReports(
+  { mesh, tracker, log, swarm, data, pace, isEnded }: TrainOptions,
+  wait: AgreementWait,
+) {
   const logStall = stallLogger(log, memberCount(swarm.roles) - swarm.settings.f - swarm.protocol.serverF)
   const first = (swarm.settings.continues?.step ?? 0) + 1
   let from: Step = first
+  let hasExplained = false
   return {
     onReturn: (peer: PeerId) => 'attendance' in wait && wait.attendance.forgive(peer),
     onAdopt: (step: Step) => tracker.setStep(step),
@@ -132,6 +136,15 @@ function recoveryReports({ mesh, tracker, log, swarm, data, pace }: TrainOptions
     onMissing(waitingFor: readonly PeerId[], stalled: boolean) {
       tracker.setWaitingFor(waitingFor, stalled)
       logStall({ step: Math.max(from, tracker.step + 1), waitingFor, stalled })
+      if (!stalled || from === first || hasExplained) return
+      hasExplained = true
+      // Members that have finished are gone, so none of them can say so.
+      const end = isEnded
+        ? 'the members have ended the run early'
+        : 'the run may have ended without this peer'
+      log.warn(
+        `${end}. If medoid status says "finished" at another member, stop this peer and take that member's model`,
+      )
     },
   }
 }

@@ -55,7 +55,8 @@ async function takeSteps(options: TrainOptions, signal: AbortSignal): Promise<un
     await options.keepIfBest?.(step, result)
   }
   // Evaluate before the first step, so that even a run that ends early has an evaluation.
-  if (holdsResult && evaluation.everySteps > 0 && !options.isEnded)
+  // After a change of the roster, it has one already, and a script may be busy with the next round.
+  if (holdsResult && evaluation.everySteps > 0 && !options.isEnded && !tracker.hasMeasured)
     await measure(options.recovery?.savedStep ?? 0)
 
   const unprovenRounds = new UnprovenRoundLog(log)

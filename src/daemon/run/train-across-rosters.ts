@@ -80,6 +80,8 @@ interface Run extends AdmittedPeer, OpenedAggregator {
   readonly scratch: ScratchSpace | undefined
   /** The step of the model that an earlier process saved in this run. */
   readonly stored: StoredStep | undefined
+  /** Closes the learner that the daemon has opened. */
+  readonly learnerCleanup: Cleanup
   opened?: OpenedLearner
   term?: Term
 }
@@ -115,6 +117,7 @@ export async function trainAcrossRosters(admitted: AdmittedPeer): Promise<Outcom
     }),
     scratch: openScratch(admitted),
     kept: {},
+    learnerCleanup: new Cleanup(),
     record: new RecordKeeper(admitted, host),
     durations: new StepDurations(),
     fetchFile: fileFetcher(host),
@@ -129,12 +132,16 @@ export async function trainAcrossRosters(admitted: AdmittedPeer): Promise<Outcom
   await serveFiles(host, (name, at) => (name === 'final-weights' ? run.record.weights(at) : read(name, at)))
   const cleanup = new Cleanup()
   peer.cleanup.add(() => cleanup.run())
+  peer.cleanup.add(() => run.learnerCleanup.run())
   for (;;) {
     peer.signal.throwIfAborted()
     try {
       run.term = await openTerm(run, cleanup)
       run.opened ??= await loadLearner(run, run.term)
-      return await trainAndSave(run, run.term, run.opened)
+      const outcome = await trainAndSave(run, run.term, run.opened)
+      // `onFinished` may train alone, and then needs the memory of the card. An attack lasts as long as the mesh.
+      if (peer.options.attack === undefined) await run.learnerCleanup.run()
+      return outcome
     } catch (error) {
       if (error !== rosterChanged) throw error
     }
@@ -261,8 +268,8 @@ function shareIn({ members, latest }: ChangedRoster, { peer, swarm }: Run) {
 }
 
 async function loadLearner(run: Run, term: Term): Promise<OpenedLearner> {
-  const { options, data, identity, log, cleanup, signal } = run.peer
-  const { tracker, fetchFile } = run
+  const { options, data, identity, log, signal } = run.peer
+  const { tracker, fetchFile, learnerCleanup: cleanup } = run
   const { swarm, mesh } = term
   tracker.enterPhase('loading', 'loading data and model')
   const { members } = mesh

@@ -47,3 +47,10 @@ export interface TrainOptions {
   readonly keepIfBest: ((step: Step, evaluation: Evaluation) => Promise<void>) | undefined
   readonly onStep: (stepMs: number) => void
 }
+
+export interface TrainSignals {
+  /** Aborts when the run ends. */
+  readonly signal: AbortSignal
+  /** Aborts when the roster changes. This peer then stops training, or stops waiting for slower members to finish. */
+  readonly outdated: AbortSignal
+}

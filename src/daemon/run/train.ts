@@ -6,24 +6,14 @@
  * output (`Protocol.resultRole`): a server if the protocol has servers, and otherwise all peers.
  */
 
-import { memberCount } from '../../peer/membership/roster.ts'
-import { type RendezvousOptions, waitForFinish, waitForStart } from '../../protocols/rendezvous.ts'
-import { maxAttackersByRole } from '../../protocols/roles.ts'
+import { waitForStart } from '../../protocols/rendezvous.ts'
 import { type CodedError, isCodedError } from '../../util/coded-error.ts'
-import type { Log } from '../../util/log.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import { startTimeoutMs } from '../recovery/handover.ts'
-import { saveWhenPossible } from '../state/save-model.ts'
-import { stallLogger } from '../status/stall-log.ts'
+import { finishRun } from './finish-run.ts'
+import { logMissing, rendezvousOptions } from './rendezvous-options.ts'
 import { takeStepsIfNeeded } from './take-steps.ts'
-import type { TrainOptions } from './train-options.ts'
-
-export interface TrainSignals {
-  /** Aborts when the run ends. */
-  readonly signal: AbortSignal
-  /** Aborts when the roster changes. This peer then stops training, or stops waiting for slower members to finish. */
-  readonly outdated: AbortSignal
-}
+import type { TrainOptions, TrainSignals } from './train-options.ts'
 
 /**
  * Trains the model, and returns undefined on success. If training diverges, returns the error AGREEMENT_DIVERGED. A
@@ -42,7 +32,7 @@ async function runPhases(
   options: TrainOptions,
   { signal, outdated }: TrainSignals,
 ): Promise<CodedError | undefined> {
-  const { mesh, learner, swarm, tracker, log, role, isHonest, save, saveInterrupted, recovery } = options
+  const { mesh, learner, swarm, tracker, log, role, isHonest, saveInterrupted, recovery } = options
   const { protocol, settings } = swarm
   const hasModel = isHonest && (role === protocol.resultRole || role === protocol.trainer)
 
@@ -55,90 +45,22 @@ async function runPhases(
     logMissing(log, 'ready', notReady)
     tracker.enterPhase('learning', 'starting')
   }
-  const isComplete = recovery?.rules.isDone ?? false
-  if (isComplete) log.info('this peer has taken part in the whole run already', { step: recovery?.savedStep })
+  const isRepeated = recovery?.rules.isDone ?? false
+  if (isRepeated) log.info('this peer has taken part in the whole run already', { step: recovery?.savedStep })
   const untilOutdated = AbortSignal.any([signal, outdated])
   const diverged = await takeStepsIfNeeded(options, untilOutdated).catch(async (error) => {
     if (signal.aborted && hasModel && tracker.step > 0) await saveInterrupted(tracker.step)
     return returnIfDiverged(error)
   })
   options.pace.onEnd()
-  // Members that were away at the same time may have skipped the last step and taken a later one instead.
-  const steps = Math.max(settings.training.steps, tracker.step)
-
   tracker.enterPhase('done', 'measuring')
-  // Evaluate even if this member has skipped the last step, because it has received the model of that step.
-  if (hasModel) {
-    const evaluation = await learner.evaluate().catch(async (error) => {
-      // Unreadable test data must not cost the trained model.
-      if (diverged === undefined) await saveInterrupted(steps)
-      throw error
-    })
-    tracker.recordEvaluation(diverged === undefined ? steps : tracker.step, evaluation)
-    // Rounds compete on the same samples. A script chooses these itself.
-    if (diverged === undefined)
-      await options.keepIfBest?.(
-        steps,
-        options.script ? evaluation : await learner.evaluate({ samples: settings.evaluation.samples }),
-      )
-  }
-  // After divergence, this peer has no vector that another member needs.
-  if (diverged !== undefined) return diverged
-  const isSaved = !hasModel || (await save(steps))
-  // A member signs before it says that it has finished, so nobody has to wait for its statement.
-  if (hasModel && isSaved) await options.record.sign(steps)
-
-  // If this peer had already finished before it started, no other member needs it now.
-  if (isComplete) return options.record.complete(signal)
-  tracker.enterPhase('done', 'staying for those who are not done')
-  const lingering = rendezvousOptions(options, settings.limits.lingerMs, untilOutdated)
-  const notDone = await waitForFinish(mesh, steps, lingering)
-  outdated.throwIfAborted()
-  logMissing(log, 'done', notDone)
-  tracker.setWaitingFor([])
-  await options.record.complete(untilOutdated)
-  const lastAnswer = hasModel ? options.script?.endRounds?.() : undefined
-  if (lastAnswer !== undefined) {
-    log.info('the model is saved; the trainer gets it after its round or its restart')
-    tracker.enterPhase('done', "waiting for the trainer's last round")
-    await lastAnswer
-    signal.throwIfAborted()
-    const evaluation = await learner.evaluate()
-    tracker.recordEvaluation(steps, evaluation)
-    await options.keepIfBest?.(steps, evaluation)
-  }
-  if (isSaved) return undefined
-  tracker.enterPhase('done', 'waiting for room to save the model')
-  await saveWhenPossible(save, steps, { signal })
-  await options.record.sign(steps)
-  await options.record.complete(signal)
-  return undefined
+  if (diverged === undefined) await finishRun(options, { hasModel, isRepeated }, { signal, outdated })
+  // After divergence, this peer has nothing to save, and no vector that another member needs.
+  else if (hasModel) tracker.recordEvaluation(tracker.step, await learner.evaluate())
+  return diverged
 }
 
 function returnIfDiverged(error: unknown): CodedError {
   if (isCodedError(error, 'AGREEMENT_DIVERGED')) return error
   throw error
-}
-
-function rendezvousOptions(
-  { swarm, tracker, log }: TrainOptions,
-  timeoutMs: number,
-  signal: AbortSignal,
-): RendezvousOptions {
-  const { protocol, settings, roles } = swarm
-  const logStall = stallLogger(log, memberCount(roles) - settings.f - protocol.serverF)
-  return {
-    maxAttackers: maxAttackersByRole(protocol, settings.f),
-    timeoutMs,
-    onWaiting(waitingFor, stalled) {
-      tracker.setWaitingFor(waitingFor)
-      logStall({ step: 0, waitingFor, stalled })
-    },
-    signal,
-  }
-}
-
-function logMissing(log: Log, phase: 'ready' | 'done', missing: readonly string[]): void {
-  if (missing.length > 0)
-    log.warn(`not all members are ${phase}; going on without them`, { missing: missing.join(',') })
 }

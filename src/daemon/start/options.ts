@@ -6,7 +6,7 @@ import type { Certificate } from '../../peer/network/certificate.ts'
 import { type Log, silentLog } from '../../util/log.ts'
 import type { AttackChoice } from '../learner/attacker.ts'
 import type { KnownSwarm, SwarmOrigin } from '../membership/find-swarm.ts'
-import type { DaemonStatus } from '../status/status.ts'
+import type { DaemonReport, DaemonStatus } from '../status/status.ts'
 import type { OwnRuleCopy } from '../swarm/own-rule-setting.ts'
 
 export interface DaemonOptions {
@@ -137,6 +137,12 @@ export interface DaemonOptions {
   readonly log?: Log | undefined
   /** Called once, as soon as the swarm is known, with a function that returns the current status. */
   readonly onRunning?: ((status: () => DaemonStatus) => void) | undefined
+  /**
+   * Called with the report before `runDaemon` resolves, also at each later start of a finished run. Meanwhile the peer
+   * holds its state directory, stays connected, and answers status requests. If it rejects, so does `runDaemon`.
+   * @default none
+   */
+  readonly onFinished?: ((report: DaemonReport) => Promise<void> | void) | undefined
   /**
    * When this signal aborts, the peer leaves the swarm, and `runDaemon` rejects with the signal's reason.
    * @default never aborts

@@ -8,12 +8,19 @@
 
 import { once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
+import { hostname } from 'node:os'
 import * as z from 'zod'
 import type { Proposal } from '../../peer/membership/roster-change.ts'
 import { voteSchema } from '../../peer/services/member-notes.ts'
-import { CodedError, isCodedError } from '../../util/coded-error.ts'
+import { CodedError, isCodedError, printable } from '../../util/coded-error.ts'
 import { daemonError } from '../errors.ts'
-import { type ChangeRequest, changeRequestSchema, readLockHolder } from '../state/state-directory.ts'
+import {
+  type ChangeRequest,
+  changeRequestSchema,
+  isInUse,
+  type LockHolder,
+  readLockHolder,
+} from '../state/state-directory.ts'
 import { type DaemonStatus, statusSchema } from './status.ts'
 
 const requestSchema = z.discriminatedUnion('ask', [
@@ -184,9 +191,31 @@ async function ask<T>(
   } catch (cause) {
     if (isCodedError(cause)) throw cause
     if (cause instanceof Error && 'code' in cause && notListening.has(String(cause.code)))
-      throw daemonError({ code: 'DAEMON_NOT_RUNNING', data }, { cause })
+      throw explainSilence(data, holder) ?? daemonError({ code: 'DAEMON_NOT_RUNNING', data }, { cause })
     const reason = cause instanceof Error ? cause.message : String(cause)
     throw daemonError({ code: 'DAEMON_NO_ANSWER', data, reason }, { cause })
+  }
+}
+
+/**
+ * Returns the error for a peer that may run although its socket takes no connection; undefined if it has surely ended.
+ * The code is that of an ended peer, because programs poll by it while a peer starts.
+ */
+export function explainSilence(data: string, { pid, host }: LockHolder): CodedError | undefined {
+  const isLocal = host === hostname()
+  // Testing the lock takes it for a moment, which would refuse a peer that restarts just then.
+  if (isLocal && !(processExists(pid) && isInUse(data))) return undefined
+  const sentence = isLocal
+    ? `Process ${pid} holds ${data}, but cannot be reached. It is starting or stopping, or its socket is in a container.`
+    : `The peer in ${data} was started on ${printable(host)}, as process ${pid}, and may still run there. Run this command on that machine.`
+  return new CodedError({ code: 'DAEMON_NOT_RUNNING', data }, sentence)
+}
+
+function processExists(pid: number): boolean {
+  try {
+    return process.kill(pid, 0)
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EPERM'
   }
 }
 

@@ -47,6 +47,7 @@ export class StatusTracker {
   onStep: (step: Step, influences: ReadonlyMap<PeerId, Influence>) => void = () => {}
   /** Returns the vote on an early end. */
   ending: () => DaemonStatus['ending'] = () => undefined
+  warnings: () => NonNullable<DaemonStatus['warnings']> = () => []
   readonly histories: MemberHistories
   #facts: RunFacts
   readonly #sources: StatusSources
@@ -73,6 +74,7 @@ export class StatusTracker {
   /** The step of the last model that this peer loaded, from disk or from other members. */
   #adoptedStep: Step = 0
   #evaluation: DaemonStatus['evaluation']
+  #hasMeasured = false
   #unprovenRounds = 0
   #fallbackRounds = 0
   #refusedSteps = 0
@@ -98,6 +100,15 @@ export class StatusTracker {
   /** Whether the others can expect this peer's vectors. Its last ones may still be on their way when it is done. */
   get isTakingPart(): boolean {
     return this.#phase === 'learning' || this.#phase === 'done'
+  }
+
+  get isDone(): boolean {
+    return this.#phase === 'done'
+  }
+
+  /** Whether this process has measured the model. A script's figures of training do not count. */
+  get hasMeasured(): boolean {
+    return this.#hasMeasured
   }
 
   /** A warning if this peer is honest, and the rule has mostly ignored it. */
@@ -224,7 +235,13 @@ export class StatusTracker {
     // A script that is too busy to measure reports its last training, which must not replace a measurement.
     const isStandIn = own.fromScript?.source === 'training' && this.#evaluation?.fromScript === 'evaluation'
     if (isStandIn && this.#phase !== 'done') return
-    this.#evaluation = { step, ...testResultOf(own), ...(common && { common: testResultOf(common) }) }
+    this.#hasMeasured ||= own.fromScript?.source !== 'training'
+    this.#evaluation = {
+      step,
+      ...testResultOf(own),
+      ...(!this.#hasMeasured && { neverEvaluates: true }),
+      ...(common && { common: testResultOf(common) }),
+    }
     this.onEvaluation(this.#evaluation)
   }
 
@@ -234,6 +251,7 @@ export class StatusTracker {
     const roster = this.#roster()
     const record = this.#record()
     const former = Array.from(this.#former, ([peer, one]) => ({ peer, ...one, ...this.histories.of(peer) }))
+    const warnings = this.warnings()
     const ending = this.ending()
     const influences = this.#influencesByPeer()
     const bytes = this.#sources.bytesByPeer?.()
@@ -272,6 +290,7 @@ export class StatusTracker {
       ...(model === undefined ? {} : { model: agreementStatus(model) }),
       ...(roster === undefined ? {} : { roster }),
       ...this.#votedPatience(),
+      ...(warnings.length > 0 && { warnings }),
       ...(ending && { ending }),
       times: { ...this.#times },
       ...(this.#quorum === undefined ? {} : { quorum: this.#quorum.status() }),

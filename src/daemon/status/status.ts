@@ -49,6 +49,8 @@ const testResult = z.object({
    * the script's own, such as `dice`.
    */
   fromScript: z.enum(['evaluation', 'training']).optional(),
+  /** True if the script has reported only figures of training since this peer started. */
+  neverEvaluates: z.boolean().optional(),
   /** The metrics of each class. Absent if there are more than `maxListedClasses`. */
   byClass: z
     .array(
@@ -215,6 +217,8 @@ const currentStatus = z.object({
           loss: z.number().nullable(),
           samples: z.number(),
           metrics: z.record(z.string(), z.number()).optional(),
+          fromScript: testResult.shape.fromScript,
+          neverEvaluates: testResult.shape.neverEvaluates,
         })
         .optional(),
     }),
@@ -302,7 +306,13 @@ const currentStatus = z.object({
   rssBytes: z.number(),
 })
 
+const problem = z.object({ code: z.string(), message: z.string() }).readonly()
+
 export const statusSchema = currentStatus.extend({
+  /** The error that ended the peer or its training, or that of a script at the end. */
+  failure: problem.exactOptional(),
+  /** What seemed wrong with this peer's training, with a member's attendance, or with the script. Absent if nothing did. */
+  warnings: z.array(problem).readonly().exactOptional(),
   /** What this peer had counted about the members that have left since it started. */
   formerMembers: z
     .array(currentStatus.shape.members.element.omit({ self: true, connected: true }))
@@ -312,7 +322,14 @@ export const statusSchema = currentStatus.extend({
    * vouch for them, and how many `medoid verify` needs.
    */
   record: z
-    .object({ path: z.string(), digest: z.string(), signers: z.array(z.string()), needed: z.number() })
+    .object({
+      path: z.string(),
+      digest: z.string(),
+      signers: z.array(z.string()),
+      needed: z.number(),
+      /** If too few vouch: the members for whose model enough do. */
+      takeFrom: z.array(z.string()).optional(),
+    })
     .optional(),
 })
 
@@ -326,10 +343,6 @@ export interface DaemonReport extends DaemonStatus {
   readonly modelPath?: string
   /** The best round by the option `best`. */
   readonly best?: KeptRound | undefined
-  /** The error that ended training before its last step (AGREEMENT_DIVERGED), or that of a script at the end. */
-  readonly failure?: { readonly code: string; readonly message: string }
-  /** What seemed wrong with this peer's training, with a member's attendance, or with the script of `medoid up --trainer`. Absent if nothing did. */
-  readonly warnings?: readonly { readonly code: string; readonly message: string }[]
   /** True if the script of `medoid up --trainer` asks for a model of its own. */
   readonly validates?: boolean
   /** The duration of the whole run, in seconds, from the call of `runDaemon`. */

@@ -28,7 +28,8 @@ export function labelOf(name: string): string {
  * come last.
  */
 export function metricsOf(all: readonly FiguresByName[]): string[] {
-  const names = figureNames(all).filter((name) => name !== 'bytesOut')
+  const isPlotted = (name: string) => all.some((one) => name in one && !(name + inTraining in one))
+  const names = figureNames(all).filter((name) => name !== 'bytesOut' && isPlotted(name))
   const known = [...labels.keys()].flatMap((name) => [name, name + inTraining])
   return [...new Set([...known, ...names])].filter((name) => names.includes(name))
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { startupLines } from '../../../src/commands/swarm/up.ts'
+import { startupLines } from '../../../src/commands/shared/peer-lines.ts'
 
 const swarm = {
   id: 'ab12',

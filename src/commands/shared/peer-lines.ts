@@ -1,0 +1,90 @@
+/** The lines that `medoid up` prints at the start and at the end of a run. */
+
+import type { DaemonReport, DaemonStatus } from '../../daemon/status/status.ts'
+import { groupOfUnit } from '../../daemon/swarm/private-swarm.ts'
+import { namesIn, vouchText } from '../../page/member-view.ts'
+import { privacyText } from '../../page/privacy-text.ts'
+import { formatAddresses } from '../../peer/network/invitation.ts'
+import { shortStanding } from '../../util/format.ts'
+import { medoidCommand } from '../../util/shell-command.ts'
+import { evaluationText, swarmLine } from './progress-line.ts'
+
+/**
+ * Returns the lines that are printed at the start. If this peer accepts connections, they end with the command that
+ * others run to join.
+ *
+ * @param source options to append to that command, such as `--dataset PATH`
+ */
+export function startupLines(
+  data: string,
+  status: Pick<
+    DaemonStatus,
+    'peer' | 'names' | 'swarm' | 'addresses' | 'standing' | 'outsideProof' | 'attack' | 'privacy'
+  >,
+  source: readonly string[] = [],
+): string[] {
+  const { peer, swarm, addresses, standing, outsideProof, attack, privacy } = status
+  const join = ['--join', formatAddresses([addresses]), '--swarm-id', swarm.id]
+  if (privacy) join.push('--epsilon', `${privacy.limit}`)
+  const group = privacy && groupOfUnit(privacy.unit)
+  if (group) join.push('--unit', group)
+  return [
+    `swarm   ${swarm.name}: ${swarmLine(swarm)}`,
+    `id      ${swarm.id}`,
+    ...(status.names?.[peer] === undefined ? [] : [`name    ${status.names[peer]}`]),
+    `peer    ${peer} in ${data}${attack === undefined ? '' : `, attacking: ${attack}`}`,
+    ...addresses.map((address) => `listen  ${address}`),
+    `proof   ${shortStanding(standing, outsideProof)}`,
+    ...(privacy ? [`privacy ${privacyText(privacy)}`, `ledger  ${privacy.ledger}`] : []),
+    addresses.length === 0
+      ? 'listen  nowhere: this peer only dials out'
+      : `join    ${medoidCommand('up', ...join, ...(outsideProof ? ['--outside-proof'] : []), ...source)}`,
+  ]
+}
+
+export function conclusionLines(report: DaemonReport): string[] {
+  const {
+    evaluation,
+    modelPath,
+    step,
+    seconds,
+    privacy,
+    record,
+    failure,
+    ending,
+    best,
+    warnings = [],
+  } = report
+  const took = `${step} steps, ${seconds.toFixed(0)} s after the start`
+  const lastLines = [
+    ...(record
+      ? [`record  ${record.path}: ${record.signers.length} vouch for this model, ${record.needed} needed`]
+      : []),
+    ...(record?.takeFrom?.length ? [`warning this model is ${vouchText(record, namesIn(report))}`] : []),
+    ...(best
+      ? [`best    ${best.path}: step ${best.step}, ${best.metric} ${Number(best.value.toPrecision(4))}`]
+      : []),
+    ...(ending?.step
+      ? [`ended   early by the members' vote, after ${ending.step} of ${ending.planned} steps`]
+      : []),
+    ...(privacy ? [`privacy ${privacyText(privacy)}`] : []),
+    ...warnings.map(({ message }) => `warning ${message}`),
+  ]
+  const but = failure?.code.startsWith('MODEL_TRAINER_')
+    ? ', BUT the script failed at the end'
+    : warnings.some(({ code }) => ['MODEL_TRAINER_REPLACED', 'MODEL_TRAINER_IGNORES_MODEL'].includes(code))
+      ? ", BUT the script did not keep the swarm's model"
+      : warnings.some(({ code }) => code === 'MODEL_TRAINER_LOST_ROUND')
+        ? ', BUT the script failed in a round and did not repeat it'
+        : ''
+  if (modelPath === undefined || evaluation === undefined) return [`done    ${took}${but}`, ...lastLines]
+  const { samples, common, fromScript } = evaluation
+  // A peer may have no test samples, and a trainer's script need not count them.
+  const figures = samples === 0 && fromScript === undefined ? '' : `, ${evaluationText(evaluation)}`
+  return [
+    `done    ${took}${figures}${samples === 0 ? '' : ` on ${samples} test samples`}${but}`,
+    ...(common === undefined ? [] : [`common  ${evaluationText(common)} on ${common.samples} test samples`]),
+    `model   ${modelPath}`,
+    ...lastLines,
+  ]
+}

@@ -1,0 +1,179 @@
+/** Shows the peer of `medoid up` on the terminal and the page, and records it for `medoid status`. */
+import { spawn } from 'node:child_process'
+import { lstatSync } from 'node:fs'
+import { readMembership } from '../../daemon/state/state-directory.ts'
+import type { DaemonStatus } from '../../daemon/status/status.ts'
+import type { StepEvaluation } from '../../page/figures.ts'
+import type { WatchedPeer } from '../../page/page-state.ts'
+import { SwarmSource } from '../../page/swarm-source.ts'
+import { isCodedError } from '../../util/coded-error.ts'
+import { readRecordedPeer } from '../shared/last-run.ts'
+import { type WatchedRun, watchRun } from '../shared/page.ts'
+import { startupLines } from '../shared/peer-lines.ts'
+import type { PeerOutput } from '../shared/peer-output.ts'
+import { swarmLine } from '../shared/progress-line.ts'
+import type { Screen } from '../shared/terminal.ts'
+import type { Outcome } from '../verdict/outcome.ts'
+import { showVerdict } from '../verdict/verdict.ts'
+
+/** How often the status line is redrawn on a terminal. */
+const liveMs = 200
+/** How often the status is read when its line cannot be redrawn in place, as in a pipe or with `--json`. */
+const plainMs = 5_000
+/** The label of this peer on the page in the browser. */
+const label = 'this peer'
+
+interface WatchFlags {
+  readonly json: boolean
+  readonly page: boolean
+  readonly trainer?: string
+  readonly dataset?: string
+  readonly rule?: string
+  readonly report?: string
+}
+
+interface RecordedPeer extends WatchedPeer {
+  readonly outcome?: Outcome | undefined
+}
+
+type Problem = NonNullable<DaemonStatus['failure']>
+
+export class PeerWatch implements AsyncDisposable {
+  readonly #flags: WatchFlags
+  readonly #output: PeerOutput
+  readonly #screen: Screen
+  readonly #source = new SwarmSource(() => [this.#peer()], swarmLine)
+  /** What the previous start in the same run has recorded. */
+  #earlier: RecordedPeer | undefined
+  #read: (() => DaemonStatus) | undefined
+  #timer: NodeJS.Timeout | undefined
+  #page: Promise<WatchedRun> | undefined
+  #failure: Problem | undefined
+  #outcome: Outcome | undefined
+  #isUnfinished = true
+
+  constructor(flags: WatchFlags, output: PeerOutput, screen: Screen) {
+    this.#flags = flags
+    this.#output = output
+    this.#screen = screen
+  }
+
+  /** Reads what the state directory has recorded. The daemon and `watchRun` report damaged files. */
+  async recall(data: string): Promise<void> {
+    if ((await readMembership(data).catch(() => undefined))?.hasBegun)
+      this.#earlier = await readRecordedPeer(data).catch(() => undefined)
+  }
+
+  start(data: string, read: () => DaemonStatus): void {
+    const { json, page } = this.#flags
+    const { log, say, show, isTerminal } = this.#output
+    const status = read()
+    this.#read = read
+    if (this.#earlier?.status?.swarm.id !== status.swarm.id) this.#earlier = undefined
+    this.#outcome = this.#earlier?.outcome
+    const lines = startupLines(data, status, joinWords(this.#flags))
+    // The `join` line has the id and the addresses too.
+    const isShort = isTerminal && status.addresses.length > 0
+    for (const line of lines) if (!(isShort && /^(?:id|listen) /.test(line))) say(line)
+    const isFresh = this.#earlier === undefined
+    this.#page = watchRun(this.#source, { directory: data, page, isFresh, warn: log.warn })
+    void this.#page.then(({ url, save }) => {
+      save()
+      if (url !== undefined && !json) this.#screen.print(`page    ${url}`)
+    })
+    notifyReady(lines[0] ?? '')
+    show(status)
+    this.#timer = setInterval(() => show(read()), this.#screen.isLive && !json ? liveMs : plainMs)
+  }
+
+  /** Returns the status, with the failure and with the warnings of earlier starts. Undefined before `start`. */
+  status(): DaemonStatus | undefined {
+    const status = this.#read?.()
+    if (status === undefined) return undefined
+    const { warnings: own = [] } = status
+    const earlier = (this.#earlier?.status?.warnings ?? []).filter(isAboutRounds)
+    const renewed = new Set(own.filter(isAboutRounds).map(({ code }) => code))
+    const warnings = [...earlier.filter(({ code }) => !renewed.has(code)), ...own]
+    return {
+      ...status,
+      ...(warnings.length > 0 && { warnings }),
+      ...(this.#failure && { failure: this.#failure }),
+    }
+  }
+
+  get name(): string {
+    const status = this.#read?.()
+    return status?.names?.[status.peer] ?? label
+  }
+
+  /** The verdict and the own model of this run, also from an earlier start. */
+  get outcome(): Outcome | undefined {
+    return this.#outcome
+  }
+
+  set outcome(outcome: Outcome) {
+    if (outcome.verdict ?? outcome.ownModel) this.#outcome = outcome
+  }
+
+  readonly addMeasurement = (evaluation: StepEvaluation): void =>
+    this.#source.addMeasurement(label, evaluation)
+
+  /** Notes why the peer ends before its run does. */
+  noteFailure(error: unknown): void {
+    if (!this.#isUnfinished || this.#read === undefined) return
+    this.#settle()
+    if (isCodedError(error)) this.#failure = { code: error.code, message: error.message }
+    const { report: path } = this.#flags
+    if (path !== undefined && lstatSync(path, { throwIfNoEntry: false })?.isFile())
+      this.#output.log.warn('this start writes no report, so the file is that of an earlier one', { path })
+  }
+
+  /** Records at once that the run is over, because training alone may still take hours. */
+  async finish(failure: Problem | undefined): Promise<void> {
+    this.#failure = failure && { code: failure.code, message: failure.message }
+    this.#isUnfinished = false
+    this.#settle()
+    await this.#page?.then(({ save }) => save())
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#settle()
+    await (await this.#page)?.[Symbol.asyncDispose]()
+  }
+
+  #settle(): void {
+    clearInterval(this.#timer)
+    this.#screen.settle()
+  }
+
+  #peer(): RecordedPeer {
+    const outcome = this.#outcome
+    const verdict = outcome?.verdict ? showVerdict(this.name, outcome.verdict) : this.#earlier?.verdict
+    return { name: label, status: this.status(), isUnfinished: this.#isUnfinished, verdict, outcome }
+  }
+}
+
+/** A restart takes no round again, so these warnings stay true. It does repeat the script's end. */
+function isAboutRounds({ code, message }: Problem): boolean {
+  if (code === 'MODEL_TRAINER_REPLACED') return !message.includes('after the last round')
+  return /^(?:DAEMON_|MODEL_TRAINER_(?:IGNORES_MODEL|LOST_ROUND|UNCHANGED)$)/.test(code)
+}
+
+/** Returns the options that the printed command for other peers needs. */
+function joinWords({ trainer, dataset, rule }: WatchFlags): string[] {
+  return [
+    ...(trainer === undefined ? [] : ['--trainer', trainer]),
+    ...(dataset === undefined ? [] : ['--dataset', 'PATH']),
+    ...(rule === undefined ? [] : ['--rule', rule]),
+  ]
+}
+
+/**
+ * Tells systemd that the peer is ready, if systemd started it as a service with `NotifyAccess`. `systemctl status` shows
+ * the text `status`.
+ */
+function notifyReady(status: string): void {
+  if (process.env.NOTIFY_SOCKET === undefined) return
+  // Node cannot send to systemd's datagram socket itself.
+  spawn('systemd-notify', ['--ready', `--status=${status}`], { stdio: 'ignore' }).on('error', () => {})
+}

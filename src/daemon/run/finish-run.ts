@@ -1,0 +1,87 @@
+/** The end of a run, from the last step until no other member needs this one. `DaemonOptions.onFinished` follows it. */
+import type { Step } from '../../mesh/mesh.ts'
+import { waitForFinish } from '../../protocols/rendezvous.ts'
+import { saveWhenPossible } from '../state/save-model.ts'
+import { logMissing, rendezvousOptions } from './rendezvous-options.ts'
+import type { TrainOptions, TrainSignals } from './train-options.ts'
+
+interface LastStep {
+  /** Whether this member has a model of the run. Attackers and some servers have none. */
+  readonly hasModel: boolean
+  /** Whether an earlier process had taken all steps already. */
+  readonly isRepeated: boolean
+}
+
+/** A process may end between any two stages, so each says what a restart does. */
+export async function finishRun(
+  options: TrainOptions,
+  { hasModel, isRepeated }: LastStep,
+  { signal, outdated }: TrainSignals,
+): Promise<void> {
+  const { swarm, tracker, log, record, script, save } = options
+  const untilOutdated = AbortSignal.any([signal, outdated])
+  // Members that were away at the same time may have skipped the last step and taken a later one instead.
+  const step = Math.max(swarm.settings.training.steps, tracker.step)
+
+  // 1. Measure. A restart measures again, but leaves the best round of a saved result as it is.
+  if (hasModel) await measure(options, step, { canRetry: true })
+
+  // 2. Save. A restart keeps the stored files.
+  const isSaved = !hasModel || (await save(step))
+
+  // 3. Sign, before the others hear that this member has finished. A restart signs only under a new roster.
+  if (hasModel && isSaved) await record.sign(step)
+
+  // 4. Wait for the others. A restart skips this, because it has no messages that they need.
+  if (!isRepeated) await stayForOthers(options, step, untilOutdated)
+
+  // 5. On a full disk, make up for stages 2 and 3. The others must not wait for that.
+  if (!isSaved) {
+    tracker.enterPhase('done', 'waiting for room to save the model')
+    await saveWhenPossible(save, step, { signal })
+    await record.sign(step)
+  }
+
+  // 6. Collect the statements, and compare models that differ. A restart adds only what is missing.
+  await record.complete(isRepeated || !isSaved ? signal : untilOutdated)
+
+  // 7. Hand over to a script that was busy or away in stage 1. A restart repeats this with its new script.
+  const lastAnswer = hasModel ? script?.endRounds?.() : undefined
+  if (lastAnswer === undefined) return
+  log.info('the model is saved; the trainer gets it after its round or its restart')
+  tracker.enterPhase('done', "waiting for the trainer's last round")
+  await lastAnswer
+  signal.throwIfAborted()
+  await measure(options, step, { canRetry: false })
+}
+
+async function measure(
+  { learner, script, swarm, tracker, keepIfBest, saveInterrupted }: TrainOptions,
+  step: Step,
+  { canRetry }: { readonly canRetry: boolean },
+): Promise<void> {
+  const evaluation = await learner.evaluate().catch(async (error) => {
+    // Unreadable test data must not cost the trained model.
+    if (canRetry) await saveInterrupted(step)
+    throw error
+  })
+  tracker.recordEvaluation(step, evaluation)
+  const isBusy = evaluation.fromScript?.source === 'training' && tracker.hasMeasured
+  if (isBusy && canRetry) return
+  // Rounds compete on the same samples. A script chooses these itself.
+  const { samples } = swarm.settings.evaluation
+  await keepIfBest?.(step, script ? evaluation : await learner.evaluate({ samples }))
+}
+
+async function stayForOthers(options: TrainOptions, step: Step, signal: AbortSignal): Promise<void> {
+  const { mesh, swarm, tracker, log } = options
+  tracker.enterPhase('done', 'staying for those who are not done')
+  const missing = await waitForFinish(
+    mesh,
+    step,
+    rendezvousOptions(options, swarm.settings.limits.lingerMs, signal),
+  )
+  signal.throwIfAborted()
+  logMissing(log, 'done', missing)
+  tracker.setWaitingFor([])
+}

@@ -1,0 +1,30 @@
+/** How a member waits for the others, before the first step and after the last one. */
+import { memberCount } from '../../peer/membership/roster.ts'
+import type { RendezvousOptions } from '../../protocols/rendezvous.ts'
+import { maxAttackersByRole } from '../../protocols/roles.ts'
+import type { Log } from '../../util/log.ts'
+import { stallLogger } from '../status/stall-log.ts'
+import type { TrainOptions } from './train-options.ts'
+
+export function rendezvousOptions(
+  { swarm, tracker, log }: TrainOptions,
+  timeoutMs: number,
+  signal: AbortSignal,
+): RendezvousOptions {
+  const { protocol, settings, roles } = swarm
+  const logStall = stallLogger(log, memberCount(roles) - settings.f - protocol.serverF)
+  return {
+    maxAttackers: maxAttackersByRole(protocol, settings.f),
+    timeoutMs,
+    onWaiting(waitingFor, stalled) {
+      tracker.setWaitingFor(waitingFor)
+      logStall({ step: 0, waitingFor, stalled })
+    },
+    signal,
+  }
+}
+
+export function logMissing(log: Log, phase: 'ready' | 'done', missing: readonly string[]): void {
+  if (missing.length > 0)
+    log.warn(`not all members are ${phase}; going on without them`, { missing: missing.join(',') })
+}
