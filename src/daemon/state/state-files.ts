@@ -91,6 +91,10 @@ export const stateFiles = {
     about:
       'a step after which the peer has published nothing. It keeps a restarted peer from [signing a step twice](ARCHITECTURE.md#recovery)',
   },
+  'addresses.json': {
+    about: 'the latest addresses of the members, and those of `--join`',
+    copiedBy: ['doctor'],
+  },
   'member-ips.json': { about: 'the IP address from which each member last connected' },
   'options.json': { about: '[some options](RECOVERY.md) of the last `medoid up`', copiedBy: ['doctor'] },
   'privacy.json': {

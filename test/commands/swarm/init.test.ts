@@ -169,7 +169,15 @@ test('the file for a script has at most 40 lines, and differs from the long one 
 test('a new file is read alike without its comments, also by a program that parses it itself', async () => {
   for (const script of [false, true]) {
     const file = join(directory, `bare-${script}.yaml`)
-    await init({ file, script, set: ['agreement.protocol=learn'], data: join(directory, 'bare') }, () => {})
+    await init(
+      {
+        file,
+        script,
+        set: ['agreement.protocol=learn', 'agreement.rule=median'],
+        data: join(directory, 'bare'),
+      },
+      () => {},
+    )
     const text = await readFile(file, 'utf8')
     const { settings, isForScript, oldestMember } = parseSwarmFile(text.replaceAll(/#.*/g, ''))
     assert.deepEqual([isForScript, oldestMember], script ? [true, undefined] : [undefined, 'c2db4067'])
