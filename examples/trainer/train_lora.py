@@ -42,19 +42,19 @@ def evaluate() -> dict[str, float]:
     return {"loss": output.loss, "accuracy": accuracy, "samples": len(test)}
 
 
-swarm = medoid.join(model, evaluate)
-while swarm.receive():
-    arguments = TrainingArguments(
-        num_train_epochs=1,
-        per_device_train_batch_size=16,
-        learning_rate=1e-2,
-        lr_scheduler_type="constant",
-        seed=swarm.round,
-        use_cpu=True,
-        output_dir=str(swarm.state_directory),
-        save_strategy="no",
-        report_to="none",
-        disable_tqdm=True,
-    )
-    result = Trainer(model, arguments, train_dataset=train).train()
-    swarm.send(samples=len(train), loss=result.training_loss)
+with medoid.join(model, evaluate) as swarm:
+    while swarm.receive():
+        arguments = TrainingArguments(
+            num_train_epochs=1,
+            per_device_train_batch_size=16,
+            learning_rate=1e-2,
+            lr_scheduler_type="constant",
+            seed=swarm.round,
+            use_cpu=True,
+            output_dir=str(swarm.state_directory),
+            save_strategy="no",
+            report_to="none",
+            disable_tqdm=True,
+        )
+        result = Trainer(model, arguments, train_dataset=train).train()
+        swarm.send(samples=len(train), loss=result.training_loss)

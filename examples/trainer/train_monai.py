@@ -37,12 +37,12 @@ def evaluate() -> dict[str, float]:
     return {"loss": dice_loss(logits, test_masks).item(), "dice": dice, "samples": len(test_images)}
 
 
-swarm = medoid.join(model, evaluate)
-while swarm.receive():
-    model.train()
-    for batch in torch.randperm(len(images)).split(4):
-        optimizer.zero_grad()
-        loss = dice_loss(model(images[batch]), masks[batch])
-        loss.backward()
-        optimizer.step()
-    swarm.send(samples=len(images), loss=loss)
+with medoid.join(model, evaluate) as swarm:
+    while swarm.receive():
+        model.train()
+        for batch in torch.randperm(len(images)).split(4):
+            optimizer.zero_grad()
+            loss = dice_loss(model(images[batch]), masks[batch])
+            loss.backward()
+            optimizer.step()
+        swarm.send(samples=len(images), loss=loss)

@@ -18,8 +18,8 @@ def loss_of_one_record(batch: list[torch.Tensor]) -> torch.Tensor:
     return nn.functional.cross_entropy(model(image), label)
 
 
-swarm = medoid.join(model, lambda: digits.measure(model, test), private_records=len(data))
-while swarm.receive():
-    swarm.private_gradient(loss_of_one_record, data)
-    optimizer.step()
-    swarm.send()
+with medoid.join(model, lambda: digits.measure(model, test), private_records=len(data)) as swarm:
+    while swarm.receive():
+        swarm.private_gradient(loss_of_one_record, data)
+        optimizer.step()
+        swarm.send()

@@ -14,14 +14,14 @@ optimizer = torch.optim.AdamW(model.parameters(), lr=3e-3)
 train, test = digits.load(medoid.member)
 sampler: DistributedSampler = DistributedSampler(train)
 
-swarm = medoid.join(model, evaluate=lambda: digits.measure(network, test))
-while swarm.receive():
-    sampler.set_epoch(swarm.round)
-    model.train()
-    for images, labels in DataLoader(train, batch_size=16, sampler=sampler):
-        optimizer.zero_grad()
-        loss = nn.functional.cross_entropy(model(images), labels)
-        loss.backward()
-        optimizer.step()
-    swarm.send(samples=len(train), loss=loss)
+with medoid.join(model, evaluate=lambda: digits.measure(network, test)) as swarm:
+    while swarm.receive():
+        sampler.set_epoch(swarm.round)
+        model.train()
+        for images, labels in DataLoader(train, batch_size=16, sampler=sampler):
+            optimizer.zero_grad()
+            loss = nn.functional.cross_entropy(model(images), labels)
+            loss.backward()
+            optimizer.step()
+        swarm.send(samples=len(train), loss=loss)
 distributed.destroy_process_group()

@@ -24,6 +24,7 @@ export type ModelProblem =
   | { readonly code: 'MODEL_TRAINER_LEFT' }
   | { readonly code: 'MODEL_TRAINER_NO_SOCKET' }
   | { readonly code: 'MODEL_TRAINER_UNGUARDED' }
+  | { readonly code: 'MODEL_TRAINER_OVERWROTE'; readonly files: readonly string[]; readonly copies: string }
   | { readonly code: 'MODEL_TRAINER_LOST_ROUND'; readonly round: number }
   | { readonly code: 'MODEL_TRAINER_REPLACED'; readonly text: string }
   | { readonly code: 'MODEL_TRAINER_IGNORES_MODEL'; readonly round: number }
@@ -122,6 +123,8 @@ export const modelSentences: Sentences<ModelProblem> = {
     'The trainer left its loop and exited, and did not run to its end again with the final model. So its own files may not hold that model: it is model.safetensors in the state directory. To get it in the script, put the loop into `with medoid.join(model) as swarm:`.',
   MODEL_TRAINER_NO_SOCKET: () =>
     'The trainer began to train alone, because its environment lacks MEDOID_SOCKET. A wrapper such as docker, ssh or env -i must pass on all MEDOID_* variables, and share the temporary folder and /dev/shm. Or start medoid itself within that wrapper.',
+  MODEL_TRAINER_OVERWROTE: (p) =>
+    `These files changed while the trainer ran alone, so they may not hold the swarm's results: ${listOf(p.files)}. Their earlier versions are in ${p.copies}. Let the script save in medoid.state_directory, or only if medoid.phase is "swarm".`,
   MODEL_TRAINER_UNGUARDED: () =>
     'The trainer left its loop early and ran on, so a run alone could overwrite the files that it saves. It gets an own model only with --baseline. Put the loop into `with medoid.join(model) as swarm:`, and save after that block.',
   MODEL_TRAINER_NO_FINAL_MODEL: (p) =>

@@ -10,6 +10,7 @@ import medoid
 import numpy
 import pytest
 import torch
+from safetensors.numpy import load_file
 from torch import nn
 from torch.optim import lr_scheduler
 
@@ -200,3 +201,53 @@ def test_a_script_without_pytorch_that_loads_its_last_result_is_noticed(play, ca
     play(model, *ROUNDS, train=train)
     assert capsys.readouterr().err.count("replaces the swarm's model in round 2") == (way == "load")
     assert sys.gettrace() is None
+
+
+def test_a_schedule_that_the_script_has_placed_stays(rates):
+    def after(done):
+        return lambda optimizer: lr_scheduler.LambdaLR(optimizer, lambda i: 1 - (done + i) / 24)
+
+    whole = rates(range(1, 9), after(0))
+    assert rates([4, 5], after(9)) + rates([6, 7, 8], after(15)) == whole[9:]
+
+
+@pytest.mark.parametrize("way", ["argument", "method", "none", "unnamed"])
+def test_a_block_moves_only_named_schedules_and_scans_no_heap(rates, daemon, monkeypatch, capsys, way):
+    whole = rates(range(1, 9))
+    monkeypatch.setattr(gc, "get_objects", lambda: pytest.fail("the heap is scanned"))
+    daemon({"kind": "train", "step": 6}, "end")
+    model = nn.Linear(4, 4)
+    optimizer = torch.optim.SGD(model.parameters(), 0.1)
+    schedule = SCHEDULES["cosine"](optimizer)
+    with medoid.join(model, optimizers=[optimizer], schedules={"argument": [schedule], "none": []}.get(way)) as swarm:
+        if way == "method":
+            swarm.add_schedule(schedule)
+        while swarm.receive():
+            step(model, optimizer)
+            swarm.send()
+    assert optimizer.param_groups[0]["lr"] == whole[15 if way in ("argument", "method") else 0]
+    assert ("Pass schedules=" in capsys.readouterr().err) == (way == "unnamed")
+
+
+LOCAL_HEADS = {
+    "float64": lambda: torch.zeros(2, dtype=torch.float64),
+    "bfloat16": lambda: torch.zeros(2, dtype=torch.bfloat16),
+    "complex": lambda: torch.zeros(2, dtype=torch.complex128),
+    "counter": lambda: torch.tensor(0),
+    "frozen": lambda: nn.Parameter(torch.zeros(2), requires_grad=False),
+    "numpy": lambda: numpy.zeros((2, 3)),
+}
+
+
+@pytest.mark.parametrize("kind", LOCAL_HEADS)
+def test_local_tensors_come_back_bit_for_bit(play, monkeypatch, tmp_path, kind):
+    monkeypatch.setattr("medoid._environment.state_directory", tmp_path)
+    first, second = ({"w": [0.0], "own": {"head": LOCAL_HEADS[kind]()}} for _ in range(2))
+
+    def train():
+        first["own"]["head"] += 2**24 + 1
+
+    play(first, {"kind": "train", "step": 1, "swarms": ["id"]}, "end", train=train, local=["own.*"])
+    play(second, {"kind": "end", "swarms": ["id"]}, local=["own.*"])
+    assert (second["own"]["head"] == first["own"]["head"]).all()
+    assert list(load_file(tmp_path / "local.safetensors")) == ["own.head"]

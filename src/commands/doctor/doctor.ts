@@ -70,10 +70,7 @@ export async function doctor(words: DoctorFlags, { print, signal }: DoctorContex
     }
   }
 
-  // A script inherits this.
-  process.env.MEDOID_PHASE = 'doctor'
   const cleanup = new Cleanup()
-  cleanup.add(() => void delete process.env.MEDOID_PHASE)
   let hasSwarm = false
   try {
     const { path: directory, remove } = await makeTemporaryDirectory('medoid-doctor-')
@@ -133,7 +130,7 @@ export async function doctor(words: DoctorFlags, { print, signal }: DoctorContex
     const round = started?.round
     if (round) await examine('trainer', async (say) => reportRound(await round, started, say))
     else if (trainer !== undefined && found === undefined)
-      await examine('trainer', (say) => checkAlone({ ...flags, trainer }, { directory, say, signal }))
+      await examine('trainer', (say) => checkAlone({ ...flags, trainer }, { say, signal }))
   } finally {
     await cleanup.run()
   }

@@ -89,7 +89,7 @@ export async function tryStart(flags: DoctorFlags, data: string, signal: AbortSi
     }
     await up(
       { colluders: [], page: false, ...flags, ...own },
-      { stdout: log, stderr: log, signal: watch.signal, daemon },
+      { stdout: log, stderr: log, signal: watch.signal, daemon, phase: 'doctor' },
     )
   } catch (error) {
     if (error instanceof Error) error.message = error.message.replaceAll(copy, data)

@@ -21,6 +21,7 @@ import { commandError } from '../shared/errors.ts'
 import { scriptFacts, withTemporaryScript } from '../swarm/script-facts.ts'
 import type { BaselineOptions, BaselineResult } from './baseline.ts'
 import { type Candidate, competes, type OwnModel, ownNotes, ownPath, ownRounds } from './own-model.ts'
+import { keepScriptFiles } from './script-files.ts'
 import type { TrainedMember } from './stored-learner.ts'
 import type { Measured } from './verdict.ts'
 
@@ -47,7 +48,14 @@ const noLimitMs = 2 ** 31 - 1
 /** @throws MODEL_TRAINER_*, MODEL_FILE_FAILED, DAEMON_OTHER_FIRST_MODEL, COMMAND_NO_OWN_MODEL, and the reason of `signal` */
 export async function measureScript(
   { peer, data, dataset }: TrainedMember,
-  { command, timeoutMs = noLimitMs, identity, environment, onOutput = () => {} }: LoneScriptOptions,
+  {
+    command,
+    timeoutMs = noLimitMs,
+    identity,
+    environment,
+    onOutput = () => {},
+    onWarning = onOutput,
+  }: LoneScriptOptions,
   { own, signal }: BaselineOptions,
 ): Promise<BaselineResult> {
   const membership = await readMembership(data)
@@ -85,6 +93,7 @@ export async function measureScript(
     }
   }
 
+  await using _copies = await keepScriptFiles(process.cwd(), data, onWarning)
   const { alone, validates, tensors } = await withScript('alone', training.steps, async (script) => {
     const model = await script.readFirstModel()
     const stored = await readScriptModel(data, script.tensors, firstModel)

@@ -1,6 +1,7 @@
 /** Passes on what a training script prints, and remembers the line that best explains a crash. */
 import type { Readable } from 'node:stream'
 import { printable } from '../../util/coded-error.ts'
+import { withoutCredentials } from '../../util/credentials.ts'
 import { splitLines } from './messages.ts'
 
 const maxLineLength = 4096
@@ -32,8 +33,9 @@ export class ScriptOutput {
 
   readonly #take = (text: string) => {
     // A progress bar redraws its line after each carriage return.
-    const line = text.split('\r').findLast((part) => part.trim() !== '')
-    if (line === undefined) return
+    const drawn = text.split('\r').findLast((part) => part.trim() !== '')
+    if (drawn === undefined) return
+    const line = withoutCredentials(drawn)
     this.#last = line
     this.#linesAfterException += 1
     // torchrun reports the failure of a rank with an exception of its own.

@@ -189,8 +189,10 @@ export class ScriptSupervisor {
         ? modelError({ code: 'MODEL_TRAINER_NO_FINAL_MODEL', reason: this.#loss?.message })
         : tell(this.idle)
     let error = await tellIdle()
-    if (mayRestart && this.idle !== undefined && error?.code === 'MODEL_TRAINER_LEFT') {
+    if (mayRestart && this.idle !== undefined && error?.code === 'MODEL_TRAINER_LEFT')
       this.#onFailure(this.idle, error)
+    // The script may also have exited just before it was told.
+    if (mayRestart && this.isBusy) {
       await this.running
       error = await tellIdle()
     }

@@ -11,6 +11,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import type { CodedError } from '../../util/coded-error.ts'
+import { withoutCredentials } from '../../util/credentials.ts'
 import type { StoredBytes } from '../../util/stored-data.ts'
 import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
 import { allFinite } from '../../util/typed-array.ts'
@@ -444,7 +445,9 @@ export class TrainerScript {
   /** A wrapper, as in `python train.py | tee log`, hides the exit code. */
   #withError(exit: ScriptExit): ScriptExit {
     const error = this.#farewell?.error
-    return error && exit.hasSucceeded ? { how: 'an exception', hasSucceeded: false, lastLine: error } : exit
+    return error && exit.hasSucceeded
+      ? { how: 'an exception', hasSucceeded: false, lastLine: withoutCredentials(error) }
+      : exit
   }
 
   #onExit(exit: ScriptExit): void {

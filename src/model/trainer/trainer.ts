@@ -82,6 +82,8 @@ export class Trainer implements ExternalLearner {
   #answered: Promise<unknown> = Promise.resolve()
   #lastReport: TrainerReport = { samples: 0, metrics: {}, nanOutput: false }
   #lastStep = 0
+  /** Whether the latest request to train has had a result. */
+  #hasTrained = false
   /** Whether the script was away for the latest evaluation. */
   #owesEvaluation = false
   #privacy: ScriptPrivacy | undefined
@@ -127,7 +129,9 @@ export class Trainer implements ExternalLearner {
   }
 
   health(): ScriptHealth {
-    return this.#supervisor.health
+    const { health, isOver } = this.#supervisor
+    // A script that leaves right after its answer has trained that round. A ledger must learn of it at once.
+    return health === 'left' && this.#hasTrained && !isOver && !this.isPrivate ? 'sound' : health
   }
 
   endRounds(): Promise<void> | undefined {
@@ -173,6 +177,7 @@ export class Trainer implements ExternalLearner {
     const supervisor = this.#supervisor
     const { signal } = supervisor
     const privacy = this.#privacy
+    this.#hasTrained = false
     let hasFailed = false
     const giveUp = () => {
       if (hasFailed) this.warnings.add(modelError({ code: 'MODEL_TRAINER_LOST_ROUND', round }))
@@ -219,6 +224,7 @@ export class Trainer implements ExternalLearner {
 
   #record({ report, hasMoved, ignoresModel }: Training, step: number, round: number): void {
     if (++this.#answersInRow >= steadySteps) this.#lostSteps = 0
+    this.#hasTrained = true
     this.#lastReport = report
     this.#lastStep = round
     const { samples, metrics } = report

@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { wrapLearner } from '../../../src/model/learner.ts'
+import { ScriptSupervisor } from '../../../src/model/trainer/script-supervisor.ts'
 import { startTrainer, type TrainerOptions } from '../../../src/model/trainer/trainer.ts'
 import { digestPass } from '../../../src/protocols/local-steps/update-passes.ts'
 import { sha256, toHex } from '../../../src/util/digest.ts'
@@ -232,6 +233,36 @@ test(
     }
   },
 )
+
+test(
+  'a script that leaves after its answer has trained that round, and not the next',
+  withPython,
+  async (t) => {
+    const { trainer } = await open(await counter('break'))
+    t.after(() => trainer.abort())
+    for (const step of [1, 2]) await trainer.gradient({ step })
+    await trainer.wantsToEnd
+    assert.equal(trainer.health(), 'sound')
+    await trainer.gradient({ step: 3 })
+    assert.equal(trainer.health(), 'left')
+  },
+)
+
+test('a script that exits just before it is told the end is started for it', withPython, async () => {
+  const supervisor = new ScriptSupervisor({ command: await counter('break'), log: silentLog })
+  const script = await supervisor.start()
+  const training = script.train(Float32Array.of(0), { step: 2, round: 2 }, async () => {})
+  const error = await supervisor.end(async (idle) => {
+    await Promise.all([training, supervisor.wantsToEnd])
+    return idle.end(Float32Array.of(7), false)
+  }, true)
+  assert.deepEqual([error, supervisor.warnings.all], [undefined, []])
+})
+
+test("a script's last line is quoted without its credentials", async () => {
+  const command = 'echo postgres://me:hunter22@db; exit 1'
+  await assert.rejects(startTrainer({ command, log: silentLog }), /me:\*\*\*@db|\/\/\*\*\*@db/)
+})
 
 test('an evaluation that a restart has cost is made up for at the end', withPython, async () => {
   const { trainer } = await open(await counter('sys.exit()'))
