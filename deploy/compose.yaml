@@ -6,8 +6,8 @@ x-peer: &peer
   image: medoid
   pull_policy: never
   init: true
-  restart: on-failure
-  stop_grace_period: 30s
+  restart: on-failure:10
+  stop_grace_period: 630s
 
 services:
   # Writes the swarm file, the founder's key and the founder's address, once.
