@@ -12,6 +12,7 @@ import { flushOutput, onOutputFailure, Screen } from './commands/shared/terminal
 import { declareSupport } from './commands/support/declare.ts'
 import * as swarm from './commands/swarm/declare.ts'
 import { declareVerify } from './commands/verify/declare.ts'
+import { withoutCredentials } from './util/credentials.ts'
 
 /** The commands, in the order of `medoid --help`. */
 const declarations = [
@@ -79,6 +80,7 @@ const program = new Command('medoid')
   .version(version)
   .showHelpAfterError('(try: medoid --help)')
   .configureHelp({ optionDescription })
+  .configureOutput({ outputError: (text, write) => write(withoutCredentials(text)) })
   .exitOverride()
   .addHelpText(
     'after',
@@ -140,7 +142,8 @@ async function runProgram(): Promise<ExitCode> {
     if (error instanceof CommanderError) return error.exitCode === 0 ? exitCodes.ok : exitCodes.usage
     const code = exitCodeOf(error)
     const text = error instanceof Error ? error.message : String(error)
-    if (outputFailure === undefined) console.error(code === exitCodes.interrupted ? 'stopped' : text)
+    if (outputFailure === undefined)
+      console.error(code === exitCodes.interrupted ? 'stopped' : withoutCredentials(text))
     return code
   }
 }

@@ -11,6 +11,8 @@ import { Trainer } from '../model/trainer/trainer.ts'
 import { watchDuplicateKeys } from '../peer/membership/duplicate-key.ts'
 import { openPublishedMetrics } from '../peer/services/published-metrics.ts'
 import { Cleanup } from '../util/cleanup.ts'
+import type { CodedError } from '../util/coded-error.ts'
+import { withoutCredentials } from '../util/credentials.ts'
 import { daemonError } from './errors.ts'
 import { makeFirstModel } from './learner/first-model.ts'
 import type { MemberPrivacy } from './learner/private-run.ts'
@@ -133,6 +135,7 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
     votePatience: pace.vote,
     voteEnd: pace.voteEnd,
   }
+  tracker.warnings = () => warningsOf(peer, tracker, pace.warnings)
   tracker.setRosterSource(() => rosters.status())
   const outcome = await trainAcrossRosters({
     ...gathered,
@@ -151,9 +154,26 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
     ...(best && { best: best.report() }),
     seconds: (performance.now() - startedAt) / 1000,
   }
-  if (options.onFinished) tracker.enterPhase('done', 'completing its own results')
-  await options.onFinished?.(report)
+  if (options.onFinished === undefined) return report
+  tracker.enterPhase('done', 'completing its own results')
+  // Members may ask for the next run already. They retry if nobody answers, but not if they hear of this run.
+  await gathered.server.close()
+  await options.onFinished(report)
   return report
+}
+
+/** Weights and attendance are judged over the whole run, and so only at its end. */
+function warningsOf(
+  { options: { learner }, names }: PeerContext,
+  tracker: StatusTracker,
+  ofPace: readonly CodedError[],
+) {
+  const ofRun = tracker.isDone ? [tracker.ignoredWarning ?? [], tracker.histories.missWarnings()].flat() : []
+  const ofScript = learner instanceof Trainer ? learner.warnings.all : []
+  return [...ofRun, ...ofPace, ...ofScript].map(({ code, message }) => ({
+    code,
+    message: withoutCredentials(withNames(message, names)),
+  }))
 }
 
 /**
@@ -200,16 +220,6 @@ async function startStatus(
     names: peer.names,
     privacy: () => privacy?.status(),
   })
-  tracker.warnings = () => {
-    const ofRun = tracker.isDone
-      ? [tracker.ignoredWarning ?? [], tracker.histories.missWarnings()].flat()
-      : []
-    const ofScript = options.learner instanceof Trainer ? options.learner.warnings.all : []
-    return [...ofRun, ...ofScript].map(({ code, message }) => ({
-      code,
-      message: withNames(message, peer.names),
-    }))
-  }
   let publishing = Promise.resolve()
   cleanup.add(() => publishing)
   tracker.onEvaluation = (evaluation) => {

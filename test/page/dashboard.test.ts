@@ -52,3 +52,18 @@ test("a script's figures of training are never shown as those of a test", async 
   assert.doesNotMatch(text, /^medoid_(?:loss|accuracy_ratio|model_metric)\{/m)
   assert.match(text, /^medoid_training_metric\{.*metric="loss"\} 1$/m)
 })
+
+test('a script that never evaluates has its figures under both names', async () => {
+  const evaluation = {
+    step: 1,
+    accuracy: null,
+    loss: 1,
+    samples: 0,
+    fromScript: 'training',
+    neverEvaluates: true,
+  } as const
+  assert.deepEqual(figuresOf(evaluation), { loss: 1, 'loss in training': 1 })
+  const { text } = await formatMetrics(sampleSwarm(1, { evaluation }))
+  assert.match(text, /^medoid_loss\{.*\} 1$/m)
+  assert.match(text, /^medoid_training_metric\{.*metric="loss"\} 1$/m)
+})

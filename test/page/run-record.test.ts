@@ -52,7 +52,7 @@ test('a swarm continues its run until it has ended, and figures of one step beco
   )
 })
 
-test('the record uses a write-ahead log on a local disk, and none on NFS', (t) => {
+test('the record uses a write-ahead log on a local disk, and none on NFS, BeeGFS and FUSE', (t) => {
   using folder = fs.mkdtempDisposableSync(join(tmpdir(), 'medoid-record-'))
   t.after(syncBuiltinESMExports)
   const hasLog = (type: number) => {
@@ -63,5 +63,21 @@ test('the record uses a write-ahead log on a local disk, and none on NFS', (t) =
     record.begin(run)
     return fs.existsSync(join(folder.path, `${type}-wal`))
   }
-  assert.deepEqual([hasLog(0xef53), hasLog(0x6969)], [true, false])
+  assert.deepEqual([0xef53, 0x6969, 0x19830326, 0x65735546].map(hasLog), [true, false, false, false])
+})
+
+test('a swarm returns to its run after another one, unless it begins anew after its end', () => {
+  using record = new RunRecord(':memory:')
+  const begin = (swarm: string, isFresh = false) => record.begin({ ...run, swarm }, isFresh)
+  record.end(begin('a'))
+  assert.deepEqual([begin('b'), begin('a'), begin('b', true), begin('a', true)], [2, 1, 2, 3])
+})
+
+test("a script's metrics get distinct columns, without control characters and formulas", () => {
+  const names = ['\x07a', '\x1ba', '=b', 'c;=d', 'member', 'metric step', 'step']
+  const figures = Object.fromEntries(names.map((name) => [name, 1]))
+  assert.equal(
+    formatCsv([pointAt(1, figures)], new Map([['x', 'Bonn']])).split('\n')[0],
+    "curve,step,time,?a,metric ?a,'=b,c;'=d,metric member,metric step,metric metric step,member",
+  )
 })

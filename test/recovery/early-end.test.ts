@@ -80,6 +80,26 @@ test('a silent attacker cannot prevent the end, and a vote survives a restart', 
     await assertOneEnd(swarm.honest)
   }))
 
+test('a member that was away at the end learns on its return what to check', () =>
+  play(async (swarm) => {
+    const [a, b, c, d] = await gather(swarm, usual)
+    d.kill()
+    for (const machine of [a, b, c]) await machine.members('end')
+    await swarm.finish([a, b, c])
+    d.start()
+    await swarm.until(() => /DAEMON_STALLED/.test(d.life.log))
+    assert.match(d.life.log, /the run may have ended without this peer/)
+  }))
+
+test('a change of the roster starts no measurement, for which a script would be too busy', () =>
+  play(async (swarm) => {
+    const [a, b, c, d] = await gather(swarm, { ...usual, f: 0, evaluation: { everySteps: 1000 } })
+    for (const machine of [a, b, c]) await machine.members('remove', d.id)
+    await swarm.until(() => a.status?.members.length === 3)
+    await swarm.learnTogether([a, b, c])
+    assert.equal(a.status?.evaluation?.step, 0)
+  }))
+
 test('learners that ask for the end cast their votes', () =>
   play(async (swarm) => {
     const machines = await gather(swarm, usual)

@@ -1,5 +1,6 @@
 /** The files to which commands write their results, such as the file of `--report`. */
 import { access, constants, lstat, open, rm, stat, writeFile } from 'node:fs/promises'
+import { isStateFile } from '../../daemon/state/state-files.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { commandError } from './errors.ts'
@@ -53,6 +54,7 @@ async function isSpecial(file: string): Promise<boolean> {
 
 async function reportFailure(file: string, write: () => Promise<void>): Promise<void> {
   try {
+    if (isStateFile(file)) throw new Error('medoid keeps a file of its own under this name')
     await write()
   } catch (cause) {
     if (isCodedError(cause) || (cause instanceof Error && cause.name === 'AbortError')) throw cause

@@ -216,7 +216,7 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
       'with --join: keep key, name and privacy choices of the earlier run in this directory',
     )
     .option('--add <peers>', 'with --rounds: new members; peer ids, separated by commas', list)
-    .option('--drop <peers>', 'with --rounds: members that no longer take part', list)
+    .option('--drop <peers>', 'with --rounds: members that no longer take part; names or peer ids', list)
     .option(
       '--data <dir>',
       `state directory, for the peer's key, membership and model; not the training data (default: ${founderDirectory}, or .medoid/peer-1, ...)`,

@@ -1,5 +1,6 @@
 /** `medoid status`: shows the status of the peers that run on this machine, or else their last one. */
 import { existsSync, readdirSync } from 'node:fs'
+import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { daemonError } from '../../daemon/errors.ts'
 import { isInUse, readLockHolder } from '../../daemon/state/state-directory.ts'
@@ -16,7 +17,13 @@ import {
 import { privacyText } from '../../page/privacy-text.ts'
 import { formatInvitation } from '../../peer/network/invitation.ts'
 import { type CodedError, isCodedError, printable } from '../../util/coded-error.ts'
-import { describeMisses, describeModel, formatBytes, shortStanding } from '../../util/format.ts'
+import {
+  describeMisses,
+  describeModel,
+  formatBytes,
+  formatDuration,
+  shortStanding,
+} from '../../util/format.ts'
 import { stateRoot } from '../shared/choices.ts'
 import { printEarlierRuns } from '../shared/earlier-runs.ts'
 import { readRecordedPeer } from '../shared/last-run.ts'
@@ -94,7 +101,7 @@ type Answer = readonly [data: string, status: DaemonStatus]
 /**
  * Returns the state directories of all running peers, with their statuses.
  *
- * @throws DAEMON_NOT_RUNNING if none answers, but one may run out of reach
+ * @throws the error of `explainSilence` if none answers, but one may run out of reach
  */
 export async function statusesUnder(root: string): Promise<Answer[]> {
   const found = await answersUnder(root)
@@ -112,7 +119,8 @@ async function statusIn(data: string): Promise<Answer[]> {
   try {
     return [[data, await askStatus(data)]]
   } catch (error) {
-    if (isCodedError(error, 'DAEMON_NOT_RUNNING')) return []
+    const { host = hostname() } = (await readLockHolder(data)) ?? {}
+    if (isCodedError(error, 'DAEMON_NOT_RUNNING') || host !== hostname()) return []
     throw error
   }
 }
@@ -189,11 +197,12 @@ export function formatStatus(directory: string, status: ShownStatus): string[] {
  */
 function memberLines(member: MemberView, isAwaited: boolean, nameOf: (peer: string) => string): string[] {
   const { name, role, self, connected, state, lastHeardStep, missed } = member
-  const { size, missedBy, influence, history, published, bytesIn, bytesOut = 0 } = member
+  const { size, missedBy, influence, history, published, bytesIn, bytesOut = 0, waitedMs = 0 } = member
   const details = [
     size && `size ${size.toLocaleString('en')}`,
     history && `ignored in ${history.ignored} of ${history.ignored + history.counted} steps`,
     missedBy && `missed steps (${describeMisses(missedBy)})`,
+    waitedMs >= 1000 && `waited for ${formatDuration(waitedMs)} in all`,
     influence?.weight !== undefined &&
       `weight ${(100 * influence.weight).toFixed(influence.weight > 0 && influence.weight < 0.01 ? 1 : 0)} %`,
     influence && `distance ${influence.distance.toFixed(1)}`,

@@ -7,6 +7,7 @@ import type { StepEvaluation } from '../../page/figures.ts'
 import type { WatchedPeer } from '../../page/page-state.ts'
 import { SwarmSource } from '../../page/swarm-source.ts'
 import { isCodedError } from '../../util/coded-error.ts'
+import { withoutCredentials } from '../../util/credentials.ts'
 import { readRecordedPeer } from '../shared/last-run.ts'
 import { type WatchedRun, watchRun } from '../shared/page.ts'
 import { startupLines } from '../shared/peer-lines.ts'
@@ -94,8 +95,13 @@ export class PeerWatch implements AsyncDisposable {
     const earlier = (this.#earlier?.status?.warnings ?? []).filter(isAboutRounds)
     const renewed = new Set(own.filter(isAboutRounds).map(({ code }) => code))
     const warnings = [...earlier.filter(({ code }) => !renewed.has(code)), ...own]
+    // A script that has not trained in this start has no figures of training.
+    const { evaluation } = this.#earlier?.status ?? {}
+    const isBlank =
+      status.evaluation?.fromScript === 'training' && status.evaluation.step === evaluation?.step
     return {
       ...status,
+      ...(isBlank && { evaluation }),
       ...(warnings.length > 0 && { warnings }),
       ...(this.#failure && { failure: this.#failure }),
     }
@@ -122,7 +128,7 @@ export class PeerWatch implements AsyncDisposable {
   noteFailure(error: unknown): void {
     if (!this.#isUnfinished || this.#read === undefined) return
     this.#settle()
-    if (isCodedError(error)) this.#failure = { code: error.code, message: error.message }
+    if (isCodedError(error)) this.#failure = problemOf(error)
     const { report: path } = this.#flags
     if (path !== undefined && lstatSync(path, { throwIfNoEntry: false })?.isFile())
       this.#output.log.warn('this start writes no report, so the file is that of an earlier one', { path })
@@ -130,7 +136,7 @@ export class PeerWatch implements AsyncDisposable {
 
   /** Records at once that the run is over, because training alone may still take hours. */
   async finish(failure: Problem | undefined): Promise<void> {
-    this.#failure = failure && { code: failure.code, message: failure.message }
+    this.#failure = failure && problemOf(failure)
     this.#isUnfinished = false
     this.#settle()
     await this.#page?.then(({ save }) => save())
@@ -153,16 +159,18 @@ export class PeerWatch implements AsyncDisposable {
   }
 }
 
+const problemOf = ({ code, message }: Problem): Problem => ({ code, message: withoutCredentials(message) })
+
 /** A restart takes no round again, so these warnings stay true. It does repeat the script's end. */
 function isAboutRounds({ code, message }: Problem): boolean {
   if (code === 'MODEL_TRAINER_REPLACED') return !message.includes('after the last round')
-  return /^(?:DAEMON_|MODEL_TRAINER_(?:IGNORES_MODEL|LOST_ROUND|UNCHANGED)$)/.test(code)
+  return /^(?:DAEMON_|PEER_|MODEL_TRAINER_(?:IGNORES_MODEL|LOST_ROUND|UNCHANGED)$)/.test(code)
 }
 
 /** Returns the options that the printed command for other peers needs. */
 function joinWords({ trainer, dataset, rule }: WatchFlags): string[] {
   return [
-    ...(trainer === undefined ? [] : ['--trainer', trainer]),
+    ...(trainer === undefined ? [] : ['--trainer', withoutCredentials(trainer)]),
     ...(dataset === undefined ? [] : ['--dataset', 'PATH']),
     ...(rule === undefined ? [] : ['--rule', rule]),
   ]

@@ -86,10 +86,12 @@ export interface UpContext {
   readonly signal: AbortSignal
   /** Replaces `runDaemon`. So `medoid doctor` reads the options and starts the script exactly as `up` does. */
   readonly daemon?: typeof runDaemon
+  /** What a script learns as its phase. @default swarm */
+  readonly phase?: 'doctor' | undefined
 }
 
 export async function up(words: UpFlags, context: UpContext): Promise<DaemonReport> {
-  const { stdout, stderr, signal, daemon = runDaemon } = context
+  const { stdout, stderr, signal, phase, daemon = runDaemon } = context
   // Node.js would save its compiled code only at the exit. The next peer on this machine may start before that.
   flushCompileCache()
   const { flags, origin } = await completeFlags(words)
@@ -101,7 +103,7 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
   let trainer: Trainer | undefined
   let remembered: Promise<void> | undefined
   try {
-    const run = await prepareRun(origin, { flags, output, signal }, (started) => (trainer = started))
+    const run = await prepareRun(origin, { flags, output, signal, phase }, (started) => (trainer = started))
     const { data } = run
     await watch.recall(data)
     return await daemon({
@@ -179,10 +181,9 @@ async function readDaemonOptions(flags: UpFlags) {
   } satisfies Partial<DaemonOptions>
 }
 
-interface Start {
+interface Start extends Pick<UpContext, 'signal' | 'phase'> {
   readonly flags: UpFlags
   readonly output: PeerOutput
-  readonly signal: AbortSignal
 }
 
 const timeoutOf = ({ trainerTimeout }: UpFlags) =>
@@ -191,7 +192,7 @@ const timeoutOf = ({ trainerTimeout }: UpFlags) =>
 /** Chooses and creates the state directory, and prepares the script. */
 async function prepareRun(
   origin: SwarmOrigin,
-  { flags, output, signal }: Start,
+  { flags, output, signal, phase }: Start,
   onStart: (trainer: Trainer) => void,
 ) {
   const { trainer: command, dataset, name } = flags
@@ -201,7 +202,7 @@ async function prepareRun(
   const run =
     command === undefined
       ? { origin, data: data ?? (await chooseStateDirectory(origin, { log, signal })) }
-      : await prepareScript(origin, { ...script, command })
+      : await prepareScript(origin, { ...script, command, phase })
   // The file of `--report` can be in the state directory, so this directory must exist before the file is checked.
   await makeStateDirectory(run.data)
   output.keepIn(run.data)
@@ -226,9 +227,10 @@ async function conclude(
 
   // 8. The script runs its code after the loop, and can fail at that. A restart repeats this, and records the new end.
   await watch.finish(ofDaemon.failure ?? (await trainer?.finish()))
-  const { failure, warnings } = watch.status() ?? ofDaemon
+  const { failure, warnings, evaluation } = watch.status() ?? ofDaemon
   const report: DaemonReport = {
     ...ofDaemon,
+    evaluation,
     ...(failure && { failure }),
     ...(warnings && { warnings }),
     ...(trainer?.validates && { validates: true }),
@@ -241,7 +243,10 @@ async function conclude(
     ...{ data, dataset, backend, baseline, own, log, signal },
     earlier: watch.outcome,
     calibration: hasUncalibratedModel(data) ? false : flags.calibration,
-    script: command === undefined ? undefined : { command, timeoutMs: timeoutOf(flags), onOutput },
+    script:
+      command === undefined
+        ? undefined
+        : { command, timeoutMs: timeoutOf(flags), onOutput, onWarning: log.warn },
   })
   watch.outcome = outcome
 

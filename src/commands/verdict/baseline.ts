@@ -1,14 +1,13 @@
 /** Trains a built-in or ONNX model without the swarm: from the first model for comparison, and for an own model. */
 import { rename } from 'node:fs/promises'
 import { join } from 'node:path'
-import { modelPath } from '../../daemon/state/state-directory.ts'
+import { makeWorkFolder, modelPath } from '../../daemon/state/state-directory.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import { onnxName } from '../../model/files/trained-model.ts'
 import type { Evaluation, Learner } from '../../model/learner.ts'
 import type { BackendChoice, LearnerOptions, LocalLearner } from '../../model/learner-options.ts'
 import { startLearner } from '../../model/thread/worker-learner.ts'
 import { abortable } from '../../util/signal.ts'
-import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
 import {
   type Candidate,
   chooseCandidate,
@@ -171,7 +170,7 @@ async function saveOwnModel(
   learner: LocalLearner,
   own: OwnModel,
 ): Promise<void> {
-  await using aside = await makeTemporaryDirectory('own-', data)
+  await using aside = await makeWorkFolder(data)
   await learner.save(aside.path, await ownNotes(data, own, swarm.settings.privacy !== undefined))
   await rename(join(aside.path, onnxName), join(data, ownOnnxName))
   await rename(modelPath(aside.path), own.path)

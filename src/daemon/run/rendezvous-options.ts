@@ -7,12 +7,12 @@ import { stallLogger } from '../status/stall-log.ts'
 import type { TrainOptions } from './train-options.ts'
 
 export function rendezvousOptions(
-  { swarm, tracker, log }: TrainOptions,
+  { swarm, tracker, log, unreached }: TrainOptions,
   timeoutMs: number,
   signal: AbortSignal,
 ): RendezvousOptions {
   const { protocol, settings, roles } = swarm
-  const logStall = stallLogger(log, memberCount(roles) - settings.f - protocol.serverF)
+  const logStall = stallLogger(log, memberCount(roles) - settings.f - protocol.serverF, unreached)
   return {
     maxAttackers: maxAttackersByRole(protocol, settings.f),
     timeoutMs,

@@ -47,11 +47,11 @@ export function startProtocol(options: TrainOptions, signal: AbortSignal): Async
 
 /** Returns a function that runs the protocol from a given step. Recovery calls it again after each interruption. */
 function protocolRunner(
-  { learner, swarm, tracker, log, combine, recovery, pace }: TrainOptions,
+  { learner, swarm, tracker, log, combine, recovery, pace, unreached }: TrainOptions,
   wait: AgreementWait,
 ): RecoveryOptions['run'] {
   const { protocol, settings, plan, window } = swarm
-  const logStall = stallLogger(log, settings.n - settings.f)
+  const logStall = stallLogger(log, settings.n - settings.f, unreached)
   const adaptive = wait.policy === 'synchronous' ? wait.adaptive : undefined
   let trainedStep: Step = 0
   return (mesh, { firstStep, lastStep, isBehind, onProgress, signal }) =>
@@ -108,10 +108,14 @@ export function withoutOldMomentum(learner: Learner): Learner {
 
 /** Returns callbacks that update the log and the status while this peer waits for others or rejoins the run. */
 function recoveryReports(
-  { mesh, tracker, log, swarm, data, pace, isEnded }: TrainOptions,
+  { mesh, tracker, log, swarm, data, pace, isEnded, unreached }: TrainOptions,
   wait: AgreementWait,
 ) {
-  const logStall = stallLogger(log, memberCount(swarm.roles) - swarm.settings.f - swarm.protocol.serverF)
+  const logStall = stallLogger(
+    log,
+    memberCount(swarm.roles) - swarm.settings.f - swarm.protocol.serverF,
+    unreached,
+  )
   const first = (swarm.settings.continues?.step ?? 0) + 1
   let from: Step = first
   let hasExplained = false

@@ -362,6 +362,8 @@ async function trainAndSave(
     lifetime,
   )
   const isFinished = storedStep !== undefined && storedStep >= swarm.settings.training.steps
+  if (isFinished && best !== undefined && best.report() === undefined)
+    log.warn('--best keeps no round, because this run is finished already')
   if (isFinished && (kept.latest?.step ?? 0) < swarm.settings.training.steps)
     return endWithoutCheckpoint(run, storedStep)
   const honest = { mesh: recovery?.mesh ?? recordStart(peer, membership, mesh), learner }
@@ -385,6 +387,7 @@ async function trainAndSave(
         : wrapForAttack(attack, honest, { swarm, cleanup: lifetime.cleanup, fail })),
       recovery,
       pace: run.pace,
+      unreached: run.unreached,
       record: run.record,
       ending: run.ending,
       isEnded,

@@ -3,6 +3,7 @@ import type { Combine } from '../../agreement/rule.ts'
 import type { Mesh, Step } from '../../mesh/mesh.ts'
 import type { Evaluation, ExternalLearner, Learner } from '../../model/learner.ts'
 import type { Log } from '../../util/log.ts'
+import type { GatheredSwarm } from '../membership/gather-members.ts'
 import type { TrySave } from '../state/save-model.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
@@ -21,6 +22,7 @@ export interface TrainOptions {
    */
   readonly recovery: Recovery | undefined
   readonly pace: Pace
+  readonly unreached: GatheredSwarm['unreached']
   readonly record: RecordKeeper
   readonly ending: Ending
   /** Whether the members have ended the run early. The remaining step then only closes it. */

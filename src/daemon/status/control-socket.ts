@@ -199,15 +199,14 @@ async function ask<T>(
 
 /**
  * Returns the error for a peer that may run although its socket takes no connection; undefined if it has surely ended.
- * The code is that of an ended peer, because programs poll by it while a peer starts.
  */
 export function explainSilence(data: string, { pid, host }: LockHolder): CodedError | undefined {
-  const isLocal = host === hostname()
+  const reason = `it was started on ${printable(host)}, as process ${pid}, and may still run. Ask on that machine`
+  if (host !== hostname()) return daemonError({ code: 'DAEMON_NO_ANSWER', data, reason })
   // Testing the lock takes it for a moment, which would refuse a peer that restarts just then.
-  if (isLocal && !(processExists(pid) && isInUse(data))) return undefined
-  const sentence = isLocal
-    ? `Process ${pid} holds ${data}, but cannot be reached. It is starting or stopping, or its socket is in a container.`
-    : `The peer in ${data} was started on ${printable(host)}, as process ${pid}, and may still run there. Run this command on that machine.`
+  if (!(processExists(pid) && isInUse(data))) return undefined
+  const sentence = `Process ${pid} holds ${data}, but cannot be reached. It is starting or stopping, or its socket is in a container.`
+  // Programs poll by this code while a peer starts.
   return new CodedError({ code: 'DAEMON_NOT_RUNNING', data }, sentence)
 }
 

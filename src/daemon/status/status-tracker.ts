@@ -341,11 +341,15 @@ export class StatusTracker {
     return (this.#sources.link?.(peer)?.loss ?? 0) >= minSilentLoss ? 'silent' : 'late'
   }
 
-  #patienceWith(peer: PeerId): Pick<DaemonStatus['members'][number], 'patienceLeftMs' | 'patienceVoteMs'> {
+  #patienceWith(
+    peer: PeerId,
+  ): Pick<DaemonStatus['members'][number], 'patienceLeftMs' | 'patienceVoteMs' | 'waitedMs'> {
     const limit = this.#patience?.limits.get(peer)
+    const waitedMs = this.#patience?.waitedMs.get(peer)
     const patienceVoteMs = this.#patience?.claimOf(peer)?.voteMs ?? undefined
     return {
       ...(limit !== undefined && { patienceLeftMs: Math.max(0, Math.round(limit - performance.now())) }),
+      ...(waitedMs !== undefined && { waitedMs: Math.round(waitedMs) }),
       ...(patienceVoteMs !== undefined && { patienceVoteMs }),
     }
   }

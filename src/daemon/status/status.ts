@@ -177,6 +177,8 @@ const currentStatus = z.object({
       missedBy: z.partialRecord(z.enum(missCauses), z.number()).optional(),
       /** Present while this peer waits for the member because it is still working: how much longer at most. */
       patienceLeftMs: z.number().optional(),
+      /** How long the exchanges of this process have waited for the member in all. */
+      waitedMs: z.number().optional(),
       /** The member's vote by `medoid members patience`. */
       patienceVoteMs: z.number().optional(),
       /** Under a rule that weighs sizes: the number of records that the member last claimed, or that the settings fix. */

@@ -31,3 +31,13 @@ test('a result is written through a link, as /dev/stdout is one, and does not re
   await writeOutputFile(link, 'new')
   assert.equal(await readFile(target, 'utf8'), 'new')
 })
+
+test('a result never replaces a file of a state directory', async (t) => {
+  const folder = await mkdtemp(join(tmpdir(), 'medoid-output-'))
+  t.after(() => rm(folder, { recursive: true }))
+  const key = join(folder, 'identity.key')
+  await writeFile(key, 'secret')
+  await assert.rejects(checkOutputFile(join(folder, 'record.json')), { code: 'COMMAND_NOT_WRITTEN' })
+  await assert.rejects(writeOutputFile(key, 'report'), { code: 'COMMAND_NOT_WRITTEN' })
+  assert.equal(await readFile(key, 'utf8'), 'secret')
+})

@@ -2,6 +2,8 @@ import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { test } from 'node:test'
+import { onStopRequest } from '../../../src/commands/shared/stop-requests.ts'
+import { forkModule } from '../../../src/util/module-file.ts'
 
 const { npm_command: _, ...environment } = process.env
 const url = new URL('../../../src/commands/shared/stop-requests.ts', import.meta.url).href
@@ -52,4 +54,22 @@ test('a process that npm started ends with the shell in which npm ran it', async
   await lines.next()
   shell.kill('SIGTERM')
   assert.equal((await lines.next()).value, 'stopped\n')
+})
+
+test("SIGUSR1 is ignored, and a scheduler's SIGUSR2 and SIGTERM leave time to save", () => {
+  const requests: boolean[] = []
+  const stopListening = onStopRequest((isUrgent) => requests.push(isUrgent))
+  const heard = (['SIGUSR1', 'SIGUSR2', 'SIGUSR2', 'SIGTERM'] as const).map((signal) =>
+    process.emit(signal, signal),
+  )
+  stopListening()
+  assert.deepEqual([heard, requests], [Array(4).fill(true), Array(3).fill(false)])
+})
+
+test('SIGUSR1 opens no debugger in a child process', async () => {
+  const probe = `
+    process.kill(process.pid, 'SIGUSR1')
+    setTimeout(() => process.exit(require('node:inspector').url() ? 1 : 0), 300)`
+  const child = forkModule('unused', { execArgv: ['--inspect-port=127.0.0.1:0', '-e', probe] })
+  assert.deepEqual(await once(child, 'exit'), [0, null])
 })

@@ -50,3 +50,9 @@ test('it shows what the rule did with each member, and the evidence of faults', 
   assert.match(text, /^member +…ample6 peer, working, .*\n +ignored in 7 of 8 steps, distance 4\.0$/m)
   assert.match(text, /^fault +MESH_EQUIVOCATION by …ample7, 40 times: sent two .*; first in step 1/m)
 })
+
+test('it names the members whose model to take if too few vouch for this one', () => {
+  const record = { path: 'record.json', digest: '', signers: ['a'], needed: 2, takeFrom: ['b'] }
+  const lines = formatStatus('here', { ...statusOf(0, 40), names: { a: 'Aachen', b: 'Bonn' }, record })
+  assert.match(lineOf(lines, 'record'), /by Aachen \(too few: 2 needed\); take the model of Bonn$/)
+})
