@@ -26,6 +26,7 @@ import { openModel } from '../../model/training/open-model.ts'
 import { Predictor } from '../../model/use/predictions.ts'
 import { commandError } from '../shared/errors.ts'
 import { ownOnnxName } from '../verdict/own-model.ts'
+import { isOwnModelStale } from '../verdict/stored-own-model.ts'
 import { changeSettings } from './data.ts'
 
 export interface TrainedFlags {
@@ -85,6 +86,10 @@ async function openGraph({ model, own }: TrainedFlags): Promise<{ graph: Graph; 
   const directory = isDirectory ? model : dirname(model)
   await checkStateFormat(directory)
   const isOwn = own || weights === 'own'
+  if (isOwn && (await isOwnModelStale(directory)))
+    throw refuse(
+      'a directory whose own model belongs to its latest run. The earlier one is in round-N; medoid up --baseline makes a new one',
+    )
   const file = join(directory, isOwn ? ownOnnxName : onnxName)
   const graph = existsSync(file)
     ? await openModel(file, { seed: 0 })

@@ -57,7 +57,8 @@ export async function readNextOrigin(flags: ContinueFlags): Promise<SwarmOrigin>
   const isFinished = await isRunFinished(data, membership.signed.roster.run, steps)
   // The same command returns to the run that it began, unless that has ended early and is closed.
   const isSame = stored.settings.continues !== undefined && stored.settings.training.steps === rounds
-  if (isSame && (steps === rounds || !isFinished)) return { kind: 'resume' }
+  if (isSame && (steps === rounds || !isFinished))
+    return given.kind === 'join' ? { ...given, swarmId: swarmIdOf(membership.document) } : { kind: 'resume' }
   const derive = async (): Promise<[SwarmOrigin, string]> => {
     // A member that has missed a vote cannot derive the next swarm.
     if (given.kind === 'join' && given.swarmId !== undefined)

@@ -20,7 +20,7 @@ import type { StoredMembership } from '../state/state-directory.ts'
 import { jsonFile } from '../state/stored-file.ts'
 import type { SwarmSettings } from '../swarm/swarm-schema.ts'
 
-const fileIn = (data: string) => jsonFile(data, 'names.json', z.array(signedNameSchema))
+const fileIn = (data: string) => jsonFile(data, 'names.json', z.array(signedNameSchema), { indent: 2 })
 
 /** Does not check the signatures. A missing or damaged file counts as empty, because members send their names again. */
 export async function readSignedNames(data: string): Promise<SignedName[]> {

@@ -109,12 +109,10 @@ export async function checkOwnData(
   if (samples === undefined) return undefined
   const report = await redacting(isRedacted, source, async () => {
     const isolated = !isTest && isolatesRecords(swarm)
-    const data = await openLocalData(isTest ? { ...samples, holdout: 1 } : samples, source, {
-      isThorough,
-      isolated,
-    })
+    const settings = isTest ? { ...samples, holdout: 1 } : samples
+    const data = await openLocalData(settings, source, { isThorough, isolated })
     await data.close()
-    return reportData(data, samples, source, isRedacted)
+    return reportData(data, settings, source, isRedacted)
   })
   const failure = report.findings.find(({ level }) => level === 'error')
   if (failure === undefined) return report

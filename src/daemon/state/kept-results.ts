@@ -43,7 +43,7 @@ export async function keepForeignResults(data: string, run: string, log: Log): P
   if (existsSync(statePath(data, 'swarm.json'))) return
   // A member that has lost only that file is admitted to its run again.
   if ((await readReservation(data, run)) !== undefined) return
-  const results = filesFor('rounds', data).filter((name) => !rowOf(data, name)?.copiedBy?.includes('doctor'))
+  const results = filesFor('rounds', data).filter((name) => !rowOf(data, name)?.copiedBy?.includes('from'))
   const names = [...results, ...(await readdir(data)).filter((name) => rowOf(data, name)?.holds)]
   if (names.length === 0) return
   let number = 1

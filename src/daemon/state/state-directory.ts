@@ -227,7 +227,7 @@ const storedChangesSchema = z.strictObject({
   requests: z.array(changeRequestSchema).max(maxOpenVotes),
 })
 export type StoredChanges = z.infer<typeof storedChangesSchema>
-const changesFile = (data: string) => jsonFile(data, 'changes.json', storedChangesSchema)
+const changesFile = (data: string) => jsonFile(data, 'changes.json', storedChangesSchema, { indent: 2 })
 
 /**
  * Reads the roster changes in `changes.json`, without checking their signatures. A file that is missing, damaged or

@@ -46,7 +46,7 @@ export const stateFiles = {
   'agreed.onnx': { about: 'the same for ONNX Runtime', copiedBy: result },
   'own.safetensors': { about: 'the [own model](TRAINED-MODELS.md#a-model-of-ones-own)', copiedBy: result },
   'own.onnx': { about: 'the same for ONNX Runtime', copiedBy: result },
-  'local.safetensors': { about: "a script's tensors under `local=`", copiedBy: result },
+  'local.safetensors': { about: "a script's tensors under `local=`", copiedBy: ['from', ...result] },
   'local-*.safetensors': {
     about: 'earlier ones that did not fit the script or the swarm',
     copiedBy: ['rehearse'],
@@ -115,6 +115,8 @@ export const stateFiles = {
   },
   'trial-model.onnx': { about: 'the first model while the founder tries it' },
   'medoid-schedules.json': { about: "how far a script's schedules of the learning rate have advanced" },
+  'script-left': { about: 'empty; marks a script that went on after a `break`' },
+  'overwritten-*': { about: "copies of a script's files that its run alone has overwritten" },
   'data-facts.json': { about: 'the [facts about the data](DATA.md#what-members-agree-on) that all share' },
   'data-facts.json.*.sent': { about: 'what this peer has sent in the agreement on them' },
   'medoid.log*': { about: '[the log](INSTALL.md#what-to-send-for-help)' },

@@ -29,13 +29,18 @@ export interface JsonFile<T> {
 }
 
 /** A file of the state directory `data` that only its owner may read. */
-export function jsonFile<T>(data: string, name: StateFileName, schema: z.ZodType<T>): JsonFile<T> {
+export function jsonFile<T>(
+  data: string,
+  name: StateFileName,
+  schema: z.ZodType<T>,
+  { indent = 0 } = {},
+): JsonFile<T> {
   const path = statePath(data, name)
   let written = Promise.resolve()
   return {
     read: async () => schema.safeParse(parseJson((await readIfExists(path)) ?? '')).data,
     write(value) {
-      const text = JSON.stringify(value, undefined, 2)
+      const text = JSON.stringify(value, undefined, indent)
       const write = () => writeFileAtomic(path, text, { mode: 0o600 })
       written = written.then(write, write)
       return written

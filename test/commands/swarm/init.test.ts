@@ -173,7 +173,7 @@ test('a new file is read alike without its comments, also by a program that pars
       {
         file,
         script,
-        set: ['agreement.protocol=learn', 'agreement.rule=median'],
+        set: ['agreement.protocol=learn', 'agreement.rule=median', 'training.momentum=0'],
         data: join(directory, 'bare'),
       },
       () => {},

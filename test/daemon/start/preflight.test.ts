@@ -4,7 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { runDaemon } from '../../../src/daemon/daemon.ts'
+import { checkOwnData } from '../../../src/daemon/start/preflight.ts'
 import { resolveSwarm } from '../../../src/daemon/swarm/resolve-swarm.ts'
+import { folderOf } from '../../releases/releases.ts'
 
 test('a peer whose data cannot be read ends before it can be admitted to a swarm', async () => {
   let isRunning = false
@@ -35,4 +37,11 @@ test('a peer whose share of divided data is less than a batch is refused before 
     onRunning: () => assert.fail('the peer runs'),
   })
   await assert.rejects(run, { code: 'DAEMON_UNFIT_DATA', message: /fewer than a batch of 64/ })
+})
+
+test('common test data may have a column of patients', async () => {
+  const data = { kind: 'table', target: 'outcome', group: 'patient' } as const
+  const swarm = resolveSwarm({ model: 'table', task: { data: 'own' }, data })
+  const report = await checkOwnData(swarm, folderOf('bcc3c1fb', 'stored/table.csv'), { isTest: true })
+  assert.equal(report?.train?.samples, 600)
 })
