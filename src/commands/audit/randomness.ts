@@ -1,8 +1,7 @@
 /** Checks that two processes with the same settings, and two successive steps, draw unrelated batches and noise. */
-import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { privacyError } from '../../privacy/errors.ts'
-import { siblingModule } from '../../util/module-file.ts'
+import { forkModule, siblingModule } from '../../util/module-file.ts'
 import type { PrivateLearnerOptions } from './sensitivity.ts'
 import { correlation } from './statistics.ts'
 
@@ -52,7 +51,10 @@ const strongest = (draws: readonly ArrayLike<number>[]) =>
   Math.max(...draws.flatMap((a, i) => draws.slice(0, i).map((b) => Math.abs(correlation(a, b)))))
 
 async function drawInProcess(options: PrivateLearnerOptions, signal: AbortSignal): Promise<Draws> {
-  const child = fork(siblingModule(import.meta.url, 'draw-process'), { serialization: 'advanced', signal })
+  const child = forkModule(siblingModule(import.meta.url, 'draw-process'), {
+    serialization: 'advanced',
+    signal,
+  })
   let draws: Draws | undefined
   child.once('message', (message: Draws) => {
     draws = message

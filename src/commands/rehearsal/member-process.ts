@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url'
 import { askStatus } from '../../daemon/status/control-socket.ts'
 import type { DaemonReport, DaemonStatus } from '../../daemon/status/status.ts'
 import { maxThreads } from '../../gar/threads/aggregator.ts'
-import { siblingModule } from '../../util/module-file.ts'
+import { noDebugger, siblingModule } from '../../util/module-file.ts'
 import type { RehearsalMember } from './members.ts'
 
 export interface MemberProcess extends RehearsalMember {
@@ -49,7 +49,7 @@ export async function startMember(
   const child = spawn(
     process.execPath,
     [
-      ...[...sharedMachine.options, fileURLToPath(siblingModule(import.meta.url, '../../cli'))],
+      ...[noDebugger, ...sharedMachine.options, fileURLToPath(siblingModule(import.meta.url, '../../cli'))],
       ...[
         'up',
         ...options,

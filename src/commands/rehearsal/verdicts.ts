@@ -33,13 +33,17 @@ export async function findVerdicts(
     for (let next = waiting.shift(); next !== undefined && !options.signal.aborted; next = waiting.shift()) {
       const { member, ending } = next
       const identity = { member: member.number, name: member.name }
+      const onWarning = (text: string) => print(`${member.name}: warning: ${text}`)
       try {
-        const own = script && { ...script, identity, environment: await sharedEnvironment(threads) }
+        const own = script && {
+          ...script,
+          identity,
+          onWarning,
+          environment: await sharedEnvironment(threads),
+        }
         outcomes.set(member, await findOutcome(member, ending, { ...options, threads, script: own }))
       } catch (error) {
-        print(
-          `${member.name}: warning: it has no verdict, because training alone ended early: ${reasonOf(error)}`,
-        )
+        onWarning(`it has no verdict, because training alone ended early: ${reasonOf(error)}`)
       }
     }
   }

@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { chmod, cp, mkdir, realpath, rename, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
+import { noDebugger } from '../../util/module-file.ts'
 import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
 import {
   type AddedEngine,
@@ -72,7 +73,7 @@ async function addCuda(directory: string, signal: AbortSignal, digests: CudaDige
   await using download = await makeTemporaryDirectory('download-', directory)
   await run(
     process.execPath,
-    ['--import', keepDownload, join(copy, 'script/install.js')],
+    [noDebugger, '--import', keepDownload, join(copy, 'script/install.js')],
     directory,
     signal,
     {
