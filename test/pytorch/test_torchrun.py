@@ -257,6 +257,7 @@ def test_ranks_meet_although_tmpdir_is_too_long_for_a_socket(daemon, tmp_path, m
 
 @pytest.mark.parametrize("has_group", [False, True])
 def test_a_remote_rank_without_torchrun_is_refused(monkeypatch, has_group):
+    monkeypatch.setenv("MEDOID_ROUNDS", "1")
     monkeypatch.setattr("medoid._ranks.time.sleep", lambda _: pytest.fail("The rank waits."))
     for name, value in {"RANK": "1", "LOCAL_RANK": "0", "WORLD_SIZE": "2"}.items():
         monkeypatch.setenv(name, value)
