@@ -56,14 +56,23 @@ test('a process that npm started ends with the shell in which npm ran it', async
   assert.equal((await lines.next()).value, 'stopped\n')
 })
 
-test("SIGUSR1 is ignored, and a scheduler's SIGUSR2 and SIGTERM leave time to save", () => {
-  const requests: boolean[] = []
-  const stopListening = onStopRequest((isUrgent) => requests.push(isUrgent))
-  const heard = (['SIGUSR1', 'SIGUSR2', 'SIGUSR2', 'SIGTERM'] as const).map((signal) =>
-    process.emit(signal, signal),
-  )
-  stopListening()
-  assert.deepEqual([heard, requests], [Array(4).fill(true), Array(3).fill(false)])
+test("SIGUSR1 is ignored, and a scheduler's SIGUSR2 and SIGTERM leave time to save", async (t) => {
+  const listener = `
+    import { onStopRequest } from '${url}'
+    import inspector from 'node:inspector'
+    setInterval(() => {}, 1000)
+    onStopRequest((isUrgent) => console.log(JSON.stringify([isUrgent, inspector.url()])))
+    console.log('ready')`
+  const options = ['--inspect-port=127.0.0.1:0', '--input-type=module', '-e', listener]
+  const child = spawn(process.execPath, options, { env: environment })
+  t.after(() => child.kill('SIGKILL'))
+  const lines = linesOf(child)
+  await lines.next()
+  child.kill('SIGUSR1')
+  for (const signal of ['SIGUSR2', 'SIGUSR2', 'SIGTERM'] as const) {
+    child.kill(signal)
+    assert.equal((await lines.next()).value, '[false,null]\n')
+  }
 })
 
 test('SIGUSR1 opens no debugger in a child process', async () => {
