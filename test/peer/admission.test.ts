@@ -151,6 +151,39 @@ test('a joiner with several addresses passes over a member that is away and one 
   assert.equal(signed.roster.swarmId, swarmId)
 })
 
+test('a joiner whose stream fails on a write loses its place, and the others keep theirs', async (t) => {
+  const { founder, document, server } = await foundSwarm(4)
+  const [one, two, stop] = [await node(), await node(), new AbortController()]
+  t.after(() => stop.abort())
+  const wait = ({ host }: Node) =>
+    new Promise((onPresent, onRetry) => {
+      join(host, joining(founder, document, 4, { onPresent, onRetry, signal: stop.signal })).catch(onRetry)
+    })
+  await wait(one)
+  for (const stream of founder.host.getConnections().flatMap(({ streams }) => streams))
+    t.mock.method(stream, 'send', () => assert.fail('the connection is closing'))
+  await wait(two)
+  assert.deepEqual(
+    [one, two].map(({ identity }) => server.isWaiting(identity.peer)),
+    [false, true],
+  )
+})
+
+test('a joiner of a continued run asks again while the founder answers for the earlier one', async () => {
+  const { founder, document } = await foundSwarm(2)
+  const { controller, problems, onRetry } = retries()
+  const ids = { swarmId: 'a'.repeat(64), earlierId: swarmIdOf(document) }
+  await assert.rejects(
+    fetchDocument((await node()).host, {
+      ...ids,
+      address: founder.address,
+      onRetry,
+      signal: controller.signal,
+    }),
+  )
+  assert.deepEqual(problems, ['PEER_ADMISSION_LOST'])
+})
+
 test('a joiner that leaves frees its place for the next one', async () => {
   const presents: number[] = []
   const left = Promise.withResolvers<void>()

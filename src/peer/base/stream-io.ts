@@ -15,6 +15,18 @@ export function sendFrame(stream: Stream, frame: Uint8Array): void {
 }
 
 /**
+ * Writes to, pauses or resumes a stream from a timer or a listener, where an error would end the process. A failure
+ * aborts the stream. No check can replace this: a stream still looks open while its connection closes.
+ */
+export function tryOn(stream: Stream, action: () => void): void {
+  try {
+    action()
+  } catch (cause) {
+    stream.abort(new Error('the stream is closed', { cause }))
+  }
+}
+
+/**
  * Sends frames as fast as the other side reads the frames. Rejects if the stream closes, or if the other side accepts
  * no data for `timeoutMs`.
  */

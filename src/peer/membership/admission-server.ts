@@ -27,10 +27,10 @@ import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { admissionProtocols, protocolId } from '../../gossip/wire.ts'
 import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
 import { type CodedError, printable } from '../../util/coded-error.ts'
-import { closeWithin, endReading } from '../base/stream-io.ts'
+import { closeWithin, endReading, tryOn } from '../base/stream-io.ts'
 import { peerError } from '../errors.ts'
 import { createSigner, type Identity, isPeerId } from '../identity.ts'
-import { admissionCloseTimeoutMs, admissionRequestTimeoutMs } from '../limits.ts'
+import { admissionCloseTimeoutMs, admissionRequestTimeoutMs, maxAddresses } from '../limits.ts'
 import { dialableAddresses, isOnThisMachine } from '../network/addresses.ts'
 import {
   type AddressBook,
@@ -303,8 +303,7 @@ export class AdmissionServer {
     const absent = [...(this.#options.listed ?? [])].filter((peer) => !this.#joiners.has(peer))
     this.#options.onPresent?.(present, absent)
     for (const { stream } of this.#joiners.values())
-      if (stream.status === 'open')
-        sendJson(stream, { is: 'waiting', present, n: memberCount(this.#options.roles) })
+      tryOn(stream, () => sendJson(stream, { is: 'waiting', present, n: memberCount(this.#options.roles) }))
   }
 
   async #seal(): Promise<void> {
@@ -354,7 +353,9 @@ function answerFor(swarm: CompleteSwarm, peer: PeerId, changing?: ChangingRoster
       roster: { ...signed.roster, members: [...signed.roster.members] },
       signature: signed.signature,
     },
-    addresses: Object.fromEntries(Object.entries(addresses).map(([name, known]) => [name, [...known]])),
+    addresses: Object.fromEntries(
+      Object.entries(addresses).map(([name, known]) => [name, known.slice(0, maxAddresses)]),
+    ),
   }
 }
 

@@ -10,6 +10,7 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { Uint8ArrayList } from 'uint8arraylist'
 import type { Milliseconds } from '../../mesh/mesh.ts'
 import { limitWindow, unsentBytes } from '../base/internals.ts'
+import { tryOn } from '../base/stream-io.ts'
 import { circuitWindowBytes, maxRelayBacklogBytes } from '../limits.ts'
 
 /** Maximum number of bytes that one read delivers. A socket has the same limit. */
@@ -58,8 +59,8 @@ class CircuitInput extends EventEmitter<{ data: [Uint8ArrayList]; close: [] }> {
     this.#next = undefined
     if (this.destroyed) return
     const isFull = queue.byteLength > circuitWindowBytes
-    if (isFull && stream.readStatus === 'readable') stream.pause()
-    if (!isFull && stream.readStatus === 'paused') stream.resume()
+    if (isFull && stream.readStatus === 'readable') tryOn(stream, () => stream.pause())
+    if (!isFull && stream.readStatus === 'paused') tryOn(stream, () => stream.resume())
     if (queue.byteLength > 0 && !this.#isPaused) {
       const data = queue.sublist(0, Math.min(readBytes, queue.byteLength))
       queue.consume(data.byteLength)
@@ -139,7 +140,7 @@ export function forward(
   const resumeWhenFree = () => {
     if (from.status !== 'open' || from.readStatus !== 'paused') return
     if (isFull()) setTimeout(resumeWhenFree, pollMs)
-    else from.resume()
+    else tryOn(from, () => from.resume())
   }
   const batch = new Uint8ArrayList()
   const flush = () => {
@@ -155,7 +156,7 @@ export function forward(
   limitWindow(from, circuitWindowBytes)
   from.addEventListener('message', ({ data }) => {
     // The frames of one read leave as one frame. Also, `resume` would undo a pause within this listener.
-    if (batch.byteLength === 0) queueMicrotask(flush)
+    if (batch.byteLength === 0) queueMicrotask(() => tryOn(to, flush))
     batch.append(data)
   })
   from.addEventListener('end', () => {
