@@ -341,7 +341,7 @@ export const maxMetricsStreams = 2
 /** Maximum size in bytes of a message sent by `--publish-metrics`. Such a message has at most ten numbers. */
 export const maxMetricsBytes = 1024
 
-/** The time limit for sending or receiving one message of `--publish-metrics`. */
+/** The time limit for sending one message of `--publish-metrics`. */
 export const metricsTimeoutMs = 10_000
 
 /** How many of the last steps a note lists as missed. Totals cover the earlier ones. */
@@ -492,6 +492,9 @@ export const maxAdmissionAnswerBytes = 1024 * 1024
 
 /** Maximum number of network addresses that one peer may advertise, for example when it asks to join. */
 export const maxAddresses = 8
+
+/** How many addresses of a member are remembered. Those that it advertises must leave room for those of `--join`. */
+export const maxKnownAddresses = 2 * maxAddresses
 
 /** Maximum number of addresses in an invitation. Also limits how many peers an mDNS search collects. */
 export const maxInvitedAddresses = 12

@@ -3,6 +3,7 @@ import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { daemonError } from '../../daemon/errors.ts'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
+import { storedAddresses } from '../../daemon/membership/member-addresses.ts'
 import { type NextRunChoice, planNextRun, readRoster } from '../../daemon/membership/next-run.ts'
 import { keepFinishedRun } from '../../daemon/state/kept-results.ts'
 import { openKey } from '../../daemon/state/key.ts'
@@ -71,7 +72,8 @@ export async function readNextOrigin(flags: ContinueFlags): Promise<SwarmOrigin>
       throw refuse(
         `it has no checkpoint of round ${steps}. Finish it first: ${medoidCommand('up', '--data', data)}`,
       )
-    const address = given.kind === 'join' ? given.address : (membership.addresses[founder] ?? []).join()
+    const address =
+      given.kind === 'join' ? given.address : (await storedAddresses(data, membership, founder)).join()
     if (peer !== founder && address === '' && !flags.mdns)
       throw refuse(
         `this peer has no address of ${founder}, which founds the next run. Add --join with the address that it prints`,

@@ -86,12 +86,10 @@ export async function gatherMembers(options: GatherMembersOptions): Promise<Gath
   const { roster } = membership.signed
   const { changes, requests } = await readChanges(options.data, roster.run)
   const history = historyOf(swarm, roster, [...(membership.changes ?? []), ...changes])
-  // The stored addresses lack the members that were added after this peer.
-  const addressesOf = (peer: PeerId) =>
-    [...new Set([...(membership.addresses[peer] ?? []), ...host.links.addressesOf(peer)])].slice(
-      0,
-      maxAddresses,
-    )
+  // The addresses from the admission lack the members that have moved or were added since.
+  const addressesOf = (peer: PeerId) => [
+    ...new Set([...(host.links.known.get(peer) ?? []), ...(membership.addresses[peer] ?? [])]),
+  ]
   const addresses = () =>
     Object.fromEntries(history.current.members.map(({ peer }) => [peer, addressesOf(peer)]))
   const unreached = () =>

@@ -8,6 +8,7 @@ import { findProxyProblem } from '../../peer/network/proxy.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import { type CodedError, isCodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
+import { keepAddresses, storedAddresses } from '../membership/member-addresses.ts'
 import { logWithNames } from '../membership/member-names.ts'
 import { recordStateFormat } from '../state/format.ts'
 import { openKey } from '../state/key.ts'
@@ -88,7 +89,7 @@ export async function openPeer(options: CompleteOptions, cleanup: Cleanup): Prom
 }
 
 async function startHost(
-  { data, listen, announce, certificate }: CompleteOptions,
+  { data, origin, listen, announce, certificate }: CompleteOptions,
   { key, peer }: Identity,
   {
     faults,
@@ -105,7 +106,9 @@ async function startHost(
     counter.add(refusalFault(refusal))
   }
   const start = (listen: readonly string[]) => createHost({ key, listen, announce, certificate, onRefused })
-  const port = await lastPort(data, peer)
+  // Ignore a damaged file here. It is reported when the swarm is read.
+  const membership = await readMembership(data).catch(() => undefined)
+  const port = membership && lastPort(await storedAddresses(data, membership, peer))
   const host =
     port === undefined
       ? await start(listen)
@@ -118,6 +121,8 @@ async function startHost(
   opened = host
   cleanup.add(() => host.close())
   cleanup.add(await keepMemberIps(data, host.work))
+  const given = membership && origin.kind === 'join' ? origin.address.split(',') : []
+  cleanup.add(await keepAddresses(data, host, given))
   return host
 }
 
@@ -125,10 +130,8 @@ async function startHost(
  * Returns the port at which the other members know this peer, for example `/tcp/4001`. A restarted peer reuses it: if
  * all members chose new ports after a power cut, they could not find each other.
  */
-async function lastPort(data: string, peer: PeerId): Promise<string | undefined> {
-  // Ignore a damaged file here. It is reported when the swarm is read.
-  const membership = await readMembership(data).catch(() => undefined)
-  return /\/tcp\/\d+(?=\/p2p\/)/.exec(membership?.addresses[peer]?.join() ?? '')?.[0]
+function lastPort(own: readonly string[]): string | undefined {
+  return /\/tcp\/\d+(?=\/p2p\/)/.exec(own.join())?.[0]
 }
 
 function refusalFault<R extends ConnectionRefusal>(refusal: R): PeerFault {

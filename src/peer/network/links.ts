@@ -10,7 +10,7 @@ import { ping, socketOf, transportOf } from '../base/internals.ts'
 import { IdleTimer } from '../base/own-time.ts'
 import { openConnection } from '../base/stream-io.ts'
 import { systemClock } from '../base/system.ts'
-import { maxAddresses } from '../limits.ts'
+import { maxAddresses, maxKnownAddresses } from '../limits.ts'
 import {
   dialableAddresses,
   isOnThisMachine,
@@ -97,6 +97,7 @@ export class Links {
   readonly #isMember: (peer: PeerId) => boolean
   readonly #probes = new WeakMap<Connection, Probes>()
   readonly #addresses = new Map<PeerId, readonly string[]>()
+  readonly #known = new Map<PeerId, string[]>()
   readonly #ids = new Map<PeerId, Libp2pPeerId>()
   readonly #lastLinks = new Map<PeerId, MemberRoute>()
   readonly #waiting = new Set<() => void>()
@@ -151,6 +152,16 @@ export class Links {
     return this.#addresses.get(peer) ?? []
   }
 
+  /** The present and earlier addresses of each member, the latest first. */
+  get known(): ReadonlyMap<PeerId, string[]> {
+    return this.#known
+  }
+
+  remember(peer: PeerId, addresses: readonly string[]): void {
+    const all = new Set([...addresses, ...(this.#known.get(peer) ?? [])])
+    this.#known.set(peer, [...all].slice(0, maxKnownAddresses))
+  }
+
   /**
    * Resolves when `condition` holds or `signal` aborts. Checks `condition` after probes, and when connections change.
    */
@@ -194,6 +205,7 @@ export class Links {
     this.#identified.add(connection)
     const texts = listenAddrs.slice(0, maxAddresses).map(String)
     this.#addresses.set(peer, dialableAddresses(peer, texts, isOnThisMachine(connection.remoteAddr)))
+    this.remember(peer, this.addressesOf(peer))
     if (!this.#probes.has(connection)) this.#probeOne(connection)
   }
 
