@@ -74,6 +74,19 @@ test('after a run, status, check, curves and pack work, and the pack has no key 
   )
   assert.doesNotMatch([...files.values()].join(), /Miller/)
   assert.match((await packed(true)).files.get('medoid.log') ?? '', /Miller/)
+  assert.match(await readFile(join(data, 'medoid.log'), 'utf8'), / join .* --trainer \(blanked\)$/m)
+
+  const ofEarlierRelease = [
+    "info  join    medoid up --trainer 'train -p MadeUp1 --token MadeUpToken'",
+    'info  trainer: signs in with MadeUpToken',
+    'warn  PEER_UNREACHABLE No peer: Invalid proxy URL: http://ann:a# MadeUp@proxy. Check the address',
+  ]
+  await writeFile(
+    join(data, 'medoid.log.1'),
+    ofEarlierRelease.map((line) => `2026-01-01T00:00:00.000Z ${line}\n`),
+  )
+  for (const wholeLog of [false, true])
+    assert.match((await packed(wholeLog)).files.get('medoid.log') ?? '', /^(?!.*MadeUp).*Check the address/s)
 
   const lines = [
     'warn  column name has "Miller"',

@@ -41,6 +41,7 @@ async function play(options: Rounds) {
     i === honest.length && typeof last === 'object'
       ? last
       : { size: trained.has(i) ? (sizes[i] ?? 0) : null, isWorking: true, voteMs: votes[i] ?? null }
+  const reported: (number | null)[] = []
   const patiences: Patience[] = members.map(
     (self, i) =>
       new Patience({
@@ -50,6 +51,7 @@ async function play(options: Rounds) {
           roster: () => ({ members, f }),
           ownClaim: () => claimOf(i),
         },
+        onLongWait: (_, size) => i === 1 && reported.push(size),
         ask: (peer) => (last !== 'dead' || honest.includes(peer)) && send(members.indexOf(peer), i),
       }),
   )
@@ -84,8 +86,32 @@ async function play(options: Rounds) {
     await mesh.publish({ step: rounds, phase: 'done', kind: 'word', round: 0 }, Uint8Array.of(1))
   }
   await clock.until(Promise.all(meshes.slice(0, honest.length).map(run)))
-  return seen
+  return { ...seen, reported, waitedMs: members.map((peer) => patiences[1]?.waitedMs.get(peer) ?? 0) }
 }
+
+test('a huge size that makes all wait is reported once, and the wait is counted for its member', async () => {
+  const sizes = [100, 100, 100, 100]
+  for (const size of [4e9, 3000, null]) {
+    const { reported, waitedMs, ms } = await play({
+      sizes,
+      msPerRecord: 10,
+      last: { size, isWorking: true, voteMs: null },
+    })
+    assert.deepEqual(reported, [size])
+    assert.deepEqual(
+      waitedMs.map((one) => Math.round((10 * one) / ms)),
+      [0, 0, 0, 10],
+    )
+  }
+})
+
+test('a first training, a moderate size, and a huge size that delays nobody are not reported', async () => {
+  assert.deepEqual((await play({ sizes: [900, 100, 100, 100], msPerRecord: 720 })).reported, [])
+  assert.deepEqual(
+    (await play({ sizes: [9000, 100, 100, 100], msPerRecord: 10, slowness: [0.01] })).reported,
+    [],
+  )
+})
 
 for (const [largest, ms] of [
   ['20 s', 20_000],

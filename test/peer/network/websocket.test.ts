@@ -13,6 +13,7 @@ import { maxPendingHandshakes, maxWebSocketMessageBytes } from '../../../src/pee
 import { endpointOf } from '../../../src/peer/network/addresses.ts'
 import { selfSignedCertificate } from '../../../src/peer/network/certificate.ts'
 import { dialFirst } from '../../../src/peer/network/dial-first.ts'
+import { findProxyProblem } from '../../../src/peer/network/proxy.ts'
 import { connect } from '../loopback.ts'
 import { dialOnly, startMembers, transfer, until, webSocket } from './members.ts'
 
@@ -61,6 +62,17 @@ test('a WebSocket goes through the proxy of the environment, which may refuse or
     pipeline(client, connectTcp(endpoint(b)), client, () => {})
   })
   await transfer(connection, b, 1)
+  process.env.https_proxy = process.env.HTTPS_PROXY?.replace('//', '//ann:Made#Up@')
+  await assert.rejects(dial(staySilent), /PEER_BAD_PROXY: https_proxy (?!.*Made)/)
+})
+
+test('a proxy that Node.js would ignore or misread is reported', () => {
+  const isIgnored = (HTTPS_PROXY: string) => findProxyProblem({ HTTPS_PROXY })?.isIgnored
+  for (const value of ['', 'http://proxy', 'https://ann:a%23@b@proxy:1/'])
+    assert.equal(isIgnored(value), undefined)
+  for (const value of ['proxy:3128', 'socks5://proxy']) assert.equal(isIgnored(value), true)
+  for (const secret of ['a#b', '12#b', '12/b', 'a%', 'a\nb'])
+    assert.equal(isIgnored(`http://ann:${secret}@proxy`), false)
 })
 
 test('a listener shows the given certificate', async (t) => {
