@@ -4,10 +4,10 @@
  */
 import * as z from 'zod'
 import type { Milliseconds, PeerId } from '../mesh/mesh.ts'
-import { systemClock } from '../peer/base/system.ts'
+import { timeoutSignal } from '../peer/base/own-time.ts'
 import type { Host } from '../peer/host/host.ts'
 import { callTimeoutMs, maxStatementBytes, statementGraceMs } from '../peer/limits.ts'
-import { call, serveCalls } from '../peer/membership/json-call.ts'
+import { type Sharing, shareWithMembers } from '../peer/services/share-with-members.ts'
 import { type DsseEnvelope, envelopeSchema, openEnvelope, signerOf } from './envelope.ts'
 import { parseStatement, type RunId, type Statement } from './statement.ts'
 
@@ -19,8 +19,6 @@ export const statementProtocol = {
   maxBytes: maxStatementBytes,
 } as const
 
-const pollMs = 20
-
 export class StatementExchange {
   /** The latest valid statement of each signer, this peer included. */
   readonly statements = new Map<PeerId, Statement>()
@@ -28,22 +26,20 @@ export class StatementExchange {
   readonly #host: Host
   readonly #run: RunId
   readonly #maxAttackers: () => number
-  /** The own envelope that each member has received. */
-  readonly #delivered = new Map<PeerId, DsseEnvelope>()
-  /** The last request to each member, until its call ends. */
-  readonly #calls = new Map<PeerId, object>()
+  readonly #sharing: Sharing
 
   constructor(host: Host, run: RunId, maxAttackers: () => number) {
     this.#host = host
     this.#run = run
     this.#maxAttackers = maxAttackers
+    this.#sharing = shareWithMembers(host, statementProtocol, {
+      valueFor: () => ({ envelope: this.envelopes.get(host.self) }),
+      onValue: (peer, { envelope }) => this.add(envelope, peer),
+    })
   }
 
   serve(): Promise<void> {
-    return serveCalls(this.#host, statementProtocol, ({ envelope }, peer) => {
-      this.add(envelope, peer)
-      return { envelope: this.envelopes.get(this.#host.self) }
-    })
+    return this.#sharing.serve()
   }
 
   /** Keeps an envelope if `from` has signed it, and it holds a statement about this run. Returns whether it did. */
@@ -58,19 +54,9 @@ export class StatementExchange {
 
   /** Calls each connected member that lacks this peer's statement, or whose statement this peer lacks. */
   send(): void {
-    const envelope = this.envelopes.get(this.#host.self)
-    for (const [peer, connection] of this.connected()) {
-      if (envelope === undefined || (this.#delivered.get(peer) === envelope && this.envelopes.has(peer)))
-        continue
-      const request = { envelope }
-      this.#calls.set(peer, request)
-      void call(connection, statementProtocol, request).then((answer) => {
-        if (this.#calls.get(peer) !== request) return
-        this.#calls.delete(peer)
-        if (answer !== undefined) this.#delivered.set(peer, envelope)
-        this.add(answer?.envelope, peer)
-      })
-    }
+    if (!this.envelopes.has(this.#host.self)) return
+    this.#sharing.changed()
+    for (const peer of this.connected().keys()) if (!this.envelopes.has(peer)) this.#sharing.ask(peer)
   }
 
   /** Sends, and waits for the answers and for the members that are `isAwaited`. The last f get only a short time. */
@@ -80,18 +66,13 @@ export class StatementExchange {
     limitMs: Milliseconds = callTimeoutMs,
   ): Promise<void> {
     this.send()
-    for (let leftMs = limitMs; leftMs > 0; leftMs -= pollMs) {
-      const pending = [...this.connected().keys()].filter((peer) => this.#calls.has(peer) || isAwaited(peer))
-      if (pending.length === 0) return
-      if (pending.length <= this.#maxAttackers()) leftMs = Math.min(leftMs, statementGraceMs)
-      await systemClock.sleep(pollMs, { signal })
-      signal.throwIfAborted()
-    }
+    const limit = AbortSignal.any([signal, timeoutSignal(limitMs)])
+    await this.#sharing.settled(limit, { isAwaited, except: this.#maxAttackers() })
+    await this.#sharing.settled(AbortSignal.any([limit, timeoutSignal(statementGraceMs)]), { isAwaited })
+    signal.throwIfAborted()
   }
 
   connected() {
-    const { node, gater } = this.#host
-    const all = node.getConnections().map((one) => [one.remotePeer.toString(), one] as const)
-    return new Map(all.filter(([peer, { status }]) => status === 'open' && gater.isMember(peer)))
+    return this.#sharing.connected()
   }
 }

@@ -1,5 +1,5 @@
 /** Sends a JSON request to another member and receives a JSON answer. Each call opens a new stream. */
-import type { Connection, Stream, StreamHandler } from '@libp2p/interface'
+import type { Connection, Stream, StreamHandler, StreamHandlerOptions } from '@libp2p/interface'
 import type { z } from 'zod'
 import { type ProtocolName, protocolId } from '../../gossip/wire.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
@@ -62,6 +62,7 @@ export async function serveRequests<Request>(
   { node, gater }: Host,
   { name, request: schema, maxBytes }: Omit<CallProtocol<Request, unknown>, 'answer'>,
   write: (request: Request, peer: PeerId, stream: Stream) => Promise<void>,
+  limits: StreamHandlerOptions = { maxInboundStreams: maxCallStreams },
 ): Promise<void> {
   const serve: StreamHandler = async (stream, { remotePeer }) => {
     try {
@@ -73,7 +74,7 @@ export async function serveRequests<Request>(
       stream.abort(new Error('the request was not answered', { cause }))
     }
   }
-  await node.handle(protocolId(name), gater.membersOnly(serve), { maxInboundStreams: maxCallStreams })
+  await node.handle(protocolId(name), gater.membersOnly(serve), limits)
 }
 
 async function readJson<T>(stream: Stream, schema: z.ZodType<T>, maxBytes: number): Promise<T> {

@@ -11,14 +11,12 @@
 
 import type { Connection } from '@libp2p/interface'
 import * as z from 'zod'
-import type { PeerId } from '../../mesh/mesh.ts'
 import { toHex } from '../../util/digest.ts'
-import { abortable } from '../../util/signal.ts'
 import { timeoutSignal } from '../base/own-time.ts'
-import { systemClock } from '../base/system.ts'
 import type { Host } from '../host/host.ts'
-import { firstPauseMs, lastPauseMs, maxChangeBytes } from '../limits.ts'
+import { maxChangeBytes } from '../limits.ts'
 import { call, serveCalls } from './json-call.ts'
+import { MemberSender } from './member-sender.ts'
 import { provenChangeSchema, votesSchema } from './roster-change.ts'
 import { hasMember } from './roster-history.ts'
 import type { RosterVotes } from './roster-votes.ts'
@@ -34,15 +32,18 @@ export const rosterProtocol = {
 export class RosterSync {
   readonly #host: Host
   readonly #votes: RosterVotes
-  readonly #closing = new AbortController()
-  /** The connections with a roster transfer in progress. The value is true if another transfer must follow. */
-  readonly #sending = new Map<Connection, boolean>()
-  readonly #attempts = new Set<Promise<unknown>>()
+  readonly #sender: MemberSender
   #hasNews = false
 
   constructor(host: Host, votes: RosterVotes) {
     this.#host = host
     this.#votes = votes
+    const { history } = votes
+    this.#sender = new MemberSender(host, {
+      isReceiver: (peer) =>
+        this.#hasNews && (hasMember(history.current, peer) || history.current.removed.has(peer)),
+      deliver: (connection) => this.#send(connection),
+    })
   }
 
   async open(): Promise<void> {
@@ -51,48 +52,21 @@ export class RosterSync {
       if (votes !== undefined) this.#votes.takeVotes(peer, votes)
       return { roster: this.#digest() }
     })
-    this.#host.node.addEventListener('connection:open', ({ detail }) => void this.#update(detail))
   }
 
   /** Brings the connected members up to date. Call it when the roster or this member's votes have changed. */
   updateAll(): void {
     this.#hasNews ||= this.#votes.own.length > 0 || this.#votes.history.current.latest.length > 0
-    for (const connection of this.#host.node.getConnections()) void this.#update(connection)
+    this.#sender.updateAll()
   }
 
   /** Resolves when the transfers that are under way have ended, or after `timeoutMs`. */
-  async flush(timeoutMs: number): Promise<void> {
-    const signal = timeoutSignal(timeoutMs)
-    while (this.#attempts.size > 0 && !signal.aborted)
-      await abortable(Promise.all(this.#attempts), signal).catch(() => {})
+  flush(timeoutMs: number): Promise<void> {
+    return this.#sender.settled(timeoutSignal(timeoutMs))
   }
 
   close(): void {
-    this.#closing.abort()
-  }
-
-  async #update(connection: Connection): Promise<void> {
-    const { history } = this.#votes
-    const peer: PeerId = connection.remotePeer.toString()
-    if (!this.#hasNews || !(hasMember(history.current, peer) || history.current.removed.has(peer))) return
-    const isSending = this.#sending.has(connection)
-    this.#sending.set(connection, true)
-    if (isSending) return
-    const { signal } = this.#closing
-    let pauseMs = firstPauseMs
-    while (this.#sending.get(connection) && connection.status === 'open' && !signal.aborted) {
-      this.#sending.set(connection, false)
-      const attempt = this.#send(connection)
-      this.#attempts.add(attempt)
-      const isSent = await attempt
-      this.#attempts.delete(attempt)
-      if (isSent) continue
-      // The other side is starting, or does not know yet that this peer is a member.
-      this.#sending.set(connection, true)
-      await systemClock.sleep(pauseMs, { signal })
-      pauseMs = Math.min(2 * pauseMs, lastPauseMs)
-    }
-    this.#sending.delete(connection)
+    this.#sender.close()
   }
 
   /**

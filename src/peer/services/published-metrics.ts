@@ -7,14 +7,14 @@
  *
  *     {"step":12,"accuracy":0.93,"loss":0.21,"samples":400,"metrics":{"auc":0.98}}
  */
-import type { Connection, PeerId as Libp2pPeerId, Stream } from '@libp2p/interface'
+import type { PeerId as Libp2pPeerId } from '@libp2p/interface'
 import * as z from 'zod'
 import { protocolId } from '../../gossip/wire.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
-import { IdleTimer } from '../base/own-time.ts'
-import { closeWithin, endReading, openConnection, receiveFrames, sendFrame } from '../base/stream-io.ts'
+import { closeWithin, endReading, openConnection, sendFrame } from '../base/stream-io.ts'
 import type { Host } from '../host/host.ts'
 import { maxMetricsBytes, maxMetricsStreams, metricsTimeoutMs } from '../limits.ts'
+import { serveRequests } from '../membership/json-call.ts'
 
 const share = z.number().min(0).max(1)
 const size = z.number().min(0)
@@ -42,6 +42,8 @@ export const measurementSchema = z.object({
 
 export type PublishedEvaluation = z.infer<typeof measurementSchema>
 
+const metricsProtocol = { name: 'metrics', request: measurementSchema, maxBytes: maxMetricsBytes } as const
+
 export interface PublishedMetrics {
   /** The last measurement that each member has sent. */
   readonly received: ReadonlyMap<PeerId, PublishedEvaluation>
@@ -50,23 +52,9 @@ export interface PublishedMetrics {
 }
 
 /** Receives the measurements of members until the host closes. */
-export async function openPublishedMetrics({ node, gater }: Host): Promise<PublishedMetrics> {
+export async function openPublishedMetrics(host: Host): Promise<PublishedMetrics> {
+  const { node, gater } = host
   const received = new Map<PeerId, PublishedEvaluation>()
-  const receive = async (stream: Stream, { remotePeer }: Connection) => {
-    const timer = new IdleTimer(metricsTimeoutMs, () => stream.abort(new Error('no measurement came')))
-    try {
-      for await (const frame of receiveFrames(stream, maxMetricsBytes)) {
-        const text = new TextDecoder().decode(frame.subarray())
-        received.set(remotePeer.toString(), measurementSchema.parse(JSON.parse(text)))
-        break
-      }
-      await finish(stream)
-    } catch (cause) {
-      stream.abort(new Error('the measurement is invalid', { cause }))
-    } finally {
-      timer.stop()
-    }
-  }
   const send = async (peer: Libp2pPeerId, measurement: PublishedEvaluation) => {
     // A training script may give its own metrics these names, and other ranges.
     const valid = measurementSchema.safeParse(measurement).data ?? { ...measurement, metrics: undefined }
@@ -75,9 +63,10 @@ export async function openPublishedMetrics({ node, gater }: Host): Promise<Publi
     const stream = await openConnection(node, peer)?.newStream(protocolId('metrics'), { signal })
     if (stream === undefined) return
     sendFrame(stream, frame)
-    await finish(stream).catch((error: Error) => stream.abort(error))
+    endReading(stream)
+    await closeWithin(stream, metricsTimeoutMs, metricsTimeoutMs).catch((error: Error) => stream.abort(error))
   }
-  await node.handle(protocolId('metrics'), gater.membersOnly(receive), {
+  await serveRequests(host, metricsProtocol, async (one, peer) => void received.set(peer, one), {
     maxInboundStreams: maxMetricsStreams,
     maxOutboundStreams: maxMetricsStreams,
   })
@@ -88,9 +77,4 @@ export async function openPublishedMetrics({ node, gater }: Host): Promise<Publi
       await Promise.allSettled(members.map((peer) => send(peer, measurement)))
     },
   }
-}
-
-function finish(stream: Stream): Promise<void> {
-  endReading(stream)
-  return closeWithin(stream, metricsTimeoutMs, metricsTimeoutMs)
 }
