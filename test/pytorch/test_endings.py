@@ -105,3 +105,28 @@ def test_the_doctors_round_has_a_phase_of_its_own(tmp_path):
     options = ["--swarm=swarm.yaml", "--listen=/ip4/127.0.0.1/tcp/0", f"--trainer='{sys.executable}' train.py"]
     done = medoid(tmp_path, "doctor", *options)
     assert (tmp_path / "doctor").exists() and not (tmp_path / "swarm").exists(), done
+
+
+SAVES = """
+import medoid, pathlib
+model = {"w": [0.0]}
+measure = lambda: {"loss": 9 - model["w"][0], "samples": 1}
+with medoid.join(model, measure, validate=lambda: measure()) as swarm:
+    while swarm.receive():
+        model["w"][0] += 1
+        pathlib.Path("in-loop").write_text(medoid.phase)
+        swarm.send()
+        if swarm.round == 3:
+            break
+pathlib.Path("final").write_text(medoid.phase)
+"""
+
+
+def test_no_run_outside_the_swarm_loses_a_file_of_the_script(tmp_path):
+    code, output = up_alone(tmp_path, SAVES)
+    assert code == 0 and (tmp_path / "state/own.safetensors").exists() and "TRAINER_OVERWROTE" in output, output
+    listen = "--listen=/ip4/127.0.0.1/tcp/0"
+    done = medoid(tmp_path, "doctor", "--data=state", listen, f"--trainer='{sys.executable}' train.py")
+    assert "TRAINER_OVERWROTE" in done.stdout, done
+    assert {copy.read_text() for copy in tmp_path.glob("state/overwritten-*/in-loop")} == {"swarm", "own"}
+    assert (tmp_path / "final").read_text() == "swarm"

@@ -11,6 +11,7 @@ import { founderDirectory } from '../shared/choices.ts'
 import { type ExitCode, exitCodes } from '../shared/exit-codes.ts'
 import { withRunToContinue } from '../swarm/continue-run.ts'
 import { recallFlags } from '../swarm/remembered-flags.ts'
+import { keepScriptFiles } from '../verdict/script-files.ts'
 import {
   checkClock,
   checkDataset,
@@ -84,13 +85,19 @@ export async function doctor(words: DoctorFlags, { print, signal }: DoctorContex
     // The connection to the member may not outlast the start.
     const connection = host?.node.getConnections().at(-1)
     const hasBegun = host && connection && (await hasRoster(host.node, connection))
-    if (host) await examine('reach', (say) => checkReach(host, say))
+    if (host && (connection || flags.join === undefined))
+      await examine('reach', (say) => checkReach(host, say))
     const { trainer, backend, dataset = found?.dataset } = flags
     const isFounder = flags.swarm !== undefined
     const chosen =
       found &&
       (await examine('start', () => findDirectory({ ...flags, ...(dataset && { dataset }) }, signal)))
     const data = chosen ?? flags.data ?? founderDirectory
+    const warn = (text: string) => report({ check: 'trainer', verdict: 'warning', text })
+    await using _copies =
+      trainer === undefined
+        ? undefined
+        : await examine('start', () => keepScriptFiles(process.cwd(), data, warn))
     // A script's model decides what the other checks need. They explain a refusal best, so they report first.
     const starting = chosen === undefined ? undefined : tryStart(flags, chosen, signal)
     const started = await starting?.catch(() => undefined)

@@ -29,7 +29,8 @@ export class ScriptWatch {
     this.log = {
       ...silentLog,
       warn(message, { code, restartsInMs } = {}) {
-        if (code !== undefined && (restartsInMs !== undefined || code === 'PEER_UNREACHABLE'))
+        const isAbsent = code === 'PEER_UNREACHABLE' || code === 'PEER_ADMISSION_LOST'
+        if (code !== undefined && (restartsInMs !== undefined || isAbsent))
           failure.abort(new CodedError({ code }, message))
       },
     }

@@ -204,7 +204,7 @@ async function storedSwarms(data: string): Promise<string[]> {
  */
 function withModelOf(
   { dimension, firstModel: found, script, modelFile }: FoundingModel,
-  { settings, oldestMember }: ResolvedSwarm,
+  { settings, oldestMember, fileFormat }: ResolvedSwarm,
 ): ResolvedSwarm {
   const model = typeof settings.model === 'number' ? settings.model : dimension
   const firstModel = settings.firstModel === 'any' ? found : settings.firstModel
@@ -216,5 +216,6 @@ function withModelOf(
   return {
     ...resolveSwarm({ ...settings, ...file, data, model, firstModel, scriptModel, agreement }),
     oldestMember,
+    ...(fileFormat && { fileFormat }),
   }
 }

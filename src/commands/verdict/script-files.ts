@@ -1,5 +1,5 @@
 /**
- * A script that saves within its loop does so in a run alone too, and medoid cannot prevent that. So it first copies the
+ * A script that saves within its loop does so outside the swarm too, and medoid cannot prevent that. So it first copies the
  * recent files of the working directory, and keeps the copies of those that are overwritten or removed.
  *
  * It puts none back: another program or the user may have made the change.
@@ -8,7 +8,8 @@ import { createHash } from 'node:crypto'
 import { constants, createReadStream, existsSync } from 'node:fs'
 import { copyFile, mkdir, opendir, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { keyPath } from '../../daemon/state/state-directory.ts'
+import { keyPath, writingDirectory } from '../../daemon/state/state-directory.ts'
+import { rowOf } from '../../daemon/state/state-files.ts'
 import { modelError } from '../../model/errors.ts'
 import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
 
@@ -18,15 +19,16 @@ const maxBytes = 2 ** 30
 
 const toolNames = /^(?:\..*|node_modules|__pycache__|site-packages)$/
 
-/** Copies the files of `folder` that are newer than the member's key in `data`. Dispose of it after the run alone. */
+/** Copies the files of `folder` that are newer than the member's key in `data`. Dispose of it after the script's run. */
 export async function keepScriptFiles(
   folder: string,
   data: string,
   warn: (text: string) => void,
-): Promise<AsyncDisposable> {
-  const key = await stat(keyPath(data))
-  const files = await recentFiles(folder, key.mtimeMs)
-  const copies = await makeTemporaryDirectory('overwritten-', data)
+): Promise<AsyncDisposable | undefined> {
+  const key = await stat(keyPath(data)).catch(() => undefined)
+  const files = key === undefined ? [] : await recentFiles(folder, key.mtimeMs)
+  if (files.length === 0) return undefined
+  const copies = await writingDirectory(data, () => makeTemporaryDirectory('overwritten-', data))
   const copied: string[] = []
   for (const name of files) {
     try {
@@ -51,16 +53,17 @@ export async function keepScriptFiles(
   }
 }
 
-/** Searches breadth first, outside state directories and links. Returns the newest files that fit into `maxBytes`. */
+/** Searches breadth first, without medoid's own files and links. Returns the newest files that fit into `maxBytes`. */
 async function recentFiles(root: string, sinceMs: number): Promise<string[]> {
   const found: { name: string; size: number; mtimeMs: number }[] = []
-  const folders = existsSync(keyPath(root)) ? [] : ['.']
+  const folders = ['.']
+  const isStateDirectory = existsSync(keyPath(root))
   let entries = 0
   for (const folder of folders) {
     for await (const entry of await opendir(join(root, folder)).catch(() => [])) {
       if (++entries > maxEntries) break
       const name = join(folder, entry.name)
-      if (toolNames.test(entry.name)) continue
+      if (toolNames.test(entry.name) || (isStateDirectory && rowOf(root, name))) continue
       if (entry.isDirectory() && !existsSync(keyPath(join(root, name)))) folders.push(name)
       const file = entry.isFile() ? await stat(join(root, name)).catch(() => undefined) : undefined
       if (file?.size && file.mtimeMs >= sinceMs) found.push({ name, size: file.size, mtimeMs: file.mtimeMs })

@@ -29,3 +29,18 @@ test('files that a run alone overwrites or removes are kept and named, and no ot
   assert.equal(await readFile(join(kept, 'out/best.pt'), 'utf8'), 'swarm')
   assert.match(`${warnings}`, /^MODEL_TRAINER_OVERWROTE.*out\/best\.pt/)
 })
+
+test("in a state directory that is the working directory, only the script's files count", async () => {
+  await using folder = await makeTemporaryDirectory('medoid-test-')
+  const write = async (text: string) => {
+    for (const name of ['identity.key', 'own.safetensors', 'final.pt'])
+      await writeFile(join(folder.path, name), text)
+  }
+  const warnings: string[] = []
+  await write('swarm')
+  {
+    await using _copies = await keepScriptFiles(folder.path, folder.path, (text) => warnings.push(text))
+    await write('alone')
+  }
+  assert.match(`${warnings}`, /results: final\.pt\. /)
+})
