@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import copy
 import gc
-import os
 from typing import Hashable, Iterator, Mapping, NamedTuple
 
 import torch
 from torch import nn
 
 from ._buffers import is_named_as_computed, use_of_buffer
-from ._environment import some_of, warn
+from ._environment import may_inspect, some_of, warn
 from ._model import Model, Role, Use, is_instance, plain_role, tensor_of
 from ._nan import NanWatch
 from ._offloaded import OffloadedTensor, identities_of, sources_in
@@ -66,7 +65,7 @@ def live_models() -> list[nn.Module]:
 
     A `state_dict` or a list of arrays does not say which tensors are frozen or buffers. Its module does.
     """
-    if os.environ.get("MEDOID_WATCH") == "0":
+    if not may_inspect():
         return []
     # `isinstance` would read attributes of every object, which wakes lazy modules and proxies.
     modules = [one for one in gc.get_objects() if issubclass(type(one), nn.Module) and "_modules" in vars(one)]
@@ -181,7 +180,7 @@ class StateDict(Model):
         owners: dict[Hashable, tuple[Entry, nn.Module]] = {}
         tensors = [one for one in self._values.values() if isinstance(one, torch.Tensor)]
         shows_roles = all(isinstance(one, nn.Parameter) or one.requires_grad for one in tensors)
-        self.has_searched_heap = not shows_roles and os.environ.get("MEDOID_WATCH") != "0"
+        self.has_searched_heap = not shows_roles and may_inspect()
         # The largest module comes last, so each tensor gets its outermost module.
         for root in sorted([] if shows_roles else live_models(), key=lambda module: len(list(module.modules()))):
             owners.update({TorchTensor(entry.value).identity(): (entry, root) for _, entry in entries_of(root)})

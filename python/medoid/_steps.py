@@ -35,14 +35,10 @@ class StepWatch:
     """
 
     def __init__(
-        self,
-        model: object,
-        names: Collection[str],
-        schedules: Schedules | None = None,
-        optimizers: Collection[object] = (),
+        self, model: object, names: Collection[str], schedules: Schedules, optimizers: Collection[object]
     ) -> None:
         self._model, self._names, self._optimizers = model, names, optimizers
-        self._schedules = schedules or Schedules()
+        self._schedules = schedules
         self._round = self._steps = 0
         self._stepped: set[int] = set()
         self._received: Sample = {}

@@ -20,6 +20,7 @@ import torch
 
 from ._batches import size_of
 from ._environment import say, warn
+from ._model import is_instance
 from ._modules import is_older_fsdp
 from ._phase import disable, is_outside_swarm
 from ._schedules import repeat
@@ -94,7 +95,13 @@ class SwarmCallback(Callback):
             _remove(trainer, trainer.checkpoint_callbacks)
         wrapper = trainer.strategy.model
         model = wrapper if wrapper is not None and is_older_fsdp(wrapper) else pl_module
-        self.swarm = Swarm(model, evaluate, validate=validate, exchange=self._exchange, local=self._local)
+        schedules = _schedules_of(trainer)
+        self.swarm = Swarm(
+            model, evaluate, validate=validate, exchange=self._exchange, local=self._local, schedules=schedules
+        )
+        if schedules is not None:
+            # No watcher needs to inspect the script. `on_train_end` stands for the end of the block.
+            self.swarm.__enter__()
         self._receive(trainer, self.swarm)
         if trainer.is_global_zero:
             say(f"The swarm decides when fit ends. It has {self.swarm.rounds} rounds, with epochs={self._epochs}.")
@@ -194,6 +201,15 @@ class SwarmCallback(Callback):
     def on_train_end(self, trainer: Trainer, pl_module: LightningModule) -> None:
         if self.swarm is not None:
             self.swarm.leave()
+
+
+def _schedules_of(trainer: Trainer) -> list[torch.optim.lr_scheduler.LRScheduler] | None:
+    """None if the module has a schedule that Lightning does not know."""
+    known = [config.scheduler for config in trainer.lr_scheduler_configs]
+    others = [one for one in trainer.optimizers if all(schedule.optimizer is not one for schedule in known)]
+    if any("initial_lr" in group for one in others for group in one.param_groups):
+        return None
+    return [one for one in known if is_instance(one, "torch.optim.lr_scheduler", "LRScheduler")]
 
 
 def _remove(trainer: Trainer, unwanted: Sequence[Callback]) -> list[Callback]:

@@ -131,7 +131,9 @@ class SwarmCallback(TrainerCallback):
             measures = (self._evaluate or own, self._validate)
             evaluate, validate = (one and partial(self._measure, one) for one in measures)
             model = self._trainer.model
-            self.swarm = Swarm(model, evaluate, validate=validate, exchange=self._exchange, local=self._local)
+            # The callback moves the schedule and votes by itself, so no watcher needs to inspect the script.
+            swarm = Swarm(model, evaluate, validate=validate, exchange=self._exchange, local=self._local, schedules=[])
+            self.swarm = swarm.__enter__()
             self._is_training = self.swarm.receive()
         self._begin_round(self.swarm, state, control)
         if self._is_training and state.is_world_process_zero:

@@ -165,6 +165,13 @@ strategy = Halving()
     assert (seen["server-round"], seen["lr"], seen["calls"]) == (3, 0.1 / 8, 2)
 
 
+def test_a_restarted_client_gets_its_local_arrays(daemon, run):
+    for round in (1, 2):
+        daemon({**request(round), "swarms": ["id"]}, "end")
+        app = run("first['w'] = numpy.zeros(2)", "--local", "w")
+    assert app.result.arrays["w"].numpy().tolist() == [7.5, 7.5]
+
+
 def test_a_strategy_configures_the_client_and_its_own_aggregation_gets_a_warning(daemon, run, capsys):
     daemon()
     assert run("strategy = FedProx(proximal_mu=0.3)").seen[0]["proximal-mu"] == 0.3

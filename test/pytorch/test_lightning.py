@@ -127,8 +127,10 @@ def test_a_checkpoint_by_the_loss_of_training_gets_a_warning(daemon, tmp_path, c
 
 
 @pytest.mark.parametrize("checkpoint", [None, 1, 7])
-def test_counters_and_schedules_are_where_the_round_says(daemon, tmp_path, checkpoint):
+def test_counters_and_schedules_are_where_the_round_says(daemon, tmp_path, monkeypatch, checkpoint):
     """The script starts in round 3, with no checkpoint, an older or a later one. Then it misses round 4."""
+    for watcher in ("_schedules._live_schedules", "_farewell._may_have_rounds"):
+        monkeypatch.setattr(f"medoid.{watcher}", lambda *_: pytest.fail("A watcher inspects the script."))
     every = lightning.pytorch.callbacks.ModelCheckpoint(tmp_path, "{epoch}", save_top_k=-1)
     daemon(*rounds_of(1, 2, 3, 4, 5))
     whole = [one.expected for one in fit(SwarmCallback(epochs=2), every).seen]

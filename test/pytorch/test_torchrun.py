@@ -8,11 +8,13 @@ import signal
 import socket
 import subprocess
 import sys
+from pathlib import Path
 
 import medoid
 import numpy
 import pytest
 import torch
+from safetensors.torch import load_file, save_file
 
 TORCHRUN = [sys.executable, "-m", "torch.distributed.run", "--standalone", "--local-addr=127.0.0.1"]
 TORCHRUN += ["--nproc-per-node=2", "train.py"]
@@ -171,17 +173,21 @@ X = torch.linspace(-1, 1, 30).view(6, 5)
 def train(medoid, model, x):
     optimizer = torch.optim.SGD(model.parameters(), 0.1)
     evaluate = torch.no_grad()(lambda: {"loss": model(X)})
-    swarm = medoid.join(model, evaluate, local=[] if getattr(model, "hides", True) else ["private.bias"])
-    while swarm.receive():
-        optimizer.zero_grad()
-        model(x).backward()
-        optimizer.step()
-        swarm.send()
+    local = ["inner.0.weight", *([] if getattr(model, "hides", True) else ["private.bias"])]
+    with medoid.join(model, evaluate, local=local) as swarm:
+        while swarm.receive():
+            optimizer.zero_grad()
+            model(x).backward()
+            optimizer.step()
+            swarm.send()
+            if swarm.round == 2:
+                break
     return [evaluate()["loss"].item(), medoid.member, swarm.steps]
 """
 
 SHARDED = """
 import json, os, sys, medoid, pytest
+from pathlib import Path
 from torch import distributed
 from torch.distributed.fsdp import FullyShardedDataParallel, fully_shard
 
@@ -210,6 +216,7 @@ for wrap, os.environ["MEDOID_SOCKET"] in zip(wrappers, sys.argv[1:]):
     # One process stands for several runs, so rank 0's old port must be forgotten.
     if rank == 0:
         medoid._machines._store().delete_key("gate")
+    medoid._environment.state_directory = Path(os.environ["MEDOID_SOCKET"]).parent if rank < 2 else Path("none")
     distributed.barrier()
     results.append(train(medoid, wrap(Network()), X.chunk(3)[rank]))
 json.dump(results, open(f"{rank}.json", "w"))
@@ -218,16 +225,27 @@ distributed.destroy_process_group()
 
 
 def test_two_machines_with_ddp_or_fsdp_are_one_member_like_a_single_process(daemon, tmp_path, monkeypatch):
-    requests = [("train", lambda x: x + 0.1), ("evaluate", lambda x: x * 0.5), ("train", lambda x: -x)]
+    first, second, left = ({"kind": "train", "step": step, "swarms": ["id"]} for step in (1, 2, 3))
+    requests = [(first, lambda x: x + 0.1), ("evaluate", lambda x: x * 0.5), (second, lambda x: -x), left]
     requests.append(("end", lambda x: x + 0.2))
+
+    def local_file(mock):
+        return Path(mock.path).with_name("local.safetensors")
+
+    def restarted():
+        mock = daemon(*requests)
+        save_file({"inner.0.weight": torch.eye(5)}, local_file(mock), {"swarm": "id"})
+        return mock
+
     monkeypatch.setenv("MEDOID_STEPS", "2")
     monkeypatch.setenv("MEDOID_MEMBER", "3")
-    plain, network = daemon(*requests), {}
+    plain, network = restarted(), {}
+    monkeypatch.setattr("medoid._environment.state_directory", local_file(plain).parent)
     exec(NETWORK, network)
     loss, *_ = network["train"](medoid, network["Network"](), network["X"])
     assert "private.bias" not in plain.names and "second.weight" not in plain.names
 
-    mocks = [daemon(*requests) for _ in range(4)]
+    mocks = [restarted() for _ in range(4)]
     (tmp_path / "train.py").write_text(NETWORK + SHARDED)
     with machines(tmp_path, "train.py", *(mock.path for mock in mocks), ranks=(2, 1)) as outcome:
         for errors, code in map(outcome, (0, 1)):
@@ -236,6 +254,9 @@ def test_two_machines_with_ddp_or_fsdp_are_one_member_like_a_single_process(daem
         assert mock.hello == plain.hello and (mock.first == plain.first).all()
         numpy.testing.assert_allclose(mock.returned, plain.returned, atol=1e-6)
         assert mock.reports[1]["metrics"] == pytest.approx(plain.reports[1]["metrics"], rel=1e-4)
+        assert mock.stops == 1 and mock.reports[3]["left"]
+        kept, expected = (load_file(local_file(one))["inner.0.weight"] for one in (mock, plain))
+        assert kept.allclose(expected, atol=1e-6) and 0 < (kept - torch.eye(5)).abs().max() < 0.1
     for rank in range(3):
         assert json.loads((tmp_path / f"{rank}.json").read_text()) == [[pytest.approx(loss, rel=1e-4), 3, 2]] * 4
 

@@ -135,7 +135,9 @@ def test_a_checkpoint_of_any_round_gives_its_optimiser_but_not_its_model(make, s
     assert {int(state["step"]) for state in trainer.optimizer.state.values()} == {6 + 3 * (5 - first)}
 
 
-def test_a_member_that_misses_a_round_keeps_to_the_schedule(make, swarm):
+def test_a_member_that_misses_a_round_keeps_to_the_schedule(make, swarm, monkeypatch):
+    for watcher in ("_schedules._live_schedules", "_farewell._may_have_rounds"):
+        monkeypatch.setattr(f"medoid.{watcher}", lambda *_: pytest.fail("A watcher inspects the script."))
     plain = make(num_train_epochs=4)
     plain.train()
     swarm(1, 4, "end")
