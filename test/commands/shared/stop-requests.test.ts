@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { test } from 'node:test'
-import { onStopRequest } from '../../../src/commands/shared/stop-requests.ts'
 import { forkModule } from '../../../src/util/module-file.ts'
 
 const { npm_command: _, ...environment } = process.env
