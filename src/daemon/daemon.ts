@@ -22,7 +22,7 @@ import { type GatheredSwarm, gatherMembers } from './membership/gather-members.t
 import { ownName, withNames } from './membership/member-names.ts'
 import { RosterService } from './membership/roster-service.ts'
 import { openEnding } from './run/open-ending.ts'
-import { openPace } from './run/open-pace.ts'
+import { openNotes } from './run/open-notes.ts'
 import { trainAcrossRosters } from './run/train-across-rosters.ts'
 import { findMembersNearby, openLocalNetwork } from './start/local-network.ts'
 import { admissionFault, openPeer, type PeerContext } from './start/open-peer.ts'
@@ -128,12 +128,12 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
   const rosters = await openRosters(peer, swarm, gathered)
   const ending = await openEnding(peer, swarm, rosters, gathered.membership.signed.roster.run)
   tracker.ending = ending.status
-  const pace = await openPace(peer, swarm, gathered, tracker, ending)
+  const { pace, voteEnd } = await openNotes(peer, swarm, gathered, tracker, ending)
   votes = {
     request: (one) => rosters.request(one),
     withdraw: (id) => rosters.withdraw(id),
     votePatience: pace.vote,
-    voteEnd: pace.voteEnd,
+    voteEnd,
   }
   tracker.warnings = () => warningsOf(peer, tracker, pace.warnings)
   tracker.setRosterSource(() => rosters.status())

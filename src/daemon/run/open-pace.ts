@@ -1,11 +1,12 @@
-/** Connects a member's waiting (mesh/patience.ts) and its counts to the notes that it exchanges with the others. */
+/** A member's waiting (mesh/patience.ts), and its counts of the steps in which it has trained. */
 import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
 import { Patience, type WorkClaim } from '../../mesh/patience.ts'
 import { isExternal } from '../../model/learner.ts'
 import { systemClock } from '../../peer/base/system.ts'
 import { peerError } from '../../peer/errors.ts'
-import { openMemberNotes } from '../../peer/services/member-notes.ts'
-import { type CodedError, reasonOf } from '../../util/coded-error.ts'
+import type { Note } from '../../peer/services/member-notes.ts'
+import type { Sharing } from '../../peer/services/share-with-members.ts'
+import type { CodedError } from '../../util/coded-error.ts'
 import type { MissCause } from '../../util/format.ts'
 import { logLineOf } from '../../util/log.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
@@ -13,7 +14,6 @@ import type { GatheredSwarm } from '../membership/gather-members.ts'
 import type { PeerContext } from '../start/open-peer.ts'
 import { readPatience, writePatience } from '../state/state-directory.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
-import type { Ending } from './open-ending.ts'
 
 export interface Pace {
   readonly patience: Patience
@@ -25,18 +25,18 @@ export interface Pace {
   readonly onEnd: () => void
   /** Stores and announces the operator's vote; null withdraws it. */
   readonly vote: (ms: Milliseconds | null) => Promise<void>
-  /** Stores and announces the vote for an early end, or its withdrawal. */
-  readonly voteEnd: Ending['vote']
+  readonly noteFor: (member: PeerId) => Note
+  readonly hear: (member: PeerId, note: Note) => void
 }
 
 export async function openPace(
   peer: PeerContext,
   { settings, plan, protocol }: KnownSwarm,
-  { membership, history, names }: GatheredSwarm,
+  { membership, history }: GatheredSwarm,
   tracker: StatusTracker,
-  ending: Ending,
+  notes: Pick<Sharing, 'changed' | 'ask'>,
 ): Promise<Pace> {
-  const { data, identity, options, cleanup, log } = peer
+  const { data, identity, options, log } = peer
   const { run } = membership.signed.roster
   const { learner } = options
   const script = learner && isExternal(learner) ? learner : undefined
@@ -80,41 +80,7 @@ export async function openPace(
       log.warn(...logLineOf(warning))
     },
   })
-  const end = new AbortController()
-  cleanup.add(() => end.abort())
-  const notes = await openMemberNotes(await peer.openHost(), {
-    noteFor(member: PeerId) {
-      const { untrained, ...missed } = tracker.histories.noteFor(member)
-      return {
-        ...ownClaim(),
-        ...missed,
-        name: names.signed.findLast((one) => one.peer === identity.peer),
-        wantsEnd: ending.isWanted(),
-        untrained: untrained.map(([step, cause]) => [step, isPrivate ? 'late' : cause]),
-      }
-    },
-    onNote(member, note) {
-      tracker.histories.hear(member, note)
-      patience.hear(member, note)
-      if (note.name !== undefined) names.hear(note.name)
-      ending.hear(member, note.wantsEnd)
-    },
-    signal: end.signal,
-  })
   tracker.setPatience(patience)
-  const voteEnd = async (isWanted: boolean) => {
-    const storing = ending.vote(isWanted)
-    // The others must know before they complete the step, so the note does not wait for the disk.
-    notes.tell()
-    await storing
-  }
-  learner?.wantsToEnd
-    ?.then(async () => {
-      if (end.signal.aborted) return
-      if (isPrivate) log.warn("the time of the trainer's vote is NOT private if it depends on the records")
-      await voteEnd(true)
-    })
-    .catch((error) => log.warn(reasonOf(error)))
   return {
     patience,
     warnings,
@@ -128,19 +94,30 @@ export async function openPace(
       else tracker.histories.addUntrained(step, cause)
       const isNews = (overtaken === undefined) !== hasAnswered
       overtaken = hasAnswered ? undefined : { step, cause }
-      if (isNews) notes.tell()
+      if (isNews) notes.changed()
     },
     onEnd() {
       markSkippedUpTo(tracker.step)
       tracker.histories.addStep(tracker.step, new Map())
-      notes.tell()
+      notes.changed()
     },
-    voteEnd,
+    noteFor(member) {
+      const { untrained, ...missed } = tracker.histories.noteFor(member)
+      return {
+        ...ownClaim(),
+        ...missed,
+        untrained: untrained.map(([step, cause]) => [step, isPrivate ? 'late' : cause]),
+      }
+    },
+    hear(member, note) {
+      tracker.histories.hear(member, note)
+      patience.hear(member, note)
+    },
     async vote(ms) {
       await writePatience(data, { run, voteMs: ms })
       voteMs = ms
       patience.update()
-      notes.tell()
+      notes.changed()
     },
   }
 }

@@ -7,13 +7,9 @@
  *
  *     {"size":17834,"isWorking":true,"voteMs":null,"untrained":[[7,"slow"]],"yours":[],"missedYou":0}
  */
-import type { Connection } from '@libp2p/interface'
 import * as z from 'zod'
-import type { PeerId } from '../../mesh/mesh.ts'
 import { missCauses } from '../../util/format.ts'
-import type { Host } from '../host/host.ts'
-import { maxNoteBytes, maxNotedSteps, maxPatienceMs, notePauseMs } from '../limits.ts'
-import { call, serveCalls } from '../membership/json-call.ts'
+import { maxNoteBytes, maxNotedSteps, maxPatienceMs } from '../limits.ts'
 import { signedNameSchema } from '../membership/names.ts'
 
 const steps = z.array(z.tuple([z.int().min(1), z.enum(missCauses)])).max(maxNotedSteps)
@@ -43,62 +39,3 @@ export const noteProtocol = {
   answer: noteSchema,
   maxBytes: maxNoteBytes,
 } as const
-
-export interface MemberNotesOptions {
-  readonly noteFor: (peer: PeerId) => Note
-  readonly onNote: (peer: PeerId, note: Note) => void
-  readonly signal: AbortSignal
-}
-
-export interface MemberNotes {
-  /** Sends the notes that have changed now, instead of after the next pause. */
-  tell(): void
-  /** Requests a fresh note of `peer`. */
-  ask(peer: PeerId): void
-}
-
-export async function openMemberNotes(
-  host: Host,
-  { noteFor, onNote, signal }: MemberNotesOptions,
-): Promise<MemberNotes> {
-  const heard = new Set<PeerId>()
-  const told = new WeakMap<Connection, string>()
-  const calling = new WeakSet<Connection>()
-  /** The connections whose note changed urgently during a call. */
-  const hasNews = new WeakSet<Connection>()
-  const hear = (peer: PeerId, note: Note) => {
-    heard.add(peer)
-    onNote(peer, note)
-  }
-  const send = async (connection: Connection, isForced: boolean): Promise<void> => {
-    const peer: PeerId = connection.remotePeer.toString()
-    if (signal.aborted || calling.has(connection) || !host.gater.isMember(peer)) return
-    // A member of an earlier release is tried once. Any other member sends a note by itself when it starts.
-    if (told.has(connection) && !heard.has(peer)) return
-    const note = noteFor(peer)
-    const text = JSON.stringify(note)
-    if (!isForced && told.get(connection) === text) return
-    calling.add(connection)
-    const answer = await call(connection, noteProtocol, note)
-    calling.delete(connection)
-    told.set(connection, answer === undefined ? '' : text)
-    if (answer === undefined) return
-    hear(peer, answer)
-    if (hasNews.delete(connection)) await send(connection, false)
-  }
-  const connections = () => host.node.getConnections().filter(({ status }) => status === 'open')
-  await serveCalls(host, noteProtocol, (note, peer) => {
-    hear(peer, note)
-    return noteFor(peer)
-  })
-  const timer = setInterval(() => connections().map((one) => send(one, false)), notePauseMs).unref()
-  signal.addEventListener('abort', () => clearInterval(timer), { once: true })
-  return {
-    tell() {
-      for (const one of connections()) void (calling.has(one) ? hasNews.add(one) : send(one, false))
-    },
-    ask(peer) {
-      for (const one of connections()) if (one.remotePeer.toString() === peer) void send(one, true)
-    },
-  }
-}

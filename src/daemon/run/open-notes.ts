@@ -1,0 +1,64 @@
+/** Exchanges notes with the other members. A note carries this member's pace, its name and its vote for an early end. */
+import { notePauseMs } from '../../peer/limits.ts'
+import { type Note, noteProtocol } from '../../peer/services/member-notes.ts'
+import { shareWithMembers } from '../../peer/services/share-with-members.ts'
+import { reasonOf } from '../../util/coded-error.ts'
+import type { KnownSwarm } from '../membership/find-swarm.ts'
+import type { GatheredSwarm } from '../membership/gather-members.ts'
+import type { PeerContext } from '../start/open-peer.ts'
+import type { StatusTracker } from '../status/status-tracker.ts'
+import type { Ending } from './open-ending.ts'
+import { openPace, type Pace } from './open-pace.ts'
+
+export interface Notes {
+  readonly pace: Pace
+  /** Stores and announces the vote for an early end, or its withdrawal. */
+  readonly voteEnd: Ending['vote']
+}
+
+export async function openNotes(
+  peer: PeerContext,
+  swarm: KnownSwarm,
+  gathered: GatheredSwarm,
+  tracker: StatusTracker,
+  ending: Ending,
+): Promise<Notes> {
+  const { identity, options, cleanup, log } = peer
+  const { names } = gathered
+  const notes = shareWithMembers(await peer.openHost(), noteProtocol, {
+    valueFor: (member): Note => ({
+      ...pace.noteFor(member),
+      name: names.signed.findLast((one) => one.peer === identity.peer),
+      wantsEnd: ending.isWanted(),
+    }),
+    onValue(member, note) {
+      pace.hear(member, note)
+      if (note.name !== undefined) names.hear(note.name)
+      ending.hear(member, note.wantsEnd)
+    },
+  })
+  const pace = await openPace(peer, swarm, gathered, tracker, notes)
+  await notes.serve()
+  const timer = setInterval(notes.changed, notePauseMs).unref()
+  let isClosed = false
+  cleanup.add(() => {
+    isClosed = true
+    clearInterval(timer)
+    notes.close()
+  })
+  const voteEnd = async (isWanted: boolean) => {
+    const storing = ending.vote(isWanted)
+    // The others must know before they complete the step, so the note does not wait for the disk.
+    notes.changed()
+    await storing
+  }
+  options.learner?.wantsToEnd
+    ?.then(async () => {
+      if (isClosed) return
+      if (swarm.settings.privacy !== undefined)
+        log.warn("the time of the trainer's vote is NOT private if it depends on the records")
+      await voteEnd(true)
+    })
+    .catch((error) => log.warn(reasonOf(error)))
+  return { pace, voteEnd }
+}
