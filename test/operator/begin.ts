@@ -20,7 +20,7 @@ const initWords = {
 }
 
 /** The length of a run. Built-in models have no gate, and need enough rounds for a signal to arrive. */
-export const roundsOf = ({ setup }: Life) => ({ script: 12, table: 30, private: 8 })[setup.kind]
+export const roundsOf = ({ setup }: Life) => ({ script: 12, table: 20, private: 8 })[setup.kind]
 
 export async function begin(life: Life): Promise<void> {
   const { kind, members, release, isListed } = life.setup

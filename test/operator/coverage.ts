@@ -5,11 +5,11 @@ export const drawn: Record<string, string> = {
   key: '--data --json',
   check: '--json',
   doctor:
-    '--swarm --join --swarm-id --data --listen --dataset --trainer --json --epsilon --budget --unit --ledger',
+    '--swarm --join --swarm-id --data --listen --backend --dataset --trainer --json --epsilon --budget --unit --ledger',
   up: `--swarm --join --swarm-id --name --rounds --from --add --drop --data --listen --announce --dial-only --certificate
     --dataset --common-test --no-calibration --baseline --no-baseline --no-own --trainer --rule --threads --stream
     --no-stream --outside-proof --no-page --publish-metrics --no-publish-metrics --sign-script --best --report --json
-    --log-level --log --epsilon --budget --unit --ledger --no-ledger --trainer-timeout`,
+    --log-level --log --epsilon --budget --unit --ledger --no-ledger --trainer-timeout --backend`,
   status: '--data --json',
   members: '--data --outside-proof --json',
   open: '--data --no-browser',
@@ -34,7 +34,7 @@ export const harmless: Record<string, readonly string[]> = {
     'break',
   ],
   'makes state directories of its own, and opens none of a member': ['rehearse', 'demo'],
-  'chooses where the same numbers are computed': ['up --backend --gpu --kernels', 'doctor --backend --gpu'],
+  'chooses where the same numbers are computed': ['up --gpu --kernels', 'doctor --gpu'],
   'speaks to the local network; test/hosts tries it in namespaces': ['up --mdns --upnp', 'doctor --upnp'],
   'changes only the messages to other members': ['up --attack --colluders'],
   'changes only the settings of a new swarm': ['init --rule', 'up --oldest-member'],

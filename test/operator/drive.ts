@@ -81,6 +81,9 @@ async function awaitEnd(life: Life): Promise<void> {
   life.run.isFinished = true
   for (const site of life.members) life.contributors.add(site)
   await checkResult(life)
+  // Users also put files into medoid's own folders.
+  for (const { report } of life.members)
+    if (report?.best) writeFileSync(join(report.best.path, `remark-${life.processes.length}.txt`), '')
 }
 
 /** Runs all members to the end, also if they have been there before. */

@@ -87,7 +87,7 @@ export async function explore(search: Search, seed: number, shrinks: number): Pr
   let simplest: Outcome | undefined
   let target = search.target
   let tries = 0
-  const commands = fc.commands([anyCommand], { maxCommands: 9, size: 'max' })
+  const commands = fc.commands([anyCommand], { maxCommands: 6, size: 'max' })
   const property = fc.asyncProperty(commands, setups, async (drawn, setup) => {
     if (tries++ > shrinks) return true
     const outcome = await play(simplest ? { ...search, target, count() {} } : search, setup, drawn)

@@ -47,10 +47,10 @@ const release = fc.constantFrom(...releases.filter((name) => existsSync(folderOf
 
 export const setups: fc.Arbitrary<Setup> = fc.oneof(
   {
-    weight: 12,
+    weight: 18,
     arbitrary: fc.record({
       kind: fc.constant('script'),
-      members: fc.constantFrom(1, 1, 1, 1, 2, 2, 2, 3),
+      members: fc.constantFrom(1, 1, 1, 1, 1, 1, 2, 2, 2, 2, 3),
       habits,
       ...common,
     }),

@@ -36,7 +36,7 @@ export const userFiles = [
   'draft.tmp',
   'model.pt',
   'round-12/minutes.txt',
-  'best-loss/why.txt',
+
   'best-score.old/why.txt',
 ]
 

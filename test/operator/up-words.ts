@@ -47,7 +47,7 @@ export function sourceWords({ setup, search, run }: Life): string[] {
       '--trainer',
       [`PASSWORD=${secret}`, `'${search.python}'`, '-S train.py', ...(setup.habits ?? [])].join(' '),
     ]
-  const words = ['--dataset', 'table.csv']
+  const words = ['--dataset', 'table.csv', '--backend', 'cpu']
   if (setup.kind === 'table' || setup.release !== undefined) return words
   if (setup.namesLedger) words.push('--ledger', 'own.ledger')
   return [...words, '--budget', '30', '--unit', 'patient', '--epsilon', `${run.epsilon ?? 3}`]

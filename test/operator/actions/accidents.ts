@@ -22,7 +22,7 @@ export const interrupt = action({
 
 /** Stops all while the last member is still missing. */
 export const giveUpGathering = action({
-  weight: 2,
+  weight: 4,
   choices: fc.record({ manner: manners, signal }),
   isPossible: (life) =>
     life.members.length > 1 && (life.run.isFinished ? canContinue(life) : !life.member(0).hasJoined),

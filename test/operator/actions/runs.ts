@@ -49,7 +49,12 @@ export const moreRounds = action({
       ...added.flatMap(({ peer }) => ['--add', peer]),
       ...dropped.flatMap(({ peer }) => ['--drop', peer]),
     ])
-    life.members = [...life.members.filter((site) => !dropped.includes(site)), ...added]
+    const staying = life.members.filter((site) => !dropped.includes(site))
+    // The member with the next number succeeds a dropped founder.
+    const shares = life.member(0).report?.roster?.shares ?? {}
+    if (dropped.includes(life.member(0)))
+      staying.sort((a, b) => (shares[a.peer] ?? 0) - (shares[b.peer] ?? 0))
+    life.members = [...staying, ...added]
     life.run.epsilon = epsilon
     life.run.isDisturbed = added.length > 0
     await runToEnd(life, manner)

@@ -11,6 +11,7 @@ function belongings(site: Site): string[] {
   return filesUnder(site.home).flatMap((path) => {
     const [file, name] = [site.file(path), basename(path)]
     if (/\.tmp$|\.unfinished-/.test(dirname(path))) return []
+    if (name.startsWith('remark-')) return [name]
     if (fixed.some((end) => path.endsWith(end))) return [`${path} (${digestOf(readText(file)).slice(0, 8)})`]
     // The head of a ledger may change until the first payment.
     if (name.endsWith('.ledger') && readText(file).includes('"charged"'))
