@@ -26,6 +26,7 @@ export type ProtocolName =
   | 'pull'
   | 'roster'
   | 'statement'
+  | 'statistics'
 
 /** The libp2p protocol id, for example `/medoid/2/pull`. */
 export function protocolId(name: ProtocolName, version = wireVersion): string {

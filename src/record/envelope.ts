@@ -15,6 +15,32 @@ export const envelopeSchema = z.object({
 })
 export type DsseEnvelope = z.infer<typeof envelopeSchema>
 
+/** DSSE allows both alphabets of base64. */
+const anyBase64 = z
+  .string()
+  .max(maxStatementBytes)
+  .transform((text) =>
+    text
+      .replaceAll('-', '+')
+      .replaceAll('_', '/')
+      .padEnd(4 * Math.ceil(text.length / 4), '='),
+  )
+const maxSignatures = 64
+
+/** An envelope that other tools may have rewritten or countersigned. The first signature with a peer id is the member's. */
+export const storedEnvelopeSchema = z
+  .object({
+    payloadType: z.literal(payloadType),
+    payload: anyBase64,
+    signatures: z.array(z.object({ keyid: z.string().nullish(), sig: anyBase64 })).max(maxSignatures),
+  })
+  .transform(({ signatures, ...rest }): unknown => ({
+    ...rest,
+    signatures: [signatures.find(({ keyid }) => peerIdSchema.safeParse(keyid).success)],
+    countersignatures: signatures.length - 1,
+  }))
+  .pipe(envelopeSchema.extend({ countersignatures: z.int() }))
+
 export const signerOf = ({ signatures }: DsseEnvelope): PeerId => signatures[0].keyid
 
 /** DSSE's pre-authentication encoding. No other message that a peer signs begins with `DSSEv1`. */

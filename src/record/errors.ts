@@ -7,6 +7,8 @@ export type RecordProblem =
   | { readonly code: 'RECORD_OTHER_RUN'; readonly option: string; readonly found: string }
   | { readonly code: 'RECORD_OTHER_MODEL'; readonly file: string }
   | { readonly code: 'RECORD_TOO_FEW'; readonly vouching: number; readonly f: number }
+  | { readonly code: 'RECORD_OTHER_SIGNERS'; readonly missing: readonly string[] }
+  | { readonly code: 'RECORD_NOT_ACCEPTED'; readonly reservations: readonly string[] }
 
 export const recordSentences: Sentences<RecordProblem> = {
   RECORD_UNREADABLE: ({ file, reason }) =>
@@ -17,6 +19,10 @@ export const recordSentences: Sentences<RecordProblem> = {
     `The record has ${found}, which is not the value of ${option}. Ask a member for the record of your run.`,
   RECORD_OTHER_MODEL: ({ file }) =>
     `No member has signed the model in ${file}. It was changed, or it is an own model, an earlier round, a file that a script saved, or of another run. Ask a member for model.safetensors of its state directory.`,
+  RECORD_OTHER_SIGNERS: ({ missing }) =>
+    `No signature of ${missing.join(', ')} vouches for the model. Ask each of these members for its record.json and its model.`,
+  RECORD_NOT_ACCEPTED: ({ reservations }) =>
+    `--strict allows no reservation, and the verdict says: ${reservations.join(', ')}. Follow its advice, or ask a member for another model.`,
   RECORD_TOO_FEW: ({ vouching, f }) =>
     `Too few members vouch for the model: ${vouching}, of whom ${f} may lie. Pass model.safetensors, because members' ONNX files can differ, or ask another member for its record.json and its model.`,
 }

@@ -3,7 +3,7 @@ import * as z from 'zod'
 import type { PeerId, Step } from '../mesh/mesh.ts'
 import { maxRecordedRanges } from '../peer/limits.ts'
 import { digestSchema } from '../peer/membership/swarm-document.ts'
-import { setRound } from './rounds.ts'
+import { roundsSchema, setRound } from './rounds.ts'
 import { maxSignedScripts, type Observation, observationSchema } from './statement.ts'
 
 export const journalName = 'journal.json'
@@ -11,6 +11,10 @@ export const journalName = 'journal.json'
 export const journalSchema = z.object({
   roster: digestSchema,
   firstWeights: digestSchema.optional(),
+  /** The rounds that this member has observed. */
+  watched: roundsSchema.optional(),
+  hasDiscarded: z.boolean().optional(),
+  allowsNewForm: z.boolean().optional(),
   scripts: z.array(digestSchema).max(maxSignedScripts),
   /** `weighed` counts the rounds of `meanWeight`, the last of which is `weighedStep`. */
   members: z.array(observationSchema.extend({ weighed: z.int(), weighedStep: z.int() })),

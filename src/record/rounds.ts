@@ -42,3 +42,16 @@ export function confirmedRounds(sets: readonly Rounds[], f: number): Rounds {
   }
   return rounds
 }
+
+export const countRounds = (rounds: Rounds): number =>
+  rounds.reduce((sum, [from, to]) => sum + to - from + 1, 0)
+
+/** Returns the rounds from `first` to `last` that the set lacks. */
+export function gapsIn(rounds: Rounds, first: Step, last: Step): Rounds {
+  return [0, ...rounds.map(([, to]) => to)]
+    .map((end, i): [Step, Step] => [
+      Math.max(first, end + 1),
+      Math.min(last, (rounds[i]?.[0] ?? last + 1) - 1),
+    ])
+    .filter(([from, to]) => from <= to)
+}

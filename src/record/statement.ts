@@ -10,7 +10,8 @@ import { rosterDigest, rosterSchema } from '../peer/membership/roster.ts'
 import { equivocationSchema, provenChangesSchema } from '../peer/membership/roster-change.ts'
 import { digestSchema, documentSchema, peerIdSchema, swarmIdOf } from '../peer/membership/swarm-document.ts'
 import { toHex } from '../util/digest.ts'
-import { envelopeSchema } from './envelope.ts'
+import { storedEnvelopeSchema } from './envelope.ts'
+import { maxEarlierMembers, runSummarySchema, spendingSchema } from './lineage.ts'
 import { roundsSchema } from './rounds.ts'
 
 export const recordName = 'record.json'
@@ -24,6 +25,8 @@ export const observationSchema = z.object({
   rounds: roundsSchema,
   trained: count,
   ignored: count,
+  /** How long the signer has waited for this member. */
+  waitedMs: count.optional(),
   meanWeight: z.number().optional(),
   faults: z.record(z.string().regex(/^[A-Z_]{1,40}$/), count),
   equivocation: equivocationSchema.optional(),
@@ -36,7 +39,7 @@ export const statementTypes = {
 } as const
 
 const subjectOf = <Digests extends z.ZodRawShape>(digests: Digests) =>
-  z.object({ name: z.string(), digest: z.object(digests) })
+  z.object({ name: z.string(), digest: z.object({ sha256: digestSchema.optional(), ...digests }) })
 
 const statementSchema = z.object({
   _type: z.literal(statementTypes._type),
@@ -45,11 +48,12 @@ const statementSchema = z.object({
     [
       subjectOf({
         weightsSha256: digestSchema,
-        meaningSha256: digestSchema,
+        /** 0.3.0 needs `meaning` here, where in-toto would take it to identify the model. */
+        meaningSha256: digestSchema.optional(),
         statisticsSha256: digestSchema.optional(),
       }),
     ],
-    subjectOf({ graphSha256: digestSchema.optional() }),
+    subjectOf({ graphSha256: digestSchema.optional(), sharedGraphSha256: digestSchema.optional() }),
   ),
   predicate: z.object({
     medoid: z.string().regex(/^[\w.+-]{1,64}$/),
@@ -58,12 +62,21 @@ const statementSchema = z.object({
     roster: rosterSchema,
     changes: provenChangesSchema,
     step: count,
+    meaning: digestSchema.optional(),
+    /** Set by a founder whose swarm file has `format`: statements may leave out `meaningSha256`. */
+    allowsNewForm: z.boolean().optional(),
+    /** The rounds that the signer has observed. */
+    watched: roundsSchema.optional(),
+    earlier: z.array(runSummarySchema).max(maxEarlierMembers).optional(),
+    /** The members whose statistics of batch normalisation the signer has received. */
+    statisticsFrom: z.array(peerIdSchema).max(maxMembers).optional(),
     firstWeights: digestSchema.optional(),
     previousRecord: digestSchema.optional(),
     scripts: z.array(digestSchema).max(maxSignedScripts),
-    privacy: z
-      .object({ epsilon: z.number().min(0), delta: z.number().min(0), isDeclared: z.boolean() })
-      .optional(),
+    /** Whether the signer's script seemed to train without the swarm's model. */
+    hasDiscarded: z.boolean().optional(),
+    /** Of this run alone. `earlier` has the other runs behind the model. */
+    privacy: spendingSchema.optional(),
     members: z.array(observationSchema).max(maxMembers + maxRosterChanges),
     near: z
       .array(z.object({ weights: digestSchema, distance: z.number().min(0) }))
@@ -82,7 +95,7 @@ export interface RunId {
 export const recordSchema = z.object({
   swarm: digestSchema,
   roster: digestSchema,
-  envelopes: z.array(envelopeSchema).max(maxMembers + maxRosterChanges),
+  envelopes: z.array(storedEnvelopeSchema).max(maxMembers + maxRosterChanges),
 })
 
 export function runIdOf({ swarm, roster }: Pick<Statement['predicate'], 'swarm' | 'roster'>): RunId {
@@ -101,13 +114,25 @@ export function parseStatement(payload: string, run: RunId): Statement | undefin
 }
 
 export const weightsOf = ({ subject }: Statement): string => subject[0].digest.weightsSha256
+export const statisticsOf = ({ subject }: Statement) => subject[0].digest.statisticsSha256
+export const meaningOf = ({ subject, predicate }: Statement) =>
+  predicate.meaning ?? subject[0].digest.meaningSha256
 
-/** The largest relative distance at which a model counts as near. */
-const maxDistance = 0.1
+/** Whether the statement is in the form of 0.3.0. */
+export const isFirstForm = ({ predicate }: Statement): boolean => predicate.meaning === undefined
+
+/**
+ * The largest relative distance at which a model counts as near. In a model of tables, a chosen change of 2.4 % hid one
+ * ill patient in eight, while an attack left the honest models 0.07 % apart.
+ */
+export const maxNearDistance = 0.01
+/** The limit of 0.3.0. Its records still pass, with a reservation. */
+const firstNearDistance = 0.1
 
 /** Returns undefined unless the signer has saved these weights, or has found them near its own. */
 export function distanceTo(weights: string, statement: Statement): number | undefined {
   if (weightsOf(statement) === weights) return 0
+  const maxDistance = isFirstForm(statement) ? firstNearDistance : maxNearDistance
   return statement.predicate.near?.find((one) => one.weights === weights && one.distance <= maxDistance)
     ?.distance
 }

@@ -1,5 +1,5 @@
-/** The digests of model files. docs/RECORD.md defines them. None covers a member's own results. */
-import { open, stat } from 'node:fs/promises'
+/** The digests of model files. docs/RECORD.md defines them. */
+import { open, readFile, stat } from 'node:fs/promises'
 import { buffer } from 'node:stream/consumers'
 import { reader } from 'protons-runtime'
 import { readExactly } from '../data/formats/byte-source.ts'
@@ -20,7 +20,7 @@ const maxOnnxFields = 1024
 
 type Pieces = Iterable<Uint8Array> | AsyncIterable<Uint8Array>
 type Span = { readonly begin: number; readonly end: number }
-const byName = (a: { name: string }, b: { name: string }) =>
+export const byName = (a: { name: string }, b: { name: string }) =>
   Buffer.compare(Buffer.from(a.name), Buffer.from(b.name))
 
 async function digestOf(data: Pieces, header?: readonly unknown[]): Promise<string> {
@@ -57,6 +57,9 @@ export async function digestOfFile(path: string): Promise<string> {
 export const digestOfMeaning = ({ samples, loss, classAxis }: Readonly<Record<string, string>>): string =>
   toHex(sha256(JSON.stringify([samples, loss, classAxis])))
 
+export const namesOfStatistics = ({ ownStatistics = '[]' }: Readonly<Record<string, string>>) =>
+  new Set<unknown>(JSON.parse(ownStatistics))
+
 export function digestOfTensors(tensors: readonly NamedTensor[]): Promise<string> {
   const sorted = tensors.toSorted(byName)
   return digestOf(
@@ -70,10 +73,12 @@ export interface WeightFile {
   /** The size of the weights. */
   readonly bytes: number
   readonly meaning: string
+  readonly metadata: Readonly<Record<string, string>>
   /** Yields the bytes of the sorted weights, from `offset` on. */
   data(offset?: number): AsyncIterable<Uint8Array>
   /** @param data the weights of another model with the same tensors */
   digest(data?: Uint8Array): Promise<string>
+  statistics(): Promise<Buffer | undefined>
   digestOfStatistics(): Promise<string | undefined>
 }
 
@@ -82,7 +87,7 @@ export async function openWeightFile(path: string): Promise<WeightFile> {
   const { size } = await stat(path)
   const start = dataStartOf(await readSpan(path, 0, Math.min(lengthBytes, size)), size)
   const { places, metadata } = decodeHeader(await readSpan(path, 0, start), size)
-  const own = new Set(JSON.parse(metadata.ownStatistics ?? '[]'))
+  const own = namesOfStatistics(metadata)
   const sorted = places.toSorted(byName)
   const header = sorted.map(({ name, type, shape }) => [name, type, shape, ...(own.has(name) ? ['own'] : [])])
   const { weights = [], statistics } = Object.groupBy(sorted, ({ name }) =>
@@ -92,14 +97,16 @@ export async function openWeightFile(path: string): Promise<WeightFile> {
   return {
     bytes: weights.reduce((sum, { begin, end }) => sum + end - begin, 0),
     meaning: digestOfMeaning(metadata),
+    metadata,
     data,
+    statistics: async () => statistics && buffer(readSpans(path, statistics, start)),
     digest: (other) => digestOf(other ? [other] : data(), header),
     digestOfStatistics: async () => statistics && digestOf(readSpans(path, statistics, start)),
   }
 }
 
-/** Returns the SHA-256 of an ONNX file without its metadata, and the digest of its meaning. */
-export async function digestsOfOnnx(path: string): Promise<{ graph: string; meaning: string }> {
+/** Returns the SHA-256 of an ONNX file without its metadata, that without a member's own statistics too, and the digest of its meaning. */
+export async function digestsOfOnnx(path: string) {
   const { size } = await stat(path)
   const spans: Span[] = []
   const notes: Record<string, string> = {}
@@ -113,12 +120,26 @@ export async function digestsOfOnnx(path: string): Promise<{ graph: string; mean
     if (start[0] !== onnxMetadataKey || value > maxNoteBytes) spans.push({ begin, end })
     else {
       const note = new Message(await readSpan(path, begin, end)).message(14)
-      for (const name of ['samples', 'loss', 'classAxis'])
+      for (const name of ['samples', 'loss', 'classAxis', 'ownStatistics'])
         if (note.text(1) === notePrefix + name) notes[name] = note.text(2)
     }
     begin = end
   }
-  return { graph: await digestOf(readSpans(path, spans)), meaning: digestOfMeaning(notes) }
+  const sharedGraph = notes.ownStatistics
+    ? await digestWithout(namesOfStatistics(notes), path, spans)
+    : undefined
+  return { graph: await digestOf(readSpans(path, spans)), sharedGraph, meaning: digestOfMeaning(notes) }
+}
+
+/** Sets the named initializers to 0. The digest covers their names, so that no other tensor can hide among them. */
+async function digestWithout(names: ReadonlySet<unknown>, path: string, spans: readonly Span[]) {
+  const bytes = await readFile(path)
+  for (const tensor of new Message(bytes).message(7).messages(5))
+    if (names.has(tensor.text(8))) tensor.bytes(9)?.fill(0)
+  return digestOf(
+    spans.map(({ begin, end }) => bytes.subarray(begin, end)),
+    [...names],
+  )
 }
 
 /** Returns the Euclidean distance between two models of float32, divided by the length of `own`. */

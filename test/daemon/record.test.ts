@@ -8,14 +8,19 @@ import { verifyRecord } from '../../src/commands/verify/verify.ts'
 import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
 import { readTensorFile } from '../../src/model/files/model-file.ts'
 import { encodeSafetensors } from '../../src/model/files/safetensors.ts'
+import { readGraph } from '../../src/model/graph/read.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
-import { digestOfTensors } from '../../src/record/weights.ts'
+import { digestOfFile, digestOfTensors } from '../../src/record/weights.ts'
 import { normalisedModel } from '../record/normalised-model.ts'
 import { founding, type LocalPeer, LocalSwarm } from './local-swarm.ts'
 
 const settings = { n: 4, training: { steps: 3, momentum: 0 } } satisfies SwarmInput
 const textOf = ({ data }: LocalPeer) => readFile(join(data, 'record.json'), 'utf8')
 const findingsOf = async (peer: LocalPeer) => checkRecord(JSON.parse(await textOf(peer)), 'record.json')
+const subjectsOf = async (peer: LocalPeer) =>
+  JSON.stringify(
+    JSON.parse(await textOf(peer)).envelopes.map(({ payload = '' }) => JSON.parse(atob(payload)).subject),
+  )
 
 async function finish(swarm: LocalSwarm, peers: readonly LocalPeer[]): Promise<void> {
   for (const peer of peers) assert.equal(await swarm.outcomeOf(peer), 'done', peer.log)
@@ -38,10 +43,25 @@ test('all members save the same record, which a later start keeps', async (t) =>
   )
   for (const { observed } of members) assert.deepEqual(observed.rounds, [[1, 3]])
 
+  const countersigned = text.replace('"}]', '"},{"sig":"AAAA"}]')
+  await writeFile(summary.path, countersigned)
   await writeFile(join(first.data, 'journal.json'), '{')
   const again = await swarm.resume(first)
   await finish(swarm, [again])
-  assert.deepEqual([await textOf(again), again.status.record], [text, summary])
+  assert.deepEqual([await textOf(again), again.status.record], [countersigned, summary])
+})
+
+test('statements leave out the digest that 0.3.0 needs only if the swarm file has a format', async (t) => {
+  const swarm = await LocalSwarm.create(t)
+  const origin = founding({ ...settings, n: 2, f: 0 })
+  assert.ok(origin.kind === 'found')
+  const founder = await swarm.start({ ...origin, swarm: { ...origin.swarm, fileFormat: 'swarm-1' } })
+  await swarm.start(founder.invitation)
+  await finish(swarm, swarm.peers)
+  for (const peer of swarm.peers) {
+    assert.doesNotMatch(await subjectsOf(peer), /meaning/)
+    assert.match(await verify(peer, join(founder.data, 'model.safetensors')), /Accepted: 2 members/)
+  }
 })
 
 test('if all models differ, members still vouch for one', async (t) => {
@@ -61,11 +81,22 @@ test('if all models differ, members still vouch for one', async (t) => {
     )
     assert.ok(Number(models[0]?.vouching) > 1)
   }
+  const { takeFrom = [] } = peers[3]?.status.record ?? {}
+  assert.deepEqual(
+    takeFrom.toSorted(),
+    peers
+      .slice(0, 3)
+      .map(({ id }) => id)
+      .sort(),
+  )
 })
 
-async function verify({ data }: LocalPeer, model: string): Promise<string> {
+async function verify(peer: LocalPeer, model: string): Promise<string> {
+  const { roster } = await findingsOf(peer)
   const lines: string[] = []
-  await verifyRecord(join(data, 'record.json'), model, { json: false }, (line) => lines.push(line))
+  await verifyRecord(join(peer.data, 'record.json'), model, { json: false, roster }, (line) =>
+    lines.push(line),
+  )
   return lines.join('\n')
 }
 
@@ -110,6 +141,9 @@ test("any member's ONNX file is accepted, unless its graph or its classes have c
   const path = join(second.data, 'model.onnx')
   assert.match(await verify(first, path), /Accepted: 4 members/)
   assert.ok((await findingsOf(first)).firstWeights)
+  assert.ok((await subjectsOf(first)).includes(`"sha256":"${await digestOfFile(path)}"`))
+  assert.equal((await subjectsOf(first)).match(/meaningSha256/g)?.length, 4)
+  assert.ok((await readTensorFile(join(second.data, 'model.safetensors'))).metadata.salt)
   const bytes = await readFile(path)
   await writeFile(path, Buffer.from(bytes.toString('latin1').replace('Relu', 'Tanh'), 'latin1'))
   await assert.rejects(verify(first, path), { code: 'RECORD_OTHER_MODEL' })
@@ -124,13 +158,24 @@ test("any member's ONNX file is accepted, unless its graph or its classes have c
   await assert.rejects(verify(first, path), { code: 'RECORD_UNREADABLE' })
 })
 
-test('members sign the same weights, and each its own statistics of batch normalisation', async (t) => {
-  const [first, second] = await trainOnTables(t, normalisedModel())
+test('one member vouches for its own statistics of batch normalisation, and all for the agreed ones', async (t) => {
+  const peers = await trainOnTables(t, normalisedModel())
+  const [first, second] = peers
   const path = join(second.data, 'model.safetensors')
-  assert.match(await verify(first, path), /Accepted: 4 members .*\nOnly Site 1 has signed its statistics/)
-  await assert.rejects(verify(first, join(second.data, 'model.onnx')), { code: 'RECORD_TOO_FEW' })
+  for (const kind of ['safetensors', 'onnx']) {
+    assert.match(
+      await verify(first, join(second.data, `model.${kind}`)),
+      /\nConsistent, with one site's statistics: 1 member vouches .*\(Site 1\), and 4 for its weights/,
+    )
+    assert.match(await verify(first, join(second.data, `agreed.${kind}`)), /\nAccepted: 4 members/)
+  }
   const { tensors, metadata } = await readTensorFile(path)
   const [name] = JSON.parse(metadata.ownStatistics ?? '')
+  const statisticIn = async (...path: string[]) =>
+    Number(readGraph(await readFile(join(...path))).initializers.get(name)?.data[0])
+  const all = await Promise.all(peers.map(({ data }) => statisticIn(data, 'model.onnx')))
+  const [, low = 0, high = 0] = all.sort((a, b) => a - b)
+  assert.ok(low < high && Math.abs((await statisticIn(first.data, 'agreed.onnx')) - (low + high) / 2) < 1e-6)
   const changed = tensors.map((one) =>
     one.name === name ? { ...one, values: one.values.map((x) => x + 1) } : one,
   )

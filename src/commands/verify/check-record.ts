@@ -1,24 +1,32 @@
 /** Finds out what a record proves, and what its signers merely observed. It trusts no single statement. */
 import { canChangeRoster, historyOf, recordF } from '../../daemon/swarm/resize-swarm.ts'
 import { parseSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
+import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
 import type { Member, PeerId } from '../../mesh/mesh.ts'
 import { formatTag } from '../../mesh/tag.ts'
+import { isModelFile } from '../../model/training/open-model.ts'
 import { verifyRoster } from '../../peer/membership/roster.ts'
 import { hasMember } from '../../peer/membership/roster-history.ts'
 import { verifyDocument } from '../../peer/membership/swarm-document.ts'
 import { maxAttackersByRole } from '../../protocols/roles.ts'
+import { agreedNames } from '../../record/agreed-model.ts'
 import { openEnvelope, signerOf } from '../../record/envelope.ts'
 import { recordError } from '../../record/errors.ts'
+import { agreeOnRuns, type RunSummary, totalsOf } from '../../record/lineage.ts'
 import { confirmedRounds } from '../../record/rounds.ts'
 import {
   distanceTo,
   findVouchers,
+  maxNearDistance,
+  meaningOf,
   type Observation,
   parseStatement,
   recordSchema,
   type Statement,
   weightsOf,
 } from '../../record/statement.ts'
+import { summariseRun, trainedRounds, unobservedRounds } from '../../record/summarise-run.ts'
+import { agreed, safeMedian } from '../../record/witnesses.ts'
 
 export type RecordFindings = Awaited<ReturnType<typeof checkRecord>>
 
@@ -86,6 +94,7 @@ export async function checkRecord(content: unknown, file: string) {
         medoid: own.medoid,
         signedAt: own.signedAt,
         scripts: own.scripts,
+        hasDiscarded: own.hasDiscarded,
         privacy: own.privacy,
         statistics: subject?.[0].digest.statisticsSha256,
       },
@@ -97,8 +106,10 @@ export async function checkRecord(content: unknown, file: string) {
     Map.groupBy(statements.keys(), (peer) => digestOf(statements.get(peer) as Statement))
   const models = Array.from(signersBy(weightsOf), ([weights = '', savedBy]) => {
     const vouchers = findVouchers(weights, statements, current.members)
-    const distances = [...statements.values()].flatMap((one) => distanceTo(weights, one) ?? [])
-    return { weights, vouchers, savedBy, distance: Math.max(...distances), ...backing(vouchers) }
+    const distanceOf = (peer: PeerId) => distanceTo(weights, statements.get(peer) as Statement) ?? 0
+    const nearVouchers = vouchers.filter((peer) => distanceOf(peer) <= maxNearDistance)
+    const distance = Math.max(...vouchers.map(distanceOf))
+    return { weights, vouchers, nearVouchers, savedBy, distance, ...backing(vouchers) }
   })
   const tally = (digestOf: (one: Statement) => string | undefined) =>
     [...signersBy(digestOf)].flatMap(([digest, vouchers]) =>
@@ -106,11 +117,31 @@ export async function checkRecord(content: unknown, file: string) {
     )
   const previousRecords = said.flatMap(({ previousRecord }) => previousRecord ?? [])
   const previousRecord = agreed(previousRecords, f)
+  const { settings } = swarm
+  const step = agreed(
+    said.map(({ step }) => step),
+    f,
+  )
+  const link = { swarm: record.swarm, step: step ?? settings.training.steps }
+  const run = summariseRun(
+    link,
+    settings,
+    members.map(({ peer }) => peer),
+    statements,
+    f,
+  )
   return {
-    ...{ swarm: record.swarm, roster: record.roster, founder, settings: swarm.settings, f, rosters, members },
-    step: agreed(
-      said.map(({ step }) => step),
-      f,
+    ...{ swarm: record.swarm, roster: record.roster, founder, settings, f, rosters, members },
+    step,
+    unobservedRounds: unobservedRounds(statements.values(), (settings.continues?.step ?? 0) + 1, run.step, f),
+    lineage: lineageOf(
+      run,
+      agreeOnRuns(
+        run.continues,
+        said.map(({ earlier = [] }) => earlier),
+        f,
+      ),
+      settings,
     ),
     firstWeights: agreed(
       said.map(({ firstWeights }) => firstWeights),
@@ -121,8 +152,15 @@ export async function checkRecord(content: unknown, file: string) {
     models: models.sort((a, b) => b.vouching - b.f - (a.vouching - a.f)),
     /** The ONNX files. */
     graphs: tally(({ subject }) => subject[1]?.digest.graphSha256),
+    /** The same without each member's statistics of batch normalisation. */
+    sharedGraphs: tally(({ subject }) => subject[1]?.digest.sharedGraphSha256),
+    agreedFiles: agreedNames.flatMap((name) =>
+      tally(({ subject }) => subject.find((one) => one.name === name)?.digest.sha256),
+    ),
+    countersignatures: record.envelopes.reduce((sum, one) => sum + one.countersignatures, 0),
+    backing,
     /** The classes, the scaling and the loss. */
-    meanings: tally(({ subject }) => subject[0].digest.meaningSha256),
+    meanings: tally(meaningOf),
     /** The signers whose statement is malformed or about another run, or who are no members at the end. */
     setAside: [...signed.keys()].filter((peer) => !statements.has(peer)),
   }
@@ -163,24 +201,16 @@ async function findOrigin(statements: readonly Statement[]) {
   return undefined
 }
 
-/** Returns the most frequent value, if more than f members state it. */
-function agreed<T>(values: readonly (T | undefined)[], f: number): T | undefined {
-  const groups = Map.groupBy(
-    values.filter((value) => value !== undefined),
-    (value) => value,
-  )
-  const [most] = [...groups.values()].sort((a, b) => b.length - a.length)
-  return most?.[f]
-}
-
-/** Returns the median, if it lies between honest values whatever f members state. */
-function safeMedian(values: readonly (number | undefined)[], f: number): number | undefined {
-  const sorted = values.filter((value) => value !== undefined).sort((a, b) => a - b)
-  return sorted.length > 2 * f ? sorted[Math.floor(sorted.length / 2)] : agreed(sorted, f)
+function lineageOf(run: RunSummary, earlier: readonly RunSummary[], { weights, model }: SwarmSettings) {
+  /** The last round of the earlier runs about which the record says nothing. */
+  const unknownUntil = (earlier.at(-1) ?? run).continues?.step
+  const ofModel = typeof model === 'number' ? 'script' : isModelFile(model) ? 'onnx' : 'seed'
+  const members = totalsOf([run, ...earlier], unknownUntil === undefined && weights === 'none')
+  return { earlier, unknownUntil, origin: weights === 'none' ? ofModel : 'weights', members } as const
 }
 
 function combineObservations(seen: readonly (Observation & { signer: PeerId })[], f: number) {
-  const median = (key: 'size' | 'trained' | 'ignored' | 'meanWeight') =>
+  const median = (key: 'size' | 'ignored' | 'meanWeight' | 'waitedMs') =>
     safeMedian(
       seen.map((one) => one[key]),
       f,
@@ -193,7 +223,8 @@ function combineObservations(seen: readonly (Observation & { signer: PeerId })[]
       seen.map(({ rounds }) => rounds),
       f,
     ),
-    ...{ size: median('size'), trained: median('trained'), ignored: median('ignored') },
+    ...{ size: median('size'), trained: trainedRounds(seen, f), ignored: median('ignored') },
+    waitedMs: median('waitedMs'),
     meanWeight: median('meanWeight'),
     faults: Array.from(
       Map.groupBy(accusations, ({ code }) => code),

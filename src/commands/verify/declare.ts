@@ -8,9 +8,15 @@ export function declareVerify(program: Command, { print }: CommandContext): void
     .command('verify')
     .description("check the members' signed record of a run, and who vouches for a model; needs no network")
     .argument('<record>', 'record.json of any member')
-    .argument('[model]', 'model.safetensors or model.onnx of any member')
+    .argument('[model]', 'model.safetensors or model.onnx of any member; with batch normalisation, agreed.*')
     .option('--swarm-id <id>', 'refuse the record of another swarm')
     .option('--roster <digest>', 'refuse the record of another swarm, run or first roster')
+    .option(
+      '--signer <peers>',
+      'refuse the model unless each of these keys vouches for it; peer ids, separated by commas; repeatable',
+      (text, before: string[] = []) => [...before, ...text.split(',').map((peer) => peer.trim())],
+    )
+    .option('--strict', 'fail unless the verdict is "Accepted"')
     .option(
       '--card <file>',
       'write a model card in Markdown, with the metrics of the member that saved the record',

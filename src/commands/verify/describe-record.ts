@@ -2,9 +2,13 @@
 import type { PeerId } from '../../mesh/mesh.ts'
 import { findLookAlike } from '../../peer/membership/names.ts'
 import type { Journal } from '../../record/journal.ts'
+import type { Spending } from '../../record/lineage.ts'
+import type { Rounds } from '../../record/rounds.ts'
 import { printable } from '../../util/coded-error.ts'
+import { formatDuration } from '../../util/format.ts'
 import { alignColumns } from '../shared/terminal.ts'
 import type { RecordFindings } from './check-record.ts'
+import { effectiveSettings } from './effective-settings.ts'
 
 interface Section {
   readonly title: string
@@ -13,31 +17,48 @@ interface Section {
   readonly table?: readonly (readonly string[])[]
 }
 
-/** @param isPinned whether the user has named the members, by the roster or by a swarm with a list */
-export function describeRecord(findings: RecordFindings, isPinned: boolean): Section[] {
-  const { settings, members, rosters, f, step, firstWeights, setAside } = findings
-  const { continues, agreement } = settings
-  const named = new Map(members.flatMap(({ peer, name }) => (name ? [[peer, name] as const] : [])))
+export const distanceText = (share: number) => `${Number((100 * share).toPrecision(2))} %`
+const present = (all: readonly unknown[]) => all.filter((one) => typeof one === 'string')
+const roundsText = (rounds: Rounds) =>
+  printable(rounds.map(([from, to]) => (from === to ? from : `${from}-${to}`)).join(', '), 60)
+const trainedText = (trained: number | undefined, isExact: boolean) =>
+  isExact ? `${trained ?? '-'}` : trained ? `at least ${trained}` : 'unknown'
+const spendingText = ({ epsilon, delta, isDeclared }: Spending) =>
+  `${epsilon} at delta ${delta}${isDeclared ? ', by its own code' : ''}`
+
+/** Returns a function that lists members of any run by their names. Names that look alike get their ids. */
+export function nameLister({ lineage }: RecordFindings): (peers: readonly PeerId[]) => string {
+  const named = new Map(lineage.members.flatMap(({ peer, name }) => (name ? [[peer, name] as const] : [])))
   const nameOf = (peer: PeerId) => {
     const name = named.get(peer)
     return name && findLookAlike(named, peer, name) ? `${name} (${peer})` : (name ?? peer)
   }
-  const tallied = [...named.keys()].filter((peer) => !settings.membership.names?.[peer])
-  const names = (peers: readonly PeerId[]) => peers.map(nameOf).sort().join(', ')
+  return (peers) => peers.map(nameOf).sort().join(', ')
+}
+
+/** @param isPinned whether the user has named all members */
+export function describeRecord(findings: RecordFindings, isPinned: boolean): Section[] {
+  const { settings, members, rosters, f, step, firstWeights, setAside, unobservedRounds } = findings
+  const { continues } = settings
+  const { agreement } = effectiveSettings(settings)
+  const rule = agreement.rule ?? agreement.modelRule
+  const names = nameLister(findings)
+  const nameOf = (peer: PeerId) => names([peer])
+  const tallied = members.flatMap(({ peer, name }) =>
+    name && !settings.membership.names?.[peer] ? peer : [],
+  )
   const sorted = members.toSorted((a, b) => nameOf(a.peer).localeCompare(nameOf(b.peer), 'en'))
   const vouching = findings.models.map(({ weights, vouchers, savedBy, distance, role, vouching, of, f }) => {
     const near = vouchers.filter((peer) => !savedBy.includes(peer))
     const how =
-      near.length > 0
-        ? `; ${names(near)} found them near their own, within ${Number((100 * distance).toPrecision(2))} %`
-        : ''
+      near.length > 0 ? `; ${names(near)} found them near their own, within ${distanceText(distance)}` : ''
     const count = `${vouching} of ${of}${role === 'peer' ? '' : ` as ${role}`}, ${vouching > f ? '' : 'not '}more than f = ${f}`
     return `Weights ${weights}: signed by ${names(savedBy)}${how} (${count}).`
   })
   const model =
     typeof settings.model === 'number' ? `${settings.model} parameters` : `model ${settings.model}`
   const run = [
-    `Swarm ${settings.name}, founded by ${nameOf(findings.founder)}: ${model}, protocol ${agreement.protocol}, rule ${agreement.rule}.`,
+    `Swarm ${settings.name}, founded by ${nameOf(findings.founder)}: ${model}, protocol ${agreement.protocol}${rule ? `, rule ${rule}` : ''}.`,
     `Swarm id ${findings.swarm}`,
     `Roster ${findings.roster}`,
     !isPinned &&
@@ -59,7 +80,13 @@ export function describeRecord(findings: RecordFindings, isPinned: boolean): Sec
   const observed = [
     tallied.length > 0 && `The names ${names(tallied)} are those that more than f members report.`,
     step !== undefined && `The run ended after round ${step} of ${settings.training.steps}.`,
+    unobservedRounds.length > 0 &&
+      `Who trained in the rounds ${roundsText(unobservedRounds)} is unknown: too few signers have observed them.`,
     firstWeights && `The first weights were ${firstWeights}.`,
+    ...sorted.map(
+      ({ peer, observed: { waitedMs = 0 } }) =>
+        waitedMs >= 1000 && `The others waited ${formatDuration(waitedMs)} in all for ${nameOf(peer)}.`,
+    ),
     ...sorted.flatMap(({ peer, observed }) => {
       const bySeers = Map.groupBy(
         observed.faults,
@@ -74,18 +101,19 @@ export function describeRecord(findings: RecordFindings, isPinned: boolean): Sec
   ]
   const shown = (value: number | undefined, digits = 0) => value?.toFixed(digits) ?? '-'
   const work = sorted.map(({ peer, observed: { size, trained, ignored, meanWeight, rounds } }) => [
-    ...[nameOf(peer), shown(size), shown(trained), shown(ignored), shown(meanWeight, 3)],
-    printable(rounds.map(([from, to]) => (from === to ? from : `${from}-${to}`)).join(', '), 60) || '-',
+    ...[
+      nameOf(peer),
+      shown(size),
+      trainedText(trained, unobservedRounds.length === 0),
+      shown(ignored),
+      shown(meanWeight, 3),
+    ],
+    roundsText(rounds) || '-',
   ])
   const stated = sorted.map(({ peer, isMember, stated }) => {
     if (stated === undefined) return [nameOf(peer), peer, isMember ? 'no statement' : 'removed']
-    const { signedAt, medoid, privacy, scripts } = stated
-    const spent =
-      privacy &&
-      `${privacy.epsilon} at delta ${privacy.delta}${privacy.isDeclared ? ', by its own code' : ''}`
-    return [nameOf(peer), peer, signedAt, medoid, spent ?? '-', scripts.join(' ') || '-']
+    return [nameOf(peer), peer, stated.signedAt, stated.medoid, stated.scripts.join(' ') || '-']
   })
-  const present = (all: readonly unknown[]) => all.filter((one) => typeof one === 'string')
   return [
     { title: 'Proven by signatures', sentences: present(run) },
     {
@@ -95,9 +123,55 @@ export function describeRecord(findings: RecordFindings, isPinned: boolean): Sec
     },
     {
       title: 'Stated by each member about itself',
-      table: [['member', 'peer id', 'signed', 'medoid', 'epsilon at most', 'script'], ...stated],
+      sentences: sorted.flatMap(({ peer, stated }) =>
+        stated?.hasDiscarded
+          ? `The script of ${nameOf(peer)} seemed to discard the swarm's model, and to train its own.`
+          : [],
+      ),
+      table: [['member', 'peer id', 'signed', 'medoid', 'script'], ...stated],
     },
+    describeLineage(findings),
   ]
+}
+
+function describeLineage(findings: RecordFindings): Section {
+  const { settings, lineage } = findings
+  const { earlier, unknownUntil, origin, members } = lineage
+  const names = nameLister(findings)
+  const uncovered = 'Any training before that is unknown, and no epsilon here covers it.'
+  const origins = {
+    seed: 'The model began with random weights.',
+    script: `The model began with the weights of a script or learner. ${uncovered}`,
+    onnx: `The model began with the weights in ${settings.model}. ${uncovered}`,
+    weights: `The model began with the weights in ${settings.weights}. Who trained those, and at what epsilon, is unknown: ask for their record.`,
+  }
+  const gone = settings.continues?.members.filter((peer) => !members.some((one) => one.peer === peer)) ?? []
+  const sentences = [
+    origins[origin],
+    unknownUntil &&
+      `Who trained in the rounds up to ${unknownUntil}, and at what epsilon, is unknown: ask for round-${unknownUntil}/record.json.`,
+    gone.length > 0 && `Earlier runs also had the members ${names(gone)}.`,
+    ...earlier
+      .toReversed()
+      .map(
+        ({ continues, step, isPrivate, members }) =>
+          `Rounds ${(continues?.step ?? 0) + 1} to ${step}, ${isPrivate ? 'with' : 'without'} privacy, had the members ${names(members.map(({ peer }) => peer))}.`,
+      ),
+  ]
+  const rows = members.map(({ peer, trained, isExact, privacy }) => {
+    const last = findings.members.find((one) => one.peer === peer)?.stated?.privacy
+    const unbounded = `${privacy === 'none' ? 'not private' : 'unknown'}${last ? ` (the last run alone: ${last.epsilon})` : ''}`
+    return [
+      names([peer]),
+      trainedText(trained, isExact),
+      typeof privacy === 'string' ? unbounded : spendingText(privacy),
+    ]
+  })
+  return {
+    title: 'All runs behind the model, as observed and stated',
+    sentences: present(sentences),
+    table: [['member', 'rounds trained', 'epsilon at most'], ...rows.sort()],
+  }
 }
 
 const safe = (text: string) => printable(text, Number.POSITIVE_INFINITY)
@@ -133,6 +207,6 @@ export function modelCard(
     sentences.map((one) => `- ${text(one)}`).join('\n'),
     head ? [head, head.map(() => '---'), ...rows].map(row).join('\n') : '',
   ])
-  const json = `## Settings\n\n    ${safe(JSON.stringify(settings))}`
+  const json = `## Settings\n\n    ${safe(JSON.stringify(effectiveSettings(settings)))}`
   return `${[`# Model card: ${text(settings.name)}`, ...blocks, json].filter(Boolean).join('\n\n')}\n`
 }

@@ -3,30 +3,45 @@ import { readFile, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { parseJson } from '../../daemon/state/stored-file.ts'
 import { utf16Of } from '../../data/tables/decode-text.ts'
+import { isPeerId } from '../../peer/identity.ts'
 import { maxMembers, maxStatementBytes } from '../../peer/limits.ts'
 import { recordError } from '../../record/errors.ts'
 import { journalName, journalSchema } from '../../record/journal.ts'
-import { digestsOfOnnx, openWeightFile } from '../../record/weights.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { sha256, toHex } from '../../util/digest.ts'
+import { commandError } from '../shared/errors.ts'
 import { refuseInputs, writeOutputFile } from '../shared/output-file.ts'
-import { checkRecord, type RecordFindings } from './check-record.ts'
+import { checkRecord } from './check-record.ts'
 import { describeRecord, modelCard, recordLines } from './describe-record.ts'
+import { findModel, type VouchedModel } from './find-model.ts'
+import { judge } from './verdict.ts'
 
 export interface VerifyFlags {
   readonly swarmId?: string
   readonly roster?: string
+  /** The peer ids that must vouch for the model. */
+  readonly signer?: readonly string[]
+  readonly strict?: boolean
   readonly card?: string
   readonly json: boolean
 }
 
-/** @throws RECORD_*, COMMAND_NOT_WRITTEN */
+/** @throws RECORD_*, COMMAND_BAD_OPTION, COMMAND_NOT_WRITTEN */
 export async function verifyRecord(
   file: string,
   modelFile: string | undefined,
   flags: VerifyFlags,
   print: (line: string) => void,
 ): Promise<void> {
+  const { signer: signers = [] } = flags
+  const value = signers.find((one) => !isPeerId(one))
+  if (value !== undefined)
+    throw commandError({
+      code: 'COMMAND_BAD_OPTION',
+      option: '--signer',
+      value,
+      allowed: 'a peer id, as medoid key prints it',
+    })
   const journalFile = join(dirname(file), journalName)
   await refuseInputs(flags.card, [file, modelFile ?? file, journalFile])
   const { bytes, content } = await readJsonFile(file)
@@ -38,90 +53,47 @@ export async function verifyRecord(
   ] as const)
     if ((pinned?.toLowerCase() ?? found) !== found)
       throw recordError({ code: 'RECORD_OTHER_RUN', option, found })
-  const model: Vouched | undefined =
-    modelFile === undefined ? findings.models[0] : await findModel(findings, modelFile)
+  const model: VouchedModel | undefined =
+    modelFile === undefined
+      ? findings.models[0]
+      : await reading(modelFile, (path) => findModel(findings, path))
   const { weights, vouching = 0, f = findings.f } = model ?? {}
   const isListed = flags.swarmId !== undefined && settings.membership.policy === 'listed'
   const isPinned = isListed || flags.roster !== undefined
-  const sections = describeRecord(findings, isPinned)
+  const areAllKnown = isPinned || findings.members.every(({ peer }) => signers.includes(peer))
+  const missing = signers.filter((peer) => !model?.vouchers.includes(peer))
+  const isVouched = model !== undefined && vouching > f && missing.length === 0
+  const { lines: verdict = [], reservations = [] } = isVouched
+    ? judge(findings, model, { file: modelFile, isPinned, signers })
+    : {}
+  const isAccepted = isVouched && !(flags.strict && reservations.length > 0)
   const record = toHex(sha256(bytes))
-  if (flags.json)
-    print(
-      JSON.stringify({
-        isAccepted: vouching > f,
-        isPinned,
-        weights,
-        statisticsOf: model?.statisticsOf,
-        record,
-        ...findings,
-      }),
-    )
-  else for (const line of [`Record ${record}`, ...recordLines(sections)]) print(line)
+  const owner = findings.members.find(({ peer }) => model?.statisticsSigners?.includes(peer))
+  const summary = { isAccepted, isPinned, verdict, reservations, weights, record }
+  if (flags.json) print(JSON.stringify({ ...summary, statisticsOf: owner?.name ?? owner?.peer, ...findings }))
+  else
+    for (const line of [
+      `Record ${record}`,
+      ...recordLines(describeRecord(findings, areAllKnown)),
+      ...verdict,
+    ])
+      print(line)
   if (modelFile !== undefined && model === undefined)
     throw recordError({ code: 'RECORD_OTHER_MODEL', file: modelFile })
-  if (model === undefined || vouching <= f) throw recordError({ code: 'RECORD_TOO_FEW', vouching, f })
-  const what = modelFile ?? `the weights ${weights}. No model file was checked`
-  const who = vouching === 1 ? '1 member vouches' : `${vouching} members vouch`
-  const verdict = [
-    `Accepted: ${who}, more than f = ${f}, for ${what}.`,
-    ...(model.statisticsOf
-      ? [`Only ${model.statisticsOf} has signed its statistics of batch normalisation.`]
-      : []),
-    ...(modelFile ? [notChecked] : []),
-  ]
+  if (vouching <= f) throw recordError({ code: 'RECORD_TOO_FEW', vouching, f })
+  if (missing.length > 0) throw recordError({ code: 'RECORD_OTHER_SIGNERS', missing })
+  if (!isAccepted) throw recordError({ code: 'RECORD_NOT_ACCEPTED', reservations })
   if (flags.card !== undefined) {
     const journal = await readJsonFile(journalFile).catch(() => undefined)
     const result = journalSchema.safeParse(journal?.content).data?.result
     const about = { ...findings, models: findings.models.filter((one) => one.weights === weights) }
     const card = modelCard(
       about,
-      [{ title: 'Verdict', sentences: verdict }, ...describeRecord(about, isPinned)],
+      [{ title: 'Verdict', sentences: verdict }, ...describeRecord(about, areAllKnown)],
       result?.weights === weights ? result : undefined,
     )
     await writeOutputFile(flags.card, card)
   }
-  if (!flags.json) for (const line of verdict) print(line)
-}
-
-const notChecked =
-  'Not checked: its metadata other than classes, scaling and loss, and the files beside it, of which predict uses model.onnx and calibration.json.'
-
-type Vouched = Pick<RecordFindings['models'][number], 'weights' | 'vouching' | 'f'> & {
-  statisticsOf?: string
-}
-
-/** Returns undefined unless a member has signed all that the file computes with. */
-function findModel(
-  { models, graphs, meanings, members }: RecordFindings,
-  file: string,
-): Promise<Vouched | undefined> {
-  const withMeaning = (model: Vouched | undefined, meaning: string) => {
-    const signed = meanings.find(({ digest }) => digest === meaning)
-    if (model === undefined || signed === undefined) return undefined
-    return signed.vouching - signed.f >= model.vouching - model.f
-      ? model
-      : { ...model, vouching: signed.vouching, f: signed.f }
-  }
-  return reading(file, async () => {
-    if (/\.(?:pth?|bin|ckpt|npz|h5|keras|json)$/i.test(file))
-      throw new Error('members sign no file of this kind')
-    if (/\.onnx$/i.test(file)) {
-      const onnx = await digestsOfOnnx(file)
-      const graph = graphs.find(({ digest }) => digest === onnx.graph)
-      const among = ({ savedBy }: (typeof models)[number]) =>
-        savedBy.filter((peer) => graph?.vouchers.includes(peer)).length
-      const [model] = models.toSorted((a, b) => among(b) - among(a))
-      return withMeaning(graph && model && { ...graph, weights: model.weights }, onnx.meaning)
-    }
-    const tensors = await openWeightFile(file)
-    const [weights, statistics] = [await tensors.digest(), await tensors.digestOfStatistics()]
-    const model = models.find((one) => one.weights === weights)
-    if (model === undefined || statistics === undefined) return withMeaning(model, tensors.meaning)
-    const owner = members.find(
-      ({ peer, stated }) => model.savedBy.includes(peer) && stated?.statistics === statistics,
-    )
-    return withMeaning(owner && { ...model, statisticsOf: owner.name ?? owner.peer }, tensors.meaning)
-  })
 }
 
 function readJsonFile(file: string) {

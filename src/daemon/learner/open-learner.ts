@@ -2,8 +2,8 @@
  * Sets up a member's learner, the object that holds the model and computes gradients. The caller may supply its own.
  * Otherwise medoid starts a learner that trains the swarm's model on this member's data.
  */
-import { mkdir, rm } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { randomUUID } from 'node:crypto'
+import { dirname } from 'node:path'
 import type { Attack } from '../../attack/parse-attack.ts'
 import { type DataSettings, mnistSettings } from '../../data/data-settings.ts'
 import { type DataSummary, emptySummary } from '../../data/shared-facts.ts'
@@ -28,7 +28,7 @@ import { learnerSettings } from '../../settings/training.ts'
 import { copyVector } from '../../util/block-pass.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import { daemonError } from '../errors.ts'
-import { modelPath } from '../state/state-directory.ts'
+import { makeWorkFolder, modelPath } from '../state/state-directory.ts'
 import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
 import type { MemberPrivacy } from './private-run.ts'
 import { checkScriptModel } from './script-model.ts'
@@ -108,8 +108,16 @@ export async function openLearner(
   context: LearnerContext,
 ): Promise<OpenedLearner> {
   checkLearner(options.swarm, options.learner)
-  return options.learner === undefined ? openBuiltIn(options, context) : openGiven(options, options.learner)
+  const opened = await (options.learner ? openGiven(options, options.learner) : openBuiltIn(options, context))
+  if (!hasOwnData(options)) return opened
+  // The record has the file's SHA-256. Without a salt, whoever has the weights could try out this member's accuracy.
+  const save: OpenedLearner['save'] = (directory, notes) =>
+    opened.save(directory, notes.accuracy === undefined ? notes : { ...notes, salt: randomUUID() })
+  return { ...opened, save }
 }
+
+export const hasOwnData = ({ learner, dataset }: Pick<OpenLearnerOptions, 'learner' | 'dataset'>): boolean =>
+  (learner ?? dataset) !== undefined
 
 interface LearnerContext {
   readonly cleanup: Cleanup
@@ -159,14 +167,9 @@ async function openBuiltIn(
     learner: guarded(options, learner, counts),
     save: (directory, notes) => learner.save(directory, notes),
     async digest(directory) {
-      const aside = join(directory, 'weights.tmp')
-      await mkdir(aside, { recursive: true })
-      try {
-        await learner.save(aside, {})
-        return await (await openWeightFile(modelPath(aside))).digest()
-      } finally {
-        await rm(aside, { recursive: true, force: true })
-      }
+      await using aside = await makeWorkFolder(directory)
+      await learner.save(aside.path, {})
+      return await (await openWeightFile(modelPath(aside.path))).digest()
     },
     summary: {
       engine: backend,

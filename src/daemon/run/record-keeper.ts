@@ -1,11 +1,13 @@
 /** A member's part in the record: it keeps a journal, signs its statement, and saves the statements of all members. */
+import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { PeerId, Step } from '../../mesh/mesh.ts'
 import { onnxName } from '../../model/files/trained-model.ts'
 import type { Host } from '../../peer/host/host.ts'
-import { fileFetcher } from '../../peer/services/member-files.ts'
+import { serveCalls } from '../../peer/membership/json-call.ts'
 import { maxAttackersByRole } from '../../protocols/roles.ts'
+import { statisticsProtocol } from '../../record/agreed-model.ts'
 import { sealEnvelope, signerOf } from '../../record/envelope.ts'
 import { StatementExchange } from '../../record/exchange.ts'
 import {
@@ -17,9 +19,10 @@ import {
   noteWeight,
   observationsIn,
 } from '../../record/journal.ts'
-import { findNearModels, needsComparison } from '../../record/near-models.ts'
+import { setRound } from '../../record/rounds.ts'
 import {
   findVouchers,
+  isFirstForm,
   maxSignedScripts,
   type RunId,
   recordName,
@@ -29,21 +32,24 @@ import {
   statementTypes,
   weightsOf,
 } from '../../record/statement.ts'
-import { digestsOfOnnx, openWeightFile } from '../../record/weights.ts'
+import { watchedBy } from '../../record/summarise-run.ts'
+import { digestOfFile, digestsOfOnnx, openWeightFile, type WeightFile } from '../../record/weights.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
+import { hasOwnData } from '../learner/open-learner.ts'
 import type { GatheredSwarm } from '../membership/gather-members.ts'
 import type { RosterService } from '../membership/roster-service.ts'
-import { fileTimeoutMs } from '../recovery/handover.ts'
 import type { PeerContext } from '../start/open-peer.ts'
 import { medoidVersion } from '../state/format.ts'
 import { modelPath } from '../state/state-directory.ts'
-import { parseJson, readIfExists } from '../state/stored-file.ts'
+import { type JsonFile, jsonFile } from '../state/stored-file.ts'
 import type { DaemonStatus } from '../status/status.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import { recordF } from '../swarm/resize-swarm.ts'
 import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
+import { signAgreedModel, vouchForNearModels } from './compare-models.ts'
+import { readEarlierRuns } from './earlier-runs.ts'
 
 interface RecordingPeer extends Pick<GatheredSwarm, 'membership' | 'history'> {
   readonly peer: PeerContext
@@ -54,46 +60,61 @@ interface RecordingPeer extends Pick<GatheredSwarm, 'membership' | 'history'> {
 
 /** How long after a step the journal is written. A crash loses the observations of that time. */
 const journalPauseMs = 1_000
+/** Each absence begins a new range of observed rounds. */
+const maxWatchedRanges = 1024
+const discardCodes = new Set(['MODEL_TRAINER_IGNORES_MODEL', 'MODEL_TRAINER_REPLACED'])
 
 export class RecordKeeper {
   readonly #member: RecordingPeer
   readonly #host: Host
   readonly #run: RunId
   readonly #exchange: StatementExchange
-  /** The text of each file, as last read or written. */
-  readonly #texts = new Map<string, string | undefined>()
+  readonly #journalFile: JsonFile<Journal>
+  /** The statements in `record.json`. The file stays as it is, with any countersignatures, until they change. */
+  #saved: string | undefined
   #journal: Journal
-  /** The count of each fault of this process that the journal includes already. */
+  /** How much of each total of this process the journal includes already. */
   readonly #counted = new Map<string, number>()
   #writing = Promise.resolve()
   #timer: NodeJS.Timeout | undefined
   #hasWarned = false
+  /** The saved model's statistics of batch normalisation, in base64. */
+  #statistics = ''
 
   constructor(member: RecordingPeer, host: Host) {
     this.#member = member
     this.#host = host
     this.#run = runIdOf({ swarm: member.membership.document, roster: member.membership.signed })
     this.#exchange = new StatementExchange(host, this.#run, () => member.history.current.f)
+    this.#journalFile = jsonFile(member.peer.data, journalName, journalSchema)
     this.#journal = { roster: this.#run.roster, scripts: [], members: [] }
   }
 
   /** Reads what earlier processes of this run have stored, and begins to observe. */
   async open(): Promise<void> {
-    const { peer, tracker } = this.#member
-    const { data: stored } = journalSchema.safeParse(await this.#read(journalName))
+    const { peer, swarm, tracker } = this.#member
+    const stored = await this.#journalFile.read().catch(this.#warn)
     if (stored?.roster === this.#run.roster) this.#journal = stored
-    else if (stored === undefined && this.#texts.get(journalName) !== undefined)
+    else if (stored === undefined && existsSync(join(peer.data, journalName)))
       peer.log.warn(`${journalName} is damaged, so this member's statement lacks the earlier rounds`)
     const journal = this.#journal
-    const { scriptDigest = [] } = peer.options
+    const { scriptDigest = [], origin } = peer.options
+    if (swarm.settings.continues ? stored?.allowsNewForm : origin.kind === 'found' && origin.swarm.fileFormat)
+      journal.allowsNewForm = true
     journal.scripts = [...new Set(journal.scripts.concat(scriptDigest))].slice(-maxSignedScripts)
-    for (const one of recordSchema.safeParse(await this.#read(recordName)).data?.envelopes ?? [])
-      this.#exchange.add(one, signerOf(one))
+    const { envelopes = [] } =
+      (await jsonFile(peer.data, recordName, recordSchema).read().catch(this.#warn)) ?? {}
+    for (const { countersignatures, ...one } of envelopes) this.#exchange.add(one, signerOf(one))
+    this.#saved = this.#own && this.#recordText()
+    const watched = watchedBy(journal)
+    journal.watched = watched
     tracker.histories.onMark = (member, step, mark, old) => {
       noteTraining(journal, member, step, mark === 'counted' || mark === 'ignored' || mark === 'heard')
       entryOf(journal, member).ignored += Number(mark === 'ignored') - Number(old === 'ignored')
     }
     tracker.onStep = (step, influences) => {
+      setRound(watched, step, true)
+      watched.splice(0, watched.length - maxWatchedRanges)
       for (const [member, { weight }] of influences)
         if (weight !== undefined) noteWeight(journal, member, step, weight)
       this.#timer ??= setTimeout(() => this.#store(), journalPauseMs)
@@ -101,6 +122,7 @@ export class RecordKeeper {
     tracker.setRecordSource(() => this.#summary())
     peer.cleanup.add(() => this.#store())
     await this.#exchange.serve()
+    await serveCalls(this.#host, statisticsProtocol, () => ({ statistics: this.#statistics }))
   }
 
   /** Call this while the learner holds the first model. */
@@ -114,10 +136,14 @@ export class RecordKeeper {
 
   /** Signs the saved model, unless this member has signed under the same roster before. Does not wait for others. */
   async sign(step: Step): Promise<void> {
-    if (this.#own?.predicate.changes.length !== this.#member.history.current.changes)
-      await this.#describe(step)
-        .then((statement) => this.#seal(statement))
-        .catch(this.#warn)
+    try {
+      const file = await openWeightFile(modelPath(this.#member.peer.data))
+      this.#statistics = (await file.statistics())?.toString('base64') ?? ''
+      if (this.#own?.predicate.changes.length !== this.#member.history.current.changes)
+        this.#seal(await this.#describe(step, file))
+    } catch (error) {
+      this.#warn(error)
+    }
     this.#exchange.send()
     await this.#store()
   }
@@ -125,7 +151,20 @@ export class RecordKeeper {
   /** Completes the record. Call this once the other members have finished. */
   async complete(signal: AbortSignal): Promise<undefined> {
     await this.#exchange.settle(signal)
-    await this.#compareModels(signal).catch((error) => signal.throwIfAborted() ?? this.#warn(error))
+    await this.#adoptNewForm(signal)
+    const { members, f, recordF } = this.#fellows()
+    const [host, exchange, { data }] = [this.#host, this.#exchange, this.#member.peer]
+    const seal = (statement: Statement) => this.#seal(statement)
+    for (const compare of [vouchForNearModels, signAgreedModel]) {
+      const own = this.#own
+      const signed = [...exchange.statements].filter(([signer]) =>
+        members.some(({ peer }) => peer === signer),
+      )
+      if (own === undefined) break
+      await compare({ host, exchange, data, own, signed, f, recordF, seal, signal }).catch(
+        (error) => signal.throwIfAborted() ?? this.#warn(error),
+      )
+    }
     await this.#store()
   }
 
@@ -139,13 +178,28 @@ export class RecordKeeper {
     return this.#exchange.statements.get(this.#host.self)
   }
 
+  /** Signs again without `meaningSha256`, if the founder allows that and no member can be one of 0.3.0, which needs it. */
+  async #adoptNewForm(signal: AbortSignal): Promise<void> {
+    const { membership, history } = this.#member
+    const { statements } = this.#exchange
+    const hasField = (peer: PeerId) => statements.get(peer)?.subject[0].digest.meaningSha256 !== undefined
+    const isAllowed =
+      statements.get(membership.document.founder)?.predicate.allowsNewForm &&
+      history.current.members.map(({ peer }) => statements.get(peer)).every((one) => one && !isFirstForm(one))
+    const own = structuredClone(this.#own)
+    if (own === undefined || !isAllowed || !hasField(this.#host.self)) return
+    own.subject[0].digest.meaningSha256 = undefined
+    this.#seal(own)
+    await this.#exchange.settle(signal, hasField)
+  }
+
   #seal(statement: Statement): void {
     const { self, sign } = this.#host
     if (!this.#exchange.add(sealEnvelope(statement, self, sign), self))
       throw new Error("this member's statement is invalid")
   }
 
-  async #describe(step: Step): Promise<Statement> {
+  async #describe(step: Step, file: WeightFile): Promise<Statement> {
     const { peer, swarm, membership, history, tracker } = this.#member
     const { continues } = swarm.settings
     // A member that is new in a continued run has no such folder.
@@ -153,25 +207,35 @@ export class RecordKeeper {
     const previous = before && (await readFile(join(before, recordName)).catch(() => undefined))
     const first = before && (await openWeightFile(modelPath(before)).catch(() => undefined))
     const { privacy } = tracker.status()
-    const file = await openWeightFile(modelPath(peer.data))
+    // Earlier releases saved a member's accuracy without a salt.
+    const isGuessable = hasOwnData(peer.options) && file.metadata.accuracy && !file.metadata.salt
+    const sha256Of = (path: string) => (isGuessable ? undefined : digestOfFile(path))
     const digest = {
+      sha256: await sha256Of(modelPath(peer.data)),
       weightsSha256: await file.digest(),
       meaningSha256: file.meaning,
       statisticsSha256: await file.digestOfStatistics(),
     }
     const onnx = !peer.options.learner && (await digestsOfOnnx(join(peer.data, onnxName)).catch(this.#warn))
+    const graph = onnx && {
+      sha256: await sha256Of(join(peer.data, onnxName)),
+      graphSha256: onnx.graph,
+      sharedGraphSha256: onnx.sharedGraph,
+    }
     this.#updateJournal()
     return {
       ...statementTypes,
-      subject: [
-        { name: 'model.safetensors', digest },
-        ...(onnx ? [{ name: onnxName, digest: { graphSha256: onnx.graph } }] : []),
-      ],
+      subject: [{ name: 'model.safetensors', digest }, ...(graph ? [{ name: onnxName, digest: graph }] : [])],
       predicate: {
         ...{ medoid: medoidVersion(), signedAt: new Date().toISOString(), step },
         ...{ swarm: membership.document, roster: membership.signed, changes: history.changes },
         firstWeights: first ? await first.digest() : this.#journal.firstWeights,
         previousRecord: previous ? toHex(sha256(previous)) : undefined,
+        earlier: continues && (await readEarlierRuns(peer.data, continues)),
+        meaning: file.meaning,
+        watched: this.#journal.watched,
+        hasDiscarded: this.#journal.hasDiscarded,
+        allowsNewForm: this.#journal.allowsNewForm,
         scripts: this.#journal.scripts,
         // What a script has spent depends on how often it failed, and so on its records. The limit does not.
         privacy: privacy && {
@@ -195,57 +259,51 @@ export class RecordKeeper {
     }
   }
 
-  async #compareModels(signal: AbortSignal): Promise<void> {
-    const { members, f, recordF } = this.#fellows()
-    const { statements } = this.#exchange
-    const own = this.#own
-    const signed = [...statements].filter(([signer]) => members.some(({ peer }) => peer === signer))
-    const all = new Map(signed.map(([peer, statement]) => [peer, weightsOf(statement)]))
-    if (
-      own === undefined ||
-      own.predicate.near ||
-      !needsComparison(weightsOf(own), [...all.values()], f, recordF)
-    )
-      return
-    const file = await openWeightFile(modelPath(this.#member.peer.data))
-    const timeoutMs = Math.ceil(fileTimeoutMs(members.length * file.bytes))
-    const deadline = AbortSignal.timeout(timeoutMs)
-    const fetch = async (peer: PeerId) => {
-      if (!this.#exchange.connected().has(peer)) return undefined
-      const until = AbortSignal.any([signal, deadline])
-      const request = { name: 'final-weights', maxBytes: file.bytes, signal: until } as const
-      return fileFetcher(this.#host)(peer, request).catch(() => void signal.throwIfAborted())
-    }
-    const others = new Map([...all].filter(([, weights]) => weights !== weightsOf(own)))
-    this.#seal({
-      ...own,
-      predicate: { ...own.predicate, near: await findNearModels(file, others, f, fetch) },
-    })
-    const isComparing = (peer: PeerId) => all.has(peer) && !statements.get(peer)?.predicate.near
-    await this.#exchange.settle(signal, isComparing, 2 * timeoutMs)
+  #recordText(): string {
+    const sorted = [...this.#exchange.envelopes].sort(([a], [b]) => (a < b ? -1 : 1))
+    return `${JSON.stringify({ ...this.#run, envelopes: sorted.map(([, one]) => one) })}\n`
   }
 
   #summary(): DaemonStatus['record'] {
-    if (this.#own === undefined || this.#texts.get(recordName) === undefined) return undefined
+    if (this.#own === undefined || this.#saved === undefined) return undefined
     const digest = weightsOf(this.#own)
     const { members, recordF } = this.#fellows()
-    const signers = findVouchers(digest, this.#exchange.statements, members)
-    return { path: join(this.#member.peer.data, recordName), digest, signers, needed: recordF + 1 }
+    const { statements } = this.#exchange
+    const signers = findVouchers(digest, statements, members)
+    const summary = { path: join(this.#member.peer.data, recordName), digest, signers, needed: recordF + 1 }
+    if (signers.length > recordF) return summary
+    const takeFrom = members.flatMap(({ peer }) => {
+      const theirs = statements.get(peer)
+      return theirs && findVouchers(weightsOf(theirs), statements, members).length > recordF ? peer : []
+    })
+    return { ...summary, takeFrom }
   }
 
   #updateJournal(): void {
-    const { tracker, rosters } = this.#member
-    const { members, formerMembers = [], faults, evaluation, names } = tracker.status()
+    const { swarm, tracker, rosters } = this.#member
+    const { members, formerMembers = [], faults, evaluation, names, warnings = [] } = tracker.status()
     const journal = this.#journal
+    // A script's behaviour can depend on its records, so a private member keeps it to itself.
+    if (!swarm.settings.privacy && warnings.some(({ code }) => discardCodes.has(code)))
+      journal.hasDiscarded = true
     for (const { peer, size } of [...members, ...formerMembers])
       Object.assign(entryOf(journal, peer), size && { size })
     for (const entry of journal.members) entry.name = names?.[entry.peer]
     for (const [peer, proof] of rosters.proofs()) entryOf(journal, peer).equivocation ??= proof
+    const growthOf = (key: string, total: number) => {
+      const growth = total - (this.#counted.get(key) ?? 0)
+      this.#counted.set(key, total)
+      return Math.max(0, growth)
+    }
+    // A private member's computing time must not reach the readers of the record.
+    for (const { peer, waitedMs } of swarm.settings.privacy ? [] : members) {
+      const entry = entryOf(journal, peer)
+      if (waitedMs !== undefined) entry.waitedMs = (entry.waitedMs ?? 0) + growthOf(peer, waitedMs)
+    }
     for (const { peer, code, count } of faults) {
       const counts = journal.members.find((one) => one.peer === peer)?.faults
       if (counts === undefined) continue
-      counts[code] = (counts[code] ?? 0) + count - (this.#counted.get(peer + code) ?? 0)
-      this.#counted.set(peer + code, count)
+      counts[code] = (counts[code] ?? 0) + growthOf(peer + code, count)
     }
     const own = this.#own
     if (own === undefined || evaluation?.step !== own.predicate.step || evaluation.fromScript === 'training')
@@ -255,31 +313,21 @@ export class RecordKeeper {
     journal.result = { weights: weightsOf(own), samples, metrics: measured }
   }
 
-  /** Writes the files that have changed. Never rejects, because a full disk must not cost the model. */
+  /** Writes the record and the journal. Never rejects, because a full disk must not cost the model. */
   #store(): Promise<void> {
     clearTimeout(this.#timer)
     this.#timer = undefined
     const write = async () => {
       this.#updateJournal()
-      const sorted = [...this.#exchange.envelopes].sort(([a], [b]) => (a < b ? -1 : 1))
-      if (this.#own) await this.#write(recordName, { ...this.#run, envelopes: sorted.map(([, one]) => one) })
-      await this.#write(journalName, this.#journal)
+      const text = this.#own && this.#recordText()
+      if (text && text !== this.#saved)
+        await writeFileAtomic(join(this.#member.peer.data, recordName), text, { mode: 0o600 })
+      this.#saved = text
+      // The schema orders the fields, so a later start writes the same bytes.
+      await this.#journalFile.write(journalSchema.safeParse(this.#journal).data ?? this.#journal)
     }
     this.#writing = this.#writing.then(write).catch(this.#warn)
     return this.#writing
-  }
-
-  async #read(name: string): Promise<unknown> {
-    const text = await readIfExists(join(this.#member.peer.data, name)).catch(this.#warn)
-    this.#texts.set(name, text)
-    return parseJson(text ?? '')
-  }
-
-  async #write(name: string, content: object): Promise<void> {
-    const text = `${JSON.stringify(content)}\n`
-    if (text === this.#texts.get(name)) return
-    await writeFileAtomic(join(this.#member.peer.data, name), text, { mode: 0o600 })
-    this.#texts.set(name, text)
   }
 
   readonly #warn = (error: unknown): undefined => {

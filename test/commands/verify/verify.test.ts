@@ -5,12 +5,14 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import type { RecordFindings } from '../../../src/commands/verify/check-record.ts'
 import { type VerifyFlags, verifyRecord } from '../../../src/commands/verify/verify.ts'
+import type { SwarmInput } from '../../../src/daemon/swarm/swarm-schema.ts'
 import { signEnvelope } from '../../../src/gossip/announcement.ts'
 import { modelShape, writeModel } from '../../../src/model/files/model-file.ts'
 import { createSigner, type Identity, newIdentity } from '../../../src/peer/identity.ts'
 import { changeBytes, type RosterChange } from '../../../src/peer/membership/roster-change.ts'
-import type { Observation } from '../../../src/record/statement.ts'
-import { openWeightFile } from '../../../src/record/weights.ts'
+import type { RunSummary } from '../../../src/record/lineage.ts'
+import type { Observation, Statement } from '../../../src/record/statement.ts'
+import { digestOfMeaning, openWeightFile } from '../../../src/record/weights.ts'
 import { fromHex, sha256, toHex } from '../../../src/util/digest.ts'
 import { sealedBy, signedRun } from '../../record/signed-run.ts'
 
@@ -36,12 +38,15 @@ const aboutA: Observation = {
 }
 const honest = [a, b, c].map((one) => sealedBy(one, run.statement(weights, { members: [aboutA] })))
 
-async function verify(envelopes: unknown[], flags: Partial<VerifyFlags> = {}, id = run.id): Promise<string> {
+async function verify(envelopes: unknown[], flags: object = {}, id = run.id): Promise<string> {
   await writeFile(file, JSON.stringify({ ...id, envelopes }))
   const lines: string[] = []
-  await verifyRecord(file, model, { json: false, ...flags }, (line) => lines.push(line))
+  await verifyRecord(file, model, { json: false, roster: id.roster, ...flags } as VerifyFlags, (line) =>
+    lines.push(line),
+  )
   return lines.join('\n')
 }
+const unpinned = { roster: undefined }
 const findingsOf = async (envelopes: unknown[]): Promise<RecordFindings> =>
   JSON.parse(await verify(envelopes, { json: true }))
 const memberA = ({ members }: RecordFindings) => members.find(({ peer }) => peer === a.peer) ?? assert.fail()
@@ -145,7 +150,10 @@ test('no statement changes the members of a protocol whose roster is fixed', asy
 test('a pin refuses a swarm or a roster that the founder has invented', async () => {
   const sybils = await signedRun(4, {}, liar)
   const envelopes = sybils.members.map((one) => sealedBy(one, sybils.statement(weights)))
-  assert.match(await verify(envelopes, { swarmId: run.id.swarm }, sybils.id), /Anybody can found/)
+  assert.match(
+    await verify(envelopes, { ...unpinned, swarmId: run.id.swarm }, sybils.id),
+    /Anybody can found[\s\S]*\nConsistent, signers not checked: 4 keys/,
+  )
   await assert.rejects(verify(envelopes, { roster: run.id.roster }, sybils.id), { code: 'RECORD_OTHER_RUN' })
   await assert.rejects(verify(envelopes, { roster: run.id.roster }), { code: 'RECORD_CHANGED' })
   await assert.rejects(verify(honest, { swarmId: other }), { code: 'RECORD_OTHER_RUN' })
@@ -159,7 +167,10 @@ test('members vouch for a model that is near their own', async () => {
   const saved = sealedBy(a, run.statement(weights))
   await assert.rejects(verify([saved, sealedBy(b, run.statement(other))]), { code: 'RECORD_TOO_FEW' })
   const near = sealedBy(b, run.statement(other, { near: [{ weights, distance: 1e-5 }] }))
-  assert.match(await verify([saved, near]), /near their own, within 0.001 %[\s\S]*Accepted: 2 members/)
+  assert.match(
+    await verify([saved, near]),
+    /near their own, within 0.001 %[\s\S]*Accepted as near: 2 members/,
+  )
   const far = sealedBy(b, run.statement(other, { near: [{ weights, distance: 0.11 }] }))
   await assert.rejects(verify([saved, far]), { code: 'RECORD_TOO_FEW' })
 })
@@ -275,7 +286,7 @@ test('the card has the verdict and every caveat, and replaces no input', async (
   await verifyRecord(file, undefined, { json: true, card }, () => {})
   assert.match(
     await readFile(card, 'utf8'),
-    /Accepted: 3 .*No model file was checked[\s\S]*Anybody can found/,
+    /signers not checked: 3 .*No model file was checked[\s\S]*Anybody can found/,
   )
   for (const input of [file, model, `${directory}/./record.json`])
     await assert.rejects(verify(honest, { card: input }), { code: 'COMMAND_NOT_WRITTEN' })
@@ -288,4 +299,125 @@ test('listed names come first, others count as observed, and look-alikes get the
   const text = await verify(envelopes, {}, listed.id)
   assert.ok(text.includes(`founded by Bern (${a.peer})`), text)
   assert.match(text, /not proven\n {2}The names Bem \(\w{52}\) are/)
+})
+
+test('demanded keys must vouch, and more than f of them settle who signed', async () => {
+  const demand = (signer: string[], strict = false) => verify(honest, { ...unpinned, signer, strict })
+  assert.match(
+    await demand([a.peer, b.peer], true),
+    new RegExp(`\nAccepted: 2 members.*\nNot checked: whose keys signed as ${c.peer}`),
+  )
+  assert.match(await demand([a.peer, a.peer]), /\nConsistent, signers not checked/)
+  await assert.rejects(demand([a.peer], true), { code: 'RECORD_NOT_ACCEPTED' })
+  // The founder alone signs the roster, so a place in it proves nothing.
+  await assert.rejects(demand([a.peer, b.peer, liar.peer]), { code: 'RECORD_OTHER_SIGNERS' })
+  for (const bad of ['Aarau', '']) await assert.rejects(demand([bad]), { code: 'COMMAND_BAD_OPTION' })
+  const { isAccepted, reservations } = JSON.parse(await verify(honest, { ...unpinned, json: true }))
+  assert.deepEqual([isAccepted, reservations], [true, ['signers not checked']])
+})
+
+test('2 % is not near, and passes only in a record of 0.3.0', async () => {
+  const near = [{ weights, distance: 0.02 }]
+  const old = sealedBy(liar, run.statement(other, { near }))
+  const now = sealedBy(liar, run.statement(other, { near, meaning: digestOfMeaning({}) }))
+  assert.match(await verify([honest[0], old]), /\nConsistent, not near enough: .*\n.* up to 2 %/)
+  await assert.rejects(verify([honest[0], now]), { code: 'RECORD_TOO_FEW' })
+  assert.match(await verify([...honest, old]), /\nAccepted: /)
+})
+
+test('a record may be countersigned, and in the URL-safe alphabet', async () => {
+  const safe = (text: string) => Buffer.from(text, 'base64').toString('base64url')
+  const envelopes = honest.map(({ payloadType, payload, signatures: [{ keyid, sig }] }) => ({
+    ...{ payloadType, payload: safe(payload) },
+    signatures: [{ sig: 'A'.repeat(684) }, { keyid, sig: safe(sig) }, { keyid: liar.peer, sig }],
+  }))
+  assert.match(await verify(envelopes), /\nAccepted: 3 members[\s\S]*Not checked: the countersignatures/)
+})
+
+/** Returns the card of a run that Aarau has founded. */
+async function cardOfRun(settings: SwarmInput, more = (_: number): Partial<Statement['predicate']> => ({})) {
+  const { members, statement, id } = await signedRun(4, settings, a)
+  await verify(
+    members.map((one, i) => sealedBy(one, statement(weights, { members: [aboutA], ...more(i) }))),
+    { card },
+    id,
+  )
+  return readFile(card, 'utf8')
+}
+
+test('the card adds up all runs, and says what is unknown', async () => {
+  const spent = (epsilon: number) => ({ epsilon, delta: 1e-5, isDeclared: false })
+  const continues = { swarm: other, run: '0'.repeat(32), step: 4, members: [a.peer, b.peer] }
+  const members = [
+    { peer: a.peer, trained: 4, privacy: spent(3) },
+    { peer: b.peer, name: 'Bern', trained: 3, privacy: spent(2) },
+  ]
+  const first: RunSummary = { swarm: other, step: 4, isPrivate: true, isExact: true, members }
+  const lie = { ...first, members: members.map((one) => ({ ...one, trained: 0, privacy: spent(0) })) }
+  const cardAfter = (earlier: RunSummary[], settings: SwarmInput = { continues }) =>
+    cardOfRun({ privacy: { epsilon: 3 }, ...settings }, (i) => ({
+      ...{ privacy: spent(0.5), earlier: i === 0 ? [lie, lie] : earlier },
+      members: [{ ...aboutA, rounds: [[5, 10]], trained: 6 }],
+    }))
+  assert.match(
+    await cardAfter([first]),
+    /\| Aarau \| 10 \| 3.5 at delta 0.00002 \|\n\| Bern \| 3 \| 2 at delta/,
+  )
+  assert.match(await cardAfter([{ ...first, isPrivate: false }]), /\| Aarau \| 10 \| not private/)
+  assert.match(await cardAfter([{ ...first, continues }]), /\| Aarau \| at least 10 \| unknown/)
+  const ofOldRelease = await cardAfter([])
+  assert.ok(ofOldRelease.includes(`also had the members ${b.peer}`))
+  for (const text of [ofOldRelease, await cardAfter([], { weights: 'old.safetensors' })]) {
+    assert.match(text, /at what epsilon, is unknown[\s\S]*\| Aarau \| at least 6 \| unknown/)
+    assert.doesNotMatch(text, /at delta/)
+  }
+})
+
+test('rounds that nobody observed are unknown, and idle ones are not', async () => {
+  const idle = [{ ...aboutA, rounds: [], trained: 0 }]
+  assert.match(
+    await cardOfRun({}, () => ({ members: idle })),
+    /rounds 1-10 is unknown[\s\S]*Aarau \| 50 \| unknown/,
+  )
+  assert.match(await cardOfRun({}, () => ({ members: idle, watched: [[1, 10]] })), /Aarau \| 50 \| 0 /)
+})
+
+test('the card lists only the settings that had an effect', async () => {
+  const task = { data: 'own' } as const
+  const cases: [SwarmInput, string, string][] = [
+    [
+      { firstModel: other, training: { scriptMomentum: 0 } },
+      'steps rule scriptMomentum',
+      'mnist height batch rate momentum profile',
+    ],
+    [{ model: 'mlp' }, 'mnist batch rate', 'target alpha beta1 decay firstModel modelFile'],
+    [
+      { task, model: 'table', data: { kind: 'table' }, privacy: { epsilon: 1 } },
+      'target encoding clip',
+      'height tokens batch',
+    ],
+    [
+      { task, model: 'a.onnx', data: { kind: 'text' }, training: { optimiser: { kind: 'adam' } } },
+      'tokens beta1',
+      'target classes height encoding',
+    ],
+  ]
+  for (const [settings, shown, hidden] of cases) {
+    const text = await cardOfRun(settings)
+    assert.equal(
+      `${shown} ${hidden}`
+        .split(' ')
+        .filter((word) => text.includes(`"${word}"`))
+        .join(' '),
+      shown,
+    )
+  }
+})
+
+test('the card names a member that was waited for, or whose script discarded the model', async () => {
+  const text = await cardOfRun({}, (i) => ({
+    hasDiscarded: i === 0,
+    members: [{ ...aboutA, waitedMs: i && 60_000 }],
+  }))
+  assert.match(text, /waited 60 s in all for Aarau[\s\S]*The script of Aarau seemed to discard/)
 })

@@ -34,6 +34,7 @@ const protocols: Readonly<Record<ProtocolName, string | null>> = {
   file: carrier,
   datagram: null,
   metrics: null,
+  statistics: null,
 }
 const files: Readonly<Record<FileName, string | null>> = {
   'first-model': `the founder's file, or made from the seed and the swarm file: ${noRecord}`,
@@ -160,7 +161,7 @@ test('every kind of message of a private member has a cover, and each update was
   assert.deepEqual(statement.privacy, { epsilon: 3, delta: 1e-5, isDeclared: false })
   assert.equal(
     `${Object.keys(statement).sort()}`,
-    'changes,firstWeights,medoid,members,privacy,roster,scripts,signedAt,step,swarm',
+    'changes,firstWeights,meaning,medoid,members,privacy,roster,scripts,signedAt,step,swarm,watched',
   )
   for (const { meanWeight, ...member } of statement.members)
     assert.equal(`${Object.keys(member)}`, 'peer,rounds,trained,ignored,faults')

@@ -1,0 +1,85 @@
+/** The work after the first statements, by which members come to vouch for one model although their files differ. */
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { fallbackRule } from '../../agreement/guard.ts'
+import type { PeerId } from '../../mesh/mesh.ts'
+import type { Host } from '../../peer/host/host.ts'
+import { callTimeoutMs } from '../../peer/limits.ts'
+import { call } from '../../peer/membership/json-call.ts'
+import { fileFetcher } from '../../peer/services/member-files.ts'
+import { agreedNames, statisticsProtocol, writeAgreedModel } from '../../record/agreed-model.ts'
+import type { StatementExchange } from '../../record/exchange.ts'
+import { findNearModels, needsComparison } from '../../record/near-models.ts'
+import { isFirstForm, type Statement, statisticsOf, weightsOf } from '../../record/statement.ts'
+import { openWeightFile } from '../../record/weights.ts'
+import { sha256, toHex } from '../../util/digest.ts'
+import { abortable } from '../../util/signal.ts'
+import { allFinite } from '../../util/typed-array.ts'
+import { fileTimeoutMs } from '../recovery/handover.ts'
+import { modelPath } from '../state/state-directory.ts'
+
+export interface Comparison {
+  readonly host: Host
+  readonly exchange: StatementExchange
+  readonly data: string
+  readonly own: Statement
+  /** The statements of the members with this peer's role, its own included. */
+  readonly signed: readonly (readonly [PeerId, Statement])[]
+  readonly f: number
+  readonly recordF: number
+  /** Replaces this member's statement. */
+  readonly seal: (statement: Statement) => void
+  readonly signal: AbortSignal
+}
+
+export async function vouchForNearModels(comparison: Comparison): Promise<void> {
+  const { host, exchange, data, own, signed, f, recordF, seal, signal } = comparison
+  const all = new Map(signed.map(([peer, statement]) => [peer, weightsOf(statement)]))
+  if (own.predicate.near || !needsComparison(weightsOf(own), [...all.values()], f, recordF)) return
+  const file = await openWeightFile(modelPath(data))
+  const timeoutMs = Math.ceil(fileTimeoutMs(all.size * file.bytes))
+  const deadline = AbortSignal.timeout(timeoutMs)
+  const fetch = async (peer: PeerId) => {
+    if (!exchange.connected().has(peer)) return undefined
+    const until = AbortSignal.any([signal, deadline])
+    const request = { name: 'final-weights', maxBytes: file.bytes, signal: until } as const
+    return fileFetcher(host)(peer, request).catch(() => void signal.throwIfAborted())
+  }
+  const others = new Map([...all].filter(([, weights]) => weights !== weightsOf(own)))
+  seal({ ...own, predicate: { ...own.predicate, near: await findNearModels(file, others, f, fetch) } })
+  const isComparing = (peer: PeerId) => all.has(peer) && !exchange.statements.get(peer)?.predicate.near
+  await exchange.settle(signal, isComparing, 2 * timeoutMs)
+}
+
+/** Saves and signs the agreed model, if more than 2f members with the same weights send the statistics that they signed. */
+export async function signAgreedModel(comparison: Comparison): Promise<void> {
+  const { host, exchange, data, own, signed, f, seal, signal } = comparison
+  if (own.predicate.statisticsFrom || isFirstForm(own)) return
+  const mine = await (await openWeightFile(modelPath(data))).statistics()
+  if (mine === undefined) return
+  const fetch = async (peer: PeerId) => {
+    const connection = exchange.connected().get(peer)
+    const answer = connection && (await abortable(call(connection, statisticsProtocol, {}), signal))
+    return Buffer.from(answer?.statistics ?? '', 'base64')
+  }
+  const alike = new Map(signed.filter(([, one]) => weightsOf(one) === weightsOf(own) && !isFirstForm(one)))
+  const answers = await Promise.all(
+    Array.from(alike, async ([peer, statement]) => {
+      const bytes = peer === host.self ? mine : await fetch(peer)
+      if (bytes.length !== mine.length || toHex(sha256(bytes)) !== statisticsOf(statement)) return []
+      const values = new Float32Array(new Uint8Array(bytes).buffer)
+      return allFinite(values) ? [{ peer, values }] : []
+    }),
+  )
+  const valid = answers.flat().sort((a, b) => (a.peer < b.peer ? -1 : 1))
+  const vectors = valid.map(({ values }) => values)
+  const files = vectors.length > 2 * f ? await writeAgreedModel(data, fallbackRule.aggregate(vectors, f)) : []
+  // These would be the files of the previous run, which `round-N` has.
+  if (files.length === 0 && own.predicate.previousRecord)
+    for (const name of agreedNames) await rm(join(data, name), { force: true })
+  const statisticsFrom = valid.map(({ peer }) => peer)
+  seal({ ...own, subject: [...own.subject, ...files], predicate: { ...own.predicate, statisticsFrom } })
+  const isAgreeing = (peer: PeerId) =>
+    alike.has(peer) && !exchange.statements.get(peer)?.predicate.statisticsFrom
+  await exchange.settle(signal, isAgreeing, 2 * callTimeoutMs)
+}

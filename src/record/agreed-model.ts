@@ -1,0 +1,51 @@
+/**
+ * With batch normalisation, each member saves statistics of its own data, for which no other member can vouch. So
+ * members exchange their statistics, and also save the model with the trimmed mean, which lies between honest values.
+ */
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import * as z from 'zod'
+import { readTensorFile, writeModelFile } from '../model/files/model-file.ts'
+import { safetensorsParts } from '../model/files/safetensors.ts'
+import { onnxName } from '../model/files/trained-model.ts'
+import { readGraph } from '../model/graph/read.ts'
+import { graphParts } from '../model/graph/write.ts'
+import { byName, digestOfFile, namesOfStatistics } from './weights.ts'
+
+export const agreedNames = ['agreed.safetensors', 'agreed.onnx'] as const
+
+/** `maxBytes` has room for 370,000 channels. ResNet-152 has 76,000. */
+export const statisticsProtocol = {
+  name: 'statistics',
+  request: z.object({}),
+  answer: z.object({ statistics: z.string() }),
+  maxBytes: 4_000_000,
+} as const
+
+const ownNotes = new Set(['ownStatistics', 'accuracy', 'accuracyStep', 'salt'])
+
+/**
+ * Saves the model in `directory` again with `statistics`, and without this member's results. So members write the same
+ * bytes. Returns the files as subjects of a statement.
+ */
+export async function writeAgreedModel(directory: string, statistics: Float32Array) {
+  const { tensors, metadata } = await readTensorFile(join(directory, 'model.safetensors'))
+  const graph = readGraph(await readFile(join(directory, onnxName)))
+  const names = namesOfStatistics(metadata)
+  const initializers = new Map(graph.initializers)
+  let end = 0
+  for (const { name, shape, values } of tensors.filter(({ name }) => names.has(name)).sort(byName)) {
+    end += values.length
+    values.set(statistics.subarray(end - values.length, end))
+    if (initializers.has(name)) initializers.set(name, { type: 'float32', shape, data: values })
+  }
+  const notes = Object.entries(metadata).filter(([key]) => !ownNotes.has(key))
+  const write = async (name: string, parts: readonly Uint8Array[]) => {
+    await writeModelFile(join(directory, name), parts)
+    return { name, digest: { sha256: await digestOfFile(join(directory, name)) } }
+  }
+  return [
+    await write(agreedNames[0], safetensorsParts({ tensors, metadata: Object.fromEntries(notes) })),
+    await write(agreedNames[1], graphParts({ ...graph, initializers, notes: new Map(notes) })),
+  ]
+}
