@@ -1,11 +1,28 @@
 /** The documents say what the code does: no code, option, setting, folder or file is left out, and none is made up. */
 import assert from 'node:assert/strict'
 import { existsSync, globSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join, normalize } from 'node:path'
+import { test } from 'node:test'
+import { renewed, withStateFiles } from '../scripts/settings.ts'
+import { readUsage } from '../scripts/usage.ts'
 import { parseAttack, splitAttacks } from '../src/attack/parse-attack.ts'
+import { exitCodeOf, exitCodes } from '../src/commands/shared/exit-codes.ts'
 import { parseRule } from '../src/gar/pipeline.ts'
+import { faultKinds } from '../src/mesh/fault.ts'
+import { refusalVerdicts } from '../src/peer/errors.ts'
+import { CodedError } from '../src/util/coded-error.ts'
 import { isModulePath } from '../src/util/module-file.ts'
-import { pageOf, root } from './markdown.ts'
+import {
+  anchorsIn,
+  inlineCode,
+  linksIn,
+  pageOf,
+  pages,
+  root,
+  section,
+  shellCommands,
+  tableRows,
+} from './markdown.ts'
 
 const errors = pageOf('docs/ERRORS.md')
 const codePattern = /^[A-Z]+(?:_[A-Z]+)+$/
