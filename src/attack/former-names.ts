@@ -3,7 +3,7 @@
  * `liars`, `liar`, `say` and `hop`.
  */
 import type { Tag, TagPattern } from '../mesh/mesh.ts'
-import { mapIterable } from '../util/map-iterable.ts'
+import { mapIterable } from './map-iterable.ts'
 import type { AdversaryWorld, Attacker, Script } from './script.ts'
 
 /** Returns a tag whose `hop` has become `round`. A tag with both comes from `{ ...tag, hop }`, so `hop` counts. */

@@ -1,6 +1,7 @@
 /** Tags, meshes and exchanges in their old shape. A tag's `round` was `hop`. */
 import { reliableBroadcast } from '../agreement/reliable-broadcast.ts'
 import { type WitnessedOptions, witnessedExchange } from '../agreement/witnessed-exchange.ts'
+import { mapIterable } from '../attack/map-iterable.ts'
 import { type ExchangeOptions, type ExchangeResult, exchange } from '../mesh/exchange.ts'
 import type {
   Delivery,
@@ -14,7 +15,6 @@ import type {
   TagPattern,
 } from '../mesh/mesh.ts'
 import { formatTag, parseTag } from '../mesh/tag.ts'
-import { mapIterable } from '../util/map-iterable.ts'
 import { loadBytes } from '../util/stored-data.ts'
 import { type Changed, changed, type Renamed, renamed, twoWay } from './adapt.ts'
 

@@ -1,4 +1,6 @@
 /** Adversary scripts in their old shape. An attacker was a `liar`, and `publish` was `say`. */
+
+import { mapIterable } from '../attack/map-iterable.ts'
 import {
   type AdversaryWorld,
   type Attacker,
@@ -11,7 +13,6 @@ import {
   type ScriptOptions,
 } from '../attack/script.ts'
 import type { PeerId } from '../mesh/mesh.ts'
-import { mapIterable } from '../util/map-iterable.ts'
 import { type Changed, changed, renamed, twoWay } from './adapt.ts'
 import {
   currentPattern,

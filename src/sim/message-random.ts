@@ -6,7 +6,7 @@
  * than keeping many generators.
  */
 import type { Random } from '../util/prng.ts'
-import { RunningHash, scramble } from '../util/running-hash.ts'
+import { RunningHash, scramble } from './running-hash.ts'
 
 export function deriveSeed(seed: number, ...names: readonly string[]): number {
   const hash = new RunningHash()

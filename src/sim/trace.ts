@@ -11,8 +11,8 @@
  * from a saved trace.
  */
 import type { Milliseconds, PeerId } from '../mesh/mesh.ts'
-import { RunningHash } from '../util/running-hash.ts'
 import { simError } from './errors.ts'
+import { RunningHash } from './running-hash.ts'
 
 /** Called with one line of text for each message that the simulator delivers. The line has no trailing newline. */
 export type TraceSink = (line: string) => void

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { RunningHash } from '../../src/util/running-hash.ts'
+import { RunningHash } from '../../src/sim/running-hash.ts'
 
 function hashOf(take: (hash: RunningHash) => void): string {
   const hash = new RunningHash()
