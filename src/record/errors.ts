@@ -24,7 +24,7 @@ export const recordSentences: Sentences<RecordProblem> = {
   RECORD_NOT_ACCEPTED: ({ reservations }) =>
     `--strict allows no reservation, and the verdict says: ${reservations.join(', ')}. Follow its advice, or ask a member for another model.`,
   RECORD_TOO_FEW: ({ vouching, f }) =>
-    `Too few members vouch for the model: ${vouching}, of whom ${f} may lie. Pass model.safetensors, because members' ONNX files can differ, or ask another member for its record.json and its model.`,
+    `Too few members vouch for the model: ${vouching}, of whom ${f} may lie. Pass agreed.onnx if there is one, or else model.safetensors, because members' ONNX files can differ. Or ask another member for its record.json and its model.`,
 }
 
 export const recordError = createErrorFactory(recordSentences)

@@ -70,6 +70,8 @@ const statementSchema = z.object({
     earlier: z.array(runSummarySchema).max(maxEarlierMembers).optional(),
     /** The members whose statistics of batch normalisation the signer has received. */
     statisticsFrom: z.array(peerIdSchema).max(maxMembers).optional(),
+    /** The digests of those that are like the agreed statistics. */
+    typicalStatistics: z.array(digestSchema).max(maxMembers).optional(),
     firstWeights: digestSchema.optional(),
     previousRecord: digestSchema.optional(),
     scripts: z.array(digestSchema).max(maxSignedScripts),

@@ -105,7 +105,7 @@ export async function openWeightFile(path: string): Promise<WeightFile> {
   }
 }
 
-/** Returns the SHA-256 of an ONNX file without its metadata, that without a member's own statistics too, and the digest of its meaning. */
+/** Returns the SHA-256 of an ONNX file without its metadata, the digests of `digestsApart`, and that of its meaning. */
 export async function digestsOfOnnx(path: string) {
   const { size } = await stat(path)
   const spans: Span[] = []
@@ -125,21 +125,28 @@ export async function digestsOfOnnx(path: string) {
     }
     begin = end
   }
-  const sharedGraph = notes.ownStatistics
-    ? await digestWithout(namesOfStatistics(notes), path, spans)
-    : undefined
-  return { graph: await digestOf(readSpans(path, spans)), sharedGraph, meaning: digestOfMeaning(notes) }
+  const { sharedGraph, statistics } = notes.ownStatistics
+    ? await digestsApart(namesOfStatistics(notes), path, spans)
+    : {}
+  return {
+    graph: await digestOf(readSpans(path, spans)),
+    sharedGraph,
+    statistics,
+    meaning: digestOfMeaning(notes),
+  }
 }
 
-/** Sets the named initializers to 0. The digest covers their names, so that no other tensor can hide among them. */
-async function digestWithout(names: ReadonlySet<unknown>, path: string, spans: readonly Span[]) {
+/** Digests the named initializers, and the file with these set to 0. That covers their names, so that no other tensor can hide among them. */
+async function digestsApart(names: ReadonlySet<unknown>, path: string, spans: readonly Span[]) {
   const bytes = await readFile(path)
-  for (const tensor of new Message(bytes).message(7).messages(5))
-    if (names.has(tensor.text(8))) tensor.bytes(9)?.fill(0)
-  return digestOf(
-    spans.map(({ begin, end }) => bytes.subarray(begin, end)),
-    [...names],
-  )
+  const named = Array.from(new Message(bytes).message(7).messages(5), (one) => ({
+    name: one.text(8),
+    data: one.bytes(9) ?? Buffer.of(),
+  })).filter(({ name }) => names.has(name))
+  const statistics = await digestOf(named.sort(byName).map(({ data }) => data))
+  for (const { data } of named) data.fill(0)
+  const rest = spans.map(({ begin, end }) => bytes.subarray(begin, end))
+  return { statistics, sharedGraph: await digestOf(rest, [...names]) }
 }
 
 /** Returns the Euclidean distance between two models of float32, divided by the length of `own`. */

@@ -121,7 +121,7 @@ async function trainOnTables(t: TestContext, nameOrFile: string | Uint8Array) {
   for (let member = 0; member < 4; member++) {
     const rows = Array.from(
       { length: 40 },
-      (_, i) => `${i + member / 8},${(i * 7) % 11}.5,${i < 20 ? 'no' : 'yes'}`,
+      (_, i) => `${i + (member === 0 ? 60 : member / 8)},${(i * 7) % 11}.5,${i < 20 ? 'no' : 'yes'}`,
     )
     await writeFile(dataset(member), ['a,b,ill', ...rows].join('\n'))
   }
@@ -169,6 +169,8 @@ test('one member vouches for its own statistics of batch normalisation, and all 
     )
     assert.match(await verify(first, join(second.data, `agreed.${kind}`)), /\nAccepted: 4 members/)
   }
+  // The first site's measurements have an offset.
+  await assert.rejects(verify(first, join(first.data, 'model.onnx')), { code: 'RECORD_TOO_FEW' })
   const { tensors, metadata } = await readTensorFile(path)
   const [name] = JSON.parse(metadata.ownStatistics ?? '')
   const statisticIn = async (...path: string[]) =>

@@ -152,8 +152,11 @@ export async function checkRecord(content: unknown, file: string) {
     models: models.sort((a, b) => b.vouching - b.f - (a.vouching - a.f)),
     /** The ONNX files. */
     graphs: tally(({ subject }) => subject[1]?.digest.graphSha256),
-    /** The same without each member's statistics of batch normalisation. */
-    sharedGraphs: tally(({ subject }) => subject[1]?.digest.sharedGraphSha256),
+    /** The same without statistics of batch normalisation, by the signers that find these statistics typical. */
+    sharedGraphs: (statistics = '') =>
+      tally(({ subject, predicate }) =>
+        predicate.typicalStatistics?.includes(statistics) ? subject[1]?.digest.sharedGraphSha256 : undefined,
+      ),
     agreedFiles: agreedNames.flatMap((name) =>
       tally(({ subject }) => subject.find((one) => one.name === name)?.digest.sha256),
     ),

@@ -40,7 +40,10 @@ function withWeights(backing: Backing, models: RecordFindings['models']): Vouche
 async function findGraph({ models, graphs, sharedGraphs }: RecordFindings, file: string) {
   const { meaning, ...digests } = await digestsOfOnnx(file)
   const graph = signed(graphs, digests.graph)
-  const shared = graph && graph.vouching <= graph.f ? signed(sharedGraphs, digests.sharedGraph) : undefined
+  const shared =
+    graph && graph.vouching <= graph.f
+      ? signed(sharedGraphs(digests.statistics), digests.sharedGraph)
+      : undefined
   const model = graph && withWeights(shared ?? graph, models)
   return {
     meaning,

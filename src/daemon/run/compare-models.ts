@@ -66,19 +66,26 @@ export async function signAgreedModel(comparison: Comparison): Promise<void> {
   const answers = await Promise.all(
     Array.from(alike, async ([peer, statement]) => {
       const bytes = peer === host.self ? mine : await fetch(peer)
-      if (bytes.length !== mine.length || toHex(sha256(bytes)) !== statisticsOf(statement)) return []
+      const digest = toHex(sha256(bytes))
+      if (bytes.length !== mine.length || digest !== statisticsOf(statement)) return []
       const values = new Float32Array(new Uint8Array(bytes).buffer)
-      return allFinite(values) ? [{ peer, values }] : []
+      return allFinite(values) ? [{ peer, values, digest }] : []
     }),
   )
   const valid = answers.flat().sort((a, b) => (a.peer < b.peer ? -1 : 1))
   const vectors = valid.map(({ values }) => values)
-  const files = vectors.length > 2 * f ? await writeAgreedModel(data, fallbackRule.aggregate(vectors, f)) : []
+  const { files = [], isTypical } =
+    vectors.length > 2 * f ? await writeAgreedModel(data, fallbackRule.aggregate(vectors, f)) : {}
   // These would be the files of the previous run, which `round-N` has.
   if (files.length === 0 && own.predicate.previousRecord)
     for (const name of agreedNames) await rm(join(data, name), { force: true })
   const statisticsFrom = valid.map(({ peer }) => peer)
-  seal({ ...own, subject: [...own.subject, ...files], predicate: { ...own.predicate, statisticsFrom } })
+  const typicalStatistics = valid.filter(({ values }) => isTypical?.(values)).map(({ digest }) => digest)
+  seal({
+    ...own,
+    subject: [...own.subject, ...files],
+    predicate: { ...own.predicate, statisticsFrom, typicalStatistics },
+  })
   const isAgreeing = (peer: PeerId) =>
     alike.has(peer) && !exchange.statements.get(peer)?.predicate.statisticsFrom
   await exchange.settle(signal, isAgreeing, 2 * callTimeoutMs)
