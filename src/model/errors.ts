@@ -21,7 +21,7 @@ export type ModelProblem =
       readonly reason?: string | undefined
       readonly isStopped?: boolean
     }
-  | { readonly code: 'MODEL_TRAINER_LEFT' }
+  | { readonly code: 'MODEL_TRAINER_LEFT'; readonly isAlone?: boolean }
   | { readonly code: 'MODEL_TRAINER_NO_SOCKET' }
   | { readonly code: 'MODEL_TRAINER_UNGUARDED' }
   | { readonly code: 'MODEL_TRAINER_OVERWROTE'; readonly files: readonly string[]; readonly copies: string }
@@ -119,14 +119,16 @@ export const modelSentences: Sentences<ModelProblem> = {
     `In several rounds up to round ${p.round}, the trainer's results did not depend on the swarm's model, so this member trains alone. Check that the script does not replace that model after receive, as by a checkpoint or a copy of its own. If it trains until it converges, train less in a round.`,
   MODEL_TRAINER_LOST_ROUND: (p) =>
     `The trainer failed in round ${p.round} and could not repeat that training, so the model lacks it. The log has the failure. Repair the script before the next run.`,
-  MODEL_TRAINER_LEFT: () =>
-    'The trainer left its loop and exited, and did not run to its end again with the final model. So its own files may not hold that model: it is model.safetensors in the state directory. To get it in the script, put the loop into `with medoid.join(model) as swarm:`.',
+  MODEL_TRAINER_LEFT: (p) =>
+    p.isAlone
+      ? "The trainer left its loop in a run alone, and was started again to save the swarm's model. For a verdict, put the loop into `with medoid.join(model) as swarm:`."
+      : 'The trainer left its loop and exited, and did not run to its end again with the final model. So its own files may not hold that model: it is model.safetensors in the state directory. To get it in the script, put the loop into `with medoid.join(model) as swarm:`.',
   MODEL_TRAINER_NO_SOCKET: () =>
     'The trainer began to train alone, because its environment lacks MEDOID_SOCKET. A wrapper such as docker, ssh or env -i must pass on all MEDOID_* variables, and share the temporary folder and /dev/shm. Or start medoid itself within that wrapper.',
   MODEL_TRAINER_OVERWROTE: (p) =>
     `These files changed while the trainer ran outside the swarm, so they may not hold the swarm's results: ${listOf(p.files)}. Their earlier versions are in ${p.copies}. Let the script save in medoid.state_directory, or only if medoid.phase is "swarm".`,
   MODEL_TRAINER_UNGUARDED: () =>
-    'The trainer left its loop early and ran on, so a run alone could overwrite the files that it saves. It gets an own model only with --baseline. Put the loop into `with medoid.join(model) as swarm:`, and save after that block.',
+    'The trainer left its loop early and ran on, so a run alone could overwrite the files that it saves. It runs alone only with --baseline. Put the loop into `with medoid.join(model) as swarm:`, and save after that block.',
   MODEL_TRAINER_NO_FINAL_MODEL: (p) =>
     p.isStopped
       ? `The trainer was busy or had ended when this member stopped, so it did not receive the latest model. ${afterStop}`

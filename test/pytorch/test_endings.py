@@ -130,3 +130,26 @@ def test_no_run_outside_the_swarm_loses_a_file_of_the_script(tmp_path):
     assert "TRAINER_OVERWROTE" in done.stdout, done
     assert {copy.read_text() for copy in tmp_path.glob("state/overwritten-*/in-loop")} == {"swarm", "own"}
     assert (tmp_path / "final").read_text() == "swarm"
+
+
+ESCAPES = """
+import medoid, pathlib
+model = {"w": [0.0]}
+measure = lambda: {"loss": 9 - model["w"][0], "samples": 1}
+swarm = medoid.join(model, measure, validate=lambda: measure())
+try:
+    while swarm.receive():
+        model["w"][0] += 1
+        swarm.send()
+        if medoid.phase == "alone":
+            ESCAPE
+finally:
+    pathlib.Path("final").write_text(str(model["w"]))
+"""
+
+
+@pytest.mark.parametrize("escape", ["break", "raise OSError"])
+def test_a_script_that_saves_after_leaving_its_run_alone_saves_the_swarms_model_again(tmp_path, escape):
+    code, output = up_alone(tmp_path, ESCAPES.replace("ESCAPE", escape))
+    assert code == 0 and "no verdict" in output and (tmp_path / "final").read_text() == "[4.0]", output
+    assert not list(tmp_path.glob("state/overwritten-*"))

@@ -13,9 +13,9 @@ import { CodedError, printable } from '../../util/coded-error.ts'
 import { formatBytes } from '../../util/format.ts'
 import { type Log, silentLog } from '../../util/log.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
+import { scriptFacts, withTemporaryScript } from '../shared/script-facts.ts'
 import { newSwarm } from '../swarm/init.ts'
 import { defaultEpsilon } from '../swarm/private-defaults.ts'
-import { scriptFacts, withTemporaryScript } from '../swarm/script-facts.ts'
 import type { DoctorFlags, ReportFinding } from './checks.ts'
 
 /** Reads a log. `up` restarts a script that fails, and waits for an absent founder. A trial must end with that error. */

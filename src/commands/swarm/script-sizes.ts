@@ -3,8 +3,8 @@ import { checkPrivateMember } from '../../daemon/start/privacy-choices.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import { startTrainer } from '../../model/trainer/trainer.ts'
 import { silentLog } from '../../util/log.ts'
+import { scriptFacts, withTemporaryScript } from '../shared/script-facts.ts'
 import type { KnownSizes } from './privacy-forecast.ts'
-import { scriptFacts, withTemporaryScript } from './script-facts.ts'
 
 export interface ScriptToAsk {
   readonly command: string

@@ -15,11 +15,16 @@ import { formatSwarmDescription, parseSwarmDescription } from '../../daemon/swar
 import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
 import { turnTf32Off } from '../../model/engines/cuda/tf32.ts'
 import { startTrainer, type Trainer, type TrainerOptions } from '../../model/trainer/trainer.ts'
-import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
 import { commandError } from '../shared/errors.ts'
+import {
+  type ScriptSwarm,
+  scriptFacts,
+  scriptProtocol,
+  storedSwarms,
+  withTemporaryScript,
+} from '../shared/script-facts.ts'
 import { type ChoiceOptions, chooseStateDirectory, readFoundedRuns } from './choose-state-directory.ts'
 import { awaitsScript, type FoundingModel, foundingModel } from './founding-model.ts'
-import { type ScriptSwarm, scriptFacts, scriptProtocol, withTemporaryScript } from './script-facts.ts'
 
 export interface TrainerFlags extends Pick<TrainerOptions, 'command' | 'timeoutMs' | 'log' | 'signal'> {
   /** The state directory. @default a free directory under `.medoid` */
@@ -187,13 +192,6 @@ async function start(
   const trainer = await startTrainer({ ...options, isPlain, run, swarms: () => storedSwarms(data) })
   onStart(trainer)
   return trainer
-}
-
-/** Returns the ids of the directory's swarm, and of the swarm that it continues. */
-async function storedSwarms(data: string): Promise<string[]> {
-  const membership = await readMembership(data)
-  if (membership === undefined) return []
-  return [swarmIdOf(membership.document), storedSettings(membership)?.continues?.swarm ?? []].flat()
 }
 
 /**

@@ -2,8 +2,10 @@
  * Runs a member's script without the swarm: from its first model for comparison, and for an own model.
  *
  * Each run is a new process, so its optimiser and its schedule start anew. It has a temporary state directory, and is
- * ended within its loop. So the code after the loop runs only once, with the swarm's model.
+ * ended within its loop. A script without `with` can escape that by a `break`. It is then started with the swarm's
+ * model once more, so that it saves the right model last.
  */
+import { resolve } from 'node:path'
 import { daemonError } from '../../daemon/errors.ts'
 import { readScriptModel } from '../../daemon/learner/script-model.ts'
 import { ownName } from '../../daemon/membership/member-names.ts'
@@ -11,14 +13,16 @@ import { memberNumber } from '../../daemon/membership/member-number.ts'
 import { readTakenRun } from '../../daemon/membership/next-run.ts'
 import { modelPath, readMembership } from '../../daemon/state/state-directory.ts'
 import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
+import { modelError } from '../../model/errors.ts'
 import { readModel, writeModel } from '../../model/files/model-file.ts'
-import type { ScriptRunFacts, TrainerReport } from '../../model/trainer/messages.ts'
+import { LeftMark } from '../../model/trainer/left-mark.ts'
+import type { ScriptPhase, ScriptRunFacts, TrainerReport } from '../../model/trainer/messages.ts'
 import { firstModelDigest } from '../../model/trainer/script-tensors.ts'
-import { TrainerScript } from '../../model/trainer/trainer-script.ts'
+import { TrainerScript, type TrainerScriptOptions } from '../../model/trainer/trainer-script.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { bytesOf } from '../../util/typed-array.ts'
 import { commandError } from '../shared/errors.ts'
-import { scriptFacts, withTemporaryScript } from '../swarm/script-facts.ts'
+import { scriptFacts, storedSwarms, withTemporaryScript } from '../shared/script-facts.ts'
 import type { BaselineOptions, BaselineResult } from './baseline.ts'
 import { type Candidate, competes, type OwnModel, ownNotes, ownPath, ownRounds } from './own-model.ts'
 import { keepScriptFiles } from './script-files.ts'
@@ -66,12 +70,26 @@ export async function measureScript(
   const name = (await ownName(data, settings, peer)) ?? peer
   const member = { member: memberNumber(membership, peer), name, dataset }
   const options = { command, timeoutMs, onOutput, signal, environment, isPlain: scriptModel === undefined }
+  const factsOf = (phase: ScriptPhase) => ({
+    ...scriptFacts({ settings, membership }, member, phase),
+    ...identity,
+    local,
+  })
+  await using copies = await keepScriptFiles(process.cwd(), data, onWarning)
+  const repair = async (error: unknown): Promise<never> => {
+    const hasLeft = isCodedError(error, 'MODEL_TRAINER_LEFT')
+    if (hasLeft) new LeftMark(data).set(true)
+    // Most crashes save nothing, and then the script's files are better left as they are.
+    if (hasLeft || (isCodedError(error, 'MODEL_TRAINER_EXITED') && (await copies?.findLost())?.length))
+      await handOverAgain(data, { ...options, run: { ...factsOf('swarm'), state: resolve(data) } })
+    throw hasLeft ? modelError({ code: 'MODEL_TRAINER_LEFT', isAlone: true }) : error
+  }
   const withScript = <T>(phase: 'alone' | 'own', steps: number, use: (script: TrainerScript) => Promise<T>) =>
     withTemporaryScript(
-      { ...scriptFacts({ settings, membership }, member, phase), ...identity, steps, local },
+      { ...factsOf(phase), steps },
       (run) => TrainerScript.start({ ...options, run }),
       use,
-    )
+    ).catch(repair)
 
   let best: Best | undefined
   const compete = async (script: TrainerScript, model: Float32Array, candidate: Candidate) => {
@@ -93,7 +111,6 @@ export async function measureScript(
     }
   }
 
-  await using _copies = await keepScriptFiles(process.cwd(), data, onWarning)
   const { alone, validates, tensors } = await withScript('alone', training.steps, async (script) => {
     const model = await script.readFirstModel()
     const stored = await readScriptModel(data, script.tensors, firstModel)
@@ -129,6 +146,22 @@ export async function measureScript(
   // A script that has diverged is ended, so a new one must measure.
   const test = ownTest ?? (await withScript('own', rounds, (script) => script.evaluate(model)))
   return { ...baseline, own: measured(test), ownModel }
+}
+
+/** Lets the script run to its end with the swarm's final model. @throws MODEL_TRAINER_*, MODEL_FILE_FAILED */
+async function handOverAgain(data: string, options: TrainerScriptOptions): Promise<void> {
+  const script = await TrainerScript.start({ ...options, swarms: () => storedSwarms(data) })
+  try {
+    const { parameters } = await readModel(modelPath(data), {
+      name: 'model of the script',
+      ...script.tensors,
+    })
+    if (script.evaluates) await script.evaluate(parameters)
+    const failure = await script.end(parameters, false)
+    if (failure !== undefined) throw failure
+  } finally {
+    await script.stop()
+  }
 }
 
 /** Whether `report` has the higher accuracy, or else the lower loss. One with neither, or with NaN, is never better. */

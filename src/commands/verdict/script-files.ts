@@ -19,12 +19,17 @@ const maxBytes = 2 ** 30
 
 const toolNames = /^(?:\..*|node_modules|__pycache__|site-packages)$/
 
+interface KeptFiles extends AsyncDisposable {
+  /** Returns the files that have been overwritten or removed. */
+  findLost(): Promise<string[]>
+}
+
 /** Copies the files of `folder` that are newer than the member's key in `data`. Dispose of it after the script's run. */
 export async function keepScriptFiles(
   folder: string,
   data: string,
   warn: (text: string) => void,
-): Promise<AsyncDisposable | undefined> {
+): Promise<KeptFiles | undefined> {
   const key = await stat(keyPath(data)).catch(() => undefined)
   const files = key === undefined ? [] : await recentFiles(folder, key.mtimeMs)
   if (files.length === 0) return undefined
@@ -39,14 +44,17 @@ export async function keepScriptFiles(
       // The file is unreadable or gone, or the disk is full.
     }
   }
+  const findLost = async () => {
+    const lost: string[] = []
+    for (const name of copied)
+      if (!(await beginsWith(join(folder, name), join(copies.path, name)))) lost.push(name)
+    return lost
+  }
   return {
+    findLost,
     async [Symbol.asyncDispose]() {
-      const lost: string[] = []
-      for (const name of copied) {
-        const copy = join(copies.path, name)
-        if (await beginsWith(join(folder, name), copy)) await rm(copy)
-        else lost.push(name)
-      }
+      const lost = await findLost()
+      for (const name of copied) if (!lost.includes(name)) await rm(join(copies.path, name))
       if (lost.length === 0) await copies.remove()
       else warn(modelError({ code: 'MODEL_TRAINER_OVERWROTE', files: lost, copies: copies.path }).message)
     },
