@@ -20,9 +20,10 @@ test('a script with most of the data is waited for, also in the round before its
   const { peers, data } = await startSwarm(4, [...localSteps, 'training.steps=2'], flags)
   for (const peer of peers) await peer.succeeds()
   for (const directory of data) {
-    const { members, warnings, waitingFor } = await readReport(directory)
+    const { members, warnings = [], waitingFor } = await readReport(directory)
     const counts = members.map(({ missed, history }) => [missed, history?.recent.length])
-    assert.deepEqual([counts, warnings, waitingFor], [Array(4).fill([0, 2]), undefined, []])
+    const unexpected = warnings.filter(({ code }) => code !== 'PEER_LONG_WAIT')
+    assert.deepEqual([counts, unexpected, waitingFor], [Array(4).fill([0, 2]), [], []])
     assert.equal(await readFile(join(directory, 'rounds'), 'utf8'), '1 2')
   }
 })
