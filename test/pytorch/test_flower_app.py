@@ -301,3 +301,12 @@ def test_code_that_does_not_run_and_another_number_of_rounds_get_a_warning(daemo
     daemon()
     run(more)
     assert warning in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("more", ["client = ClientApp(); client.train()(train)", "strategy.fraction_evaluate = 0.0"])
+def test_an_app_that_only_evaluate_fn_measures_gets_no_false_verdict(daemon, run, monkeypatch, more):
+    monkeypatch.setenv("MEDOID_PHASE", "alone")
+    monkeypatch.delenv("MEDOID_STATE")
+    daemon("train", "evaluate", "end")
+    with pytest.raises(RuntimeError, match="pass --always-evaluate-fn"):
+        run("options = {'evaluate_fn': print}\n" + more)
