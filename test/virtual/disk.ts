@@ -61,7 +61,11 @@ export class VirtualDisk {
     statfs: async () => ({ bavail: 1e6, bsize: 4096 }),
     realpath: async (path: string) => path,
     readdir: async () => [...this.#files.keys()],
-    stat: async (path: string) => ({ mode: 0o600, size: this.#file(path).content.length }),
+    stat: async (path: string) => ({
+      mode: 0o600,
+      size: this.#file(path).content.length,
+      isFile: () => true,
+    }),
     readFile: async (path: string, encoding?: 'utf8') =>
       encoding ? this.#file(path).content.toString() : Buffer.from(this.#file(path).content),
     rm: (path: string) => this.#operate('rm', path, () => this.#files.delete(basename(path))),
