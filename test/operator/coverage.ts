@@ -17,7 +17,7 @@ export const drawn: Record<string, string> = {
   pack: '--data --out --whole-log',
   evaluate: '--own --no-calibration --json',
   predict: '--own --no-calibration --out --json',
-  verify: '--swarm-id --roster --card --json',
+  verify: '--swarm-id --roster --signer --strict --card --json',
 }
 
 /** By reason. A command without options stands for all of them. */

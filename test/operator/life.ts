@@ -1,7 +1,7 @@
 /** One sequence: its sites and processes, and the model, which is all that the test knows to have happened. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, realpathSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, realpathSync, rmSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { type AddressInfo, createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -79,11 +79,14 @@ export class Life {
   /** The first evidence against each invariant. */
   readonly violations = new Map<string, string>()
   readonly #servers: Server[] = []
+  /** A script at the gate ends when this file is gone. */
+  readonly #endScripts = () => rmSync(join(this.root, 'gate'), { force: true })
 
   constructor(search: Search, setup: Setup) {
     this.search = search
     this.setup = setup
     mkdirSync(join(this.root, 'tmp'))
+    process.once('exit', this.#endScripts)
   }
 
   /** Any number names a member. */
@@ -179,8 +182,8 @@ export class Life {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    // A script at the gate ends when this file is gone.
-    await rm(join(this.root, 'gate'), { force: true })
+    this.#endScripts()
+    process.off('exit', this.#endScripts)
     await killAll(this.processes)
     for (const server of this.#servers) server.close()
     if (!this.search.keepsFiles) await rm(this.root, { recursive: true, maxRetries: 5 })
