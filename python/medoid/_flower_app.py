@@ -30,7 +30,6 @@ from flwr.serverapp.strategy import Strategy
 from . import _environment
 from ._connection import planned_steps
 from ._flower_rounds import MessageRounds, Options, ProxyRounds
-from ._phase import is_outside_swarm
 
 _RUN_ID = 1
 #: Flower's `SUPERLINK_NODE_ID`. Nodes have higher ids.
@@ -63,8 +62,8 @@ def run_app(arguments: Sequence[str]) -> None:
     server, client = (_load(components[name], folder) for name in ("serverapp", "clientapp"))
     context = Context(_RUN_ID, _SERVER_ID + _environment.member, node_config, RecordDict(), dict(run_config))
     grid = LocalGrid(client, context, members)
-    # Many apps save their model in `evaluate_fn`, and an absolute path leads out of the working copy.
-    calls_evaluate_fn = flags.always_evaluate_fn or not (flags.no_evaluate_fn or is_outside_swarm())
+    # Many apps save their model in `evaluate_fn`. The verdict needs its metrics, but doctor does not.
+    calls_evaluate_fn = not flags.no_evaluate_fn and os.environ.get("MEDOID_PHASE") != "doctor"
     with _rounds_of_the_swarm(grid, Options(flags.exchange, flags.local, calls_evaluate_fn)):
         server(grid, Context(_RUN_ID, _SERVER_ID, {}, RecordDict(), run_config))
     if not grid.has_run:
@@ -95,9 +94,7 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
     parser.add_argument("app", type=Path, help="the folder with the app's pyproject.toml")
     parser.add_argument("--run-config", "-c", action="append", help="as for flwr run")
     parser.add_argument("--node-config", action="append", help="as for flower-supernode")
-    central = parser.add_mutually_exclusive_group()
-    central.add_argument("--no-evaluate-fn", action="store_true", help="leave out the ServerApp's own evaluation")
-    central.add_argument("--always-evaluate-fn", action="store_true", help="call it for the verdict and doctor too")
+    parser.add_argument("--no-evaluate-fn", action="store_true", help="leave out the ServerApp's own evaluation")
     parser.add_argument("--exchange", action="append", default=[], metavar="NAME", help="as in medoid.join")
     parser.add_argument("--local", action="append", default=[], metavar="NAME", help="as in medoid.join")
     return parser.parse_args(arguments)

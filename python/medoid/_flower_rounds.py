@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import re
 import time
 from abc import ABC, abstractmethod
@@ -65,11 +64,6 @@ class _Rounds(ABC):
                 f"are wrong. Set its key with --run-config 'KEY={steps}', or let it read num-server-rounds."
             )
 
-    def refuse_empty_verdict(self) -> None:
-        """Without metrics, the verdict would take the run alone for one that has diverged."""
-        if os.environ.get("MEDOID_PHASE") == "alone":
-            raise RuntimeError("Only evaluate_fn measures this app. If it saves no files, pass --always-evaluate-fn.")
-
     def run(self, first: Arrays) -> Arrays:
         """Returns the final model."""
         model = ClientArrays(list(first.values()), _roles_of(first))
@@ -80,8 +74,6 @@ class _Rounds(ABC):
 
         def evaluate() -> Metrics:
             own, central = measure(is_validation=False), self.evaluate_centrally(round, arrays())
-            if not own and not self.options.calls_evaluate_fn:
-                self.refuse_empty_verdict()
             return _with_usual_names({**own, **{f"server_{key}": central[key] for key in central}} if own else central)
 
         def measure(is_validation: bool) -> Metrics:
@@ -181,8 +173,6 @@ class MessageRounds(_Rounds):
         handlers = getattr(self.grid.client, "_registered_funcs", ())
         self._has_handler = any(name.startswith("evaluate.") for name in handlers)
         self.evaluates = self._has_handler or self._evaluate_fn is not None
-        if evaluate_fn is not None and not self.evaluates:
-            self.refuse_empty_verdict()
         self.validates = "evaluate.validate" in handlers
         with self.grid.opened_for(self.strategy):
             self._result.arrays = _record_of(self.run(_arrays_in(initial_arrays)))

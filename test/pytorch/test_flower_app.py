@@ -268,10 +268,10 @@ options = {"evaluate_fn": save}
 """
 
 
-@pytest.mark.parametrize(("phase", "flags"), [("alone", []), ("doctor", []), ("own", ["--always-evaluate-fn"])])
-def test_a_run_outside_the_swarm_leaves_the_files_of_an_app_alone(daemon, run, tmp_path, monkeypatch, phase, flags):
+@pytest.mark.parametrize(("phase", "final"), [("alone", "final"), ("own", "final"), ("doctor", "{}/app/final")])
+def test_a_run_outside_the_swarm_leaves_the_files_of_an_app_alone(daemon, run, tmp_path, monkeypatch, phase, final):
     site = tmp_path / "site"
-    files = {name: "swarm" for name in ("data", "final", "far/head", "app/out/head", "app/state/identity.key")}
+    files = {name: "swarm" for name in ("data", "app/final", "far/head", "app/out/head", "app/state/identity.key")}
     files["app/large"] = "x" * 10_001
     for name, text in files.items():
         (site / name).parent.mkdir(parents=True, exist_ok=True)
@@ -283,9 +283,10 @@ def test_a_run_outside_the_swarm_leaves_the_files_of_an_app_alone(daemon, run, t
     monkeypatch.setenv("MEDOID_PHASE", phase)
     monkeypatch.setattr("medoid._working_copy._MAX_BYTES", 10_000)
     daemon(request(1), "evaluate", "end")
-    app = run(SAVING % str(site / "final"), *flags, folder=Path())
+    app = run(SAVING % final.format(site), folder=Path())
     assert app.seen[1:] == [["swarm", files["app/large"], "swarm", "swarm"], [True, True]]
-    assert {name: (site / name).read_text() for name in files} == {**files, "final": "alone" if flags else "swarm"}
+    assert {name: (site / name).read_text() for name in files} == files
+    assert Path("final").read_text() == ("swarm" if phase == "doctor" else "alone")
     assert not (site / "app/new").exists() and not (site / "app/line/beside").exists()
 
 
@@ -301,12 +302,3 @@ def test_code_that_does_not_run_and_another_number_of_rounds_get_a_warning(daemo
     daemon()
     run(more)
     assert warning in capsys.readouterr().err
-
-
-@pytest.mark.parametrize("more", ["client = ClientApp(); client.train()(train)", "strategy.fraction_evaluate = 0.0"])
-def test_an_app_that_only_evaluate_fn_measures_gets_no_false_verdict(daemon, run, monkeypatch, more):
-    monkeypatch.setenv("MEDOID_PHASE", "alone")
-    monkeypatch.delenv("MEDOID_STATE")
-    daemon("train", "evaluate", "end")
-    with pytest.raises(RuntimeError, match="pass --always-evaluate-fn"):
-        run("options = {'evaluate_fn': print}\n" + more)
