@@ -30,6 +30,9 @@ test('text without a credential stays as it is', () => {
     'train.py --max-tokens 512 --tokenizer bert --pad-token x --use-token --epochs 3',
     "eos_token='</s>' ms/token=3 tokens=9 pass=2",
     'https://registry/@scope/name?page=2 ann@example.org',
+    'docker://registry:5000/image@sha256:ab',
+    '{"url":"http://host:5000","recall@5":0.9}',
+    'loss_token=0.31 forward_pass=12ms --two-pass 1',
   ])
     assert.equal(hide(text), text)
 })
@@ -39,7 +42,9 @@ test('a credential of the command or the environment is hidden anywhere, unless 
     'train.py --token madeup-one',
     'Http_Proxy=http://ann:made#uptwo@proxy',
     'A_TOKEN=1',
+    'DATA=abfss://training@store/scans',
   ])
+  assert.equal(filter('python training.py'), 'python training.py')
   assert.equal(filter('step 1: madeup-one, made#uptwo'), 'step 1: ***, ***')
 })
 
