@@ -1,4 +1,6 @@
 /** Runs a whole swarm on this machine, with a process of `medoid up` for each member. */
+
+import { globSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
 import { dirname, join } from 'node:path'
@@ -109,7 +111,9 @@ export async function runRehearsal(
     signal.throwIfAborted()
     return report
   } finally {
-    if (rehearsal.keep) screen.print(`kept: ${root}`)
+    // A warning has pointed the user to these copies.
+    const hasCopies = globSync('*/overwritten-*', { cwd: root }).length > 0
+    if (rehearsal.keep || hasCopies) screen.print(`kept: ${root}`)
     else await remove()
   }
 }

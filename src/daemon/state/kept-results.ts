@@ -1,7 +1,7 @@
 /** Keeps the results in a state directory from being overwritten by the next run, or taken for its own. */
-import { createReadStream, existsSync } from 'node:fs'
+import { createReadStream, existsSync, statSync } from 'node:fs'
 import { readdir, rename } from 'node:fs/promises'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import type { Step } from '../../mesh/mesh.ts'
 import { digestOfFile } from '../../record/weights.ts'
 import type { Log } from '../../util/log.ts'
@@ -13,6 +13,15 @@ import { filesFor, rowOf, statePath } from './state-files.ts'
 const copy = (name: string, from: string, to: string) =>
   writeFileAtomic(join(to, name), createReadStream(join(from, name)))
 
+/** The results of the table, and the models that a script has saved beside them, such as `model.pt`. */
+async function resultsIn(data: string): Promise<string[]> {
+  const ofScript = (await readdir(resolve(data))).filter(
+    (name) =>
+      /^(?:model|own)\.\w+$/.test(name) && statSync(join(data, name), { throwIfNoEntry: false })?.isFile(),
+  )
+  return [...new Set([...filesFor('rounds', data), ...ofScript])]
+}
+
 /**
  * Copies the result of the finished run to `round-N`. The folder may exist: from an earlier attempt, or as a script's
  * own. No file in it is replaced.
@@ -22,7 +31,7 @@ const copy = (name: string, from: string, to: string) =>
 export async function keepFinishedRun(data: string, step: Step): Promise<void> {
   const folder = join(data, `round-${step}`)
   const runIn = async (path: string) => (await readMembership(path).catch(() => undefined))?.signed.roster.run
-  const { kept = [], missing = [] } = Object.groupBy(filesFor('rounds', data), (name) =>
+  const { kept = [], missing = [] } = Object.groupBy(await resultsIn(data), (name) =>
     existsSync(join(folder, name)) ? 'kept' : 'missing',
   )
   if ((await runIn(folder)) !== (await runIn(data)))
@@ -43,16 +52,18 @@ export async function keepForeignResults(data: string, run: string, log: Log): P
   if (existsSync(statePath(data, 'swarm.json'))) return
   // A member that has lost only that file is admitted to its run again.
   if ((await readReservation(data, run)) !== undefined) return
-  const results = filesFor('rounds', data).filter((name) => !rowOf(data, name)?.copiedBy?.includes('from'))
-  const names = [...results, ...(await readdir(data)).filter((name) => rowOf(data, name)?.holds)]
-  if (names.length === 0) return
+  const folders = (await readdir(data)).filter((name) => rowOf(data, name)?.holds)
+  const names = [...(await resultsIn(data)).filter((name) => name !== 'names.json'), ...folders]
+  // The user's own files, and those that `--from` has brought, are in no danger.
+  const rows = names.map((name) => rowOf(data, name))
+  if (rows.every((row) => row === undefined || row.copiedBy?.includes('from'))) return
   let number = 1
   while (existsSync(join(data, `earlier-${number}`))) number++
   const folder = join(data, `earlier-${number}`)
   await makeDirectory(folder, { mode: 0o700 })
   // The swarm file or the script may name a model as its start, so it also stays in place.
   for (const name of names)
-    await (/\.(?:onnx|safetensors)$/.test(name)
+    await (/^(?:model|own)\./.test(name)
       ? copy(name, data, folder)
       : rename(join(data, name), join(folder, name)))
   log.warn(`this run would replace ${names.join(', ')}; they are kept in ${folder}`)
