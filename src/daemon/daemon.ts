@@ -220,6 +220,7 @@ async function startStatus(
     names: peer.names,
     privacy: () => privacy?.status(),
   })
+  tracker.scriptEvaluates = options.learner instanceof Trainer && options.learner.evaluates
   let publishing = Promise.resolve()
   cleanup.add(() => publishing)
   tracker.onEvaluation = (evaluation) => {

@@ -202,7 +202,11 @@ async function ask<T>(
  */
 export function explainSilence(data: string, { pid, host }: LockHolder): CodedError | undefined {
   const reason = `it was started on ${printable(host)}, as process ${pid}, and may still run. Ask on that machine`
-  if (host !== hostname()) return daemonError({ code: 'DAEMON_NO_ANSWER', data, reason })
+  // Without the lock it has probably ended, as in a replaced container. But some network disks have no locks.
+  if (host !== hostname())
+    return isInUse(data)
+      ? daemonError({ code: 'DAEMON_NO_ANSWER', data, reason })
+      : new CodedError({ code: 'DAEMON_NOT_RUNNING', data }, `No peer answers in ${data}: ${reason}.`)
   // Testing the lock takes it for a moment, which would refuse a peer that restarts just then.
   if (!(processExists(pid) && isInUse(data))) return undefined
   const sentence = `Process ${pid} holds ${data}, but cannot be reached. It is starting or stopping, or its socket is in a container.`

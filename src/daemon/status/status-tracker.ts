@@ -75,6 +75,8 @@ export class StatusTracker {
   #adoptedStep: Step = 0
   #evaluation: DaemonStatus['evaluation']
   #hasMeasured = false
+  /** Whether a script can measure the model, although it may have been too busy so far. */
+  scriptEvaluates = false
   #unprovenRounds = 0
   #fallbackRounds = 0
   #refusedSteps = 0
@@ -239,7 +241,7 @@ export class StatusTracker {
     this.#evaluation = {
       step,
       ...testResultOf(own),
-      ...(!this.#hasMeasured && { neverEvaluates: true }),
+      ...(!this.#hasMeasured && !this.scriptEvaluates && { neverEvaluates: true }),
       ...(common && { common: testResultOf(common) }),
     }
     this.onEvaluation(this.#evaluation)

@@ -49,7 +49,7 @@ const testResult = z.object({
    * the script's own, such as `dice`.
    */
   fromScript: z.enum(['evaluation', 'training']).optional(),
-  /** True if the script has reported only figures of training since this peer started. */
+  /** True if the script has no `evaluate`, and so only figures of training. */
   neverEvaluates: z.boolean().optional(),
   /** The metrics of each class. Absent if there are more than `maxListedClasses`. */
   byClass: z

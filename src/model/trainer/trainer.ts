@@ -76,6 +76,8 @@ export class Trainer implements ExternalLearner {
   readonly wantsToEnd: Promise<void>
   readonly #supervisor: ScriptSupervisor
   readonly #log: Log
+  /** Whether the script can measure the model. */
+  readonly evaluates: boolean
   readonly #validates: boolean
   readonly #model: CurrentModel
   /** Settles when the script has answered its latest request, or has failed. Never rejects. */
@@ -102,6 +104,7 @@ export class Trainer implements ExternalLearner {
     this.warnings = supervisor.warnings
     this.isPrivate = script.privateRecords !== undefined
     this.privateRecords = script.privateRecords
+    this.evaluates = script.evaluates
     this.#validates = script.validates
     this.wantsToEnd = supervisor.wantsToEnd
     this.#supervisor = supervisor
