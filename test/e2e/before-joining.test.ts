@@ -131,7 +131,7 @@ test('doctor tells a late joiner whether it can still be admitted', async () => 
   }
 })
 
-test("a member's stored name holds for doctor and for --drop", async () => {
+test("a member's stored name holds for doctor and --drop, and init --from knows of its script", async () => {
   const home = await temporaryDirectory()
   const [file, data] = [join(home, 's.yaml'), join(home, 'state')]
   await init({ file, data, script: true, set: ['n=1', 'f=0', 'training.steps=1'] }, () => {})
@@ -155,4 +155,9 @@ test("a member's stored name holds for doctor and for --drop", async () => {
   const drop = (name: string) => readNextOrigin({ data, rounds: 2, drop: [name], outsideProof: false })
   await assert.rejects(drop('Geneva'), /no member would be left/)
   await assert.rejects(drop('Basel'), /The members are Geneva \(12D3/)
+  const lines: string[] = []
+  await init({ file: join(home, 'next.yaml'), data: join(home, 'next'), from: data, set: [] }, (line) =>
+    lines.push(line),
+  )
+  assert.match(lines.join('\n'), /^swarm id +medoid up prints it.*^next .* --trainer /ms)
 })

@@ -69,7 +69,7 @@ export const commandSentences: Sentences<CommandProblem> = {
   COMMAND_OUT_IN_USE: ({ out }) =>
     `Another process writes to ${out}. Wait for it, or choose another directory with --out.`,
   COMMAND_NOT_WRITTEN: ({ file, reason }) =>
-    `Cannot write ${file}: ${printable(reason, 200)}. Make room on the disk, or choose a file in another directory.`,
+    `Cannot write ${file}: ${printable(reason, 200)}. Choose another file, or make room if the disk is full.`,
   COMMAND_NO_OWN_MODEL: () =>
     'The function validate of the script returned no finite accuracy or loss, so no own model can be chosen. Return one of them, such as {"loss": 1 - dice}.',
   COMMAND_NO_RUNS: ({ data }) =>

@@ -123,8 +123,11 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   print(`key          ${join(data, 'identity.key')} (the founder's identity: back it up, and keep it secret)`)
   print(`founder      ${peer}`)
   const id = swarmIdOf({ description: formatSwarmDescription(settings), founder: peer })
+  const continuesScript = earlier !== undefined && modelKind === 'own'
   if (!flags.script)
-    print(`swarm id     ${modelKind === 'file' ? 'medoid up prints it, once it has read the model' : id}`)
+    print(
+      `swarm id     ${modelKind === 'file' || continuesScript ? 'medoid up prints it, once it has read the model' : id}`,
+    )
   const { standing, sentence } = protocol.assess({ ...plan, rule: ownRule?.rule ?? plan.rule })
   print(standing === 'proven' ? `proof        ${shortStanding(sentence, false)}` : `no proof     ${sentence}`)
   if (standing !== 'proven' && settings.n <= 3 && settings.f > 0)
@@ -136,7 +139,7 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   // Without --data, `medoid up` finds the directory as this function does.
   const directory = flags.data === undefined ? [] : ['--data', flags.data]
   const dataset = withDirectory(swarm).task.data === 'own' ? ['--dataset', 'PATH'] : []
-  const trainer = flags.script ? ['--trainer', 'python train.py'] : []
+  const trainer = flags.script || continuesScript ? ['--trainer', 'python train.py'] : []
   const code = [...trainer, ...(flags.rule === undefined ? [] : ['--rule', flags.rule])]
   const up = medoidCommand('up', '--swarm', file, ...directory, ...dataset, ...code)
   if (standing !== 'proven' || missing.length > 0) print(`next         ${medoidCommand('check', file)}`)
@@ -147,7 +150,7 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
     print(`then         ${up}`)
     print('             up spends the whole budget of the data for good, unless --budget names a larger one')
   }
-  if (settings.task.data === 'mnist' && !flags.script)
+  if (settings.task.data === 'mnist' && trainer.length === 0)
     print(
       '             with your own script, add --trainer COMMAND; init --script writes a shorter file for that',
     )

@@ -46,7 +46,10 @@ export const stateFiles = {
   'agreed.onnx': { about: 'the same for ONNX Runtime', copiedBy: result },
   'own.safetensors': { about: 'the [own model](TRAINED-MODELS.md#a-model-of-ones-own)', copiedBy: result },
   'own.onnx': { about: 'the same for ONNX Runtime', copiedBy: result },
-  'local.safetensors': { about: "a script's tensors under `local=`", copiedBy: ['from', ...result] },
+  'local.safetensors': {
+    about: "a script's tensors under `local=`. Only their own swarm and its continuations use them",
+    copiedBy: ['from', ...result],
+  },
   'local-*.safetensors': {
     about: 'earlier ones that did not fit the script or the swarm',
     copiedBy: ['rehearse'],
