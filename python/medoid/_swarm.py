@@ -384,7 +384,7 @@ def _check_validate(validate: Evaluate, evaluate: Evaluate | None, local: Sequen
     if not callable(validate):
         raise TypeError(f"validate is a {type(validate).__name__}. Pass a function like evaluate.")
     if evaluate is None or evaluate == validate:
-        raise ValueError("validate uses held-out training records. Pass another function as evaluate, on other records.")
+        raise ValueError("validate uses held-out training records. Pass evaluate too, as another function.")
     if local:
         raise ValueError("An own model would lack the local tensors. Pass either validate or local.")
 
