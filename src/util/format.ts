@@ -34,7 +34,7 @@ const missTexts = {
   late: 'its vector did not come in time',
   slow: 'its script was still training',
   failed: 'its script had failed',
-  left: 'its script had left its loop',
+  left: 'its script had left its loop or its epsilon was spent',
   behind: 'it skipped its training to catch up',
 }
 

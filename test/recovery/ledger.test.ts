@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
 import type { PrivateLearner } from '../../src/model/private/own-learner.ts'
+import { journalSchema } from '../../src/record/journal.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { crashInWrite } from '../virtual/schedule.ts'
 import { founding, simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
@@ -107,6 +108,17 @@ test('after many power cuts, a member that may spend no more stays, and receives
     await swarm.finish()
     assert.equal(member.life.gradients.length, 0)
     assert.match(member.life.log, /PRIVACY_STEPS_SPENT/)
+    const { missedBy, history } = member.status?.members.find(({ self }) => self) ?? {}
+    assert.ok(Number(missedBy?.left) > 0 && history?.ignored === 0, 'its rounds count as not trained')
+    const { members } = journalSchema.parse(JSON.parse(`${member.disk.backUp().get('journal.json')}`))
+    assert.ok(
+      Number(
+        members
+          .find(({ peer }) => peer === member.status?.peer)
+          ?.rounds.flat()
+          .at(-1) ?? 0,
+      ) < rounds,
+    )
     assert.deepEqual(await member.life.learner.parameters(), await founder.life.learner.parameters())
     for (const machine of [founder, member]) assertPaid(machine, rounds)
   }))

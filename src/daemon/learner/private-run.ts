@@ -36,7 +36,7 @@ export interface PrivateRunOptions {
   readonly log: Log
 }
 
-type Spent = Pick<PrivacyStatus, 'epsilon' | 'total' | 'totalDelta' | 'runsLeft' | 'steps'>
+type Spent = Pick<PrivacyStatus, 'epsilon' | 'total' | 'totalDelta' | 'runsLeft' | 'isSpent' | 'steps'>
 
 export class PrivateRun implements MemberPrivacy {
   readonly mechanism: RealPrivacy
@@ -101,6 +101,7 @@ export class PrivateRun implements MemberPrivacy {
     if (this.#isClosed) return false
     if (!(await ledger.charge({ ...run, counts }, steps, limit))) {
       log.warn(...logLineOf(privacyError({ code: 'PRIVACY_STEPS_SPENT', steps: this.#spent.steps })))
+      this.#spent = { ...this.#spent, isSpent: true }
       return false
     }
     this.#spent = this.#readSpent()

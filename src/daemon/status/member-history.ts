@@ -43,7 +43,7 @@ const explains = (cause: MissCause, mark: Mark | undefined) =>
 const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0)
 
 export class MemberHistories {
-  /** Called with each mark, and the one that it corrects. A member's own word corrects no `ignored` here. */
+  /** Called with each mark, and the one that it corrects. Another member's word corrects no `ignored` here. */
   onMark: (peer: PeerId, step: Step, mark: Mark, old: Mark | undefined) => void = () => {}
   readonly #self: PeerId
   readonly #maxAttackers: () => number
@@ -177,7 +177,7 @@ export class MemberHistories {
     }
     const { marks } = this.#entry(this.#self)
     for (const [step, cause] of this.#untrained)
-      if (explains(cause, marks.get(step))) this.#mark(this.#self, step, cause, true)
+      if (explains(cause, marks.get(step))) this.#mark(this.#self, step, cause)
   }
 
   #mark(peer: PeerId, step: Step, mark: Mark, isOwnWord = false): void {

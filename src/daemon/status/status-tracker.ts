@@ -229,6 +229,7 @@ export class StatusTracker {
       if (agreement !== undefined) this.#recordAgreement(report.step, agreement)
     this.#recordAttendance(report.step, report)
     if (isRepeated) return
+    if (this.#sources.privacy?.()?.isSpent) this.histories.addUntrained(report.step, 'left')
     this.histories.addStep(report.step, this.#marksOf(report))
     this.onStep(report.step, this.#influencesByPeer())
   }

@@ -82,6 +82,8 @@ const privacy = z.object({
   totalDelta: z.number().optional(),
   /** How many more runs like this one fit the budget, once it has ended. */
   runsLeft: z.number().optional(),
+  /** True once the ledger has refused a step, so that this member no longer trains. */
+  isSpent: z.boolean().optional(),
   delta: z.number(),
   /** What counts as one record, such as `sample` or `value of patient`. */
   unit: z.string(),
