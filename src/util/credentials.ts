@@ -9,7 +9,7 @@ const hidden = '***'
 const minKnownLength = 8
 
 /** How the name of a credential ends. The tokens of a language model are none. */
-const name = String.raw`(?:pass(?:word|wd|phrase)|(?<=[_-])pass|secret|(?:api|access|secret|private|account|wandb)[_-]?key|(?<!(?:pad|[be]os|unk|sep|cls|mask|per|next)[ _-]|\w/)token)`
+const name = String.raw`(?:pass(?:word|wd|phrase)|(?<=[_-])pass|(?<=;|--|sql_)pwd|secret|(?:api|access|secret|private|account|wandb)[_-]?key|(?<!(?:pad|[be]os|unk|sep|cls|mask|per|next)[ _-]|\w/)token)`
 
 /** A word, or the inside of quotes. `quoteWord` writes a quote as `'\''`. */
 const value = String.raw`(?:'\\''|['"])?(?<secret>(?<=')[^'\n]+|(?<=")[^"\n]+|[^\s'"-][^\s'"]*)`
