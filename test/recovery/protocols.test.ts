@@ -36,6 +36,8 @@ for (const name of swarmNames.filter((name) => !covered.includes(name)))
         machine.start()
         await swarm.learnTogether(machines)
       }
+      // A member that catches up publishes before it has trained.
+      await swarm.until(() => swarm.at(-1).life.gradients.length > 0)
       // A worker of Kardam starts with whichever model of the server arrives first, also that of step 2, which is at 0.1.
       const least = name === 'kardam' ? 0.05 : 0.15
       assert.ok(Number(swarm.at(-1).life.gradients[0]?.model[0]) > least, 'it has the model of the others')
