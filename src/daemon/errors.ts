@@ -244,7 +244,7 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   DAEMON_MODEL_NOT_SAVED: ({ step, reason }) =>
     `The model of step ${step} could not be saved, and the peer goes on. Make room on the disk: the final model is kept in memory until it can be written. ${printable(reason, 400)}`,
   DAEMON_NOT_RUNNING: ({ data }) =>
-    `No peer runs in ${data}. A peer ends when its model is trained: medoid open shows finished runs. Choose another directory with --data.`,
+    `No peer runs in ${data}. A peer ends when its model is trained: medoid open shows finished runs. medoid up continues a stopped run, and --data names another directory.`,
   DAEMON_NO_ANSWER: ({ data, reason }) => `The peer in ${data} does not answer: ${reason}. See its log.`,
   DAEMON_TOO_FAR_BEHIND: ({ step, window, theirStep }) =>
     `This peer is at step ${step} and the others are at step ${theirStep}. Members keep messages for ${window} steps, so it cannot catch up. The swarm goes on without it.`,

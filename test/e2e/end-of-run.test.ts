@@ -82,4 +82,15 @@ test('the end of a run', async (t) => {
     assert.ok(!existsSync(own))
     assert.deepEqual(await readFile(join(data, 'round-2', 'own.safetensors')), before)
   })
+
+  await t.test(
+    'a continued run that has lost its checkpoint ends with its model, and says how to go on',
+    async () => {
+      await rm(join(data, 'checkpoint.safetensors'))
+      assert.match(await up('--no-baseline').succeeds(), /^done +4 steps/m)
+      const refused = up('--rounds', '6')
+      assert.equal(await refused.ended(), 1)
+      assert.match(refused.errors, /init next\.yaml --from/)
+    },
+  )
 })

@@ -70,7 +70,7 @@ export async function readNextOrigin(flags: ContinueFlags): Promise<SwarmOrigin>
       throw refuse('this peer is no member of the next run')
     if (peer === founder && !isFinished)
       throw refuse(
-        `it has no checkpoint of round ${steps}. Finish it first: ${medoidCommand('up', '--data', data)}`,
+        `it has no checkpoint of round ${steps}. Finish it first: ${medoidCommand('up', '--data', data)}. If the checkpoint is lost, start a new swarm from the model: ${medoidCommand('init', 'next.yaml', '--from', data)}`,
       )
     const address =
       given.kind === 'join' ? given.address : (await storedAddresses(data, membership, founder)).join()

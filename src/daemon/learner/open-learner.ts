@@ -2,7 +2,6 @@
  * Sets up a member's learner, the object that holds the model and computes gradients. The caller may supply its own.
  * Otherwise medoid starts a learner that trains the swarm's model on this member's data.
  */
-import { randomUUID } from 'node:crypto'
 import { dirname } from 'node:path'
 import type { Attack } from '../../attack/parse-attack.ts'
 import { type DataSettings, mnistSettings } from '../../data/data-settings.ts'
@@ -108,12 +107,7 @@ export async function openLearner(
   context: LearnerContext,
 ): Promise<OpenedLearner> {
   checkLearner(options.swarm, options.learner)
-  const opened = await (options.learner ? openGiven(options, options.learner) : openBuiltIn(options, context))
-  if (!hasOwnData(options)) return opened
-  // The record has the file's SHA-256. Without a salt, whoever has the weights could try out this member's accuracy.
-  const save: OpenedLearner['save'] = (directory, notes) =>
-    opened.save(directory, notes.accuracy === undefined ? notes : { ...notes, salt: randomUUID() })
-  return { ...opened, save }
+  return options.learner ? openGiven(options, options.learner) : openBuiltIn(options, context)
 }
 
 export const hasOwnData = ({ learner, dataset }: Pick<OpenLearnerOptions, 'learner' | 'dataset'>): boolean =>

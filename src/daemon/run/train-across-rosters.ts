@@ -23,7 +23,7 @@ import {
   receiveScriptModel,
 } from '../learner/first-model.ts'
 import { type OpenedAggregator, openAggregator } from '../learner/open-aggregator.ts'
-import { type OpenedLearner, openLearner } from '../learner/open-learner.ts'
+import { hasOwnData, type OpenedLearner, openLearner } from '../learner/open-learner.ts'
 import type { MemberPrivacy } from '../learner/private-run.ts'
 import { sendsScriptModel } from '../learner/script-model.ts'
 import { tolerateSlowTrainer } from '../learner/slow-trainer.ts'
@@ -46,7 +46,13 @@ import {
   scriptModelPath,
   writeMembership,
 } from '../state/state-directory.ts'
-import { hasUncalibratedModel, readStoredStep, restoreOnnx, type StoredStep } from '../state/stored-model.ts'
+import {
+  hasUncalibratedModel,
+  isRunFinished,
+  readStoredStep,
+  restoreOnnx,
+  type StoredStep,
+} from '../state/stored-model.ts'
 import { QuorumMonitor } from '../status/quorum.ts'
 import { type DaemonReport, StepDurations } from '../status/status.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
@@ -344,6 +350,15 @@ async function trainAndSave(
   const { options, data, log, fail, signal } = peer
   const { attack } = options
   if (kept.latest === undefined) await run.record.noteFirstWeights(() => digest(data))
+  const isFinished = storedStep !== undefined && storedStep >= swarm.settings.training.steps
+  // A continued run would ask the others for a model, and they have left.
+  const mustFetch = swarm.settings.continues !== undefined && kept.latest === undefined
+  if (
+    isFinished &&
+    mustFetch &&
+    !(await isRunFinished(data, membership.signed.roster.run, swarm.settings.training.steps))
+  )
+    return endWithoutCheckpoint(run, storedStep)
   const recovery = await openRecovery(
     peer,
     {
@@ -361,7 +376,6 @@ async function trainAndSave(
     },
     lifetime,
   )
-  const isFinished = storedStep !== undefined && storedStep >= swarm.settings.training.steps
   if (isFinished && best !== undefined && best.report() === undefined)
     log.warn('--best keeps no round, because this run is finished already')
   if (isFinished && (kept.latest?.step ?? 0) < swarm.settings.training.steps)
@@ -369,8 +383,9 @@ async function trainAndSave(
   const honest = { mesh: recovery?.mesh ?? recordStart(peer, membership, mesh), learner }
   const path = modelPath(data)
   let isSaved = false
+  const secret = hasOwnData(options) ? peer.identity.key.raw : undefined
   const saverOf = (step: Step) => (directory: string) =>
-    save(directory, modelMetadata(swarm, step, tracker.status()))
+    save(directory, modelMetadata(swarm, step, tracker.status(), secret))
   const write = async (step: Step) => {
     // Even the same weights would get other metadata, and the files of today's release.
     const isStored = storedStep !== undefined && (isFinished || step <= storedStep)
