@@ -14,7 +14,7 @@ const script = [process.execPath, fileURLToPath(new URL('member-script.ts', impo
 /** A script that validates. It warns while the file `broken` exists, and then fails after its loop. */
 const trainer = [
   `test -e broken && echo "medoid: warning: The script replaces the swarm's model in round 1."`,
-  `${script.map((path) => JSON.stringify(path)).join(' ')} 12 && test ! -e broken`,
+  `OMP_NUM_THREADS=1 ${script.map((path) => JSON.stringify(path)).join(' ')} 12 && test ! -e broken`,
 ].join('; ')
 const flags = ['--dataset', '16', '--no-page']
 
