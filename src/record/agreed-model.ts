@@ -27,7 +27,7 @@ const maxTypicalShift = 0.25
 
 type Span = readonly [begin: number, end: number]
 
-const ownNotes = new Set(['ownStatistics', 'accuracy', 'accuracyStep', 'salt'])
+const ownNotes = new Set(['ownStatistics', 'accuracy', 'accuracyStep'])
 
 /**
  * Saves the model in `directory` again with `statistics`, and without this member's results. So members write the same

@@ -141,9 +141,9 @@ test("any member's ONNX file is accepted, unless its graph or its classes have c
   const path = join(second.data, 'model.onnx')
   assert.match(await verify(first, path), /Accepted: 4 members/)
   assert.ok((await findingsOf(first)).firstWeights)
-  assert.ok((await subjectsOf(first)).includes(`"sha256":"${await digestOfFile(path)}"`))
+  // The digest of the whole file would reveal the accuracy in its metadata.
+  assert.ok(!(await subjectsOf(first)).includes(await digestOfFile(path)))
   assert.equal((await subjectsOf(first)).match(/meaningSha256/g)?.length, 4)
-  assert.ok((await readTensorFile(join(second.data, 'model.safetensors'))).metadata.salt)
   const bytes = await readFile(path)
   await writeFile(path, Buffer.from(bytes.toString('latin1').replace('Relu', 'Tanh'), 'latin1'))
   await assert.rejects(verify(first, path), { code: 'RECORD_OTHER_MODEL' })

@@ -207,8 +207,8 @@ export class RecordKeeper {
     const previous = before && (await readFile(join(before, recordName)).catch(() => undefined))
     const first = before && (await openWeightFile(modelPath(before)).catch(() => undefined))
     const { privacy } = tracker.status()
-    // Earlier releases saved a member's accuracy without a salt.
-    const isGuessable = hasOwnData(peer.options) && file.metadata.accuracy && !file.metadata.salt
+    // With the file's SHA-256, whoever has the weights could try out this member's accuracy.
+    const isGuessable = hasOwnData(peer.options) && file.metadata.accuracy
     const sha256Of = (path: string) => (isGuessable ? undefined : digestOfFile(path))
     const digest = {
       sha256: await sha256Of(modelPath(peer.data)),

@@ -23,7 +23,7 @@ import {
   receiveScriptModel,
 } from '../learner/first-model.ts'
 import { type OpenedAggregator, openAggregator } from '../learner/open-aggregator.ts'
-import { hasOwnData, type OpenedLearner, openLearner } from '../learner/open-learner.ts'
+import { type OpenedLearner, openLearner } from '../learner/open-learner.ts'
 import type { MemberPrivacy } from '../learner/private-run.ts'
 import { sendsScriptModel } from '../learner/script-model.ts'
 import { tolerateSlowTrainer } from '../learner/slow-trainer.ts'
@@ -383,9 +383,8 @@ async function trainAndSave(
   const honest = { mesh: recovery?.mesh ?? recordStart(peer, membership, mesh), learner }
   const path = modelPath(data)
   let isSaved = false
-  const secret = hasOwnData(options) ? peer.identity.key.raw : undefined
   const saverOf = (step: Step) => (directory: string) =>
-    save(directory, modelMetadata(swarm, step, tracker.status(), secret))
+    save(directory, modelMetadata(swarm, step, tracker.status()))
   const write = async (step: Step) => {
     // Even the same weights would get other metadata, and the files of today's release.
     const isStored = storedStep !== undefined && (isFinished || step <= storedStep)

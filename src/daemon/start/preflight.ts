@@ -1,6 +1,5 @@
 /** Checks a swarm before a peer joins it, and describes the run for the status and the model file. */
 
-import { createHmac } from 'node:crypto'
 import type { Guarantee } from '../../agreement/guard.ts'
 import { noEffectReason, requireEffect } from '../../attack/attack-conditions.ts'
 import type { Attack } from '../../attack/parse-attack.ts'
@@ -230,10 +229,7 @@ export function modelMetadata(
   { id, settings }: KnownSwarm,
   step: Step,
   { evaluation }: DaemonStatus,
-  secret?: Uint8Array,
 ): Readonly<Record<string, string>> {
-  // The record has the file's SHA-256. Without a salt, whoever has the weights could try out this member's accuracy.
-  const salted = secret && { salt: createHmac('sha256', secret).update(`salt ${id} ${step}`).digest('hex') }
   return {
     producer: 'medoid',
     swarm: id,
@@ -246,6 +242,6 @@ export function modelMetadata(
     evaluation.fromScript === 'training' ||
     settings.privacy !== undefined
       ? {}
-      : { accuracy: `${evaluation.accuracy}`, accuracyStep: `${evaluation.step}`, ...salted }),
+      : { accuracy: `${evaluation.accuracy}`, accuracyStep: `${evaluation.step}` }),
   }
 }
