@@ -2,11 +2,13 @@
  * The options that `medoid up --data DIR` reuses from the last start in DIR. `--trainer`, `--rule` and `--attack` are
  * excluded, so that the contents of a state directory can never make medoid run a program.
  */
+import { renameSync, writeFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import * as z from 'zod'
 import { checkStateFormat } from '../../daemon/state/format.ts'
-import { writeFileAtomic } from '../../util/write-file.ts'
+import { reasonOf } from '../../util/coded-error.ts'
+import type { Log } from '../../util/log.ts'
 import { commandError } from '../shared/errors.ts'
 
 const path = z.string().transform((text) => resolve(text))
@@ -38,10 +40,19 @@ type RememberedFlags = z.infer<typeof networkSchema> & z.infer<typeof otherSchem
 
 const fileIn = (data: string) => join(data, 'options.json')
 
-/** Stores the options in the state directory `data`, with absolute paths. */
-export async function rememberFlags(data: string, flags: RememberedFlags): Promise<void> {
-  const text = JSON.stringify(fileSchema.parse({ network: flags, other: flags }), undefined, 2)
-  await writeFileAtomic(fileIn(data), text, { mode: 0o600 })
+/**
+ * Stores the options in the state directory `data`, with absolute paths. This blocks, so that a peer which has said that
+ * it runs cannot be killed with the options of an earlier start.
+ */
+export function rememberFlags(data: string, flags: RememberedFlags, log: Log): void {
+  const temporary = `${fileIn(data)}.${process.pid}.tmp`
+  try {
+    const text = JSON.stringify(fileSchema.parse({ network: flags, other: flags }), undefined, 2)
+    writeFileSync(temporary, text, { mode: 0o600, flush: true })
+    renameSync(temporary, fileIn(data))
+  } catch (error) {
+    log.warn('the options could not be saved; repeat them at the next start', { reason: reasonOf(error) })
+  }
 }
 
 /**

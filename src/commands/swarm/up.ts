@@ -101,7 +101,6 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
   const { log } = output
   await using watch = new PeerWatch(flags, output, screen)
   let trainer: Trainer | undefined
-  let remembered: Promise<void> | undefined
   try {
     const run = await prepareRun(origin, { flags, output, signal, phase }, (started) => (trainer = started))
     const { data } = run
@@ -110,9 +109,7 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
       ...{ ...run, ...options, log, signal },
       onEvaluation: watch.addMeasurement,
       onRunning(status) {
-        remembered = rememberFlags(data, flags).catch(({ message: reason }: Error) =>
-          log.warn('the options could not be saved; repeat them at the next start', { reason }),
-        )
+        rememberFlags(data, flags, log)
         watch.start(data, status)
       },
       onFinished: (ofDaemon) => conclude(ofDaemon, { flags, output, signal, data, trainer, watch, screen }),
@@ -125,7 +122,6 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
     if (!hasModel) await trainer?.abort(reasonOf(error))
     throw error
   } finally {
-    await remembered
     await trainer?.close()
   }
 }
