@@ -21,6 +21,7 @@ from ._kinds import model_of
 from ._local import LocalTensors
 from ._model import is_instance
 from ._ranks import connect, rank_and_count
+from ._working_copy import enter_working_copy
 
 if TYPE_CHECKING:
     import torch
@@ -157,6 +158,9 @@ class Swarm:
             self.__schedules.may_search = False
         if self.__model.has_searched_heap:
             _environment.say("join has searched the heap for the module of this dict. Pass the module to avoid that.")
+        # Ranks may hand each other files, so they need one directory.
+        if rank_and_count()[1] == 1:
+            enter_working_copy()
         return self
 
     def __exit__(self, kind: type | None, error: BaseException | None, trace: TracebackType | None) -> None:

@@ -10,6 +10,7 @@ import tempfile
 from pathlib import Path
 
 from . import _environment
+from ._phase import is_outside_swarm
 
 #: The copy must cost little beside a training. Data sets exceed these limits, and results seldom do.
 _MAX_BYTES, _MAX_ENTRIES = 2**30, 10_000
@@ -17,9 +18,12 @@ _MAX_BYTES, _MAX_ENTRIES = 2**30, 10_000
 _FOREIGN = ("identity.key", "pyvenv.cfg", "conda-meta")
 
 
-def enter_working_copy(temporary: Path) -> None:
-    """Copies the working directory into `temporary`, and changes to the copy. Links stand in for the rest."""
-    origin, root = Path.cwd(), Path(tempfile.mkdtemp(dir=temporary)).resolve()
+def enter_working_copy() -> None:
+    """Outside the swarm's run, copies the working directory and changes to the copy. Links stand in for the rest."""
+    if not is_outside_swarm() or not os.environ.get("MEDOID_STATE"):
+        return
+    # Such a run has a temporary state directory.
+    origin, root = Path.cwd(), Path(tempfile.mkdtemp(dir=_environment.state_directory)).resolve()
 
     def twin(path: Path) -> Path:
         return root.joinpath(*path.parts[1:])

@@ -25,7 +25,6 @@ from typing import TYPE_CHECKING, Any, Callable, Mapping, Protocol, Sequence, Su
 from . import _environment
 from ._flower_arrays import ClientArrays, copies, guess_roles, numbers_in
 from ._model import Model, is_instance
-from ._phase import is_outside_swarm
 from ._swarm import Swarm
 from ._working_copy import enter_working_copy
 
@@ -136,8 +135,7 @@ def _run_script(arguments: list[str]) -> None:
 def _main(arguments: list[str]) -> None:
     # Flower reads this when it is imported. medoid sets it too, but a script may run alone.
     os.environ.setdefault("FLWR_TELEMETRY_ENABLED", "0")
-    if is_outside_swarm() and os.environ.get("MEDOID_STATE"):
-        enter_working_copy(_environment.state_directory)
+    enter_working_copy()
     path = Path(arguments[0] if arguments else "")
     # Python also runs a folder that has a `__main__.py`.
     if (path.is_file() and path.name != "pyproject.toml") or (arguments and (path / "__main__.py").exists()):

@@ -55,6 +55,8 @@ def train(swarm: medoid.Swarm) -> None:
         if "local" in habits:
             model["head"][0] += 1
         note("trained", round=swarm.round, head=model["head"][0])
+        if "with" in habits:
+            Path("in-loop.json").write_text(json.dumps(medoid.phase))
         swarm.send(samples=100, loss=0.5)
         if swarm.round == 5 and habits & {"stops", "breaks", "leaves"}:
             note("voted", round=swarm.round)

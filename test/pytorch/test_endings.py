@@ -111,10 +111,12 @@ SAVES = """
 import medoid, pathlib
 model = {"w": [0.0]}
 measure = lambda: {"loss": 9 - model["w"][0], "samples": 1}
+absolute = pathlib.Path("absolute").resolve()
 with medoid.join(model, measure, validate=lambda: measure()) as swarm:
     while swarm.receive():
         model["w"][0] += 1
         pathlib.Path("in-loop").write_text(medoid.phase)
+        absolute.write_text(medoid.phase)
         swarm.send()
         if swarm.round == 3:
             break
@@ -128,8 +130,8 @@ def test_no_run_outside_the_swarm_loses_a_file_of_the_script(tmp_path):
     listen = "--listen=/ip4/127.0.0.1/tcp/0"
     done = medoid(tmp_path, "doctor", "--data=state", listen, f"--trainer='{sys.executable}' train.py")
     assert "TRAINER_OVERWROTE" in done.stdout, done
-    assert {copy.read_text() for copy in tmp_path.glob("state/overwritten-*/in-loop")} == {"swarm", "own"}
-    assert (tmp_path / "final").read_text() == "swarm"
+    assert {copy.read_text() for copy in tmp_path.glob("state/overwritten-*/absolute")} == {"swarm", "own"}
+    assert (tmp_path / "final").read_text() == (tmp_path / "in-loop").read_text() == "swarm"
 
 
 ESCAPES = """

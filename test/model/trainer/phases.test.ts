@@ -22,8 +22,8 @@ const preamble = `
 import atexit, json, os, sys, medoid
 model = {"w": [0.0], "head": [0.0], "count": 0}
 measure = lambda: {"loss": model["w"][0], "samples": 1}
-def save(value=model):
-    with open("saved", "a") as file:
+def save(value=model, path=os.path.abspath("saved")):
+    with open(path, "a") as file:
         print(json.dumps(value), file=file)
 def train():
     model["w"][0] += 1
@@ -113,6 +113,13 @@ test('no script saves in a run alone', withPython, async (t) => {
     const { alone, saved } = await script(t, body)
     assert.deepEqual([await alone().catch(({ code }) => code), await saved()], [expected, []], body)
   }
+})
+
+test('in a run alone, the block reads its files and leaves them as they are', withPython, async (t) => {
+  const body = block('assert json.load(open("saved")) == 10; print(99, file=open("saved", "w"))')
+  const { alone, saved, state } = await script(t, body)
+  await writeFile(join(state, 'saved'), '10')
+  assert.deepEqual([await alone(), await saved()], [3, [10]])
 })
 
 test('a script that runs on after a break asks for no run alone, also later', withPython, async (t) => {

@@ -80,6 +80,8 @@ function checkSavedFile(life: Life, site: Site): void {
     "the script's file has the swarm's model",
     `${site.name}: ${saved?.w} for ${final}`,
   )
+  const phase = readJson<string>(site.file('in-loop.json')) ?? 'swarm'
+  life.expect(phase === 'swarm', "only the swarm's run saves within the block", `${site.name}: ${phase}`)
   const head = site.events('trained').at(-1)?.head ?? 0
   life.expect(
     (saved?.head[0] ?? 0) >= head,
