@@ -64,7 +64,8 @@ function withoutRows(rows: readonly SettingRow[], others: readonly SettingRow[])
 /** @param written adds a column with these settings, where they differ from the default */
 function settingsTable(settings: readonly SettingRow[], written?: object): string {
   const text = (value: unknown) => (value === undefined ? 'absent' : `\`${JSON.stringify(value)}\``)
-  const rows = settings.map(({ path, about, allowed, fallback }) => {
+  const rows = settings.map(({ path, about: meaning, since, allowed, fallback }) => {
+    const about = since === undefined ? meaning : `${meaning} Since ${since}.`
     if (allowed === undefined) return [`**\`${path}\`**`, about, '', '', '']
     const value = path.split('.').reduce<unknown>((section, name) => Object(section)[name], written)
     return [

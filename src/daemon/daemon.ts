@@ -126,7 +126,7 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
   if (note) peer.log.info(note)
   const gathered = await admitMembers(peer, swarm, tracker)
   const rosters = await openRosters(peer, swarm, gathered)
-  const ending = await openEnding(peer, swarm, rosters, gathered.membership.signed.roster.run)
+  const ending = await openEnding(peer, swarm, rosters, gathered)
   tracker.ending = ending.status
   const { pace, voteEnd } = await openNotes(peer, swarm, gathered, tracker, ending)
   votes = {

@@ -88,6 +88,7 @@ export const trainingSettings = stepSettings
     weightPrior: setting(
       'For sgd: more L2 regularisation for members with few samples. A member with N training samples adds this, divided by N, to weightDecay.',
       numberSetting(0, 1000).optional(),
+      '0.2.0',
     ),
     optimiser: setting('How the aggregated gradient updates the model.', optimiser),
     train: setting(

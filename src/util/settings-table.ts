@@ -7,16 +7,20 @@ import * as z from 'zod'
 /** Maps the schema of a setting to a description of its allowed values, such as `a whole number from 1 to 256`. */
 const allowedTexts = z.registry<{ readonly allowed: string }>()
 
+/** The releases whose members can meet in one swarm. */
+export const releases = ['0.1.0', '0.2.0', '0.3.0', '0.4.0'] as const
+export type Release = (typeof releases)[number]
+
 /** The meaning of every setting and section, in one or two sentences. */
-const meanings = z.registry<{ readonly about: string }>()
+const meanings = z.registry<Pick<SettingRow, 'about' | 'since'>>()
 
 export function describeAllowed<S extends z.ZodType>(allowed: string, schema: S): S {
   allowedTexts.add(schema, { allowed })
   return schema
 }
 
-export function setting<S extends z.ZodType>(about: string, schema: S): S {
-  meanings.add(schema, { about })
+export function setting<S extends z.ZodType>(about: string, schema: S, since?: Release): S {
+  meanings.add(schema, { about, ...(since && { since }) })
   return schema
 }
 
@@ -36,6 +40,8 @@ export interface SettingRow {
   /** The names of the sections and of the setting, joined by dots, such as `synchrony.deadlineMs`. */
   readonly path: string
   readonly about: string
+  /** The release that added this optional setting of swarms. Members of earlier ones cannot join if it is set. */
+  readonly since?: Release
   /** The allowed values, in words. Absent for a section. */
   readonly allowed?: string
   /** The default value. Absent for a section. */
@@ -46,11 +52,11 @@ export interface SettingRow {
 export function rowsOf(schema: z.ZodObject, prefix = ''): SettingRow[] {
   return Object.entries(schema.shape).flatMap(([name, field]) => {
     const path = prefix + name
-    const about = noteOf(meanings, field as z.ZodType, path).about
+    const meaning = noteOf(meanings, field as z.ZodType, path)
     const inner = unwrap(field as z.ZodType)
-    if (inner instanceof z.ZodObject) return [{ path, about }, ...rowsOf(inner, `${path}.`)]
+    if (inner instanceof z.ZodObject) return [{ path, ...meaning }, ...rowsOf(inner, `${path}.`)]
     const { allowed } = noteOf(allowedTexts, inner, path)
-    return [{ path, about, allowed, fallback: (field as z.ZodType).safeParse(undefined).data }]
+    return [{ path, ...meaning, allowed, fallback: (field as z.ZodType).safeParse(undefined).data }]
   })
 }
 

@@ -37,7 +37,7 @@ export function scriptFacts(
     steps: settings.training.steps,
     local: parseProtocol(scriptProtocol(settings)).localSteps ?? 1,
     frozen: runs.flatMap(({ scriptModel }) => scriptModel?.frozen ?? []),
-    oldestMember,
+    oldestMember: oldestMember === '0.4.0' ? undefined : oldestMember,
     dataset: dataset && resolve(dataset),
   }
 }

@@ -190,8 +190,8 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
     .addOption(
       new Option(
         '--oldest-member <release>',
-        'with --swarm: let members of this release join; c2db4067 is 0.2.0 (default: the release that wrote the file)',
-      ).choices(['f7370257', 'c2db4067']),
+        'with --swarm: let members of this release join (default: the release that wrote the file)',
+      ).choices(['0.1.0', '0.2.0', '0.3.0', '0.4.0', 'f7370257', 'c2db4067', 'bcc3c1fb']),
     )
     .option(
       '--join <invitation>',

@@ -10,6 +10,7 @@ import {
   readMembership,
   type StoredMembership,
 } from '../../daemon/state/state-directory.ts'
+import { oldestAdmitted } from '../../daemon/swarm/features.ts'
 import { type ResolvedSwarm, resolveSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import { formatSwarmDescription, parseSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
 import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
@@ -88,7 +89,7 @@ async function found(given: ResolvedSwarm, options: TrainerFlags): Promise<Scrip
       },
     )
   let learner = await startAs(
-    stored ? isPlainSwarm(stored) : isPlainSwarm(settings) || oldestMember === 'f7370257',
+    stored ? isPlainSwarm(stored) : isPlainSwarm(settings) || oldestMember === '0.1.0',
   )
   // A swarm file without `scriptModel` may count tied weights and constant buffers.
   const hasOtherSize = typeof settings.model === 'number' && settings.model !== learner.dimension
@@ -143,11 +144,6 @@ export async function chooseDirectory(
       }
   }
   return chooseStateDirectory({ kind: 'found', swarm: given }, { ...options, belongs: () => false })
-}
-
-/** A swarm file that names no format was written for 0.3.0 or before, so members of that release may join. */
-function oldestAdmitted({ oldestMember, fileFormat }: ResolvedSwarm): string | undefined {
-  return oldestMember ?? (fileFormat === undefined ? '0.3.0' : undefined)
 }
 
 /** Whether the settings name a first model whose buffers count as parameters. */

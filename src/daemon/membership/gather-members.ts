@@ -21,6 +21,7 @@ import {
   type StoredMembership,
   writeMembership,
 } from '../state/state-directory.ts'
+import { MemberFeatures } from '../swarm/features.ts'
 import { canChangeRoster, historyOf, requireAdmitted } from '../swarm/resize-swarm.ts'
 import type { KnownSwarm } from './find-swarm.ts'
 import {
@@ -53,6 +54,7 @@ export interface GatheredSwarm {
   /** The same for the other members that are not connected. */
   readonly unreached: () => AddressBook
   readonly names: MemberNames
+  readonly features: MemberFeatures
   /** The admission server. It keeps answering late joiners and returning members. */
   readonly server: AdmissionServer
 }
@@ -100,7 +102,8 @@ export async function gatherMembers(options: GatherMembersOptions): Promise<Gath
   const names = await openMemberNames(options, swarm.settings, membership, history, received ?? [])
   server.settle({ ...membership, names: names.signed })
   await (swarm.membership === undefined ? server.announce() : server.open())
-  return { membership, server, history, requests, addresses, unreached, names }
+  const features = new MemberFeatures(identity.peer, swarm.settings)
+  return { membership, server, history, requests, addresses, unreached, names, features }
 }
 
 /**

@@ -8,11 +8,11 @@ import { systemClock } from '../../peer/base/system.ts'
 import { logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
+import type { GatheredSwarm } from '../membership/gather-members.ts'
 import type { RosterService } from '../membership/roster-service.ts'
 import type { PeerContext } from '../start/open-peer.ts'
 import { readEndVote, writeEndVote } from '../state/state-directory.ts'
 import type { DaemonStatus } from '../status/status.ts'
-import { admitsEarlierMembers } from '../swarm/earlier-members.ts'
 import { canChangeRoster } from '../swarm/resize-swarm.ts'
 
 /** How long a member waits for the signatures before it begins another step. Fast steps would outrun them. */
@@ -20,8 +20,8 @@ export const signaturesMs: Milliseconds = 3_000
 
 export interface Ending {
   readonly isWanted: () => boolean
-  /** Records what a member's note says. A member that cannot end a run says nothing. */
-  readonly hear: (member: PeerId, isWanted: boolean | undefined) => void
+  /** Records what a member's note says. */
+  readonly hear: (member: PeerId, isWanted: boolean) => void
   /** Stores the vote of the operator or the script, or withdraws it. @throws DAEMON_CANNOT_END */
   readonly vote: (isWanted: boolean) => Promise<void>
   /** Signs and waits as needed. `signal` must abort when the roster changes. */
@@ -33,21 +33,20 @@ export async function openEnding(
   { data, identity, log }: PeerContext,
   swarm: KnownSwarm,
   rosters: RosterService,
-  run: string,
+  { membership, features }: GatheredSwarm,
 ): Promise<Ending> {
+  const { run } = membership.signed.roster
   const { steps } = swarm.settings.training
   const wishes = new Map([[identity.peer, await readEndVote(data, run)]])
   const isWanted = () => wishes.get(identity.peer) === true
   const members = () => rosters.current.members.map(({ peer }) => peer)
   const voters = () => members().filter((peer) => wishes.get(peer))
-  // A member of an earlier release would wait for ever. Where none can join, an attacker cannot pose as one.
-  const mayBeMixed = admitsEarlierMembers(swarm.settings)
-  const unable = () => members().filter((peer) => mayBeMixed && !wishes.has(peer))
+  const unable = () => members().filter((peer) => !features.has(peer, 'end'))
   let isWarned = false
   let stored = Promise.resolve()
   return {
     isWanted,
-    hear: (member, wish) => void (wish === undefined || wishes.set(member, wish)),
+    hear: (member, wish) => void wishes.set(member, wish),
     async vote(wish) {
       const refuse = (reason: string) => daemonError({ code: 'DAEMON_CANNOT_END', reason })
       if (!canChangeRoster(swarm))

@@ -1,4 +1,4 @@
-/** Exchanges notes with the other members. A note carries this member's pace, its name and its vote for an early end. */
+/** Exchanges notes with the other members. A note carries this member's pace, its name, its features and its vote for an early end. */
 import { notePauseMs } from '../../peer/limits.ts'
 import { type Note, noteProtocol } from '../../peer/services/member-notes.ts'
 import { shareWithMembers } from '../../peer/services/share-with-members.ts'
@@ -7,6 +7,7 @@ import type { KnownSwarm } from '../membership/find-swarm.ts'
 import type { GatheredSwarm } from '../membership/gather-members.ts'
 import type { PeerContext } from '../start/open-peer.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
+import { ownFeatures } from '../swarm/features.ts'
 import type { Ending } from './open-ending.ts'
 import { openPace, type Pace } from './open-pace.ts'
 
@@ -24,17 +25,19 @@ export async function openNotes(
   ending: Ending,
 ): Promise<Notes> {
   const { identity, options, cleanup, log } = peer
-  const { names } = gathered
+  const { names, features } = gathered
   const notes = shareWithMembers(await peer.openHost(), noteProtocol, {
     valueFor: (member): Note => ({
       ...pace.noteFor(member),
       name: names.signed.findLast((one) => one.peer === identity.peer),
       wantsEnd: ending.isWanted(),
+      features: ownFeatures,
     }),
     onValue(member, note) {
+      features.hear(member, note.features)
       pace.hear(member, note)
       if (note.name !== undefined) names.hear(note.name)
-      ending.hear(member, note.wantsEnd)
+      ending.hear(member, note.wantsEnd === true)
     },
   })
   const pace = await openPace(peer, swarm, gathered, tracker, notes)

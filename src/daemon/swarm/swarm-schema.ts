@@ -58,6 +58,7 @@ const membership = z
         'a mapping from peer ids to names',
         z.record(peerIdSchema, describeAllowed(nameRule, nameSchema)),
       ).optional(),
+      '0.3.0',
     ),
     roles: setting(
       "Reserves roles of the protocol: each role with a list of peer ids, whose places are kept free for them. The founder and then the others, in the order in which they join, get the remaining servers' roles; the rest train.",
@@ -72,6 +73,7 @@ const membership = z
         'a mapping from peer ids to whole numbers from 1',
         z.record(peerIdSchema, z.int().min(1)),
       ).optional(),
+      '0.3.0',
     ),
   })
   .prefault({})
@@ -117,6 +119,7 @@ const modelFile = z
     facts: setting(
       'The SHA-256 digest of the means, categories and vocabulary of weights, which replace an agreement on them.',
       textSetting('64 hexadecimal digits', /^[0-9a-f]{64}$/).optional(),
+      '0.3.0',
     ),
   })
   .prefault({})
@@ -152,6 +155,7 @@ const training = trainingSettings
     scriptMomentum: setting(
       'Replaces momentum for members that train with --trainer. Their scripts have optimisers of their own, so 0 is best unless a step is a single batch. If this setting is absent, momentum applies.',
       numberSetting(0, 0.9999).optional(),
+      '0.2.0',
     ),
   })
   .prefault({})
@@ -199,10 +203,15 @@ export const swarmSchema = z.strictObject({
   scriptModel: setting(
     "For members that train with --trainer: more about the script's model. The founder's medoid up sets it.",
     scriptModel,
+    '0.2.0',
   ),
-  continues: setting('The finished run that this one continues. Only medoid up --rounds sets it.', continues),
+  continues: setting(
+    'The finished run that this one continues. Only medoid up --rounds sets it.',
+    continues,
+    '0.3.0',
+  ),
   training: setting('The training.', training),
-  privacy: setting(aboutPrivacy, privacySettings.optional()),
+  privacy: setting(aboutPrivacy, privacySettings.optional(), '0.2.0'),
   agreement: setting('How members agree on gradients and models.', agreementSchema.prefault({})),
   synchrony: setting(
     'How long members wait for each other.',

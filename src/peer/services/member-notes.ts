@@ -29,6 +29,8 @@ export const noteSchema = z.object({
   missedYou: z.int().min(0),
   /** The sender's name, for members that did not get it with the roster. */
   name: signedNameSchema.optional(),
+  /** What the sender can do. A later release may list names that this one does not know. */
+  features: z.array(z.string()).optional(),
 })
 
 export type Note = z.infer<typeof noteSchema>

@@ -8,6 +8,8 @@ import {
   withoutUpgradeNotice,
   withUpgradeNotice,
 } from '../../../src/daemon/swarm/earlier-members.ts'
+import { MemberFeatures, oldestAdmitted } from '../../../src/daemon/swarm/features.ts'
+import { withFormat } from '../../../src/daemon/swarm/file-format.ts'
 import { resolveSwarm } from '../../../src/daemon/swarm/resolve-swarm.ts'
 import {
   formatSwarmDescription,
@@ -16,6 +18,8 @@ import {
   parseSwarmFile,
   withStoredReading,
 } from '../../../src/daemon/swarm/swarm-file.ts'
+import { settingRows } from '../../../src/daemon/swarm/swarm-schema.ts'
+import { releases, valueAt } from '../../../src/util/settings-table.ts'
 import { folderOf } from '../../releases/releases.ts'
 
 const firstFile = readFileSync(folderOf('f7370257', 'stored/swarm.yaml'), 'utf8')
@@ -108,4 +112,55 @@ test('no earlier release is promised a swarm that it cannot read', () => {
       })
     assert.match(describeEarlierMembers(parseSwarmFile(file), '') ?? '', /0\.2\.0 and earlier must upgrade/)
   }
+})
+
+test('each setting names the first release whose swarm file had it', () => {
+  const files = { '0.1.0': 'f7370257', '0.2.0': 'c2db4067', '0.3.0': 'bcc3c1fb' }
+  const known = Object.entries(files).map(([release, commit]) => {
+    const text = readFileSync(folderOf(commit, 'stored/swarm.yaml'), 'utf8')
+    // An absent setting is a comment at the end of its paragraph.
+    return { release, settings: parse(text.replaceAll(/^( *)# (\w+:)\n\n/gm, '$1$2\n')) }
+  })
+  const rows = settingRows()
+  for (const { path } of rows) {
+    const first = known.find(({ settings }) => valueAt(settings, path.split('.')) !== undefined)
+    const stated = rows.findLast((row) => row.since && `${path}.`.startsWith(`${row.path}.`))
+    assert.equal(stated?.since ?? '0.1.0', first?.release ?? '0.4.0', path)
+  }
+})
+
+test('a version names the oldest member as its commit does, whatever the format of the file', () => {
+  assert.equal(parseSwarmFile(byHand, '0.1.0').oldestMember, 'f7370257')
+  assert.equal(parseSwarmFile(byHand, '0.2.0').oldestMember, 'c2db4067')
+  const files = ['model: 10', 'format: script-1\nmodel: 10']
+  assert.deepEqual(
+    files.map((file) => oldestAdmitted(parseSwarmFile(file))),
+    ['0.3.0', '0.4.0'],
+  )
+  for (const file of files)
+    for (const release of releases) assert.equal(oldestAdmitted(parseSwarmFile(file, release)), release)
+})
+
+test('comments mean nothing in a file that names its format', () => {
+  for (const format of ['swarm-1', 'script-1'] as const) {
+    const file = withFormat(firstTableFile, format)
+    const [whole, bare] = [file, file.replaceAll(/#.*/g, '')].map((text) => {
+      const { oldestMember, isForScript } = parseSwarmFile(text)
+      return [signedOf(text), oldestMember, isForScript]
+    })
+    assert.deepEqual(bare, whole)
+  }
+})
+
+test('a member has the features that it lists, or that its note or the settings imply', () => {
+  const membersWithEnd = (rule: string) => {
+    const { settings } = resolveSwarm({ agreement: { protocol: 'local-steps', rule } })
+    const features = new MemberFeatures('self', settings)
+    features.hear('later', ['end', 'unheard-of'])
+    features.hear('0.3.0', undefined)
+    features.hear('denies', [])
+    return ['self', 'later', '0.3.0', 'denies', 'silent'].filter((member) => features.has(member, 'end'))
+  }
+  assert.deepEqual(membersWithEnd('arc>caf'), ['self', 'later', '0.3.0'])
+  assert.deepEqual(membersWithEnd('lenient'), ['self', 'later', '0.3.0', 'denies', 'silent'])
 })
