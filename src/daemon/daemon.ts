@@ -208,7 +208,10 @@ async function startStatus(
   const { options, faults, cleanup } = peer
   const privacy = await openPrivacy(peer, swarm)
   const host = await peer.openHost()
-  const metrics = await openPublishedMetrics(host)
+  const metrics = await openPublishedMetrics(host, {
+    isPublishing: options.publishMetrics === true && privacy === undefined,
+    warn: peer.log.warn,
+  })
   await openLocalNetwork(peer, host, swarm.id)
   const tracker = new StatusTracker(facts, {
     addresses: () => host.addresses(),
@@ -216,18 +219,16 @@ async function startStatus(
     bytes: () => host.bytes(),
     faults: () => faults.counts(),
     bytesByPeer: () => host.meter.bytesByPeer(),
-    published: metrics.received,
+    published: metrics,
+    leadMetric: options.best && parseBestMetric(options.best).name,
     names: peer.names,
     privacy: () => privacy?.status(),
   })
   tracker.scriptEvaluates = options.learner instanceof Trainer && options.learner.evaluates
-  let publishing = Promise.resolve()
-  cleanup.add(() => publishing)
+  cleanup.add(metrics.settle)
   tracker.onEvaluation = (evaluation) => {
     options.onEvaluation?.(evaluation)
-    // No epsilon covers figures of the training records.
-    const isShared = evaluation.fromScript !== 'training' || (evaluation.neverEvaluates && !privacy)
-    if (options.publishMetrics && isShared) publishing = metrics.publish(evaluation)
+    if (evaluation.fromScript !== 'training' || evaluation.neverEvaluates) metrics.publish(evaluation)
   }
   const control = await serveControl(peer.socket, () => tracker.status(), votes)
   cleanup.add(() => control.close())

@@ -24,6 +24,7 @@ export type ProtocolName =
   | 'note'
   | 'process'
   | 'pull'
+  | 'results'
   | 'roster'
   | 'statement'
   | 'statistics'

@@ -335,14 +335,14 @@ export const maxHelloStreams = 4
 /** The size in bytes of the largest hello. */
 export const maxHelloBytes = 4 * 1024
 
-/** How many streams a connection may have open for `--publish-metrics`. Each measurement uses one stream. */
-export const maxMetricsStreams = 2
+/** How many metrics a member may publish besides loss and accuracy. Each is a column of the table of results. */
+export const maxMetricNames = 32
 
-/** Maximum size in bytes of a message sent by `--publish-metrics`. Such a message has at most ten numbers. */
-export const maxMetricsBytes = 1024
+/** Maximum size in bytes of a message sent by `--publish-metrics`. JSON may need 6 bytes for a character of a name. */
+export const maxMetricsBytes = 32 * 1024
 
-/** The time limit for sending one message of `--publish-metrics`. */
-export const metricsTimeoutMs = 10_000
+/** How long the end of a run waits for members to take the last message of `--publish-metrics`. */
+export const metricsTimeoutMs = 3_000
 
 /** How many of the last steps a note lists as missed. Totals cover the earlier ones. */
 export const maxNotedSteps = 64
@@ -373,10 +373,7 @@ export const maxPatienceMs = 604_800_000
  */
 export const maxStreamsPerConnection = 256
 
-if (
-  maxPullStreams + maxDirectStreams + maxDatagramStreams + maxHelloStreams + maxMetricsStreams >
-  maxStreamsPerConnection
-)
+if (maxPullStreams + maxDirectStreams + maxDatagramStreams + maxHelloStreams > maxStreamsPerConnection)
   throw new Error('maxStreamsPerConnection must allow for the streams of all protocols')
 
 /**

@@ -32,7 +32,8 @@ export async function finishRun(
   // 3. Sign, before the others hear that this member has finished. A restart signs only under a new roster.
   if (hasModel && isSaved) await record.sign(step)
 
-  // 4. Wait for the others. A restart skips this, because it has no messages that they need.
+  // 4. Deliver the published metrics, and wait for the others. A restart has no other messages that they need.
+  await tracker.published?.settle()
   if (!isRepeated) await stayForOthers(options, step, untilOutdated)
 
   // 5. On a full disk, make up for stages 2 and 3. The others must not wait for that.

@@ -4,6 +4,7 @@ import type { Member, PeerId, Step } from '../../mesh/mesh.ts'
 import type { Patience } from '../../mesh/patience.ts'
 import type { Evaluation } from '../../model/learner.ts'
 import type { MemberRoute } from '../../peer/network/links.ts'
+import type { PublishedMetrics } from '../../peer/services/published-metrics.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import type { MissCause } from '../../util/format.ts'
 import { findIgnored, type Influence, type InfluenceObserver } from './influence.ts'
@@ -24,8 +25,8 @@ export interface StatusSources {
   readonly privacy?: () => DaemonStatus['privacy']
   readonly bytesByPeer?: () => ReadonlyMap<PeerId, ReturnType<StatusSources['bytes']>>
   readonly names?: ReadonlyMap<PeerId, string>
-  /** Each member's latest test result, if the member shares it with `--publish-metrics`. */
-  readonly published?: ReadonlyMap<PeerId, DaemonStatus['members'][number]['published']>
+  readonly published?: PublishedMetrics
+  readonly leadMetric?: string | undefined
 }
 
 type UnusedEngine = Readonly<NonNullable<DaemonStatus['notUsed']>[number]>
@@ -102,6 +103,11 @@ export class StatusTracker {
   /** Whether the others can expect this peer's vectors. Its last ones may still be on their way when it is done. */
   get isTakingPart(): boolean {
     return this.#phase === 'learning' || this.#phase === 'done'
+  }
+
+  /** What members tell each other under `--publish-metrics`. */
+  get published(): PublishedMetrics | undefined {
+    return this.#sources.published
   }
 
   get isDone(): boolean {
@@ -259,12 +265,14 @@ export class StatusTracker {
     const influences = this.#influencesByPeer()
     const bytes = this.#sources.bytesByPeer?.()
     const privacy = this.#sources.privacy?.()
-    const { published, names } = this.#sources
+    const { names, leadMetric } = this.#sources
+    const published = this.published?.received
     return {
       ...this.#facts,
       ...(this.#members.size === 0 ? {} : { role: this.role }),
       ...(names?.size ? { names: Object.fromEntries(names) } : {}),
       ...(privacy && { privacy }),
+      ...(leadMetric && { leadMetric }),
       pid: process.pid,
       addresses: [...this.#sources.addresses()],
       phase: this.#phase,

@@ -214,17 +214,7 @@ const currentStatus = z.object({
       bytesIn: z.number().optional(),
       bytesOut: z.number().optional(),
       /** The member's last measurement on its own data, if it runs with `--publish-metrics`. Nobody can check it. */
-      published: z
-        .object({
-          step: z.number(),
-          accuracy: z.number().nullable(),
-          loss: z.number().nullable(),
-          samples: z.number(),
-          metrics: z.record(z.string(), z.number()).optional(),
-          fromScript: testResult.shape.fromScript,
-          neverEvaluates: testResult.shape.neverEvaluates,
-        })
-        .optional(),
+      published: testResult.omit({ byClass: true }).extend({ step: z.number() }).optional(),
     }),
   ),
   /**
@@ -296,6 +286,8 @@ const currentStatus = z.object({
       evidence: z.string().optional(),
     }),
   ),
+  /** The name of the metric that `--best` has chosen. */
+  leadMetric: z.string().optional(),
   /** The latest result on this peer's own test data. `common` is the result on the data of `--common-test`. */
   evaluation: testResult.extend({ step: z.number(), common: testResult.optional() }).optional(),
   /**

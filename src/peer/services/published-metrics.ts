@@ -1,80 +1,150 @@
 /**
- * Published metrics: a member may tell the others how good the model is on its own test data. The figures are only
- * shown to people. Nobody can check them, so training never depends on them.
+ * Published metrics: a member may tell the others how good the model is on its own data. The figures are only shown to
+ * people. Nobody can check them, so training never depends on them.
  *
- * A measurement is one frame of JSON on a stream of its own. It needs no signature, because connections are
- * authenticated and nobody forwards it.
+ * They need no signature, because connections are authenticated and nobody forwards them.
  *
- *     {"step":12,"accuracy":0.93,"loss":0.21,"samples":400,"metrics":{"auc":0.98}}
+ *     {"measurement":{"step":12,"accuracy":0.93,"loss":0.21,"samples":400,"metrics":{"auroc":0.98}}}
  */
-import type { PeerId as Libp2pPeerId } from '@libp2p/interface'
 import * as z from 'zod'
-import { protocolId } from '../../gossip/wire.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
-import { closeWithin, endReading, openConnection, sendFrame } from '../base/stream-io.ts'
+import { printable } from '../../util/coded-error.ts'
+import { abortable } from '../../util/signal.ts'
+import { timeoutSignal } from '../base/own-time.ts'
 import type { Host } from '../host/host.ts'
-import { maxMetricsBytes, maxMetricsStreams, metricsTimeoutMs } from '../limits.ts'
-import { serveRequests } from '../membership/json-call.ts'
+import { maxMetricNames, maxMetricsBytes, metricsTimeoutMs } from '../limits.ts'
+import { call, serveRequests } from '../membership/json-call.ts'
+import { shareWithMembers } from './share-with-members.ts'
 
-const share = z.number().min(0).max(1)
-const size = z.number().min(0)
+const step = z.int().min(0).max(1_000_000_000)
+const metricName = z.string().max(64)
 
 /** The fields of a published measurement. Both sender and receiver drop all fields that are not listed here. */
 export const measurementSchema = z.object({
-  step: z.int().min(0).max(1_000_000_000),
-  accuracy: share.nullable(),
+  step,
+  accuracy: z.number().nullable(),
   loss: z.number().nullable(),
   samples: z.int().min(0),
   fromScript: z.enum(['evaluation', 'training']).optional(),
   neverEvaluates: z.boolean().optional(),
-  metrics: z
-    .object({
-      balancedAccuracy: share.exactOptional(),
-      f1: share.exactOptional(),
-      auc: share.exactOptional(),
-      dice: share.exactOptional(),
-      perplexity: size.exactOptional(),
-      meanAbsoluteError: size.exactOptional(),
-      rootMeanSquaredError: size.exactOptional(),
-    })
-    .optional(),
+  metrics: z.record(metricName, z.number()).optional(),
 })
-
 export type PublishedEvaluation = z.infer<typeof measurementSchema>
 
-const metricsProtocol = { name: 'metrics', request: measurementSchema, maxBytes: maxMetricsBytes } as const
+/** The result of a member's check of its own labels. */
+const checkSchema = z.object({
+  step,
+  fit: z.number().nullable(),
+  findings: z.array(z.object({ code: z.string().regex(/^[A-Z_]{1,40}$/), text: z.string().max(400) })).max(4),
+})
+type PublishedCheck = z.infer<typeof checkSchema>
+
+export const resultsSchema = z.object({
+  measurement: measurementSchema.optional(),
+  check: checkSchema.optional(),
+})
+const protocol = {
+  name: 'results',
+  request: resultsSchema,
+  answer: resultsSchema,
+  maxBytes: maxMetricsBytes,
+} as const
+
+const size = z.number().min(0).optional().catch(undefined)
+const share = z.number().min(0).max(1).optional().catch(undefined)
+
+/** 0.3.0 and earlier know only these metrics, and drop a whole measurement for one value out of range. */
+const earlierSchema = measurementSchema.extend({
+  accuracy: z.number().min(0).max(1).nullable().catch(null),
+  metrics: z
+    .object({ balancedAccuracy: share, f1: share, auc: share, dice: share })
+    .extend({ perplexity: size, meanAbsoluteError: size, rootMeanSquaredError: size })
+    .optional(),
+})
+const earlierProtocol = {
+  ...protocol,
+  name: 'metrics',
+  request: measurementSchema,
+  answer: z.never(),
+} as const
 
 export interface PublishedMetrics {
   /** The last measurement that each member has sent. */
-  readonly received: ReadonlyMap<PeerId, PublishedEvaluation>
-  /** Sends a measurement to the connected members. Never rejects: a member that misses it gets the next one. */
-  publish(measurement: PublishedEvaluation): Promise<void>
+  readonly received: Map<PeerId, PublishedEvaluation>
+  readonly checks: ReadonlyMap<PeerId, PublishedCheck>
+  publish(measurement: PublishedEvaluation): void
+  publishCheck(check: PublishedCheck): void
+  /** Resolves when the connected members have what was published, or after `metricsTimeoutMs`. */
+  settle(): Promise<void>
 }
 
-/** Receives the measurements of members until the host closes. */
-export async function openPublishedMetrics(host: Host): Promise<PublishedMetrics> {
-  const { node, gater } = host
+interface PublishingOptions {
+  /** If false, this member only receives. */
+  readonly isPublishing: boolean
+  readonly warn: (sentence: string) => void
+}
+
+/** Receives the results of members until the host closes. */
+export async function openPublishedMetrics(
+  host: Host,
+  { isPublishing, warn }: PublishingOptions,
+): Promise<PublishedMetrics> {
   const received = new Map<PeerId, PublishedEvaluation>()
-  const send = async (peer: Libp2pPeerId, measurement: PublishedEvaluation) => {
-    // A training script may give its own metrics these names, and other ranges.
-    const valid = measurementSchema.safeParse(measurement).data ?? { ...measurement, metrics: undefined }
-    const frame = Buffer.from(JSON.stringify(measurementSchema.parse(valid)))
-    const signal = AbortSignal.timeout(metricsTimeoutMs)
-    const stream = await openConnection(node, peer)?.newStream(protocolId('metrics'), { signal })
-    if (stream === undefined) return
-    sendFrame(stream, frame)
-    endReading(stream)
-    await closeWithin(stream, metricsTimeoutMs, metricsTimeoutMs).catch((error: Error) => stream.abort(error))
+  const checks = new Map<PeerId, PublishedCheck>()
+  const namesByPeer = new Map<PeerId, Set<string>>()
+  /** The members that have shown that they need no earlier form. */
+  const heard = new Set<PeerId>()
+  const own: z.infer<typeof resultsSchema> = {}
+  let sending: Promise<unknown> = Promise.resolve()
+  let isWarned = false
+
+  /** Each name becomes a column and a curve, so a member's names are counted over all its measurements. */
+  const bounded = (peer: PeerId, measurement: PublishedEvaluation): PublishedEvaluation => {
+    const names = namesByPeer.get(peer) ?? new Set<string>()
+    namesByPeer.set(peer, names)
+    const all = Object.entries(measurement.metrics ?? {})
+    for (const [name] of all)
+      if (names.size < maxMetricNames && metricName.safeParse(name).success) names.add(name)
+    const kept = all.filter(([name]) => names.has(name))
+    return kept.length === all.length ? measurement : { ...measurement, metrics: Object.fromEntries(kept) }
   }
-  await serveRequests(host, metricsProtocol, async (one, peer) => void received.set(peer, one), {
-    maxInboundStreams: maxMetricsStreams,
-    maxOutboundStreams: maxMetricsStreams,
+  const sharing = shareWithMembers(host, protocol, {
+    valueFor: () => own,
+    onValue(peer, { measurement, check }) {
+      heard.add(peer)
+      if (measurement) received.set(peer, bounded(peer, measurement))
+      if (check) checks.set(peer, check)
+    },
+  })
+  const tell = (news: typeof own) => {
+    Object.assign(own, news)
+    sharing.changed()
+    // A member that publishes nothing never calls, and it may have missed the first call.
+    for (const peer of sharing.connected().keys()) if (!heard.has(peer)) sharing.ask(peer)
+  }
+  await sharing.serve()
+  await serveRequests(host, earlierProtocol, async (one, peer) => {
+    if (!heard.has(peer)) received.set(peer, bounded(peer, one))
   })
   return {
     received,
-    async publish(measurement) {
-      const members = node.getPeers().filter((peer) => gater.isMember(peer.toString()))
-      await Promise.allSettled(members.map((peer) => send(peer, measurement)))
+    checks,
+    publish(whole) {
+      const measurement = isPublishing && measurementSchema.safeParse(bounded(host.self, whole)).data
+      if (!measurement) return
+      const left = Object.keys(whole.metrics ?? {}).filter((name) => !namesByPeer.get(host.self)?.has(name))
+      if (left.length > 0 && !isWarned)
+        warn(`only the first ${maxMetricNames} metrics are published, and not ${printable(left.join(', '))}`)
+      isWarned ||= left.length > 0
+      tell({ measurement })
+      const unheard = [...sharing.connected()].filter(([peer]) => !heard.has(peer))
+      const earlier = earlierSchema.parse(measurement) as PublishedEvaluation
+      sending = Promise.all(unheard.map(([, connection]) => call(connection, earlierProtocol, earlier)))
+    },
+    publishCheck: (check) => void (isPublishing && tell({ check })),
+    async settle() {
+      const limit = timeoutSignal(metricsTimeoutMs)
+      await Promise.allSettled([sharing.settled(limit), abortable(sending, limit)])
     },
   }
 }

@@ -19,7 +19,7 @@ import { dialableAddresses } from '../../../src/peer/network/addresses.ts'
 import { parseInvitation } from '../../../src/peer/network/invitation.ts'
 import { fileProtocol } from '../../../src/peer/services/member-files.ts'
 import { noteSchema } from '../../../src/peer/services/member-notes.ts'
-import { measurementSchema } from '../../../src/peer/services/published-metrics.ts'
+import { measurementSchema, resultsSchema } from '../../../src/peer/services/published-metrics.ts'
 import { oneOf, refusing, type Target } from '../target.ts'
 
 const peer = '12D3KooWGzh4qJcVqYnFqg5g2k6Jrk9VUS1nNw6WnFzGnNzB5mZ1'
@@ -80,4 +80,5 @@ export const fuzz = oneOf(
   frame(rosterProtocol.answer),
   frame(processProtocol.request),
   frame(noteSchema),
+  frame(resultsSchema),
 )
