@@ -58,6 +58,10 @@ export interface Evaluation {
   readonly common?: Omit<Evaluation, 'common'>
 }
 
+/** Learners are older than their optional fields, and may use the names otherwise. medoid ignores a value of another kind. */
+// biome-ignore lint/suspicious/noExplicitAny: programs of 0.2.0 write any value, and those of 0.3.0 read a `T`
+type IfItIs<T> = T | any
+
 export interface Learner {
   /** The number of parameters, d. All vectors of this interface have this length. */
   readonly dimension: number
@@ -78,7 +82,7 @@ export interface Learner {
    */
   readonly takeSteps?: ((options: StepsOptions) => Promise<void>) | undefined
   /** Returns the number of training records, or 0 if it is unknown. A rule that weighs sizes tells it to all members. */
-  readonly size?: (() => number) | undefined
+  readonly size?: IfItIs<() => number>
   /** Returns a copy of the parameters, as one flat vector. A learner may fill and return `into` instead of a new vector. */
   parameters(into?: Float32Array): Promise<Float32Array>
   /** Calls `use` with the parameters where they are, such as in a script's shared memory. `use` must not change them, or call the learner. */
@@ -93,7 +97,7 @@ export interface Learner {
    */
   evaluate(options?: { readonly samples?: number }): Promise<Evaluation>
   /** Resolves when the learner asks for an early end of the run, as a script does that leaves its loop. Never rejects. */
-  readonly wantsToEnd?: Promise<void> | undefined
+  readonly wantsToEnd?: IfItIs<Promise<void>>
   close(): Promise<void>
 }
 
@@ -150,6 +154,17 @@ export function isExternal(learner: Learner): learner is ExternalLearner {
   return 'firstModel' in learner
 }
 
+/** Returns the number of training records, or 0 unless `size` is a method that returns a number. */
+export function sizeOf(learner: Learner): number {
+  try {
+    const size: unknown = learner.size?.()
+    if (size instanceof Promise) size.catch(() => {})
+    return typeof size === 'number' && size > 0 ? size : 0
+  } catch {
+    return 0
+  }
+}
+
 /**
  * Returns a learner with the methods in `changes`. All other methods are those of `learner`. If `gradient` or `apply`
  * changes, the result lacks `learner.takeSteps`, which would bypass the change. The same holds for `parameters` and
@@ -160,14 +175,14 @@ export function wrapLearner(learner: Learner, changes: Partial<Omit<Learner, 'di
     dimension: learner.dimension,
     gradient: (options) => learner.gradient(options),
     apply: (direction, step) => learner.apply(direction, step),
-    size: learner.size?.bind(learner),
+    size: learner.size?.bind?.(learner),
     parameters: (into) => learner.parameters(into),
-    readInPlace: changes.parameters ? undefined : learner.readInPlace?.bind(learner),
+    readInPlace: changes.parameters ? undefined : learner.readInPlace?.bind?.(learner),
     load: (parameters, options) => learner.load(parameters, options),
     evaluate: (options) => learner.evaluate(options),
     wantsToEnd: learner.wantsToEnd,
     close: () => learner.close(),
-    takeSteps: changes.gradient || changes.apply ? undefined : learner.takeSteps?.bind(learner),
+    takeSteps: changes.gradient || changes.apply ? undefined : learner.takeSteps?.bind?.(learner),
     ...changes,
   }
 }

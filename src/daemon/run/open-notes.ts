@@ -56,12 +56,12 @@ export async function openNotes(
     await storing
   }
   options.learner?.wantsToEnd
-    ?.then(async () => {
+    ?.then?.(async () => {
       if (isClosed) return
       if (swarm.settings.privacy !== undefined)
         log.warn("the time of the trainer's vote is NOT private if it depends on the records")
       await voteEnd(true)
     })
-    .catch((error) => log.warn(reasonOf(error)))
+    .catch((error: unknown) => log.warn(reasonOf(error)))
   return { pace, voteEnd }
 }

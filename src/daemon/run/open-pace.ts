@@ -1,7 +1,7 @@
 /** A member's waiting (mesh/patience.ts), and its counts of the steps in which it has trained. */
 import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
 import { Patience, type WorkClaim } from '../../mesh/patience.ts'
-import { isExternal } from '../../model/learner.ts'
+import { isExternal, sizeOf } from '../../model/learner.ts'
 import { systemClock } from '../../peer/base/system.ts'
 import { peerError } from '../../peer/errors.ts'
 import type { Note } from '../../peer/services/member-notes.ts'
@@ -57,7 +57,7 @@ export async function openPace(
   }
 
   const ownClaim = (): WorkClaim => ({
-    size: !tellsSize ? 0 : script && answeredStep === 0 ? null : (learner.size?.() ?? 0),
+    size: !tellsSize ? 0 : script && answeredStep === 0 ? null : sizeOf(learner),
     isWorking:
       tracker.isTakingPart && overtaken === undefined && (isPrivate || script?.health?.() !== 'restarting'),
     voteMs,

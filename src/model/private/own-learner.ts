@@ -17,7 +17,8 @@ export interface PrivateLearner extends Learner {
   startPrivate(settings: MechanismSettings): Promise<readonly number[]>
 }
 
-const hasStart = (learner: Learner): learner is PrivateLearner => 'startPrivate' in learner
+const hasStart = (learner: Learner): learner is PrivateLearner =>
+  typeof Reflect.get(learner, 'startPrivate') === 'function'
 
 /** Whether a user's learner or script declares that it keeps the mechanism. */
 export function isPrivateLearner(learner: Learner): boolean {

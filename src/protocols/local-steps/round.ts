@@ -7,7 +7,7 @@ import type { StepTimer } from '../../agreement/step-timer.ts'
 import { subtractFrom } from '../../gar/threads/stored-passes.ts'
 import { collect } from '../../mesh/exchange.ts'
 import type { Mesh, Milliseconds, Step } from '../../mesh/mesh.ts'
-import type { Learner } from '../../model/learner.ts'
+import { type Learner, sizeOf } from '../../model/learner.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import type { StoredBytes } from '../../util/stored-data.ts'
 import { averagingWait } from '../averaging-guard.ts'
@@ -63,7 +63,7 @@ export async function takeLocalSteps(
     ...(batch && { batch: batch(step) }),
   }))
   return timer.compute(async () => {
-    if (learner.takeSteps) {
+    if (typeof learner.takeSteps === 'function') {
       await learner.takeSteps({ batches, step, signal })
       signal.throwIfAborted()
     } else
@@ -71,7 +71,7 @@ export async function takeLocalSteps(
         signal.throwIfAborted()
         await learner.apply(await learner.gradient(next), step)
       }
-    return learner.readInPlace ? undefined : learner.parameters(store.models.take(w))
+    return typeof learner.readInPlace === 'function' ? undefined : learner.parameters(store.models.take(w))
   })
 }
 
@@ -93,7 +93,7 @@ export async function exchangePositions(
   u: Float32Array | undefined,
 ): Promise<boolean> {
   const { learner, positions, timer } = run
-  const encode = (model: Float32Array | StoredBytes) => positions.encodeMove(model, learner.size?.())
+  const encode = (model: Float32Array | StoredBytes) => positions.encodeMove(model, sizeOf(learner))
   const update = await (u ? encode(u) : learner.readInPlace?.(encode))
   if (update === undefined) throw agreementError({ code: 'AGREEMENT_DIVERGED', step, phase: 'model' })
   return (
