@@ -94,9 +94,15 @@ test('a listed joiner finds its key, and doctor refuses whatever up would refuse
     [{ trainer, report: 'absent/report.json' }, 'COMMAND_NOT_WRITTEN'],
     [{ trainer, epsilon: 1 }, 'PRIVACY_NOT_OFFERED'],
     [{ trainer: frozen }, 'DAEMON_OTHER_FROZEN_WEIGHTS'],
-    [{ backend: 'cpu' }, 'DAEMON_NO_LEARNER'],
   ] as const)
     assert.deepEqual((await examine({ join: address, ...flags })).errors, [code])
+  for (const [flags, code] of [
+    [{}, 'DAEMON_NO_LEARNER'],
+    [{ data }, 'DAEMON_DATA_IN_USE'],
+  ] as const) {
+    const { errors, text } = await examine({ join: address, backend: 'cpu', ...flags })
+    assert.deepEqual([errors, text.includes(`Not tried. ${code}`)], [[], true])
+  }
   const ready = await examine({ join: address, trainer })
   assert.deepEqual([ready.errors, ready.text.includes(`as ${listed}, in .medoid/founder`)], [[], true])
 

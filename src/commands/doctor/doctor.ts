@@ -2,6 +2,7 @@
 import { withKindOfData } from '../../daemon/learner/founder-data.ts'
 import { readMachine } from '../../daemon/start/machine.ts'
 import { withReadingOfRun } from '../../daemon/state/isolated-records.ts'
+import { isInUse, writingDirectory } from '../../daemon/state/state-directory.ts'
 import { hasRoster } from '../../peer/membership/admission-client.ts'
 import { Cleanup } from '../../util/cleanup.ts'
 import { isCodedError } from '../../util/coded-error.ts'
@@ -45,9 +46,15 @@ export interface DoctorContext {
   readonly signal: AbortSignal
 }
 
+/** Without `--trainer`, these only keep the start from being tried. They say nothing against the machine. */
+const untried = ['DAEMON_NO_LEARNER', 'DAEMON_DATA_IN_USE']
+
 /** Runs all checks, and prints each result. Returns `exitCodes.failed` if there is an error. */
 export async function doctor(words: DoctorFlags, { print, signal }: DoctorContext): Promise<ExitCode> {
   const typed = withRunToContinue(words)
+  const stored = (typed.swarm ?? typed.join ?? typed.swarmId) === undefined ? typed.data : undefined
+  /** The checks of what a running peer may hold itself. */
+  const held: string[] = []
   const results: CheckResult[] = []
   const report = (result: CheckResult) => {
     // The start repeats some of the other checks.
@@ -66,7 +73,11 @@ export async function doctor(words: DoctorFlags, { print, signal }: DoctorContex
       return await run((verdict, text) => report({ check, verdict, text }))
     } catch (error) {
       signal.throwIfAborted()
-      report({ check, verdict: 'error', ...describeError(error) })
+      const found = describeError(error)
+      const isExcused =
+        typed.trainer === undefined && (held.includes(check) || untried.includes(`${found.code}`))
+      const text = isExcused ? `Not tried. ${found.text}` : found.text
+      report({ check, verdict: isExcused ? 'warning' : 'error', ...found, text })
       return undefined
     }
   }
@@ -77,8 +88,9 @@ export async function doctor(words: DoctorFlags, { print, signal }: DoctorContex
     const { path: directory, remove } = await makeTemporaryDirectory('medoid-doctor-')
     cleanup.add(remove)
     await examine('node', (say) => say('ok', `Node.js ${process.versions.node}`))
-    const stored = (typed.swarm ?? typed.join ?? typed.swarmId) === undefined ? typed.data : undefined
     const flags = (stored && (await examine('swarm', () => recallFlags(stored, typed)))) || typed
+    if (stored && (await writingDirectory(stored, () => isInUse(stored)).catch(() => false)))
+      held.push('memory', 'disk', 'privacy', ...(typed.listen.length === 0 ? ['port'] : []))
     const host = await examine('port', (say) => checkListening(flags, { say, cleanup }))
     const found = await examine('swarm', (say) => findSwarmToCheck(flags, { say, host, signal }))
     hasSwarm = found !== undefined
