@@ -6,11 +6,12 @@ import contextlib
 import gc
 import inspect
 import json
+import math
 import os
 import warnings
 import zlib
 from pathlib import Path
-from typing import Callable, NamedTuple, Sequence
+from typing import Callable, Hashable, NamedTuple, Sequence
 from weakref import WeakKeyDictionary, WeakSet, ref
 
 from torch.optim import Optimizer, lr_scheduler
@@ -20,6 +21,12 @@ from ._ranks import rank_and_count
 
 #: Catching up takes a call for each step.
 _MAX_STEPS = 10**8
+#: These compute each rate anew, so a script cannot place them by setting the optimiser's rate.
+_CLOSED_FORMS = ("LambdaLR", "OneCycleLR", "CyclicLR", "CosineAnnealingWarmRestarts")
+#: These begin at the base rate, and compute each rate from the last one.
+_DECAYS = ("ExponentialLR", "StepLR", "MultiStepLR", "MultiplicativeLR", "CosineAnnealingLR", "PolynomialLR")
+#: The attributes in which PyTorch's schedules keep their rates and lengths.
+_ARGUMENTS = ("base_lrs", "start_factor", "T_max", "T_0", "total_iters", "total_steps", "milestones", "_milestones")
 
 
 class Mark(NamedTuple):
@@ -31,6 +38,10 @@ class Mark(NamedTuple):
     #: The `_start_of` the schedule in round 1, and the number of steps that the run had then.
     start: int = 0
     steps: int = 0
+    #: Its `_plan_of` in round 1, if the script builds it when it knows its round.
+    plan: int = 0
+    #: 1 if the script has placed it at its last start.
+    is_placed: int = 0
 
 
 class Schedules:
@@ -44,12 +55,20 @@ class Schedules:
         self._has_file = "MEDOID_STATE" in os.environ and rank_and_count()[1] == 1
         self._path = _environment.state_directory / "medoid-schedules.json"
         self._stored = _read(self._path) if self._has_file else {}
+        self._is_new_file = self._has_file and not self._path.exists()
         self._found: WeakKeyDictionary[Optimizer, list[ref[lr_scheduler.LRScheduler]]] = WeakKeyDictionary()
         self._marks: WeakKeyDictionary[lr_scheduler.LRScheduler, Mark] = WeakKeyDictionary()
         #: The schedules of a restarted script that have not been moved yet.
         self._unplaced: WeakSet[lr_scheduler.LRScheduler] = WeakSet()
+        #: The schedules that were built before the script knew its round.
+        self._early: WeakSet[lr_scheduler.LRScheduler] | None = None
         self._first_round = 0
         self._steps = int(os.environ.get("MEDOID_STEPS") or 0) % _MAX_STEPS
+
+    def tell_round(self) -> None:
+        """Call it before the script learns its round."""
+        if self._early is None and self.named is None and self.may_search:
+            self._early = WeakSet(one for one in _live_schedules() if isinstance(one, Hashable))
 
     def place(self, optimizer: Optimizer, round: int) -> None:
         """Call it before the optimiser's first step in `round`."""
@@ -78,15 +97,18 @@ class Schedules:
         if last is not None and last.round == round:
             return
         pace = position - last.position if last is not None and last.round == round - 1 else 0
-        # Without a stored mark, the pace is known one round later.
-        known = self._stored.get(key) or Mark(1, 0, pace)
-        start, steps = (last or known).start, (last or known).steps
+        stored = self._stored.get(key)
+        # Without a stored pace, it is known one round later.
+        known = stored if stored is not None and stored.pace > 0 else Mark(1, 0, pace)
+        mark = last or stored or known
         if last is None and round == 1:
-            start, steps = _start_of(schedule), self._steps
+            plan = _plan_of(schedule) if self._is_built_late(schedule) else 0
+            mark = Mark(round, position, pace, _start_of(schedule), self._steps, plan)
         elif last is None and round == self._first_round:
-            # A new schedule that begins otherwise than it did in round 1 has been placed by the script.
-            is_placed = position == 0 and steps == self._steps and start not in (0, _start_of(schedule))
-            if not is_placed:
+            mark = mark._replace(is_placed=int(self._is_placed(schedule, stored)))
+            if mark.is_placed:
+                _environment.say(f"The script seems to place its {type(schedule).__name__} itself, so it is not moved.")
+            else:
                 self._unplaced.add(schedule)
         if schedule in self._unplaced and known.pace > 0:
             self._unplaced.discard(schedule)
@@ -94,11 +116,27 @@ class Schedules:
             if missing > 0:
                 repeat(schedule.step, missing)
                 _environment.say(f"After the restart, the script's {type(schedule).__name__} moves to round {round}.")
-        mark = self._marks[schedule] = Mark(round, _position_of(schedule), pace, start, steps)
-        if pace > 0 and self._has_file:
+        mark = self._marks[schedule] = mark._replace(round=round, position=_position_of(schedule), pace=pace)
+        if (pace > 0 or round == 1) and self._has_file:
             self._stored[key] = mark
             with contextlib.suppress(OSError):
                 self._path.write_text(json.dumps(self._stored))
+
+    def _is_built_late(self, schedule: lr_scheduler.LRScheduler) -> bool:
+        return self.named is None and self._early is not None and schedule not in self._early
+
+    def _is_placed(self, schedule: lr_scheduler.LRScheduler, stored: Mark | None) -> bool:
+        """Whether a restarted script has fitted the schedule to its round, other than by stepping it."""
+        if _has_new_function(schedule):
+            return True
+        is_late = self._is_built_late(schedule)
+        if stored is not None and (stored.start or stored.plan) and stored.steps == self._steps:
+            starts = {stored.start, _start_of(schedule)} - {0}
+            return len(starts) > 1 or (is_late and stored.plan not in (0, _plan_of(schedule)))
+        # There is no round 1 to compare with. A run without a file may be one of 0.2.0, which moved no schedule.
+        is_expected = bool(stored.is_placed) if stored is not None else self._is_new_file
+        is_midway = len(self._of(schedule.optimizer)) == 1 and _begins_midway(schedule)
+        return (is_expected or is_midway) if is_late else (is_expected and is_midway)
 
 
 def _read(path: Path) -> dict[str, Mark]:
@@ -120,8 +158,45 @@ def repeat(step: Callable[[], object], times: int) -> None:
 
 def _start_of(schedule: lr_scheduler.LRScheduler) -> int:
     """A checksum of the rates of a new schedule, relative to its base rates. 0 if it has taken steps."""
-    factors = [float(group["lr"] / (group.get("initial_lr") or 1)) for group in schedule.optimizer.param_groups]
-    return 0 if _position_of(schedule) else zlib.crc32(" ".join(f"{x:.6g}" for x in factors).encode()) % _MAX_STEPS
+    return 0 if _position_of(schedule) else _checksum([f"{factor:.6g}" for factor in _factors_of(schedule)])
+
+
+def _plan_of(schedule: lr_scheduler.LRScheduler) -> int:
+    """A checksum of what the schedule was built with."""
+    arguments = [getattr(schedule, name, None) for name in _ARGUMENTS]
+    curve = [_function_at(schedule, 2**power - 1) for power in range(20)]
+    return _checksum([arguments, curve, [_plan_of(part) for part in getattr(schedule, "_schedulers", ())]])
+
+
+def _checksum(values: object) -> int:
+    return zlib.crc32(repr(values).encode()) % _MAX_STEPS
+
+
+def _factors_of(schedule: lr_scheduler.LRScheduler) -> list[float]:
+    groups = schedule.optimizer.param_groups
+    rates = schedule.get_last_lr() if type(schedule).__name__ in _CLOSED_FORMS else [one["lr"] for one in groups]
+    return [float(rate / (group.get("initial_lr") or 1)) for rate, group in zip(rates, groups)]
+
+
+def _function_at(schedule: lr_scheduler.LRScheduler, position: int) -> float | None:
+    """The factor of a `LambdaLR`. Its function may fail beyond the end of the run."""
+    if type(schedule) is lr_scheduler.LambdaLR and schedule.base_lrs[0]:
+        with contextlib.suppress(Exception):
+            return float(schedule.lr_lambdas[0](position))
+    return None
+
+
+def _has_new_function(schedule: lr_scheduler.LRScheduler) -> bool:
+    """Whether the script has changed a variable of the function, such as an offset, since it built the schedule."""
+    now = None if _position_of(schedule) else _function_at(schedule, 0)
+    return now is not None and not math.isclose(now, _factors_of(schedule)[0], rel_tol=1e-5)
+
+
+def _begins_midway(schedule: lr_scheduler.LRScheduler) -> bool:
+    """Whether a new schedule begins below its base rate, and does not warm up."""
+    factor, following = _factors_of(schedule)[0], _function_at(schedule, 1)
+    falls = type(schedule).__name__ in _DECAYS if following is None else following < factor * (1 - 1e-12)
+    return _position_of(schedule) == 0 and factor < 1 and falls
 
 
 def _live_schedules() -> list[lr_scheduler.LRScheduler]:

@@ -175,6 +175,8 @@ class Swarm:
             facts = vars(self).get("_Swarm__facts")
             if facts is None or name not in vars(facts):
                 raise AttributeError(f"{type(self).__name__!r} object has no attribute {name!r}")
+            if name == "round" and facts.round > 0 and self.__schedules is not None:
+                self.__schedules.tell_round()
             return getattr(facts, name)
 
     def __connect(self) -> None:
@@ -297,6 +299,7 @@ class Swarm:
             raise RuntimeError("The script calls send outside a round. Call it once after each receive.")
         self.__is_training = False
         if self.__model.has_shapes:
+            self.__farewell.end_round()
             if self.__watch is not None:
                 self.__watch.finish()
             self.__answer("trained", samples, metrics)

@@ -2,6 +2,8 @@
 
 import copy
 import gc
+import itertools
+import json
 import re
 import sys
 import weakref
@@ -137,14 +139,14 @@ def rates(daemon, tmp_path, monkeypatch):
     monkeypatch.setenv("MEDOID_STATE", str(tmp_path))
     monkeypatch.setattr("medoid._environment.state_directory", tmp_path)
 
-    def run(rounds, make=SCHEDULES["cosine"], catches_up=0, is_new_in_each_round=False):
+    def run(rounds, make=SCHEDULES["cosine"], catches_up=0, is_new_in_each_round=False, knows_round=False):
         daemon(*[{"kind": "train", "step": number} for number in rounds], "end")
         model, used, schedule = nn.Linear(4, 4), [], None
         swarm = medoid.join(model)
         while swarm.receive():
             if schedule is None or is_new_in_each_round:
                 optimizer = torch.optim.SGD(model.parameters(), 0.1)
-                schedule = make(optimizer)
+                schedule = make(optimizer, 3 * (swarm.round - 1)) if knows_round else make(optimizer)
                 for _ in range(catches_up):
                     schedule.step()
             for _ in range(3):
@@ -209,6 +211,56 @@ def test_a_schedule_that_the_script_has_placed_stays(rates):
 
     whole = rates(range(1, 9), after(0))
     assert rates([4, 5], after(9)) + rates([6, 7, 8], after(15)) == whole[9:]
+
+
+def with_lower_rate(optimizer, done):
+    optimizer.param_groups[0]["lr"] *= 0.9**done
+    return lr_scheduler.ExponentialLR(optimizer, 0.9)
+
+
+def with_later_offset(optimizer, done):
+    offset = 0
+    schedule = lr_scheduler.LambdaLR(optimizer, lambda i: 1 - (offset + i) / 24)
+    offset = done
+    return schedule
+
+
+PLACED = {
+    "offset": lambda optimizer, done: lr_scheduler.LambdaLR(optimizer, lambda i: 1 - (done + i) / 24),
+    "later offset": with_later_offset,
+    "plateau": lambda optimizer, done: lr_scheduler.LambdaLR(optimizer, lambda i: min(1, (24 - done - i) / 6)),
+    "milestones": lambda optimizer, done: lr_scheduler.MultiStepLR(optimizer, [20 - done]),
+    "rest": lambda optimizer, done: lr_scheduler.CosineAnnealingLR(optimizer, 24 - done),
+    "rate": with_lower_rate,
+}
+
+
+def store_as(release, path):
+    if release == "0.2.0":
+        path.unlink()
+    elif release == "0.3.0":
+        path.write_text(json.dumps({key: mark[:3] for key, mark in json.loads(path.read_text()).items()}))
+
+
+@pytest.mark.parametrize(
+    "name, release", [*itertools.product(PLACED, ["0.2.0", "0.4.0"]), ("offset", "0.3.0"), ("later offset", "0.3.0")]
+)
+def test_a_placed_schedule_stays_whichever_release_began_the_run(rates, tmp_path, monkeypatch, name, release):
+    rates([1, 2, 3], PLACED[name], knows_round=True)
+    store_as(release, tmp_path / "medoid-schedules.json")
+    found = [rates(rounds, PLACED[name], knows_round=True) for rounds in ([4, 5], [6, 7, 8])]
+    monkeypatch.setenv("MEDOID_WATCH", "0")
+    assert found == [rates(rounds, PLACED[name], knows_round=True) for rounds in ([4, 5], [6, 7, 8])]
+
+
+@pytest.mark.parametrize("name, release", list(itertools.product(["offset", "rest"], ["0.3.0", "0.4.0"])))
+def test_a_schedule_that_ignores_the_known_round_moves(rates, tmp_path, name, release):
+    def make(optimizer, _):
+        return PLACED[name](optimizer, 0)
+
+    whole = rates(range(1, 9), make, knows_round=True)
+    store_as(release, tmp_path / "medoid-schedules.json")
+    assert rates([6, 7, 8], make, knows_round=True) == whole[15:]
 
 
 @pytest.mark.parametrize("way", ["argument", "method", "none", "unnamed"])
