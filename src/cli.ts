@@ -6,6 +6,7 @@ import { declareDoctor } from './commands/doctor/declare.ts'
 import * as models from './commands/models/declare.ts'
 import * as research from './commands/research/declare.ts'
 import type { CommandContext } from './commands/shared/declaration.ts'
+import { commandError } from './commands/shared/errors.ts'
 import { type ExitCode, exitCodeOf, exitCodes } from './commands/shared/exit-codes.ts'
 import { onStopRequest } from './commands/shared/stop-requests.ts'
 import { flushOutput, onOutputFailure, Screen } from './commands/shared/terminal.ts'
@@ -13,6 +14,7 @@ import { declareSupport } from './commands/support/declare.ts'
 import * as swarm from './commands/swarm/declare.ts'
 import { declareVerify } from './commands/verify/declare.ts'
 import { withoutCredentials } from './util/credentials.ts'
+import { listedWaysBack, waysBack } from './util/ways-back.ts'
 
 /** The commands, in the order of `medoid --help`. */
 const declarations = [
@@ -82,6 +84,12 @@ const program = new Command('medoid')
   .configureHelp({ optionDescription })
   .configureOutput({ outputError: (text, write) => write(withoutCredentials(text)) })
   .exitOverride()
+  .hook('preAction', () => {
+    const value = listedWaysBack().find((word) => !waysBack.some((way) => way === word))
+    const allowed = `one of ${waysBack.join(', ')}`
+    if (value)
+      throw commandError({ code: 'COMMAND_BAD_OPTION', option: 'A word of MEDOID_COMPAT', value, allowed })
+  })
   .addHelpText(
     'after',
     `

@@ -24,6 +24,7 @@ import {
   formatDuration,
   shortStanding,
 } from '../../util/format.ts'
+import { isRestored } from '../../util/ways-back.ts'
 import { stateRoot } from '../shared/choices.ts'
 import { printEarlierRuns } from '../shared/earlier-runs.ts'
 import { readRecordedPeer } from '../shared/last-run.ts'
@@ -40,7 +41,7 @@ export async function status({ data, json }: StatusFlags, print: (line: string) 
   const found = data === undefined ? await answersUnder(stateRoot) : await statusIn(data)
   const ended = found.length > 0 ? [] : data === undefined ? recentDirectories() : [data]
   const shown: (readonly [data: string, status: ShownStatus])[] = [...found]
-  for (const directory of ended) {
+  for (const directory of isRestored('status-fails') ? [] : ended) {
     const status = await recordedStatus(directory)
     // Only the latest swarm counts, so that an earlier success hides no failure.
     if (status && status.swarm.id === (shown[0]?.[1] ?? status).swarm.id) shown.push([directory, status])

@@ -15,6 +15,7 @@ import { withoutCredentials } from '../../util/credentials.ts'
 import type { StoredBytes } from '../../util/stored-data.ts'
 import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
 import { allFinite } from '../../util/typed-array.ts'
+import { isRestored } from '../../util/ways-back.ts'
 import { modelError } from '../errors.ts'
 import { DiscardWatch, watchedLength } from './discard-watch.ts'
 import {
@@ -225,7 +226,7 @@ export class TrainerScript {
       await this.#memory?.write(model, this.tensors.stretches)
       await this.#request({ kind: 'end' })
       const savingMs = minEndMs + 2000 * Math.round((this.#longestTrainingMs ?? 0) / 1000)
-      const endMs = Math.max(savingMs, isHurried ? 0 : this.#timeoutMs)
+      const endMs = Math.max(savingMs, isHurried || isRestored('after-loop-warns') ? 0 : this.#timeoutMs)
       const exit = await this.#process.waitForExit(endMs, this.#options.signal, savingMs)
       await this.#closed
       const { how, lastLine, hasSucceeded } = this.#withError(exit)
@@ -454,7 +455,7 @@ export class TrainerScript {
     const { how, lastLine, hasSucceeded } = this.#withError(exit)
     this.#socket?.destroy()
     this.#fail(
-      hasSucceeded && this.#farewell?.left
+      hasSucceeded && this.#farewell?.left && (this.#isDisposable || !isRestored('break-restarts'))
         ? modelError({ code: 'MODEL_TRAINER_LEFT' })
         : modelError({ code: 'MODEL_TRAINER_EXITED', how, lastLine, pythonFolder }),
     )

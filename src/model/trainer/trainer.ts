@@ -12,6 +12,7 @@ import { type CodedError, isCodedError } from '../../util/coded-error.ts'
 import type { Log } from '../../util/log.ts'
 import type { StoredBytes } from '../../util/stored-data.ts'
 import { freeArray } from '../../util/typed-array.ts'
+import { isRestored } from '../../util/ways-back.ts'
 import { type ModelProblem, modelError } from '../errors.ts'
 import { type Layout, requireLength } from '../flatten.ts'
 import type {
@@ -323,7 +324,7 @@ export class Trainer implements ExternalLearner {
       return error
     }, true)
     if (this.#validates && !this.validates) this.warnings.add(modelError({ code: 'MODEL_TRAINER_UNGUARDED' }))
-    return failure
+    return failure && isRestored('after-loop-warns') ? void this.warnings.add(failure) : failure
   }
 
   /** Ends the script. An idle script first receives the model, and has some time to save its own files. */

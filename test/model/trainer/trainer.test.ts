@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { wrapLearner } from '../../../src/model/learner.ts'
+import { pythonFolder } from '../../../src/model/trainer/script-environment.ts'
 import { ScriptSupervisor } from '../../../src/model/trainer/script-supervisor.ts'
 import { startTrainer, type TrainerOptions } from '../../../src/model/trainer/trainer.ts'
 import { digestPass } from '../../../src/protocols/local-steps/update-passes.ts'
@@ -298,6 +299,31 @@ test('an exit or an exception in the loop is no vote, also behind a wrapper', wi
     for (const step of [1, 2, 3]) near(await trainer.gradient({ step }), [-1])
     assert.equal(await Promise.race([trainer.wantsToEnd, 'no vote']), 'no vote')
     assert.deepEqual([await trainer.finish(), codes()], [undefined, ['MODEL_TRAINER_EXITED']])
+  }
+})
+
+test('a caught error is no vote and a break is one, in loops of many shapes', withPython, () => {
+  const options = { env: { ...process.env, PYTHONPATH: pythonFolder }, encoding: 'utf8' } as const
+  assert.match(
+    execFileSync('python3', ['-B', join(import.meta.dirname, 'farewells.py')], options),
+    /^\d+ loops\n$/,
+  )
+})
+
+test('each way back restores one behaviour of 0.2.0, and leaves the other', withPython, async (t) => {
+  t.after(() => delete process.env.MEDOID_COMPAT)
+  for (const way of ['break-restarts', 'after-loop-warns']) {
+    process.env.MEDOID_COMPAT = `status-fails, ${way}`
+    const { trainer } = await open(await counter('break'))
+    t.after(() => trainer.abort())
+    for (const step of [1, 2]) await trainer.gradient({ step })
+    near(await trainer.gradient({ step: 3 }), [way === 'break-restarts' ? -1 : 0])
+    const failing = await open(await counter('pass', 'main(); open("/no/file")'))
+    const code = 'MODEL_TRAINER_BAD_END'
+    assert.deepEqual(
+      [(await failing.trainer.finish())?.code, failing.codes()],
+      way === 'after-loop-warns' ? [undefined, [code]] : [code, []],
+    )
   }
 })
 
