@@ -7,6 +7,9 @@ import { bundleSources } from './bundle.ts'
 import { compileKernels, compileRing } from './compile-kernels.ts'
 import { digestFile, sourceDigest } from './source-digest.js'
 
+// The runner of the tests has built dist/, and other tests are using it.
+if (process.env.KEEP_BUILD) process.exit()
+
 // Computed first and saved last, so that a failed build or an edit during the build leaves dist/ out of date.
 const digest = sourceDigest()
 const root = fileURLToPath(new URL('..', import.meta.url))

@@ -6,12 +6,13 @@ import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 
 export const builtCli = fileURLToPath(new URL('../dist/cli.js', import.meta.url))
-const sourceCli = fileURLToPath(new URL('../src/cli.ts', import.meta.url))
+/** MEDOID_CLI names the bundles (test/suites/run.ts) or an installed package. Without it, tests run the sources. */
+export const testedCli = process.env.MEDOID_CLI ?? fileURLToPath(new URL('../src/cli.ts', import.meta.url))
 
 export const onLoopback = ['--listen', '/ip4/127.0.0.1/tcp/0']
 
 export interface ProcessOptions extends Pick<SpawnOptionsWithoutStdio, 'cwd' | 'env'> {
-  /** @default MEDOID_CLI, which names the bundles (scripts/test.js) or an installed package; or else the sources */
+  /** @default testedCli */
   readonly cli?: string
   readonly nodeOptions?: readonly string[]
   /** Starts the process elsewhere, such as in a network namespace. */
@@ -41,13 +42,7 @@ export class Medoid {
   #errors = ''
 
   constructor(args: readonly string[], options: ProcessOptions = {}) {
-    const {
-      cli = process.env.MEDOID_CLI ?? sourceCli,
-      nodeOptions = [],
-      host = { spawn },
-      onLog,
-      ...place
-    } = options
+    const { cli = testedCli, nodeOptions = [], host = { spawn }, onLog, ...place } = options
     this.args = args
     this.child = host.spawn(process.execPath, [...nodeOptions, cli, ...args], place)
     running.add(this)

@@ -12,7 +12,7 @@ import { pathToFileURL } from 'node:url'
 
 function refuse(): never {
   const error = new Error(
-    'This test opens a socket or starts a process. List its file in test/suites/separate.txt.',
+    'This test opens a socket or starts a process. List its file as `separate` in test/suites/table.ts.',
   )
   // The code under test may catch the error.
   console.error(error)

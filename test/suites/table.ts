@@ -1,0 +1,159 @@
+/** Every check of the project, with its suite. A file belongs to the first row that matches it. */
+
+export interface Row {
+  /** `npm test` runs `quick`, and `npm run test:all` runs `rest`. A `manual` check has a command of its own. */
+  readonly suite: 'quick' | 'rest' | 'manual'
+  readonly stage: string
+  /** A shell command, in which `"$@"` stands for the files. */
+  readonly command: string
+  /** @default 1 */
+  readonly filesPerJob?: number
+  /** Patterns of files, with the rough seconds of one file on one core. The longest jobs start first. */
+  readonly files: Readonly<Record<string, number>>
+}
+
+const nodeTest = 'node --test-timeout=300000 --test-reporter=spec'
+
+/** For a file that opens sockets, starts processes or changes globals. */
+const separate = { command: `${nodeTest} --test "$@"` }
+
+/** Daemons from the same stored directory have the same keys and ports, and must never meet. */
+const inTurn = {
+  command: `${nodeTest} --test --test-concurrency=1 "$@"`,
+  filesPerJob: Number.POSITIVE_INFINITY,
+}
+
+/** Refuses sockets and processes, and is twice as fast in simulations. */
+const sealed = { command: `${nodeTest} test/suites/in-process.ts "$@"` }
+
+/** Files share their modules and optimised code. More would be slower: the heap grows, and the code sees too many types. */
+const shared = { ...sealed, filesPerJob: 24 }
+
+/** Importing the frameworks takes longer than most files' tests. */
+const pytest = { command: 'test/pytorch/run "$@"', filesPerJob: Number.POSITIVE_INFINITY }
+
+const row = (
+  suite: Row['suite'],
+  stage: string,
+  way: string | Pick<Row, 'command' | 'filesPerJob'>,
+  files: Row['files'],
+): Row => ({ suite, stage, files, ...(typeof way === 'string' ? { command: way } : way) })
+
+export const table: readonly Row[] = [
+  row('quick', 'lint', 'npm run --silent lint', { 'biome.json': 30 }),
+  row('quick', 'types', 'npm run --silent check', { 'tsconfig.json': 40 }),
+
+  row('quick', 'e2e', separate, { 'test/e2e/{demo,swarm,trainer}.test.ts': 30 }),
+  row('rest', 'e2e', inTurn, { 'test/e2e/{releases/*,more-rounds,script-model}.test.ts': 25 }),
+  row('rest', 'e2e', separate, {
+    'test/e2e/{every-protocol,protocols,disconnection,own-data}.test.ts': 120,
+    'test/e2e/**/*.test.ts': 30,
+  }),
+
+  row('quick', 'unit', separate, {
+    'test/{docs,fuzz/corpus,operator/coverage,releases/releases,suites/runner}.test.ts': 8,
+  }),
+  row('rest', 'unit', separate, {
+    'test/stale-build.test.ts': 4,
+    'test/examples.test.ts': 40,
+    'test/attack/script-both-ways.test.ts': 4,
+    'test/commands/hostile-models.test.ts': 4,
+    'test/commands/model-outputs.test.ts': 15,
+    'test/commands/audit/audit.test.ts': 40,
+    'test/commands/doctor/doctor.test.ts': 4,
+    'test/commands/models/model.test.ts': 4,
+    'test/commands/research/compare.test.ts': 4,
+    'test/commands/research/simulate.test.ts': 40,
+    'test/commands/shared/stop-requests.test.ts': 4,
+    'test/commands/shared/terminal.test.ts': 15,
+    'test/commands/swarm/{check,choose-state-directory,private}.test.ts': 4,
+    'test/daemon/{damaged-state,names,record,return}.test.ts': 15,
+    'test/daemon/roster-changes.test.ts': 40,
+    'test/daemon/membership/moved-members.test.ts': 4,
+    'test/daemon/start/{open-peer,preflight}.test.ts': 4,
+    'test/daemon/state/{format,member-ips,state-directory}.test.ts': 4,
+    'test/daemon/status/control-socket.test.ts': 4,
+    'test/daemon/swarm/streaming.test.ts': 15,
+    'test/data/kinds/picture-source.test.ts': 4,
+    'test/gar/kernels/simd-missing.test.ts': 4,
+    'test/lab/own-model.test.ts': 4,
+    'test/model/{calibration,trained-model}.test.ts': 4,
+    'test/model/{learner-contract,own-data}.test.ts': 15,
+    'test/model/engines/{choose-engine,graphics-cards,install,series,threads}.test.ts': 4,
+    'test/model/engines/{cuda,webgpu}.test.ts': 15,
+    'test/model/graph/constants.test.ts': 4,
+    'test/model/private/private-learner.test.ts': 4,
+    'test/model/trainer/phases.test.ts': 15,
+    'test/model/trainer/trainer.test.ts': 40,
+    'test/package/{earlier-installations,trim}.test.ts': 4,
+    'test/package/built.test.ts': 15,
+    'test/page/{page-server,run-record}.test.ts': 4,
+    'test/peer/{disk-share,failed-writes,floods}.test.ts': 4,
+    'test/peer/{datagrams-hostile,member-calls,no-blame,streamed-exchange}.test.ts': 15,
+    'test/peer/{admission,hostile,libp2p-mesh}.test.ts': 40,
+    'test/peer/base/{internals,work-budget}.test.ts': 4,
+    'test/peer/datagrams/datagrams.test.ts': 4,
+    'test/peer/host/connections.test.ts': 4,
+    'test/peer/host/host.test.ts': 15,
+    'test/peer/messages/{gossip-equivocation,gossip-topic}.test.ts': 4,
+    'test/peer/messages/withheld.test.ts': 40,
+    'test/peer/network/{local-discovery,upnp,websocket}.test.ts': 4,
+    'test/peer/network/{addresses,relay}.test.ts': 15,
+    'test/peer/pull/equal-payloads.test.ts': 15,
+    'test/peer/services/{published-metrics,share-with-members}.test.ts': 4,
+    'test/privacy/promise.test.ts': 15,
+    'test/protocols/local-steps/updates.test.ts': 4,
+    'test/protocols/local-steps/streaming.test.ts': 15,
+    'test/record/exchange.test.ts': 4,
+    'test/releases/8ddb182/state.test.ts': 4,
+    'test/releases/8ddb182/release.test.ts': 15,
+    'test/releases/f7370257/release.test.ts': 15,
+    'test/sim/seeded.test.ts': 4,
+    'test/util/{memory-limit,shell-command}.test.ts': 4,
+  }),
+  row('rest', 'recovery', sealed, { 'test/recovery/*.test.ts': 25 }),
+  // These train or search for seconds.
+  row('rest', 'unit', sealed, {
+    'test/daemon/life-cycle/failing-swarm.test.ts': 15,
+    'test/gar/{kernels/vector-cache,threads/run-on-threads}.test.ts': 15,
+    'test/model/{engines/tfjs,worker-learner}.test.ts': 15,
+  }),
+  row('rest', 'unit', shared, {
+    'test/agreement/{learn,reliable-broadcast}.test.ts': 10,
+    'test/attack/{backdoor,harm}.test.ts': 10,
+    'test/commands/research/break.test.ts': 15,
+    'test/data/one-more-record.test.ts': 20,
+    'test/lab/{backdoor-success,conformance/vectors,label-flip,protocols,run-arm,simulated-swarm}.test.ts': 10,
+    'test/model/train-on-files.test.ts': 8,
+    'test/protocols/{adaptive-deadlines,attacks}.test.ts': 15,
+    'test/protocols/published/**/*.test.ts': 3,
+  }),
+  row('quick', 'fast', shared, {
+    'test/{architecture,bench-average,index,protocol-pages}.test.ts': 1,
+    'test/{agreement,attack,chaos,commands,daemon,data,exports,gar,gossip,lab,mesh}/**/*.test.ts': 1,
+    'test/{model,package,page,peer,privacy,protocols,record,releases,sim,util}/**/*.test.ts': 1,
+  }),
+
+  row('rest', 'pytorch', pytest, { 'test/pytorch/test_{daemons,endings,first_model,keras,record}.py': 70 }),
+  row('rest', 'pytorch', pytest, { 'test/pytorch/test_*.py': 15 }),
+  row('rest', 'pytorch', '"$PYTHON" "$@"', { 'test/model/pytorch_round_trip.py': 15 }),
+  row('rest', 'lint', '"$@"', { 'test/pytorch/lint': 100 }),
+  row('rest', 'exports', '"$PYTHON" "$@"', { 'test/exports/table.py': 120 }),
+
+  row('rest', 'cuda', 'test/cuda/run', { 'test/cuda/provider.ts': 50 }),
+  row('rest', 'tensorflow', 'test/tensorflow/run', { 'test/tensorflow/native.ts': 60 }),
+  row('rest', 'package', 'test/package/run', { 'test/package/life.ts': 110 }),
+  row('rest', 'hosts', 'node "$@"', { 'test/hosts/{any-network,isolation}.ts': 90 }),
+
+  // `npm run test:long` has the full form of these searches.
+  row('rest', 'chaos', 'node "$@" --minutes 3 --seed 7', { 'test/chaos/chaos.ts': 230 }),
+  row('rest', 'operator', 'node "$@" --sequences 12 --seed 17 --shrinks 0', {
+    'test/operator/operator.ts': 250,
+  }),
+  // failing-swarm.test.ts plays the first hundred seeds.
+  row('rest', 'life-cycle', 'node "$@" --schedules 900 --seed 101', { 'scripts/life-cycle.ts': 35 }),
+  row('rest', 'life-cycle', 'node "$@" --schedules 102 --jobs 1', { 'scripts/daemon-life-cycle.ts': 280 }),
+
+  row('manual', 'upnp', 'npm run test:upnp', { 'test/hosts/upnp.ts': 60 }),
+  row('manual', 'processes', 'npm run test:recovery:processes', { 'test/recovery/real-processes.ts': 600 }),
+]
