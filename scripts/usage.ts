@@ -1,7 +1,7 @@
 /** What the command line offers, as `medoid --help` prints it: for docs/SETTINGS.md and the test that holds the docs to it. */
 import { execFile } from 'node:child_process'
-import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
+import { testedCli } from '../test/medoid-process.ts'
 
 export interface Option {
   /** `--data <dir>` */
@@ -20,11 +20,10 @@ export interface Command {
   readonly options: readonly Option[]
 }
 
-const ownCli = fileURLToPath(new URL('../src/cli.ts', import.meta.url))
 const run = promisify(execFile)
 
 /** Every command with its options, `medoid` itself first; `help` is left out, commander brings it. */
-export async function readUsage(cli = ownCli): Promise<readonly Command[]> {
+export async function readUsage(cli = testedCli): Promise<readonly Command[]> {
   const program = await helpOf(cli, '')
   const names = termsIn(program, 'Commands').map(({ term }) => term.split(' ', 1).join())
   const commands = await Promise.all(

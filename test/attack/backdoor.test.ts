@@ -57,7 +57,7 @@ async function accuracies(attack: string | undefined) {
   const attacks = new Map(attack === undefined ? [] : [3, 4].map((i) => [i, parseAttack(attack)] as const))
   const options = {
     model: 'mlp',
-    backend: 'wasm',
+    backend: 'cpu',
     seed: 1,
     batch: 32,
     schedule: { kind: 'constant', rate: 1 },

@@ -6,7 +6,6 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { inspect, type ModelFlags } from '../../src/commands/models/model.ts'
 import type { Attributes, Tensor } from '../../src/model/graph/graph.ts'
@@ -14,6 +13,7 @@ import { bytesField, textField, varintField } from '../../src/model/graph/protob
 import { writeGraph } from '../../src/model/graph/write.ts'
 import { CodedError } from '../../src/util/coded-error.ts'
 import { seededRandom } from '../../src/util/prng.ts'
+import { testedCli } from '../medoid-process.ts'
 
 const directory = await mkdtemp(join(tmpdir(), 'medoid-hostile-'))
 after(() => rm(directory, { recursive: true }))
@@ -116,8 +116,7 @@ for (const [name, [code, bytes]] of Object.entries(refusals))
 
 test('the command line prints one line with the code, and nothing else', async () => {
   await writeFile(file, modelOf('Expand', integers(million, million, 1, 1)))
-  const cli = fileURLToPath(new URL('../../src/cli.ts', import.meta.url))
-  const failure = await promisify(execFile)(process.execPath, [cli, 'model', file]).then(
+  const failure = await promisify(execFile)(process.execPath, [testedCli, 'model', file]).then(
     () => assert.fail('the model was accepted'),
     (error: { readonly stdout: string; readonly stderr: string }) => error,
   )

@@ -11,6 +11,7 @@ import { ModelWriter } from '../../src/model/built-in/model-writer.ts'
 import { requireEngine } from '../../src/model/engines/choose-engine.ts'
 import { openLogFile } from '../../src/model/engines/cuda/placement.ts'
 import { writeGraph } from '../../src/model/graph/write.ts'
+import { testedCli } from '../medoid-process.ts'
 
 const pathOf = (path: string) => fileURLToPath(new URL(path, import.meta.url))
 const directory = mkdtempSync(join(tmpdir(), 'medoid-cuda-'))
@@ -30,7 +31,7 @@ function run(program: string, words: readonly string[], env: NodeJS.ProcessEnv =
   return { status, text: `${stdout}${stderr}` }
 }
 const medoid = (line: string, env?: NodeJS.ProcessEnv) =>
-  run(process.execPath, [pathOf('../../src/cli.ts'), ...line.split(' ')], env)
+  run(process.execPath, [testedCli, ...line.split(' ')], env)
 
 test('no node is left to the CPU, and every graph runs to its end', async (t) => {
   const { status, stdout } = spawnSync(process.execPath, [pathOf('place.ts')], {
@@ -113,7 +114,7 @@ test("the Dockerfile's check needs cuDNN and CUDA, but no driver", { skip }, () 
     []
   const command = `"$0" "$1" ${check?.replaceAll('/tmp/', '')}`
   const statusWith = (...folders: string[]) =>
-    run('sh', ['-c', command, process.execPath, pathOf('../../src/cli.ts')], {
+    run('sh', ['-c', command, process.execPath, testedCli], {
       LD_LIBRARY_PATH: folders.join(':'),
     }).status
   const toolkit = join(dirname(cuda), 'without-driver')

@@ -16,7 +16,7 @@ export function vectorsOf(rows: readonly (readonly number[])[]): Float32Array[] 
 /** n standard normal vectors of length d. */
 export function normalVectors(seed: number, n: number, d: number): Float32Array[] {
   const random = seededRandom(seed, 'vectors', n, d)
-  return Array.from({ length: n }, () => Float32Array.from({ length: d }, () => random.normal()))
+  return Array.from({ length: n }, () => new Float32Array(d).map(() => random.normal()))
 }
 
 /** Coordinates with many equal values and both zeros. */
@@ -71,8 +71,8 @@ export function numbers(vector: Float32Array): number[] {
 }
 
 /** The exact bits of a vector. */
-export function bits(vector: Float32Array): number[] {
-  return Array.from(new Int32Array(vector.buffer, vector.byteOffset, vector.length))
+export function bits(vector: Float32Array): Int32Array {
+  return new Int32Array(vector.buffer, vector.byteOffset, vector.length).slice()
 }
 
 /** All pairwise squared distances, in the form that rules receive. */

@@ -20,7 +20,7 @@ async function accuracy(attack: string | undefined): Promise<number> {
     Array.from({ length: n }, (_, index) =>
       createLearner({
         model: 'mlp',
-        backend: 'wasm',
+        backend: 'cpu',
         seed: 1,
         data: {
           source: 'mnist',

@@ -4,6 +4,7 @@ Needs PyTorch, NumPy and onnx.
 """
 
 import json
+import os
 import pathlib
 import subprocess
 import tempfile
@@ -14,7 +15,7 @@ import onnx.numpy_helper
 import torch
 from torch import nn
 
-CLI = pathlib.Path(__file__).resolve().parents[2] / "src" / "cli.ts"
+CLI = os.environ.get("MEDOID_CLI", pathlib.Path(__file__).resolve().parents[2] / "src" / "cli.ts")
 
 
 def medoid(folder, *arguments):

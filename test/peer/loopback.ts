@@ -121,8 +121,8 @@ export async function disconnect(a: Host, b: Host): Promise<void> {
 }
 
 export async function connectAll(hosts: readonly Host[]): Promise<void> {
-  const pairs = hosts.flatMap((a, i) => hosts.slice(i + 1).map((b) => [a, b] as const))
-  await Promise.all(pairs.map(([a, b]) => connect(a, b)))
+  // All hosts share one thread. On a busy machine, all handshakes at once would exceed the time limit of each.
+  for (const [i, a] of hosts.entries()) await Promise.all(hosts.slice(i + 1).map((b) => connect(a, b)))
 }
 
 export async function stop(nodes: readonly Node[]): Promise<void> {

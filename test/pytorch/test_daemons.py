@@ -14,7 +14,7 @@ ROOT = Path(__file__).resolve().parents[2]
 
 
 def medoid(folder, *arguments):
-    command = ["node", ROOT / "src/cli.ts", *arguments]
+    command = ["node", os.environ.get("MEDOID_CLI", ROOT / "src/cli.ts"), *arguments]
     return subprocess.run(command, cwd=folder, capture_output=True, text=True, timeout=600)
 
 

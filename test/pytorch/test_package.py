@@ -104,7 +104,7 @@ INSTALLERS = {
 @pytest.mark.parametrize("installer", INSTALLERS)
 def test_an_installer_writes_nothing_into_the_folder_and_installs_the_version_of_medoid(tmp_path, installer, form):
     version = json.loads((ROOT / "package.json").read_text())["version"]
-    source = shutil.copytree(ROOT / "python", tmp_path / "python")
+    source = shutil.copytree(ROOT / "python", tmp_path / "python", ignore=shutil.ignore_patterns("__pycache__"))
     files = [source, *source.rglob("*")]
     before = [path.stat().st_mtime_ns for path in files]
     if form == "wheel":

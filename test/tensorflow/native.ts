@@ -11,13 +11,14 @@ import { onnxruntimeEngine } from '../../src/model/engines/onnxruntime.ts'
 import { openEngine } from '../../src/model/engines/open-engine.ts'
 import { openModel } from '../../src/model/training/open-model.ts'
 import { inspectModel } from '../../src/model/use/inspect-model.ts'
+import { testedCli } from '../medoid-process.ts'
 import { batchesOf, learnerOn, moveOf, stepOnHost } from '../model/engines/steps.ts'
 import { relativeDistance } from '../model/helpers.ts'
 
 const pathOf = (path: string) => fileURLToPath(new URL(path, import.meta.url))
 
 const medoid = (words: readonly string[], cwd?: string) =>
-  promisify(execFile)(process.execPath, [pathOf('../../src/cli.ts'), ...words], { cwd })
+  promisify(execFile)(process.execPath, [testedCli, ...words], { cwd })
 
 test("all gradient cases agree with PyTorch's", async () => {
   const { stdout } = await medoid(['conformance', pathOf('../vectors/gradients'), '--engine', 'tensorflow'])

@@ -4,11 +4,10 @@ import { mkdtemp, readFile, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
+import { testedCli } from '../../medoid-process.ts'
 
 const run = promisify(execFile)
-const cli = fileURLToPath(new URL('../../../src/cli.ts', import.meta.url))
 
 /** Runs with f = 1 and f = 2. DRACO cannot run with f = 1, because 7 workers are no multiple of 3. */
 const scenario = `
@@ -36,7 +35,7 @@ test('a comparison has a table for each f, with a row for each system and a colu
   const at = (name: string) => join(directory, name)
   await writeFile(at('tiny.yaml'), scenario)
   const words = ['compare', at('tiny.yaml'), '--out', at('out'), '--json', at('tiny.json')]
-  const { stdout } = await run(process.execPath, [cli, ...words])
+  const { stdout } = await run(process.execPath, [testedCli, ...words])
   assert.match(stdout, /^f = 1$/m)
   assert.match(stdout, /^ {2}Multi-Krum +7 \+ 1 +proven +loss /m)
   assert.match(stdout, /^ {2}DRACO +7 \+ 1 +refused +refused +refused/m)

@@ -5,14 +5,13 @@ import { mkdir, mkdtemp, readFile, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { formatSeconds } from '../../../src/commands/research/sweep-output.ts'
 import { hashTrace } from '../../../src/sim/trace.ts'
 import { lockFile } from '../../../src/util/file-lock.ts'
+import { testedCli } from '../../medoid-process.ts'
 
 const run = promisify(execFile)
-const cli = fileURLToPath(new URL('../../../src/cli.ts', import.meta.url))
 
 const scenario = `
 name: tiny
@@ -48,7 +47,7 @@ async function failureOf(program: Promise<unknown>): Promise<Failure> {
 }
 
 async function simulate(...words: readonly string[]): Promise<string> {
-  return (await run(process.execPath, [cli, 'simulate', ...words, '--no-page'])).stdout
+  return (await run(process.execPath, [testedCli, 'simulate', ...words, '--no-page'])).stdout
 }
 
 test('a sweep prints a row for each arm, and writes the same files with one process and with two', async () => {
@@ -139,7 +138,7 @@ test('only one process can write to a directory', async () => {
 test('Ctrl-C stops a sweep at once with exit code 130, and the journal has all completed runs', async () => {
   const long = scenario.replace('steps: 10', 'steps: 5000').replace('seed: [1, 2]', 'seed: 1')
   const { file, at } = await workplace(`${long}arms: [{ training: { steps: 1 } }, {}]\n`)
-  const words = [cli, 'simulate', file, '--no-page', '--jobs', '1', '--out', at('out')]
+  const words = [testedCli, 'simulate', file, '--no-page', '--jobs', '1', '--out', at('out')]
   const child = spawn(process.execPath, words, { stdio: ['ignore', 'pipe', 'inherit'] })
   for await (const chunk of child.stdout) if (String(chunk).includes('4 of 8 runs')) break
   child.kill('SIGINT')

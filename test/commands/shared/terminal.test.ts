@@ -5,8 +5,8 @@ import { mkdtemp, open, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { fileURLToPath } from 'node:url'
 import { LossyOutput, onOutputFailure, Screen } from '../../../src/commands/shared/terminal.ts'
+import { testedCli } from '../../medoid-process.ts'
 
 const controlSequence = '\x1b['
 
@@ -68,8 +68,6 @@ test('without a terminal only printed lines appear, and no live ones', () => {
 
 /** Commands that run while the reader of their output exits. */
 
-const cli = fileURLToPath(new URL('../../../src/cli.ts', import.meta.url))
-
 /** Longer than the time limit of a test, so the command can only end because its reader exited. */
 const scenario = `
 name: long
@@ -103,8 +101,8 @@ test('a command whose reader exits ends quietly, with the exit code that shells 
   const file = join(directory, 'long.yaml')
   await writeFile(file, scenario)
   for (const words of [['--help'], ['simulate', '--help'], ['conformance', 'test/vectors', '--json']])
-    assert.deepEqual(await ended([cli, ...words], { reads: false }), [141, ''], words.join(' '))
-  assert.deepEqual(await ended([cli, 'simulate', file, '--no-page', '--jobs', '1'], { reads: false }), [
+    assert.deepEqual(await ended([testedCli, ...words], { reads: false }), [141, ''], words.join(' '))
+  assert.deepEqual(await ended([testedCli, 'simulate', file, '--no-page', '--jobs', '1'], { reads: false }), [
     141,
     '',
   ])
@@ -124,14 +122,14 @@ test('a sweep whose reader exits after one line ends with all its processes, and
      await runScenario(scenario, import.meta.url)`,
   )
   // The next output, after the first arm, has no reader.
-  for (const words of [[cli, 'simulate', program, '--no-page', '--jobs', '1'], [program]])
+  for (const words of [[testedCli, 'simulate', program, '--no-page', '--jobs', '1'], [program]])
     assert.deepEqual(await ended(words), [141, ''], words.join(' '))
 })
 
 test('a result of more than 64 KiB reaches a slow reader completely', async () => {
   // The pipes of Node.js are sockets, which buffer about 200 KiB.
   const vector = Array.from({ length: 200_000 }, (_, i) => i + 0.5)
-  const child = spawn(process.execPath, [cli, 'aggregate', '--rule', 'median', '--f', '0'], {
+  const child = spawn(process.execPath, [testedCli, 'aggregate', '--rule', 'median', '--f', '0'], {
     stdio: ['pipe', 'pipe', 'inherit'],
   })
   child.stdin.end(JSON.stringify([vector]))
@@ -142,7 +140,7 @@ test('a result of more than 64 KiB reaches a slow reader completely', async () =
 
 test('a result that the disk has no room for is an error, not a stack trace', async () => {
   const full = await open('/dev/full', 'w')
-  const child = spawn(process.execPath, [cli, '--help'], { stdio: ['ignore', full.fd, 'pipe'] })
+  const child = spawn(process.execPath, [testedCli, '--help'], { stdio: ['ignore', full.fd, 'pipe'] })
   await full.close()
   let errors = ''
   child.stderr?.on('data', (text) => {

@@ -23,12 +23,17 @@ export interface Case {
   given(): ExtraInputs
 }
 
+/** Drawing long vectors takes longer than most rules. */
+const drawn = new Map<string, Float32Array[]>()
+
 /** At least seven vectors for the rule `text`, and all additional inputs that rules may need. */
 export function caseFor(text: string, d: number): Case {
   const pipeline = parseRule(text)
   const f = Number.isFinite(pipeline.minimum(1)) ? 1 : 0
   const n = Math.max(7, pipeline.minimum(f))
-  const [start, ...vectors] = normalVectors(1, n + 1, d)
+  const normal = drawn.get(`${n} ${d}`) ?? normalVectors(1, n + 1, d)
+  drawn.set(`${n} ${d}`, normal)
+  const [start, ...vectors] = normal.map((vector) => vector.slice())
   const random = seededRandom(1, 'valid')
   const valid = vectors.map(() => random.bytes(Math.ceil(d / 8)))
   return {

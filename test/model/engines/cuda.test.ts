@@ -5,7 +5,6 @@ import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { fileURLToPath } from 'node:url'
 import fc from 'fast-check'
 import {
   binariesOf,
@@ -20,6 +19,7 @@ import { canHaveCuda } from '../../../src/model/engines/missing-software.ts'
 import { onnxruntimeEngine } from '../../../src/model/engines/onnxruntime.ts'
 import type { Graph } from '../../../src/model/graph/graph.ts'
 import { windowOf } from '../../../src/model/graph/window.ts'
+import { testedCli } from '../../medoid-process.ts'
 import { gradientTaskOf, windowLayers } from '../graph/single-layers.ts'
 import { relativeDistance } from '../helpers.ts'
 
@@ -86,9 +86,8 @@ const variables = {
 }
 
 function medoid(line: string, expected = 0, more = {}): string {
-  const cli = fileURLToPath(new URL('../../../src/cli.ts', import.meta.url))
   const env = { ...process.env, ...variables, ...more, MEDOID_ENGINES: directory }
-  const { status, stdout, stderr } = spawnSync(process.execPath, [cli, ...line.split(' ')], {
+  const { status, stdout, stderr } = spawnSync(process.execPath, [testedCli, ...line.split(' ')], {
     cwd: directory,
     env,
   })

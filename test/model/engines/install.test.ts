@@ -18,6 +18,7 @@ import { cudaDigests } from '../../../src/model/engines/cuda-digest.ts'
 import { installEngine } from '../../../src/model/engines/install-engine.ts'
 import { canHaveCuda } from '../../../src/model/engines/missing-software.ts'
 import { selfSignedCertificate } from '../../../src/peer/network/certificate.ts'
+import { testedCli } from '../../medoid-process.ts'
 
 const engines = await mkdtemp(join(tmpdir(), 'medoid-engines-'))
 const version = versionOf('cuda')
@@ -64,9 +65,8 @@ const env = {
 }
 
 function medoid(...words: string[]): Promise<{ readonly failed: boolean; readonly text: string }> {
-  const cli = fileURLToPath(new URL('../../../src/cli.ts', import.meta.url))
   return new Promise((resolve) =>
-    execFile(process.execPath, [cli, ...words], { env }, (error, stdout, stderr) =>
+    execFile(process.execPath, [testedCli, ...words], { env }, (error, stdout, stderr) =>
       resolve({ failed: error !== null, text: stdout + stderr }),
     ),
   )

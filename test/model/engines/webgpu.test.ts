@@ -13,6 +13,7 @@ import { after, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { createBrotliDecompress } from 'node:zlib'
+import { testedCli } from '../../medoid-process.ts'
 import type { Counts } from './count-bytes.ts'
 
 const directory = await mkdtemp(join(tmpdir(), 'medoid-webgpu-'))
@@ -39,7 +40,7 @@ test('convolutions and batch normalisation are right on WebGPU', async () => {
         pathOf(`../../vectors/gradients/${name}.${ending}`),
         join(directory, `${name}.${ending}`),
       )
-  const args = [pathOf('../../../src/cli.ts'), 'conformance', directory, '--engine', 'webgpu']
+  const args = [testedCli, 'conformance', directory, '--engine', 'webgpu']
   const { stdout } = await promisify(execFile)(process.execPath, args, { env })
   assert.equal(stdout, 'on onnxruntime on webgpu\n2 passed, 0 failed, 0 skipped\n')
 })
