@@ -1,7 +1,7 @@
 /** One member, as the page and `medoid status` describe it. */
 import type { DaemonStatus } from '../daemon/status/status.ts'
 import { formatDuration } from '../util/format.ts'
-import { figuresOf } from './figures.ts'
+import { figuresOf, type StepEvaluation } from './figures.ts'
 import type { FiguresByName, RunState } from './page-state.ts'
 
 export type MemberStatus = DaemonStatus['members'][number]
@@ -19,6 +19,7 @@ export interface MemberView extends Partial<MemberStatus> {
   /** Whether the member provably broke the protocol. */
   readonly hasFaults: boolean
   /** The member's last measurement of the model. */
+  readonly measurement?: StepEvaluation | undefined
   readonly figures: FiguresByName
   /** Short facts, such as `waits for peer 3`. */
   readonly remarks: readonly string[]
@@ -86,6 +87,7 @@ export function viewMember(member: MemberStatus, { observer, own, nameOf }: Memb
     isMissing: state === 'away' || history?.recent.endsWith('m') === true,
     isIgnored: judged.filter((letter) => letter === 'i').length > Math.max(1, (2 / 3) * judged.length),
     hasFaults: observer.faults.some((fault) => fault.peer === peer),
+    measurement,
     figures: measurement === undefined ? {} : figuresOf(measurement),
     remarks: [
       ...(own?.attack === undefined ? [] : [`set to attack: ${own.attack}`]),

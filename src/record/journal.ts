@@ -3,6 +3,7 @@ import * as z from 'zod'
 import type { PeerId, Step } from '../mesh/mesh.ts'
 import { maxRecordedRanges } from '../peer/limits.ts'
 import { digestSchema } from '../peer/membership/swarm-document.ts'
+import { measurementSchema } from '../peer/services/published-metrics.ts'
 import { roundsSchema, setRound } from './rounds.ts'
 import { maxSignedScripts, type Observation, observationSchema } from './statement.ts'
 
@@ -20,8 +21,15 @@ export const journalSchema = z.object({
   members: z.array(observationSchema.extend({ weighed: z.int(), weighedStep: z.int() })),
   /** The final model's result on this member's test data, for the model card. It is neither signed nor sent. */
   result: z
-    .object({ weights: digestSchema, samples: z.number(), metrics: z.record(z.string(), z.number()) })
+    .object({
+      peer: z.string().optional(),
+      weights: digestSchema,
+      samples: z.number(),
+      metrics: z.record(z.string(), z.number()),
+    })
     .optional(),
+  /** The last results that other members have published, for the model card and for later starts. */
+  published: z.record(z.string(), measurementSchema).optional(),
 })
 export type Journal = z.infer<typeof journalSchema>
 

@@ -4,10 +4,12 @@ import type { DaemonReport, DaemonStatus } from '../../daemon/status/status.ts'
 import { groupOfUnit } from '../../daemon/swarm/private-swarm.ts'
 import { namesIn, vouchText } from '../../page/member-view.ts'
 import { privacyText } from '../../page/privacy-text.ts'
+import { resultsTable, sitesIn } from '../../page/site-results.ts'
 import { formatAddresses } from '../../peer/network/invitation.ts'
 import { shortStanding } from '../../util/format.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { evaluationText, swarmLine } from './progress-line.ts'
+import { alignColumns } from './terminal.ts'
 
 /**
  * Returns the lines that are printed at the start. If this peer accepts connections, they end with the command that
@@ -42,6 +44,14 @@ export function startupLines(
   ]
 }
 
+/** @param label begins the first line, and indents the others */
+export function resultLines(status: DaemonStatus, label: string): string[] {
+  const { table = [], sentences = [] } = resultsTable(sitesIn(status), status) ?? {}
+  return [...alignColumns(table), ...sentences].map(
+    (line, i) => (i === 0 ? label : ' '.repeat(label.length)) + line,
+  )
+}
+
 export function conclusionLines(report: DaemonReport): string[] {
   const {
     evaluation,
@@ -68,6 +78,7 @@ export function conclusionLines(report: DaemonReport): string[] {
       ? [`ended   early by the members' vote, after ${ending.step} of ${ending.planned} steps`]
       : []),
     ...(privacy ? [`privacy ${privacyText(privacy)}`] : []),
+    ...resultLines(report, 'results '),
     ...warnings.map(({ message }) => `warning ${message}`),
   ]
   const but = failure?.code.startsWith('MODEL_TRAINER_')

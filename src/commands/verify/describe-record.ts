@@ -1,5 +1,6 @@
 /** Puts the findings about a record into sections, for the terminal and for a model card in Markdown. */
 import type { PeerId } from '../../mesh/mesh.ts'
+import { resultsTable } from '../../page/site-results.ts'
 import { findLookAlike } from '../../peer/membership/names.ts'
 import type { Journal } from '../../record/journal.ts'
 import type { Spending } from '../../record/lineage.ts'
@@ -183,12 +184,33 @@ export function recordLines(sections: readonly Section[]): string[] {
   ])
 }
 
+function resultsBySite(
+  findings: RecordFindings,
+  own: Journal['result'],
+  published: Journal['published'],
+): Section | undefined {
+  const { members, settings, step = settings.training.steps } = findings
+  const names = nameLister(findings)
+  const mine = own && { ...own, step, accuracy: own.metrics.accuracy ?? null, loss: own.metrics.loss ?? null }
+  const sites = members
+    .filter(({ isMember }) => isMember)
+    .map(({ peer }) => ({
+      name: names([peer]),
+      self: peer === own?.peer,
+      measurement: peer === own?.peer ? mine : published?.[peer],
+    }))
+  const results = resultsTable(sites, { step })
+  return results && { title: "Results of each member's model on its test data, not signed", ...results }
+}
+
 /** @param result this member's measurement of the model, if there is one */
 export function modelCard(
-  { settings }: RecordFindings,
+  findings: RecordFindings,
   sections: readonly Section[],
   result: Journal['result'],
+  published?: Journal['published'],
 ): string {
+  const { settings } = findings
   const title = "Results on one member's test data, not signed"
   const metrics = Object.entries(result?.metrics ?? {}).map(([name, value]) => [
     name,
@@ -202,11 +224,14 @@ export function modelCard(
       : { title, table: [['metric', 'value'], ...metrics, ...samples] }
   const text = (raw: string) => safe(raw).replace(/[\\`*_[\]<>|&~$]/g, '\\$&')
   const row = (cells: readonly string[]) => `| ${cells.map(text).join(' | ')} |`
-  const blocks = [results, ...sections].flatMap(({ title, sentences = [], table: [head, ...rows] = [] }) => [
-    `## ${title}`,
-    sentences.map((one) => `- ${text(one)}`).join('\n'),
-    head ? [head, head.map(() => '---'), ...rows].map(row).join('\n') : '',
-  ])
+  const bySite = (!settings.privacy && resultsBySite(findings, result, published)) || []
+  const blocks = [results, bySite, sections]
+    .flat()
+    .flatMap(({ title, sentences = [], table: [head, ...rows] = [] }) => [
+      `## ${title}`,
+      sentences.map((one) => `- ${text(one)}`).join('\n'),
+      head ? [head, head.map(() => '---'), ...rows].map(row).join('\n') : '',
+    ])
   const json = `## Settings\n\n    ${safe(JSON.stringify(effectiveSettings(settings)))}`
   return `${[`# Model card: ${text(settings.name)}`, ...blocks, json].filter(Boolean).join('\n\n')}\n`
 }

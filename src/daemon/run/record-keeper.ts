@@ -106,6 +106,9 @@ export class RecordKeeper {
       (await jsonFile(peer.data, recordName, recordSchema).read().catch(this.#warn)) ?? {}
     for (const { countersignatures, ...one } of envelopes) this.#exchange.add(one, signerOf(one))
     this.#saved = this.#own && this.#recordText()
+    const received = tracker.published?.received
+    for (const [member, result] of Object.entries(journal.published ?? {}))
+      if (!received?.has(member)) received?.set(member, result)
     const watched = watchedBy(journal)
     journal.watched = watched
     tracker.histories.onMark = (member, step, mark, old) => {
@@ -288,6 +291,8 @@ export class RecordKeeper {
       journal.hasDiscarded = true
     for (const { peer, size } of [...members, ...formerMembers])
       Object.assign(entryOf(journal, peer), size && { size })
+    for (const { peer, published } of members)
+      if (published) journal.published = { ...journal.published, [peer]: published }
     for (const entry of journal.members) entry.name = names?.[entry.peer]
     for (const [peer, proof] of rosters.proofs()) entryOf(journal, peer).equivocation ??= proof
     const growthOf = (key: string, total: number) => {
@@ -310,7 +315,12 @@ export class RecordKeeper {
       return
     const { accuracy, loss, metrics, samples } = evaluation
     const measured = { ...(accuracy !== null && { accuracy }), ...(loss !== null && { loss }), ...metrics }
-    journal.result = { weights: weightsOf(own), samples, metrics: measured }
+    journal.result = {
+      peer: journal.published && this.#host.self,
+      weights: weightsOf(own),
+      samples,
+      metrics: measured,
+    }
   }
 
   /** Writes the record and the journal. Never rejects, because a full disk must not cost the model. */

@@ -20,14 +20,23 @@ export interface CurvesProps {
   /** The name of the compared run. */
   readonly comparedName: string
   readonly steps?: number
+  /** The metric that is shown first. */
+  readonly lead?: string | undefined
   readonly width?: 'wide'
 }
 
-export function Curves({ points, names, compared, comparedName, steps = 0, width }: CurvesProps) {
+export function Curves({ points, names, compared, comparedName, steps = 0, lead, width }: CurvesProps) {
   const [chosen, setChosen] = useState('')
   const [switched, setSwitched] = useState<ReadonlyMap<string, boolean>>(new Map())
   const [cursor, setCursor] = useState<number>()
-  const metrics = useMemo(() => metricsOf(points.map(({ figures }) => figures)), [points])
+  const metrics = useMemo(
+    () =>
+      metricsOf(
+        points.map(({ figures }) => figures),
+        lead,
+      ),
+    [points, lead],
+  )
   const metric = metrics.includes(chosen) ? chosen : (metrics[0] ?? 'accuracy')
   const { all, content } = useMemo(() => {
     const named = points.map((point) => ({ ...point, curve: names.get(point.curve) ?? point.curve }))

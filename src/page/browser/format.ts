@@ -24,13 +24,13 @@ export function labelOf(name: string): string {
 }
 
 /**
- * Returns the names of the metrics that can be plotted, the most informative first. A training script's own metrics
- * come last.
+ * Returns the names of the metrics that can be plotted, the user's choice `lead` first, and then the most
+ * informative. A training script's own metrics come last.
  */
-export function metricsOf(all: readonly FiguresByName[]): string[] {
+export function metricsOf(all: readonly FiguresByName[], lead = ''): string[] {
   const isPlotted = (name: string) => all.some((one) => name in one && !(name + inTraining in one))
   const names = figureNames(all).filter((name) => name !== 'bytesOut' && isPlotted(name))
-  const known = [...labels.keys()].flatMap((name) => [name, name + inTraining])
+  const known = [lead, ...labels.keys()].flatMap((name) => [name, name + inTraining])
   return [...new Set([...known, ...names])].filter((name) => names.includes(name))
 }
 

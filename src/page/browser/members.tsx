@@ -10,7 +10,7 @@ const treatments = { c: 'counted', i: 'ignored', m: 'missed' }
 
 export function Members({ swarm }: { readonly swarm: SwarmView }) {
   const { members, figures, nameOf, status } = swarm
-  const [metric = 'accuracy'] = metricsOf([figures])
+  const [metric = 'accuracy'] = metricsOf([figures], status.leadMetric)
   const longest = Math.max(...members.map(({ history }) => history?.recent.length ?? 0))
   const columns: Column<MemberView>[] = [
     {
