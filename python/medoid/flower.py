@@ -52,6 +52,7 @@ def run(
     validate: Callable[[list[Array]], Mapping[str, SupportsFloat]] | None = None,
     exchange: Sequence[str] = (),
     local: Sequence[str] = (),
+    facts: Mapping[str, object] | None = None,
 ) -> list[Array]:
     """Calls the client's `fit` in each round, and its `evaluate` when medoid asks. Returns the final arrays.
 
@@ -60,6 +61,7 @@ def run(
         `server_round` and `current_round` are always set.
     parameters: the first model, for a client without `get_parameters`.
     validate: as in `medoid.join`, but it gets the arrays to measure.
+    facts: as in `medoid.join`.
     exchange, local: as in `medoid.join`.
     """
     if is_instance(client, "flwr.clientapp", "ClientApp"):
@@ -82,7 +84,7 @@ def run(
     # Flower's base class has an `evaluate` that returns a loss of 0.
     evaluates = hasattr(client, "evaluate") and not client.evaluate.__module__.endswith(".numpy_client")
     held_out = None if validate is None else lambda: validate(copies(model.arrays))
-    swarm = Swarm(model, evaluate if evaluates else None, validate=held_out, exchange=exchange, local=local)
+    swarm = Swarm(model, evaluate if evaluates else None, validate=held_out, exchange=exchange, local=local, facts=facts)
     while swarm.receive():
         arrays, samples, metrics = client.fit(copies(model.arrays), configuration())
         if len(arrays) != len(model.arrays):

@@ -53,6 +53,7 @@ class SwarmCallback(Callback):
         epochs: int = 1,
         exchange: Sequence[str] = (),
         local: Sequence[str] = (),
+        facts: Mapping[str, object] | None = None,
     ) -> None:
         if epochs < 1:
             raise ValueError(f"epochs is {epochs}. A round needs at least 1.")
@@ -60,6 +61,7 @@ class SwarmCallback(Callback):
         self.swarm: Swarm | None = None
         self._evaluate, self._epochs, self._exchange, self._local = evaluate, epochs, exchange, local
         self._validate = validate
+        self.__facts = facts
         self._is_training = False
         self._epochs_done = self._samples = self._batches = 0
         self._loss: torch.Tensor | float = 0.0
@@ -97,7 +99,7 @@ class SwarmCallback(Callback):
         model = wrapper if wrapper is not None and is_older_fsdp(wrapper) else pl_module
         schedules = _schedules_of(trainer)
         self.swarm = Swarm(
-            model, evaluate, validate=validate, exchange=self._exchange, local=self._local, schedules=schedules
+            model, evaluate, validate=validate, exchange=self._exchange, local=self._local, schedules=schedules, facts=self.__facts
         )
         if schedules is not None:
             # No watcher needs to inspect the script. `on_train_end` stands for the end of the block.

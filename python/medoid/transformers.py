@@ -51,6 +51,7 @@ class SwarmCallback(TrainerCallback):
         samples: int | None = None,
         exchange: Sequence[str] = (),
         local: Sequence[str] = (),
+        facts: Mapping[str, object] | None = None,
     ) -> None:
         if epochs is not None and steps is not None:
             raise ValueError("A round has either epochs or steps. Pass only one of them.")
@@ -61,6 +62,7 @@ class SwarmCallback(TrainerCallback):
         self.swarm: Swarm | None = None
         self._evaluate, self._validate, self._exchange, self._local = evaluate, validate, exchange, local
         self._epochs, self._steps, self._size = epochs, steps, samples
+        self.__facts = facts
         self._trainer: Trainer = None
         self._is_training = self._must_evaluate = self._must_save = self._has_voted = False
         #: The epochs in a row without a step, counting the current one.
@@ -132,7 +134,7 @@ class SwarmCallback(TrainerCallback):
             evaluate, validate = (one and partial(self._measure, one) for one in measures)
             model = self._trainer.model
             # The callback moves the schedule and votes by itself, so no watcher needs to inspect the script.
-            swarm = Swarm(model, evaluate, validate=validate, exchange=self._exchange, local=self._local, schedules=[])
+            swarm = Swarm(model, evaluate, validate=validate, exchange=self._exchange, local=self._local, schedules=[], facts=self.__facts)
             self.swarm = swarm.__enter__()
             self._is_training = self.swarm.receive()
         self._begin_round(self.swarm, state, control)

@@ -95,6 +95,11 @@ export type DaemonProblem =
       readonly firstModel: string
       readonly cause?: keyof typeof firstModelRemedies
     }
+  | {
+      readonly code: 'DAEMON_OTHER_FACT'
+      readonly facts: readonly string[]
+      readonly member?: string | undefined
+    }
   | { readonly code: 'DAEMON_OTHER_FROZEN_WEIGHTS'; readonly found: string; readonly frozen: string }
   | { readonly code: 'DAEMON_MOSTLY_IGNORED'; readonly ignored: number; readonly steps: number }
   | {
@@ -231,6 +236,8 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `The learner has ${found} parameters and the swarm's model has ${dimension}. Use the same model everywhere, and set model to its number of parameters.`,
   DAEMON_OTHER_FIRST_MODEL: ({ found, firstModel, cause = 'values' }) =>
     `This peer's trainer starts from another model (${found.slice(0, 16)}) than the swarm (${firstModel.slice(0, 16)}). ${firstModelRemedies[cause]}`,
+  DAEMON_OTHER_FACT: ({ facts, member }) =>
+    `This peer's script differs from ${member ? `that of ${member}` : 'the one that founded the swarm'} in the ${facts.length > 1 ? 'facts' : 'fact'} ${printable(facts.join(', '), 1024)}. So the same weights would mean something else here. Use the same values, in the same order, at every member${member ? '' : ', or found a new swarm in another state directory'}.`,
   DAEMON_OTHER_FROZEN_WEIGHTS: ({ found, frozen }) =>
     `This peer's trainer has other frozen weights (${found.slice(0, 16)}) than the founder's (${frozen.slice(0, 16)}). They are not exchanged, so load the same checkpoint, in the same precision, at every member.`,
   DAEMON_MOSTLY_IGNORED: ({ ignored, steps }) =>

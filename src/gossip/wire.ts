@@ -17,6 +17,7 @@ export type ProtocolName =
   | 'datagram'
   | 'dial-back'
   | 'direct'
+  | 'facts'
   | 'file'
   | 'hello'
   | 'metrics'

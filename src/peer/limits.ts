@@ -335,6 +335,9 @@ export const maxHelloStreams = 4
 /** The size in bytes of the largest hello. */
 export const maxHelloBytes = 4 * 1024
 
+/** The size in bytes of a script's facts on the wire: 32 names, each with a digest and 16 numbers. */
+export const maxStatedFactsBytes = 32 * 1024
+
 /** How many metrics a member may publish besides loss and accuracy. Each is a column of the table of results. */
 export const maxMetricNames = 32
 

@@ -2,10 +2,12 @@
 import { digestOfScriptModel, modelFileOf, readScriptModel } from '../../daemon/learner/script-model.ts'
 import { readMembership } from '../../daemon/state/state-directory.ts'
 import { readStoredStep } from '../../daemon/state/stored-model.ts'
+import { oldestAdmitted } from '../../daemon/swarm/features.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
 import { readScriptWeights } from '../../model/files/state-dict.ts'
 import type { ExternalLearner } from '../../model/learner.ts'
+import { type StatedFacts, sharedFactsSchema } from '../../model/trainer/stated-facts.ts'
 import { printable } from '../../util/coded-error.ts'
 import type { Log } from '../../util/log.ts'
 import { bytesOf } from '../../util/typed-array.ts'
@@ -21,11 +23,15 @@ export type FoundingModel = Pick<ExternalLearner, 'dimension' | 'firstModel' | '
  * @throws MODEL_OTHER_WEIGHTS, and the errors of `readWeights`
  */
 export async function foundingModel(
-  learner: ExternalLearner,
-  { settings: { weights, privacy }, oldestMember }: ResolvedSwarm,
+  learner: ExternalLearner & { readonly facts?: StatedFacts },
+  swarm: ResolvedSwarm,
   { stored, log }: { readonly stored?: SwarmSettings | undefined; readonly log?: Log },
 ): Promise<FoundingModel> {
-  const { dimension, script, layout } = learner
+  const { weights, privacy } = swarm.settings
+  const { dimension, layout, facts: stated = {} } = learner
+  const maySign = privacy === undefined && oldestAdmitted(swarm) === '0.4.0' && Object.keys(stated).length > 0
+  const facts = stored ? stored.scriptModel?.facts : maySign && sharedFactsSchema.parse(stated)
+  const script = learner.script && { ...learner.script, ...(facts && { facts }) }
   const own = { dimension, script, firstModel: learner.firstModel }
   if (weights !== 'none') {
     const model = await learner.parameters()
@@ -43,7 +49,7 @@ export async function foundingModel(
   }
   if (stored !== undefined) return { ...own, firstModel: stored.firstModel, modelFile: stored.modelFile }
   // A script may have seen private records before it joins. A model that all members build alike cannot depend on them.
-  return privacy === undefined && oldestMember !== 'f7370257'
+  return privacy === undefined && swarm.oldestMember !== 'f7370257'
     ? { ...own, modelFile: modelFileOf(learner) }
     : own
 }

@@ -5,6 +5,7 @@
  */
 import * as z from 'zod'
 import { dataSettings } from '../../data/data-settings.ts'
+import { sharedFactsSchema } from '../../model/trainer/stated-facts.ts'
 import { maxMembers } from '../../peer/limits.ts'
 import { nameRule, nameSchema } from '../../peer/membership/names.ts'
 import { rolePattern } from '../../peer/membership/roster.ts'
@@ -133,6 +134,11 @@ const scriptModel = z
     frozen: setting(
       'The SHA-256 digest of its frozen weights, which are not sent.',
       textSetting('none or 64 hexadecimal digits', /^(?:none|[0-9a-f]{64})$/).default('none'),
+    ),
+    facts: setting(
+      'The facts that the script has stated, such as its classes. A script with others is refused.',
+      describeAllowed('a mapping from names to digests and sketches', sharedFactsSchema.clone()).optional(),
+      '0.4.0',
     ),
   })
   .optional()

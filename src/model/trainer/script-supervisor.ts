@@ -13,6 +13,7 @@ import { LeftMark } from './left-mark.ts'
 import { chosenIdentity, type EnvironmentOptions } from './script-environment.ts'
 import { describeTensors } from './script-tensors.ts'
 import { ScriptWarnings } from './script-warnings.ts'
+import type { StatedFacts } from './stated-facts.ts'
 import { TrainerScript, type TrainerScriptOptions } from './trainer-script.ts'
 
 export interface TrainerOptions extends EnvironmentOptions, Pick<TrainerScriptOptions, 'swarms'> {
@@ -50,6 +51,8 @@ export class ScriptSupervisor {
   idle: TrainerScript | undefined
   /** Runs before a script's shared memory is freed. */
   beforeFreeing: (() => Promise<unknown>) | undefined
+  /** Gets the facts of each later start. An error that it returns ends that start. */
+  onFacts: (facts: StatedFacts) => CodedError | undefined = () => undefined
   readonly #log: Log
   readonly #closed = new AbortController()
   /** Aborts after the last round. */
@@ -125,9 +128,11 @@ export class ScriptSupervisor {
     const script = await TrainerScript.start(this.#options)
     const { tensors, privateRecords } = script
     const identity = `${describeTensors(tensors)} ${tensors.script?.frozen} ${privateRecords === undefined}`
-    if (identity !== (this.#identity ?? identity)) {
+    const isSame = identity === (this.#identity ?? identity)
+    const refusal = isSame ? this.onFacts(script.facts) : modelError({ code: 'MODEL_TRAINER_OTHER_MODEL' })
+    if (refusal !== undefined) {
       await script.stop()
-      throw modelError({ code: 'MODEL_TRAINER_OTHER_MODEL' })
+      throw refusal
     }
     if (this.#identity !== undefined) this.#log.info('the trainer runs again')
     this.#identity = identity

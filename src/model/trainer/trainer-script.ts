@@ -31,6 +31,7 @@ import { type EnvironmentOptions, pythonFolder, scriptEnvironment } from './scri
 import { type ScriptExit, ScriptProcess } from './script-process.ts'
 import { isBuffer, placeTensors, type ScriptTensors } from './script-tensors.ts'
 import { SharedModel } from './shared-model.ts'
+import type { StatedFacts } from './stated-facts.ts'
 
 export interface TrainerScriptOptions extends EnvironmentOptions {
   /** The command that starts the script. A shell runs it. */
@@ -101,6 +102,7 @@ export class TrainerScript {
   validates = false
   /** The number of training records, if the script declares itself private. */
   privateRecords: number | undefined
+  facts: StatedFacts = {}
   /** Runs before `stop` frees the shared memory. */
   beforeFreeing: (() => Promise<unknown>) | undefined
   readonly #options: TrainerScriptOptions
@@ -296,6 +298,7 @@ export class TrainerScript {
     this.privateRecords = hello.private ? hello.records : undefined
     this.tensors = tensors
     this.evaluates = hello.evaluates
+    this.facts = hello.facts ?? {}
     this.validates = hello.validates
     this.#aborts = hello.aborts
     const bytes = tensors.dimension * Float32Array.BYTES_PER_ELEMENT

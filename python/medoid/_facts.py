@@ -1,0 +1,100 @@
+"""Facts that must be equal at all members, such as classes or the result of preprocessing a public sample."""
+
+from __future__ import annotations
+
+import hashlib
+import itertools
+import json
+import math
+import numbers
+import random
+import reprlib
+from typing import ItemsView, KeysView, Mapping, Sequence, ValuesView
+
+from ._model import is_instance
+
+#: medoid refuses more facts, longer names and longer sketches.
+_MAX_FACTS, _MAX_NAME_LENGTH, _SKETCH_LENGTH = 32, 64, 16
+#: A fact is read value by value at every start. This many take some seconds.
+_MAX_VALUES = 4_000_000
+
+
+def stated_facts(model: object, given: Mapping[str, object] | None) -> dict[str, object]:
+    """The field `facts` of `hello`."""
+    if not isinstance(given, (Mapping, type(None))):
+        raise TypeError(f"facts is a {type(given).__name__}. Pass a dict, such as {{'classes': ['no', 'yes']}}.")
+    facts = {name: value for name, value in {**_of_model(model), **(given or {})}.items() if value is not None}
+    if len(facts) > _MAX_FACTS:
+        raise ValueError(f"The script states {len(facts)} facts. Join some in a list, to have at most {_MAX_FACTS}.")
+    for name in facts:
+        if not isinstance(name, str) or not 0 < len(name) <= _MAX_NAME_LENGTH or name == "__proto__":
+            raise ValueError(f"A fact is named {name!r}. Choose another text of 1 to {_MAX_NAME_LENGTH} characters.")
+    return {name: _Fact(name, value).message() for name, value in facts.items()}
+
+
+def _of_model(model: object) -> dict[str, object]:
+    """What gives the tensors of transformers and PEFT their meaning, also inside wrappers."""
+    labels: list[list[str]] = []
+    scalings: list[str] = []
+    for module in model.modules() if is_instance(model, "torch.nn", "Module") and hasattr(model, "modules") else ():
+        if is_instance(module, "transformers.modeling_utils", "PreTrainedModel"):
+            by_id = getattr(module.config, "id2label", None) or {}
+            # A map that was read from JSON has its numbers as texts.
+            names = [str(by_id[key]) for key in sorted(by_id, key=lambda key: str(key).zfill(12))]
+            if names not in labels and names != [f"LABEL_{i}" for i in range(len(names))]:
+                labels.append(names)
+        if is_instance(module, "peft.tuners.tuners_utils", "BaseTunerLayer"):
+            scaling = getattr(module, "scaling", None)
+            values = scaling.values() if isinstance(scaling, dict) else ()
+            scalings += [f"{float(one):.6g}" for one in values if isinstance(one, numbers.Real)]
+    runs = [f"{value} in {len(list(run))} layers" for value, run in itertools.groupby(scalings)]
+    return {"id2label": [name for names in labels for name in names] or None, "peft_scaling": runs or None}
+
+
+class _Fact:
+    """A digest of the structure, texts and integers, and a sketch of the floats, whose last bits vary by machine.
+
+    The sketch adds the floats into a few sums, with fixed random signs. So two sketches are about as far apart as the
+    values are. `asinh` keeps one large value from hiding the others.
+    """
+
+    def __init__(self, name: str, value: object) -> None:
+        self._name = name
+        self._digest = hashlib.sha256()
+        self._sums = [0.0] * _SKETCH_LENGTH
+        self._floats = 0
+        self._signs = random.Random(0)
+        self._value = self._plain(value)
+        self._add(self._value)
+
+    def message(self) -> dict[str, object]:
+        preview = reprlib.repr(self._value)[:100]
+        return {"digest": self._digest.hexdigest(), "sketch": self._sums[: self._floats], "preview": preview}
+
+    def _plain(self, value: object) -> object:
+        if math.prod(getattr(value, "shape", ())) > _MAX_VALUES:
+            raise ValueError(f"The fact {self._name} has more than {_MAX_VALUES} values. State a part of it.")
+        if not hasattr(value, "tolist") and hasattr(value, "numpy"):
+            value = value.numpy()
+        return value.tolist() if hasattr(value, "tolist") else value
+
+    def _add(self, value: object) -> None:
+        if isinstance(value, float) and math.isfinite(value):
+            self._sums[self._floats % _SKETCH_LENGTH] += math.asinh(value if self._signs.random() < 0.5 else -value)
+            self._floats += 1
+            self._digest.update(b"~")
+        elif value is None or isinstance(value, (str, int, float)):
+            self._digest.update(json.dumps(value).encode() + b",")
+        elif isinstance(value, Mapping):
+            self._add(sorted(((str(key), one) for key, one in value.items()), key=lambda pair: pair[0]))
+        elif isinstance(value, (set, frozenset)):
+            self._add(sorted(value, key=str))
+        elif isinstance(value, (Sequence, KeysView, ValuesView, ItemsView)):
+            self._digest.update(b"[%d:" % len(value))
+            for one in value:
+                self._add(one)
+        elif (plain := self._plain(value)) is not value:
+            self._add(plain)
+        else:
+            kind = type(value).__name__
+            raise TypeError(f"The fact {self._name} has a {kind}. Use texts, numbers, arrays, lists and dicts.")

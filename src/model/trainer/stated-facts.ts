@@ -1,0 +1,37 @@
+/** Facts that a script states, and that must be equal at all members. python/medoid/_facts.py computes their form. */
+import * as z from 'zod'
+
+const fact = z.object({
+  /** The SHA-256 of all that must be exactly equal. */
+  digest: z.string().regex(/^[0-9a-f]{64}$/),
+  /** Numbers that must be equal up to rounding. */
+  sketch: z.array(z.number().min(-1e100).max(1e100)).max(16).default([]),
+})
+type Fact = z.infer<typeof fact>
+
+const byName = <Schema extends z.ZodType>(schema: Schema) =>
+  z
+    .record(z.string().min(1).max(64), schema)
+    .refine((all) => Object.keys(all).length <= 32, 'more than 32 facts')
+
+/** What leaves a site. */
+export const sharedFactsSchema = byName(fact)
+/** `preview` is the beginning of the value, for this member's own messages. */
+export const statedFactsSchema = byName(fact.extend({ preview: z.string().max(256).optional() }))
+export type StatedFacts = z.infer<typeof statedFactsSchema>
+
+/** Rounding to float16 changes a value by at most half of this share. */
+const relativeTolerance = 1e-3
+/** What float32 leaves of a 0. */
+const absoluteTolerance = 1e-7
+
+function isSame(one: Fact, other: Fact | undefined): boolean {
+  if (one.digest !== other?.digest || one.sketch.length !== other.sketch.length) return false
+  const distance = Math.hypot(...one.sketch.map((value, i) => value - (other.sketch[i] ?? 0)))
+  return distance <= relativeTolerance * Math.hypot(...one.sketch) + absoluteTolerance
+}
+
+/** Returns the names of the `wanted` facts that `own` lacks, or has with another value. */
+export function differingFacts(own: StatedFacts, wanted: StatedFacts): string[] {
+  return Object.entries(wanted).flatMap(([name, one]) => (isSame(one, own[name]) ? [] : name))
+}
