@@ -100,6 +100,7 @@ export type DaemonProblem =
       readonly facts: readonly string[]
       readonly member?: string | undefined
     }
+  | { readonly code: 'DAEMON_CANNOT_EVALUATE'; readonly peer: string; readonly isListed: boolean }
   | { readonly code: 'DAEMON_OTHER_FROZEN_WEIGHTS'; readonly found: string; readonly frozen: string }
   | { readonly code: 'DAEMON_MOSTLY_IGNORED'; readonly ignored: number; readonly steps: number }
   | {
@@ -236,6 +237,10 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `The learner has ${found} parameters and the swarm's model has ${dimension}. Use the same model everywhere, and set model to its number of parameters.`,
   DAEMON_OTHER_FIRST_MODEL: ({ found, firstModel, cause = 'values' }) =>
     `This peer's trainer starts from another model (${found.slice(0, 16)}) than the swarm (${firstModel.slice(0, 16)}). ${firstModelRemedies[cause]}`,
+  DAEMON_CANNOT_EVALUATE: ({ peer, isListed }) =>
+    isListed
+      ? 'This member only evaluates, but its script cannot. Pass a function evaluate to medoid.join.'
+      : `This swarm would train on this peer's data. Ask the founder for a swarm that counts this peer in n, and has membership.evaluators: [${peer}]`,
   DAEMON_OTHER_FACT: ({ facts, member }) =>
     `This peer's script differs from ${member ? `that of ${member}` : 'the one that founded the swarm'} in the ${facts.length > 1 ? 'facts' : 'fact'} ${printable(facts.join(', '), 1024)}. So the same weights would mean something else here. Use the same values, in the same order, at every member${member ? '' : ', or found a new swarm in another state directory'}.`,
   DAEMON_OTHER_FROZEN_WEIGHTS: ({ found, frozen }) =>

@@ -14,7 +14,7 @@ import { countDuplicates } from './formats/fingerprint.ts'
 import { medicalRemedy } from './formats/medical-formats.ts'
 import type { LocalData, LocalDataOptions, PartSurvey } from './local-data.ts'
 import { openLocalData } from './open-data.ts'
-import { findIgnoredFiles } from './parts/find-files.ts'
+import { areTestFiles, findingsOfOnlyTestData, sortFiles } from './parts/find-files.ts'
 import { redactFindings } from './redact.ts'
 import { expectedColumns } from './values/table-reader.ts'
 
@@ -61,8 +61,16 @@ export async function reportData(
   path: string,
   isRedacted = false,
 ): Promise<DataReport> {
+  const { read = [], ignored = [] } = path === 'mnist' ? {} : await sortFiles(path, settings)
+  const { tables = [] } = train
   const findings = [
-    ...(await findingsOfIgnored(path, train, settings)),
+    ...(await findingsOfIgnored(
+      ignored.filter((file) => !tables.includes(file)),
+      settings,
+    )),
+    ...(!test && [read, tables].some((files) => areTestFiles(path, files))
+      ? findingsOfOnlyTestData(settings)
+      : []),
     ...findingsOfPart(train, 'training', settings),
     ...(test ? findingsOfPart(test, 'test', settings) : []),
     ...findingsOfClasses(train, test, settings),
@@ -195,13 +203,7 @@ function* findingsOfClasses(
     )
 }
 
-async function findingsOfIgnored(
-  path: string,
-  { tables = [] }: PartSurvey,
-  settings: DataSettings,
-): Promise<Finding[]> {
-  const others = path === 'mnist' ? [] : await findIgnoredFiles(path, settings)
-  const ignored = others.filter((file) => !tables.includes(file))
+async function findingsOfIgnored(ignored: readonly string[], settings: DataSettings): Promise<Finding[]> {
   if (ignored.length === 0) return []
   const remedy = (await medicalRemedy(ignored)) ?? 'Convert them if they contain samples'
   return [

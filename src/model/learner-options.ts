@@ -65,6 +65,8 @@ export interface LearnerData extends Partial<DataShare> {
   readonly isolated?: boolean | undefined
   /** Whether to hold out a part of the training samples, and to measure on it in place of the test samples. @default false */
   readonly validates?: boolean | undefined
+  /** Whether the learner cannot train. Without separate test data, it then measures on all samples. @default false */
+  readonly evaluatesOnly?: boolean | undefined
   /** The attack on the training samples, if this peer runs such an attack. Test samples are not changed. */
   readonly poison?: Poison | undefined
 }

@@ -90,6 +90,7 @@ export function viewMember(member: MemberStatus, { observer, own, nameOf }: Memb
     measurement,
     figures: measurement === undefined ? {} : figuresOf(measurement),
     remarks: [
+      ...(member.evaluatesOnly ? ['only evaluates'] : []),
       ...(own?.attack === undefined ? [] : [`set to attack: ${own.attack}`]),
       ...(awaited.length > 0 ? [`waits for ${listNames(awaited.map(nameOf))}`] : []),
       ...(patienceLeftMs === undefined

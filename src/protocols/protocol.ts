@@ -22,6 +22,8 @@ export interface ProtocolPlan extends AgreementPlan {
   readonly buffers?: number | undefined
   /** For a rule that weighs sizes: the sizes that the settings fix. Members then claim none. */
   readonly sizes?: ReadonlyMap<string, number> | undefined
+  /** Under local steps: those of the n members that only follow the model. The rule never sees their updates. */
+  readonly evaluators?: ReadonlySet<string> | undefined
 }
 
 /** Whether members tell each other how many records they have, under a protocol that can weigh them. */

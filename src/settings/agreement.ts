@@ -100,7 +100,10 @@ export interface PlanSettings {
     readonly modelRule: RuleSetting
   }
   readonly synchrony: z.infer<ReturnType<typeof synchronySchema>>
-  readonly membership?: { readonly sizes?: Readonly<Record<string, number>> | undefined }
+  readonly membership?: {
+    readonly sizes?: Readonly<Record<string, number>> | undefined
+    readonly evaluators?: readonly string[] | undefined
+  }
   readonly scriptModel?: { readonly buffers: number } | undefined
 }
 
@@ -122,6 +125,7 @@ export function resolvePlan(
     dimension,
     ...(scriptModel && { buffers: scriptModel.buffers }),
     ...(membership?.sizes && { sizes: new Map(Object.entries(membership.sizes)) }),
+    ...(membership?.evaluators && { evaluators: new Set(membership.evaluators) }),
     late: synchrony.late === 'f' ? f : synchrony.late,
     policy: synchrony.policy,
     profile,

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { after, test } from 'node:test'
 import sharp from 'sharp'
 import { checkData, renderDataReport } from '../../src/data/check-data.ts'
 import { type DataSettings, dataSettings } from '../../src/data/data-settings.ts'
+import { encodeNpyHeader } from '../../src/data/formats/npy.ts'
 import { openLocalData } from '../../src/data/open-data.ts'
 
 const directory = await mkdtemp(join(tmpdir(), 'medoid-check-'))
@@ -83,4 +84,37 @@ test('patient ids are left out, and are not in the summary that other members re
   const data = await openLocalData(dataSettings.parse({ kind: 'table' }), file)
   await data.close()
   assert.deepEqual([...data.summary.terms.keys()], ['ward', 'label'])
+})
+
+test('no kind of test data is trained on in silence', async () => {
+  const table = 'age,label\n1,a\n2,b\n'
+  const picture = await sharp({ create: { width: 2, height: 2, channels: 3, background: 'white' } })
+    .png()
+    .toBuffer()
+  const array = (...shape: number[]) =>
+    Buffer.concat([encodeNpyHeader('<i4', shape), Buffer.alloc(8 * (shape[1] ?? 1))])
+  const cases: [DataSettings['kind'], string, Record<string, string | Buffer>][] = [
+    ['table', 'a', { 'a/test.csv': table, 'a/README.md': '' }],
+    ['table', 'b/holdout.csv', { 'b/holdout.csv': table }],
+    ['table', 'external_validation', { 'external_validation/rows.csv': table }],
+    ['table', 'c', { 'c/rows.csv': 'age,label,split\n1,a,test\n2,b,test\n' }],
+    ['text', 'd', { 'd/test/1.txt': 'words '.repeat(99) }],
+    ['images', 'e', { 'e/val/cat/1.png': picture, 'e/val/dog/2.png': picture }],
+    [
+      'images',
+      'f',
+      { 'f/1.png': picture, 'f/2.png': picture, 'f/test.csv': 'file,label\n1.png,a\n2.png,b\n' },
+    ],
+    ['arrays', 'g', { 'g/test/x.npy': array(2, 3), 'g/test/y.npy': array(2) }],
+  ]
+  for (const [kind, path, files] of cases) {
+    for (const [name, content] of Object.entries(files)) {
+      await mkdir(dirname(join(directory, name)), { recursive: true })
+      await writeFile(join(directory, name), content)
+    }
+    const said = async (holdout: number) =>
+      JSON.stringify(await check({ kind, holdout }, join(directory, path)))
+    assert.match(await said(0.1), /as test data, and they are trained on/)
+    assert.doesNotMatch(await said(1), /trained on/)
+  }
 })

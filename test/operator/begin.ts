@@ -33,6 +33,13 @@ export async function begin(life: Life): Promise<void> {
   const settings = [`n=${members}`, 'f=0', `training.steps=${life.run.rounds}`]
   if (isListed)
     settings.push('membership.policy=listed', `membership.peers=[${joiners.map(({ peer }) => peer)}]`)
+  const last = joiners.at(-1)
+  const canEvaluate =
+    kind !== 'private' && !life.has('never-evaluates') && life.search.offers('up', '--evaluate-only')
+  if (last && canEvaluate && life.setup.hasEvaluator) {
+    last.isEvaluator = true
+    settings.push(`membership.evaluators=[${last.peer}]`)
+  }
   writeFileSync(founder.file('facts.yaml'), facts)
   const data = life.setup.folder === 'default' ? [] : ['--data', founder.folder]
   await life.must(founder, ['init', 'swarm.yaml', ...data, ...initWords[kind], ...setFlags(settings)])

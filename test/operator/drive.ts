@@ -121,7 +121,11 @@ export async function getUnderWay(life: Life, manner: Manner): Promise<boolean> 
   const { members, run, setup } = life
   const saved = Math.max(run.after, ...members.map((site) => site.model?.step ?? 0))
   const isUnderWay = (site: Site) =>
-    setup.kind === 'script' ? waitsIn(life, site) !== undefined : (site.model?.step ?? 0) > saved
+    setup.kind === 'script'
+      ? site.isEvaluator
+        ? site.isRunning
+        : waitsIn(life, site) !== undefined
+      : (site.model?.step ?? 0) > saved
   if (members.every(isUnderWay)) return true
   setGate(life, Math.max(saved + 3, ...members.map((site) => (waitsIn(life, site) ?? 0) + 1)))
   await startAll(life, manner)

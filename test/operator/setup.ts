@@ -21,6 +21,8 @@ export interface Setup {
   readonly release?: string
   readonly isNamed?: boolean
   readonly isListed?: boolean
+  /** The last joiner only evaluates, if there is one that can. */
+  readonly hasEvaluator?: boolean
   /** Only the first member has a port. */
   readonly dialOnly?: boolean
   readonly namesLedger?: boolean
@@ -38,9 +40,16 @@ const habits = someOf(
   ['', 'crashes', 'idles', 'fails-afterwards'],
   ['', 'odd-metrics'],
   ['with'],
+  ['facts'],
 )
 const folder = fc.constantFrom('plain', 'spaces', 'default', 'long')
-const common = { folder, isNamed: fc.boolean(), isListed: fc.boolean(), dialOnly: fc.boolean() }
+const common = {
+  folder,
+  isNamed: fc.boolean(),
+  isListed: fc.boolean(),
+  dialOnly: fc.boolean(),
+  hasEvaluator: fc.boolean(),
+}
 const members = fc.constantFrom(1, 1, 2)
 /** Earlier releases have stored only runs on MNIST, which take too long. */
 const release = fc.constantFrom(...releases.filter((name) => existsSync(folderOf(name, 'stored/table.csv'))))

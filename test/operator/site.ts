@@ -47,6 +47,7 @@ export class Site {
   folder: string
   peer = ''
   address = ''
+  isEvaluator = false
   /** The address at which it has last met the first member. */
   dialled = ''
   /** The options that bring it into the current run. Undefined for a member that joins by invitation. */

@@ -7,6 +7,7 @@ import os
 import sys
 import time
 from pathlib import Path
+from typing import Any
 
 import medoid
 
@@ -67,11 +68,15 @@ def train(swarm: medoid.Swarm) -> None:
         swarm.leave()
 
 
+classes = ["well", "ill"] if "other-classes" in habits else ["ill", "well"]
+# The last digits differ at each start, as between machines. Releases before 0.4.0 take no facts.
+stated: dict[str, Any] = {"facts": {"classes": classes, "sample": [0.5 + start * 1e-7]}}
 joined = medoid.join(
     model,
     None if "never-evaluates" in habits else evaluate,
     validate=validate if "validates" in habits else None,
     local=["head"] if "local" in habits else [],
+    **(stated if "facts" in habits and hasattr(medoid.Swarm, "__enter__") else {}),
 )
 # Releases before 0.4.0 have no `with`.
 if "with" in habits and hasattr(joined, "__enter__"):

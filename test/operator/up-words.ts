@@ -69,6 +69,7 @@ export function upWords(life: Life, site: Site, manner: Manner, hasMoved = false
   words.push(...(site.origin ?? []), ...sourceWords(life))
   if (site !== first && (hasMoved || site.origin === undefined)) words.push('--join', first.address)
   if (site !== first && site.origin === undefined) words.push('--swarm-id', `${run.swarm}`, ...site.from)
+  if (site.isEvaluator) words.push('--evaluate-only')
   if (setup.isNamed) words.push('--name', site.name)
   return [...words, ...(setup.dialOnly && site !== first ? ['--dial-only'] : onLoopback)]
 }

@@ -126,7 +126,8 @@ export async function doctor(words: DoctorFlags, { print, signal }: DoctorContex
     let hasData = false
     let parameters: number | undefined
     if (trainer === undefined) {
-      hasData = (await examine('data', (say) => checkDataset(swarm, dataset, say))) ?? false
+      const isEvaluator = started?.swarm.plan.evaluators?.has(started.peer)
+      hasData = (await examine('data', (say) => checkDataset(swarm, dataset, say, isEvaluator))) ?? false
       // A joiner receives some models only when it is admitted.
       const isKnown = hasData && (isFounder || swarm?.modelKind === 'reference')
       parameters = await examine('engine', (say) =>

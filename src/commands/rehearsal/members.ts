@@ -90,7 +90,8 @@ export function withMembers(
 ): SwarmSettings {
   const peers = members.map(({ peer }) => peer)
   const roles = Object.fromEntries(protocol.servers.map((role) => [role, peersWithRole(members, role)]))
-  return { ...settings, membership: { ...settings.membership, policy: 'listed', peers, roles } }
+  const { evaluators, ...membership } = settings.membership
+  return { ...settings, membership: { ...membership, policy: 'listed', peers, roles } }
 }
 
 export interface AttackFlags {

@@ -35,6 +35,7 @@ export function startupLines(
     `id      ${swarm.id}`,
     ...(status.names?.[peer] === undefined ? [] : [`name    ${status.names[peer]}`]),
     `peer    ${peer} in ${data}${attack === undefined ? '' : `, attacking: ${attack}`}`,
+    ...(swarm.evaluators?.includes(peer) ? ['role    this member only evaluates, and never trains'] : []),
     ...addresses.map((address) => `listen  ${address}`),
     `proof   ${shortStanding(standing, outsideProof)}`,
     ...(privacy ? [`privacy ${privacyText(privacy)}`, `ledger  ${privacy.ledger}`] : []),

@@ -214,8 +214,9 @@ function memberLines(member: MemberView, isAwaited: boolean, nameOf: (peer: stri
     isAwaited && member.patienceLeftMs === undefined && 'awaited',
     ...member.remarks,
   ].filter(Boolean)
+  const work = member.evaluatesOnly ? '' : `, last heard at step ${lastHeardStep}, missed ${missed}`
   return [
-    `member     ${name} ${role}, ${self ? 'this peer' : state}, last heard at step ${lastHeardStep}, missed ${missed}${connected ? linkText(member, nameOf) : ''}`,
+    `member     ${name} ${role}, ${self ? 'this peer' : state}${work}${connected ? linkText(member, nameOf) : ''}`,
     ...(details.length === 0 ? [] : [`           ${details.join(', ')}`]),
   ]
 }

@@ -67,6 +67,7 @@ export interface UpFlags extends ContinueFlags, NetworkFlags, PrivacyFlags {
   readonly page: boolean
   /** Whether to tell the other members how good the model is on this peer's test data. */
   readonly publishMetrics?: boolean
+  readonly evaluateOnly?: boolean
   /** The file whose digest this member signs in the record. */
   readonly signScript?: string
   /** The metric by which the best round is kept. */
@@ -168,6 +169,7 @@ async function readDaemonOptions(flags: UpFlags) {
     attack,
     outsideProof: flags.outsideProof,
     publishMetrics: flags.publishMetrics,
+    evaluateOnly: flags.evaluateOnly,
     scriptDigest,
     best: flags.best,
     epsilon: flags.epsilon,

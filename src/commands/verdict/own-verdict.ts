@@ -73,7 +73,7 @@ async function trainAlone(
 ): Promise<Outcome> {
   const baseline = asked ?? (options.script && report.validates === true)
   if (!(baseline ?? (dataset !== undefined && isBaselineCheap(report)))) return {}
-  if (!canTrainAlone(report, options.own)) {
+  if (report.swarm.evaluators?.includes(report.peer) || !canTrainAlone(report, options.own)) {
     const needs = options.script ? 'a script that evaluates' : 'test samples'
     if (baseline) log.warn(`there is no verdict: it needs a member that has trained, and has ${needs}`)
     return {}

@@ -74,6 +74,9 @@ export function describeRecord(findings: RecordFindings, isPinned: boolean): Sec
         fault &&
         `${nameOf(peer)} equivocated: it signed two different messages in round ${fault.step} (${fault.tag}).`,
     ),
+    ...(settings.membership.evaluators ?? []).map(
+      (peer) => `By the settings, ${nameOf(peer)} only evaluates, and does not train.`,
+    ),
     ...vouching,
     setAside.length > 0 &&
       `Not counted, as malformed or not of a member: the statement of ${names(setAside)}.`,
@@ -197,6 +200,7 @@ function resultsBySite(
     .map(({ peer }) => ({
       name: names([peer]),
       self: peer === own?.peer,
+      evaluatesOnly: settings.membership.evaluators?.includes(peer),
       measurement: peer === own?.peer ? mine : published?.[peer],
     }))
   const results = resultsTable(sites, { step })

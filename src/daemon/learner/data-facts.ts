@@ -220,7 +220,9 @@ async function agree(
   const { protocol, settings } = swarm
   const own = await summarise()
   if (mesh.members.length === 1) return combineSummaries([own], 0)
-  const trainers = peersWithRole(mesh.members, protocol.trainer)
+  const trainers = peersWithRole(mesh.members, protocol.trainer).filter(
+    (peer) => !swarm.plan.evaluators?.has(peer),
+  )
   const f = settings.f + protocol.serverF
   await waitUntilDataAreRead(mesh, {
     f,

@@ -307,7 +307,7 @@ function localData(options: OpenLearnerOptions): LearnerData {
     facts,
     reservedBytes,
     ...(swarm.keepsJointReading && { isolated: false }),
-    ...shareOf(options),
+    ...(swarm.plan.evaluators?.has(options.self) ? { evaluatesOnly: true } : shareOf(options)),
     poison: attack?.kind.poison,
   }
 }

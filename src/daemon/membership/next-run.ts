@@ -80,7 +80,7 @@ export async function planNextRun(
   const numbered = [...new Set([...numberedMembers(current), ...added])]
   const founder = numbered.find((peer) => kept.some((member) => member.peer === peer))
   if (founder === undefined || n < 1) throw refuse(`no member would be left. ${anew}`)
-  const { f } = resizeSwarm(swarm, n).settings
+  const { f, membership: remaining } = resizeSwarm(swarm, n, [...removed.keys(), ...drop]).settings
   if (f < sized.settings.f && !outsideProof)
     throw daemonError({ code: 'DAEMON_WEAKER_ROSTER', n, f, before: sized.settings.f })
   // A new member takes the median of that many models.
@@ -95,7 +95,7 @@ export async function planNextRun(
   const roles = Object.fromEntries([...servers].map(([role, all]) => [role, all.map(({ peer }) => peer)]))
   const next = resolveSwarm({
     ...{ ...settings, n, f, training: { ...settings.training, steps: rounds } },
-    membership: { ...settings.membership, policy: 'listed', peers, roles },
+    membership: { ...remaining, policy: 'listed', peers, roles },
     continues: {
       swarm: swarmIdOf(membership.document),
       run: membership.signed.roster.run,

@@ -144,6 +144,7 @@ export class RosterService implements Pick<RosterControl, 'request' | 'withdraw'
     const { plan } = resizeSwarm(
       swarm,
       sizeAfter(wasDecided ? {} : proposal, before) - swarm.roles.servers.length,
+      [...before.removed.keys(), proposal.out],
     )
     const open = this.#votes.open.find((one) => isSameProposal(one.proposal, proposal))
     const { standing, sentence } = swarm.protocol.assess(plan)
@@ -227,7 +228,8 @@ export class RosterService implements Pick<RosterControl, 'request' | 'withdraw'
     if (proposal.end !== undefined) return badChange('only the daemon chooses the last step')
     const obstacle = findProposalProblem(proposal, current)
     if (obstacle !== undefined) return badChange(obstacle)
-    const { plan } = resizeSwarm(swarm, sizeAfter(proposal, current) - swarm.roles.servers.length)
+    const gone = [...current.removed.keys(), proposal.out]
+    const { plan } = resizeSwarm(swarm, sizeAfter(proposal, current) - swarm.roles.servers.length, gone)
     const guarantee = swarm.protocol.assess(plan)
     if (guarantee.standing === 'impossible') return guarantee.error
     if (outsideProof) return undefined

@@ -26,6 +26,8 @@ export interface Comparison {
   /** The statements of the members with this peer's role, its own included. */
   readonly signed: readonly (readonly [PeerId, Statement])[]
   readonly f: number
+  /** Their data must not shape the agreed model. */
+  readonly evaluators?: ReadonlySet<PeerId> | undefined
   readonly recordF: number
   /** Replaces this member's statement. */
   readonly seal: (statement: Statement) => void
@@ -65,6 +67,7 @@ export async function signAgreedModel(comparison: Comparison): Promise<void> {
   const alike = new Map(signed.filter(([, one]) => weightsOf(one) === weightsOf(own) && !isFirstForm(one)))
   const answers = await Promise.all(
     Array.from(alike, async ([peer, statement]) => {
+      if (comparison.evaluators?.has(peer)) return []
       const bytes = peer === host.self ? mine : await fetch(peer)
       const digest = toHex(sha256(bytes))
       if (bytes.length !== mine.length || digest !== statisticsOf(statement)) return []

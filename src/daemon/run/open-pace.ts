@@ -44,7 +44,8 @@ export async function openPace(
   const followsSizes = learner !== undefined && settings.synchrony.deadlineMs === 'auto'
   // A private member tells neither its size nor that its script fails, because both depend on its records.
   const isPrivate = settings.privacy !== undefined
-  const tellsSize = followsSizes && !isPrivate && !plan.sizes?.has(identity.peer)
+  const tellsSize =
+    followsSizes && !isPrivate && !plan.sizes?.has(identity.peer) && !plan.evaluators?.has(identity.peer)
   let voteMs = await readPatience(data, settings.continues ? undefined : run)
   let answeredStep: Step = 0
   /** The last step that has gone on without the script, until the script answers. */

@@ -157,6 +157,7 @@ export class RecordKeeper {
     await this.#adoptNewForm(signal)
     const { members, f, recordF } = this.#fellows()
     const [host, exchange, { data }] = [this.#host, this.#exchange, this.#member.peer]
+    const { evaluators } = this.#member.swarm.plan
     const seal = (statement: Statement) => this.#seal(statement)
     for (const compare of [vouchForNearModels, signAgreedModel]) {
       const own = this.#own
@@ -164,7 +165,7 @@ export class RecordKeeper {
         members.some(({ peer }) => peer === signer),
       )
       if (own === undefined) break
-      await compare({ host, exchange, data, own, signed, f, recordF, seal, signal }).catch(
+      await compare({ host, exchange, data, own, signed, f, recordF, evaluators, seal, signal }).catch(
         (error) => signal.throwIfAborted() ?? this.#warn(error),
       )
     }

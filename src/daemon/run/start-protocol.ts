@@ -74,6 +74,7 @@ function protocolRunner(
         // Under local steps, a member that catches up publishes the model that it has taken over.
         else if (
           protocol.localSteps &&
+          !plan.evaluators?.has(mesh.self) &&
           progress.phase === 'gradient' &&
           progress.step > trainedStep &&
           progress.doing === 'exchange'

@@ -124,6 +124,8 @@ export interface DaemonOptions {
    * @default false
    */
   readonly publishMetrics?: boolean | undefined
+  /** Whether to refuse a swarm that does not list this peer under `membership.evaluators`. @default false */
+  readonly evaluateOnly?: boolean | undefined
   /** The SHA-256 of this member's training script in hex, for its statement in the record. */
   readonly scriptDigest?: string | undefined
   /**

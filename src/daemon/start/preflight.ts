@@ -9,6 +9,7 @@ import { openLocalData } from '../../data/open-data.ts'
 import { redacting } from '../../data/redact.ts'
 import type { PeerId, Step } from '../../mesh/mesh.ts'
 import { isExternal } from '../../model/learner.ts'
+import { Trainer } from '../../model/trainer/trainer.ts'
 import { attackConditionsFor } from '../../protocols/attack-conditions.ts'
 import { CodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
@@ -23,7 +24,10 @@ import { streamingWarning } from '../swarm/streaming.ts'
 import { readMachine, requireDisk, requireMemory } from './machine.ts'
 import type { CompleteOptions } from './options.ts'
 
-type CheckedOptions = Pick<CompleteOptions, 'learner' | 'backend' | 'attack' | 'outsideProof' | 'log'>
+type CheckedOptions = Pick<
+  CompleteOptions,
+  'learner' | 'backend' | 'attack' | 'outsideProof' | 'log' | 'evaluateOnly'
+>
 
 /**
  * Checks that a run can work, before other members rely on this peer. Logs the guarantee of each phase.
@@ -36,10 +40,14 @@ type CheckedOptions = Pick<CompleteOptions, 'learner' | 'backend' | 'attack' | '
 export function checkBeforeStart(
   swarm: KnownSwarm,
   peer: PeerId,
-  { learner, backend, attack, outsideProof, log }: CheckedOptions,
+  { learner, backend, attack, outsideProof, evaluateOnly, log }: CheckedOptions,
 ): RunFacts {
   checkPrivateSwarm(swarm)
   checkLearner(swarm, learner)
+  const { evaluators } = swarm.settings.membership
+  const isListed = evaluators?.includes(peer) === true
+  if (isListed ? learner instanceof Trainer && !learner.evaluates : evaluateOnly)
+    throw daemonError({ code: 'DAEMON_CANNOT_EVALUATE', peer, isListed })
   if (learner === undefined) requiredBackend(swarm, backend)
   const { id, protocol } = swarm
   const guarantee = requireGuarantee(swarm, outsideProof)
@@ -62,6 +70,7 @@ export function checkBeforeStart(
     swarm: {
       ...{ id, name, n, f, servers: [...protocol.servers], steps: training.steps, model: `${model}` },
       ...{ protocol: protocol.text, profile, rule, modelRule, combines: rulesByPhase(guarantee) },
+      ...(evaluators && { evaluators }),
     },
     standing,
     outsideProof: !isProven,
@@ -176,6 +185,7 @@ export async function checkMachineBeforeStart(
     log,
     ...choice
   }: Pick<CompleteOptions, 'stream' | 'attack' | 'data' | 'learner' | 'dataset' | 'commonTest' | 'log'>,
+  isEvaluator = false,
 ): Promise<void> {
   const machine = await readMachine(data)
   requireMemory(machine, swarm.plan.dimension)
@@ -185,8 +195,8 @@ export async function checkMachineBeforeStart(
   if (warning !== undefined) log.warn(warning)
   if (learner !== undefined) return
   const isRedacted = swarm.settings.privacy !== undefined
-  const report = await checkOwnData(swarm, dataset, { isRedacted })
-  requireOneBatch(swarm, report)
+  const report = await checkOwnData(swarm, dataset, { isRedacted, isTest: isEvaluator })
+  if (!isEvaluator) requireOneBatch(swarm, report)
   for (const { text } of report?.findings ?? []) log.warn(text)
   if (commonTest !== undefined) await checkOwnData(swarm, commonTest, { isTest: true, isRedacted })
 }

@@ -24,15 +24,23 @@ export function canChangeRoster(swarm: ResolvedSwarm): boolean {
  * - the guard's verdict is `proven`;
  * - the verdict is the same as before resizing;
  * - f is 0.
+ *
+ * @param gone the former members
  */
-export function resizeSwarm<Swarm extends ResolvedSwarm>(swarm: Swarm, n: number): Swarm {
-  if (n === swarm.settings.n) return swarm
+export function resizeSwarm<Swarm extends ResolvedSwarm>(
+  swarm: Swarm,
+  n: number,
+  gone: Iterable<PeerId | undefined> = [],
+): Swarm {
+  const evaluators = swarm.plan.evaluators?.difference(new Set(gone))
+  if (n === swarm.settings.n && evaluators?.size === swarm.plan.evaluators?.size) return swarm
+  const membership = { ...swarm.settings.membership, ...(evaluators && { evaluators: [...evaluators] }) }
   const { protocol, roles } = swarm
   const accepted = ['proven', protocol.assess(swarm.plan).standing]
   // The plan may hold a user's rule, which cannot be parsed from the settings.
   const agreement = { ...swarm.settings.agreement, rule: swarm.plan.rule }
   for (let { f } = swarm.settings; ; f--) {
-    const settings = { ...swarm.settings, n, f }
+    const settings = { ...swarm.settings, n, f, membership }
     const plan = resolvePlan({ ...settings, agreement }, swarm.plan.dimension)
     if (f === 0 || accepted.includes(protocol.assess(plan).standing))
       return { ...swarm, settings, plan, roles: { ...roles, trainers: n } }
@@ -49,9 +57,9 @@ export const recordF = ({ settings, protocol }: ResolvedSwarm, { members }: Chan
 /** Returns `swarm` with the size of `roster`, and with the last step that its members have decided on. */
 export function swarmUnder<Swarm extends ResolvedSwarm>(
   swarm: Swarm,
-  { members, end }: ChangedRoster,
+  { members, removed, end }: ChangedRoster,
 ): Swarm {
-  const sized = resizeSwarm(swarm, members.length - swarm.roles.servers.length)
+  const sized = resizeSwarm(swarm, members.length - swarm.roles.servers.length, removed.keys())
   if (end === undefined) return sized
   return { ...sized, settings: { ...sized.settings, training: { ...sized.settings.training, steps: end } } }
 }
@@ -78,13 +86,14 @@ export function historyOf(
 ): RosterHistory {
   const { protocol } = swarm
   const role = protocol.trainer
-  const resized = (members: number) => resizeSwarm(swarm, members - protocol.servers.length)
+  const resized = (members: number, gone?: Iterable<PeerId>) =>
+    resizeSwarm(swarm, members - protocol.servers.length, gone)
   const history = new RosterHistory({
     first,
     role,
-    maxAttackers: (members) => resized(members).settings.f + protocol.serverF,
-    isForAll: (tag, { members }) =>
-      protocol.describe(resized(members.length).plan, members)(tag)?.audience === 'all',
+    maxAttackers: (members, gone) => resized(members, gone).settings.f + protocol.serverF,
+    isForAll: (tag, { members, removed }) =>
+      protocol.describe(resized(members.length, removed.keys()).plan, members)(tag)?.audience === 'all',
     verify: (peer, message, signature) =>
       createVerifier([{ peer, role }])(peer, message, signature) === 'valid',
   })

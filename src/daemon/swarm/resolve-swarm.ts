@@ -86,13 +86,14 @@ export function resolveUncheckedSwarm(value: unknown): ResolvedSwarm {
     servers: protocol.servers,
     trainer: protocol.trainer,
     trainers: settings.n,
-    named: reservedRoles(settings),
+    named: reservedRoles(settings, protocol),
   }
   checkBatches(settings)
   checkBuffers(settings)
   checkContinued(settings)
   checkNames(settings)
   checkFixedSizes(plan, protocol)
+  checkEvaluators(settings, protocol)
   checkSize(settings, roles)
   checkRoles(settings.membership.roles, roles)
   const window = Math.max(settings.limits.window, protocol.window?.(plan) ?? 0)
@@ -117,7 +118,9 @@ export function withOwnRule<Swarm extends ResolvedSwarm>(swarm: Swarm, copy: Own
  *   to join
  */
 export function checkFounder({ settings, roles }: ResolvedSwarm, founder: PeerId): void {
-  const { policy, peers } = settings.membership
+  const { policy, peers, evaluators } = settings.membership
+  if (evaluators?.includes(founder) && settings.continues === undefined)
+    throw badEvaluators('without the founder, whose data can shape the first model')
   const others = [...roles.named.keys()].filter((peer) => peer !== founder)
   if (others.length > memberCount(roles) - 1) throw badRoles(`no role is left for the founder ${founder}`)
   const unlisted = others.find((peer) => policy === 'listed' && !peers.includes(peer))
@@ -177,6 +180,18 @@ function checkFixedSizes({ sizes, rule }: ProtocolPlan, { localSteps }: Protocol
   throw daemonError({ code: 'SWARM_BAD_VALUE', field: 'membership.sizes', value: 'set', allowed })
 }
 
+function checkEvaluators(
+  { n, privacy, membership: { evaluators = [] } }: SwarmSettings,
+  { localSteps }: Protocol,
+): void {
+  if (evaluators.length >= n) throw badEvaluators(`fewer than n = ${n}, which counts them too`)
+  if (evaluators.length > 0 && (privacy !== undefined || localSteps === undefined))
+    throw badEvaluators('absent, unless the protocol is local-steps and the swarm is not private')
+}
+
+const badEvaluators = (allowed: string) =>
+  daemonError({ code: 'SWARM_BAD_VALUE', field: 'membership.evaluators', value: 'set', allowed })
+
 function checkBuffers({ model, scriptModel }: SwarmSettings): void {
   const most = typeof model === 'number' ? model : 0
   if (scriptModel === undefined || scriptModel.buffers <= most) return
@@ -207,8 +222,8 @@ function checkNames({ membership }: SwarmSettings): void {
   }
 }
 
-function reservedRoles({ membership }: SwarmSettings): ReadonlyMap<PeerId, string> {
-  const entries = Object.entries(membership.roles)
+function reservedRoles({ membership }: SwarmSettings, { trainer }: Protocol): ReadonlyMap<PeerId, string> {
+  const entries = [...Object.entries(membership.roles), [trainer, membership.evaluators ?? []] as const]
   return new Map(entries.flatMap(([role, peers]) => peers.map((peer) => [peer, role] as const)))
 }
 

@@ -68,6 +68,11 @@ const membership = z
         z.record(z.string().regex(rolePattern), z.array(peerId).max(maxMembers)),
       ).default({}),
     ),
+    evaluators: setting(
+      'The members that only measure the model on their data, and never train. They count in n, and their places are kept free.',
+      describeAllowed('a list of peer ids', z.array(peerId).max(maxMembers)).optional(),
+      '0.4.0',
+    ),
     sizes: setting(
       'For the rule lenient: the number of records of each member, by its peer id, in place of what members claim. A member that is not named counts as one of median size.',
       describeAllowed(

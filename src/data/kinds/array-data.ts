@@ -43,7 +43,7 @@ export async function openArrayData(
   path: string,
   options: LocalDataOptions,
 ): Promise<LocalData> {
-  const { train, test, marked, close } = await findArrays(path, settings.target, options)
+  const { train, test, marked, findings, close } = await findArrays(path, settings, options)
   try {
     const values = { train: await valuesOf(train.target), test: test && (await valuesOf(test.target)) }
     const range = values.train && joinRanges(values.train.range, values.test?.range)
@@ -56,7 +56,7 @@ export async function openArrayData(
     const numbers = await momentsOf(train, settings)
     const classes: [string, string[]] = [settings.target, [...trained.classes.keys()]]
     return {
-      train: { ...trained, marked },
+      train: { ...trained, marked, findings: [...findings, ...(trained.findings ?? [])] },
       ...(tested && { test: tested }),
       summary: { ...emptySummary, numbers, terms: new Map(numbers.has(settings.target) ? [] : [classes]) },
       async open(facts) {

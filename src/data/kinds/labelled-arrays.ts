@@ -4,12 +4,20 @@
  */
 
 import { dirname } from 'node:path'
+import type { DataSettings } from '../data-settings.ts'
 import { dataError, notIsolated } from '../errors.ts'
+import type { Finding } from '../findings.ts'
 import { listSome } from '../findings.ts'
 import { type ArrayFile, joinRows, openArrays } from '../formats/array-file.ts'
 import type { StoreOptions } from '../formats/byte-source.ts'
 import { type Portion, portionOf } from '../local-data.ts'
-import { arrayPattern, type FoundFiles, partOfPath, requireFiles } from '../parts/find-files.ts'
+import {
+  arrayPattern,
+  type FoundFiles,
+  findingsOfTestWords,
+  partOfPath,
+  requireFiles,
+} from '../parts/find-files.ts'
 import { isFirstReading, type Reading } from '../reading.ts'
 import { isTestName, partInName, partNamed } from '../values/part-names.ts'
 
@@ -23,6 +31,7 @@ export interface FoundArrays {
   readonly test?: LabelledArrays
   /** How many training arrays have a path or a name that says `train`. */
   readonly marked: Portion
+  readonly findings: readonly Finding[]
   close(): Promise<void>
 }
 
@@ -43,7 +52,7 @@ async function requireArrayFiles(path: string, reading: Reading): Promise<FoundF
  */
 export async function findArrays(
   path: string,
-  target: string,
+  { target, holdout }: Pick<DataSettings, 'target' | 'holdout'>,
   options: StoreOptions & Reading,
 ): Promise<FoundArrays> {
   const found = await requireArrayFiles(path, options)
@@ -59,11 +68,13 @@ export async function findArrays(
         opened.push(...arrays)
         for (const array of arrays) parts[isTestName(array.name, options) ? 'test' : part].push(array)
       }
+    if (holdout === 1 && parts.train.length === 0) parts.train.push(...parts.test.splice(0))
     const train = matched(joinFiles(parts.train, options), target, path, options)
     const isMarked = ({ name, file }: ArrayFile) =>
       [partInName(name), partOfPath(path, file)].includes('train')
     return {
       train,
+      findings: findingsOfTestWords(path, [...new Set(parts.train.map(({ file }) => file))], options),
       marked: portionOf(parts.train.map(isMarked)),
       ...(parts.test.length > 0 && { test: matched(joinParts(parts.test, options), target, path, options) }),
       close,

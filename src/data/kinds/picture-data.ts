@@ -124,10 +124,11 @@ async function openParts(
   if ((await findFiles(path, arrayPattern, settings)).train.length > 0) {
     if (options.isolated && (await listFiles(path, picturePattern)).length > 0)
       throw notIsolated(path, 'it has both arrays and picture files. Remove one of the two')
-    const arrays = await findArrays(path, settings.target, options)
+    const arrays = await findArrays(path, settings, options)
     try {
       const part = await partOfArrays(arrays.train, settings, options)
-      const train = { ...part, survey: { ...part.survey, marked: arrays.marked } }
+      const findings = [...arrays.findings, ...(part.survey.findings ?? [])]
+      const train = { ...part, survey: { ...part.survey, marked: arrays.marked, findings } }
       return { train, ...(arrays.test && { test: await partOfArrays(arrays.test, settings, options) }) }
     } catch (error) {
       await arrays.close()

@@ -25,6 +25,7 @@ import {
   divideFiles,
   type FoundFiles,
   findFiles,
+  findingsOfOnlyTestData,
   findingsOfTestWords,
   listFiles,
   listTables,
@@ -119,6 +120,8 @@ export async function findPictures(
   )
   const absent = [...(unreadable?.train ?? []), ...(unreadable?.test ?? [])]
   // If all pictures look like test data, they are the training data.
+  if (train.length + tables.test.length === 0 && test.length > 0)
+    findings.push(...findingsOfOnlyTestData(settings))
   const used = [...tables.train, ...tables.test]
   if (tables.test.length === 0 ? train.length === 0 || test.length === 0 : pictures.length === 0)
     return { train: filesOf(pictures, absent), findings, tables: used }

@@ -10,7 +10,7 @@ import {
   portionOf,
   type TrainAndTest,
 } from '../local-data.ts'
-import { partOfPath, requireFiles, textPattern } from '../parts/find-files.ts'
+import { findingsOfTestWords, partOfPath, requireFiles, textPattern } from '../parts/find-files.ts'
 import { type BatchTensor, type Dataset, subsetOf, type UnitOf } from '../samples.ts'
 import { emptySummary } from '../shared-facts.ts'
 import { splitIntoWords, type Tokenizer, tokenizerOf } from './tokenizer.ts'
@@ -41,6 +41,7 @@ export async function openTextData(
   return {
     train: {
       ...train.part,
+      findings: findingsOfTestWords(path, found.train, settings),
       marked: portionOf(found.train.map((file) => partOfPath(path, file) === 'train')),
     },
     ...(test && { test: test.part }),

@@ -1,9 +1,9 @@
 /** Finds the data files of a directory, and divides them into training and test data. */
 import { readdir, realpath, stat } from 'node:fs/promises'
-import { basename, join, relative, sep } from 'node:path'
+import { basename, join, relative, resolve, sep } from 'node:path'
 import type { DataSettings } from '../data-settings.ts'
 import { dataError, notIsolated, printableReason } from '../errors.ts'
-import { type Finding, listSome, warningFinding } from '../findings.ts'
+import { type Finding, listSome, loggable, warningFinding } from '../findings.ts'
 import { medicalRemedy } from '../formats/medical-formats.ts'
 import { isFirstReading, type Reading } from '../reading.ts'
 import { missingTableRemedy, plainTablePattern, tablePatternOf } from '../tables/table-formats.ts'
@@ -104,6 +104,18 @@ export const onlyTestData = (root: string): Error =>
     'all its samples are marked for testing. Remove words such as test from their paths or columns',
   )
 
+/** The warning for any other member with such samples. It trains on them, unless all are held out. */
+export function findingsOfOnlyTestData({ holdout }: Pick<DataSettings, 'holdout'>): Finding[] {
+  const text =
+    'All samples are named or marked as test data, and they are trained on, because there are no others. To keep them for testing, add training data, or join with --evaluate-only. Otherwise remove words such as test from their paths or columns.'
+  return holdout === 1 ? [] : [loggable(warningFinding(text))]
+}
+
+/** Whether all `files` are named as test data. The name of `root` counts too, unless a name below it says `train`. */
+export const areTestFiles = (root: string, files: readonly string[]): boolean =>
+  files.length > 0 &&
+  files.every((file) => (partOfPath(root, file) ?? partOfFolderOrFile(basename(resolve(root)))) === 'test')
+
 /** Warns of training files whose path also speaks of testing, such as `training_data/test.csv` or `cat/test_1.png`. */
 export function findingsOfTestWords(root: string, train: readonly string[], reading: Reading): Finding[] {
   if (isFirstReading(reading)) return []
@@ -169,12 +181,15 @@ export async function requireTables(path: string, reading: Reading): Promise<Fou
 }
 
 /**
- * Returns the files at `path` whose extensions do not belong to the kind of data. README and licence files are not
+ * Divides the files at `path` by whether their extensions belong to the kind of data. README and licence files are not
  * listed.
  *
  * @throws DATA_UNREADABLE
  */
-export async function findIgnoredFiles(path: string, settings: DataSettings): Promise<string[]> {
+export async function sortFiles(
+  path: string,
+  settings: DataSettings,
+): Promise<{ read?: string[]; ignored?: string[] }> {
   const patterns = {
     // Pictures may come with a table of their labels.
     images: [picturePattern, arrayPattern, tablePatternOf(settings)],
@@ -184,6 +199,7 @@ export async function findIgnoredFiles(path: string, settings: DataSettings): Pr
   }[settings.kind]
   const tables = new Set(settings.kind === 'table' ? await listTables(path, settings) : [])
   const isRead = (file: string) =>
-    tables.has(file) || [...patterns, noDataPattern].some((pattern) => pattern.test(basename(file)))
-  return (await listFiles(path, /./, settings)).filter((file) => !isRead(file))
+    tables.has(file) || patterns.some((pattern) => pattern.test(basename(file)))
+  const files = (await listFiles(path, /./, settings)).filter((file) => !noDataPattern.test(basename(file)))
+  return Object.groupBy(files, (file) => (isRead(file) ? 'read' : 'ignored'))
 }

@@ -10,7 +10,13 @@ import { joinTables, openEachTable } from '../tables/open-table.ts'
 import { findSplitColumn, hasRows, rowsOfPart, splitWarnings } from '../tables/split-column.ts'
 import { spellingKey } from '../values/spelling.ts'
 import { type TableReader, textOf } from '../values/table-reader.ts'
-import { type FoundFiles, findingsOfTestWords, onlyTestData, partOfPath } from './find-files.ts'
+import {
+  type FoundFiles,
+  findingsOfOnlyTestData,
+  findingsOfTestWords,
+  onlyTestData,
+  partOfPath,
+} from './find-files.ts'
 import { rowsWithGroup, sharedGroupFindings, ungroupedFindings } from './groups.ts'
 import { chooseTestRows, isTestKey } from './held-out.ts'
 
@@ -194,7 +200,7 @@ async function divideRows(
   if (settings.isolated && train.length === 0 && test.length > 0) throw onlyTestData(root)
   // If all rows look like test data, they are the training data.
   return train.length === 0 && test.length > 0
-    ? { train: test, test: [], findings, marked }
+    ? { train: test, test: [], findings: [...findings, ...findingsOfOnlyTestData(settings)], marked }
     : { train: train.length === 0 ? files.train : train, test, findings, marked }
 }
 

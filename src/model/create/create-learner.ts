@@ -45,6 +45,7 @@ async function learnerOn(samples: OpenedSamples, options: LearnerOptions): Promi
   const { momentum = 0, momentumAt = 'worker', data, privacy } = options
   const { common } = samples
   const isServer = data.split !== undefined && data.index === undefined
+  const trains = !isServer && !data.evaluatesOnly
   const own = isServer ? subsetOf(samples.train, new Uint32Array()) : await ownSamples(samples.train, options)
   const { train, test } = data.validates
     ? await holdOutForValidation(own, samples.settings)
@@ -59,7 +60,7 @@ async function learnerOn(samples: OpenedSamples, options: LearnerOptions): Promi
   if (classes) for (const label of await readClasses(train)) histogram[label] = (histogram[label] ?? 0) + 1
   const isEven = gradients?.hasOffsets ?? isBalanced(batches, train)
   const frequencies = gradients?.mechanism.histogram ?? histogram
-  const isCalibrated = isEven && !options.isUncalibrated
+  const isCalibrated = isEven && !options.isUncalibrated && !data.evaluatesOnly
   const calibration = isCalibrated ? ownCalibration(train, frequencies, network.loss, options) : undefined
   const { learner, model: held } = learnerWith(gradients, {
     ...{ network, train, test, common, seed, member, batch, batches, optimiser, schedule },
@@ -74,7 +75,7 @@ async function learnerOn(samples: OpenedSamples, options: LearnerOptions): Promi
     backend: engines.find(({ reason }) => reason === undefined)?.engine ?? '',
     engines,
     ...(warnings.length > 0 && { warnings }),
-    samples: train.size,
+    samples: trains ? train.size : 0,
     histogram,
     ...(gradients && { counts: gradients.mechanism.counts }),
     testSamples: test.size,
@@ -97,7 +98,7 @@ async function learnerOn(samples: OpenedSamples, options: LearnerOptions): Promi
     })
   }
   const trained = withMomentumAt(momentumAt, learner, { momentum, isServer })
-  const result = wrapLearner(isServer ? withoutData(trained) : trained, { close, size: () => train.size })
+  const result = wrapLearner(trains ? trained : withoutData(trained), { close, size: () => summary.samples })
   return { ...result, summary: { ...summary, ...(result.takeSteps && { takesSteps: true }) }, save }
 }
 

@@ -47,27 +47,25 @@ export async function openSamples(
     facts: shared,
     heldOutKey,
     isolated = true,
+    evaluatesOnly,
     scratch,
     reservedBytes = 0,
-  }: Pick<
-    LearnerData,
-    'scratch' | 'reservedBytes' | 'source' | 'commonTest' | 'samples' | 'facts' | 'heldOutKey' | 'isolated'
-  >,
+  }: LearnerData,
   parsed?: DataSettings,
 ): Promise<OpenedSamples> {
   const settings = parsed ?? (await import('../../data/data-settings.ts')).parseDataSettings(samples)
   const options = { reservedBytes, ...(scratch !== undefined && { scratch }) }
   const isPrivate = heldOutKey !== undefined
   const isIsolated = isolated && isPrivate && !isFirstReading(settings)
+  const holdout = evaluatesOnly ? 1 : isPrivate && !isIsolated ? 0 : settings.holdout
   const data = await redacting(isPrivate, source, () =>
-    openLocalData(isPrivate && !isIsolated ? { ...settings, holdout: 0 } : settings, source, {
-      ...options,
-      isolated: isIsolated,
-    }),
+    openLocalData({ ...settings, holdout }, source, { ...options, isolated: isIsolated }),
   )
   const facts = shared ?? declaredFacts(settings) ?? combineSummaries([data.summary], 0)
   const { train, test } = await redacting(isPrivate, source, async () => {
     const opened = await data.open(facts)
+    // The network needs inputs to choose its engine, and to estimate batch normalisation.
+    if (evaluatesOnly) return { train: opened.test, test: opened.test }
     if (!isPrivate) return opened
     const keyed = { ...settings, isolated: isIsolated }
     const parts = data.test === undefined ? await holdOutRecords(opened.train, heldOutKey, keyed) : opened

@@ -61,7 +61,7 @@ export interface HistoryOptions {
   /** The role of members that join later. */
   readonly role: string
   /** Returns f, the number of attackers that n members tolerate. All peers must compute the same f. */
-  readonly maxAttackers: (n: number) => number
+  readonly maxAttackers: (n: number, gone: Iterable<PeerId>) => number
   /** Whether an honest member sends the same message to all members under `tag`. */
   readonly isForAll: (tag: Tag, roster: ChangedRoster) => boolean
   readonly verify: (peer: PeerId, message: Uint8Array, signature: Uint8Array) => boolean
@@ -149,9 +149,9 @@ export class RosterHistory {
    * tolerate 2 attackers, and 6 members tolerate none. One attacker could then get itself removed on purpose, and the
    * other could overpower the swarm. So after any k of the f attackers are gone, the swarm must still tolerate f - k.
    */
-  #mayLoseAttackers({ members, f }: ChangedRoster): boolean {
+  #mayLoseAttackers({ members, removed, f }: ChangedRoster): boolean {
     for (let gone = 1; gone < f; gone++)
-      if (this.#options.maxAttackers(members.length - gone) < f - gone) return false
+      if (this.#options.maxAttackers(members.length - gone, removed.keys()) < f - gone) return false
     return true
   }
 
@@ -196,7 +196,7 @@ export class RosterHistory {
     const { members, removed } = applyChanges(first.members, changes, role)
     const ids = entries.map(({ id }) => id).sort()
     const followed = new Set(changes.flatMap(({ after }) => after))
-    const f = maxAttackers(members.length)
+    const f = maxAttackers(members.length, removed.keys())
     return {
       members,
       removed,

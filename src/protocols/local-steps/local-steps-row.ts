@@ -3,6 +3,7 @@ import { assessLearn, type Guarantee, type PhaseGuarantee } from '../../agreemen
 import { deriveRounds } from '../../agreement/profile.ts'
 import { bytes, f32, fixedBytes } from '../../mesh/codec.ts'
 import type { DescribeTag, TagDescription } from '../../mesh/mesh.ts'
+import { CodedError } from '../../util/coded-error.ts'
 import { oneOf, whole } from '../../util/parameter.ts'
 import { assessUnlessReliable } from '../guard.ts'
 import { type ProtocolPlan, protocolRow } from '../protocol.ts'
@@ -48,10 +49,11 @@ export const localStepsRow = protocolRow(
       attackedVectors: (mesh, plan) => new AttackedDifferences(mesh, updateFormatOf(bits, plan), plan?.sizes),
       maxRecipients: ({ n }) => n - 1,
       window: () => updateWindow,
-      assess: (plan) =>
+      assess: alsoWithoutEvaluators((plan) =>
         assessUnlessReliable(plan, () =>
           assessLocalSteps(plan, halvings, { every, exchanges: exchangesOf(plan) }),
         ),
+      ),
       describe: (plan) => describeLocalSteps(plan, bits, exchangesOf(plan), every),
       maxTraffic: (plan) => ({
         messages: 1 + exchangesOf(plan),
@@ -76,6 +78,21 @@ export const localStepsRow = protocolRow(
   // A script takes its local steps itself, so a round calls it once.
   { trainerDefaults: { local: 1 } },
 )
+
+/** All members agree on the final model, but only those that train can outvote attackers in a round. */
+function alsoWithoutEvaluators(assess: (plan: ProtocolPlan) => Guarantee) {
+  return (plan: ProtocolPlan): Guarantee => {
+    const n = plan.n - (plan.evaluators?.size ?? 0)
+    const guarantee = assess({ ...plan, n })
+    if (n === plan.n) return guarantee
+    if (guarantee.standing === 'proven') return assess(plan)
+    const { problem, message } = guarantee.error
+    return {
+      ...guarantee,
+      error: new CodedError(problem, `Only ${n} of the ${plan.n} members train. ${message}`),
+    }
+  }
+}
 
 /** Returns what is known about the training rounds. docs/PROOFS.md has the proof of the honest range. */
 function describeRounds({ rule }: ProtocolPlan): string {

@@ -60,7 +60,7 @@ export async function* localSteps(
   const format = updateFormatOf(bits, options)
   const store = mesh.scratch ? diskStore(mesh.scratch, w, format) : memoryStore(w.length, format)
   const first = await store.adopt(options.streamed?.firstModel ?? options.firstModel ?? w)
-  const positions = new PublishedPositions(mesh, first, store)
+  const positions = new PublishedPositions(mesh, first, store, options.evaluators)
   const memory = options.rule.withRound && new RuleMemory(mesh, options)
   const run: LocalStepsRun = { mesh, learner, positions, timer, first, store, options }
   // If `follow` fails, the mesh is closed, and the next exchange fails too.

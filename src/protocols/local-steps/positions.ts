@@ -64,6 +64,8 @@ type UsedMesh = Pick<Mesh, 'self' | 'members' | 'clock' | 'listen' | 'blame' | '
 
 export class PublishedPositions {
   readonly decoder: Decoder<Update>
+  /** The members whose positions the rule gets. The updates of the others only show that they keep up. */
+  readonly trainers: readonly PeerId[]
   readonly #mesh: UsedMesh
   readonly #store: RoundStore
   readonly #first: DatedPosition
@@ -82,7 +84,8 @@ export class PublishedPositions {
   /** The result of this member's latest update, which is known from encoding it. */
   #encoded: { readonly base: Position; readonly moved: Position } | undefined
 
-  constructor(mesh: UsedMesh, first: Position, store: RoundStore) {
+  constructor(mesh: UsedMesh, first: Position, store: RoundStore, evaluators?: ReadonlySet<PeerId>) {
+    this.trainers = mesh.members.map(({ peer }) => peer).filter((peer) => !evaluators?.has(peer))
     this.decoder = updateDecoder(first.vector.length, store.format)
     this.#mesh = mesh
     this.#store = store
@@ -152,12 +155,12 @@ export class PublishedPositions {
       await this.#apply(new Set([this.#mesh.self, ...this.#updates.keys()]), step, signal)
       // An update that has arrived meanwhile would look like one after a gap.
       if (arrival !== this.#arrival) continue
-      const moved = this.#mesh.members.flatMap(({ peer }) => {
+      const moved = this.trainers.flatMap((peer) => {
         const { vector, size, step: reached } = this.#positionOf(peer)
         return reached < step ? [] : [{ peer, vector, size }]
       })
       const canContinue = moved.length >= minimum
-      for (const peer of this.#updates.keys())
+      for (const peer of this.trainers)
         if (this.#needsPosition(peer, step, canContinue)) this.#askForPosition(peer, step, signal)
       if (canContinue) return moved
       await abortable(this.#arrival.promise, signal)
@@ -169,7 +172,9 @@ export class PublishedPositions {
    * progress as one large quantised update.
    */
   countCoarse(step: Step): number {
-    return [...this.#positions.values()].filter((one) => one.step === step && one.isCoarse).length
+    return this.trainers
+      .map((peer) => this.#positionOf(peer))
+      .filter((one) => one.step === step && one.isCoarse).length
   }
 
   /** Returns the position of `peer` after `step`; undefined if an update is missing. */

@@ -51,12 +51,17 @@ export const catchUpMs: Milliseconds = 60_000
  * Returns undefined if the learner lets the model be read in place.
  */
 export async function takeLocalSteps(
-  { learner, timer, store, options }: LocalStepsRun,
+  { mesh, learner, positions, timer, store, options }: LocalStepsRun,
   step: Step,
   w: Float32Array,
 ): Promise<Float32Array | undefined> {
   const { local, batch, onProgress, signal } = options
   reportWork(onProgress, { step, phase: updateTags.phase, doing: 'compute' })
+  if (options.evaluators?.has(mesh.self)) {
+    // Deadlines follow the members' computing times, so an evaluator takes as long as an honest member that trains.
+    await timer.exchange(() => positions.waitForStep(step, options.f + 1, signal))
+    return w
+  }
   const batches = Array.from({ length: local }, (_, i) => ({
     step: (step - 1) * local + i + 1,
     round: step,
@@ -186,7 +191,7 @@ async function applyRule(
   const origin = w.subarray(0, w.length - buffers)
   const differences = {
     received: moved.map(({ peer, vector }) => ({ peer, value: difference(origin, vector) })),
-    missing: mesh.members.map(({ peer }) => peer).filter((peer) => !present.has(peer)),
+    missing: positions.trainers.filter((peer) => !present.has(peer)),
     invalid: [],
   }
   reportWork(onProgress, { step, phase: updateTags.phase, doing: 'rule' })

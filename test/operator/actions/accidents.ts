@@ -92,6 +92,28 @@ export const secondUp = action({
   },
 })
 
+export const changedFact = action({
+  weight: 2,
+  choices: fc.record({ manner: manners, who: anyMember, command: fc.constantFrom('up', 'doctor') }),
+  isPossible: (life) => life.has('facts') && life.search.offers('up', '--evaluate-only'),
+  async run(life, { manner, who, command }) {
+    await finish(life, manner)
+    const site = life.member(who)
+    const trainer = `${sourceWords(life)[1]} other-classes`
+    await changesNothing(life, site, 'a refused command', results, async () => {
+      const { code, text } = await life.type(site, [
+        command,
+        '--data',
+        site.spell(manner.path),
+        ...onLoopback,
+        '--trainer',
+        trainer,
+      ])
+      life.expect(code !== 0 && text.includes('the fact "classes"'), 'a changed fact is named', text)
+    })
+  },
+})
+
 const mistakes = [
   'up --rounds 1',
   'up --rounds 500 --drop nobody',

@@ -3,6 +3,7 @@ import fc from 'fast-check'
 import { newcomer, roundsOf } from '../begin.ts'
 import { canContinue, finish, getUnderWay, planMoreRounds, runToEnd, start, watch } from '../drive.ts'
 import { changesNothing, results } from '../invariants/unchanged.ts'
+import type { Site } from '../site.ts'
 import { manners } from '../up-words.ts'
 import { action, anyMember, hasScript } from './action.ts'
 
@@ -44,7 +45,9 @@ export const moreRounds = action({
   async run(life, { before, manner, more, epsilon, adds, drops }) {
     await finish(life, before)
     const added = adds && life.members.length < 3 ? [await newcomer(life, manner.path)] : []
-    const dropped = drops !== null && life.members.length > 1 ? [life.member(drops)] : []
+    // The successor of a founder must train.
+    const mayDrop = (site: Site) => site !== life.member(0) || !life.members.some((one) => one.isEvaluator)
+    const dropped = drops !== null && life.members.length > 1 ? [life.member(drops)].filter(mayDrop) : []
     planMoreRounds(life, more, [
       ...added.flatMap(({ peer }) => ['--add', peer]),
       ...dropped.flatMap(({ peer }) => ['--drop', peer]),

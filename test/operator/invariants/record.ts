@@ -32,7 +32,8 @@ function checkRounds(life: Life, site: Site, { members, step, unobservedRounds =
   const { observed, stated } = members.find(({ peer }) => peer === site.peer) ?? {}
   life.expect(stated, 'the record has the statement of each member', site.name)
   const events = site.events('trained').filter(({ start }) => start >= run.firstStart)
-  const known = setup.kind === 'script' ? events.length : step - run.after
+  life.expect(!site.isEvaluator || events.length === 0, 'an evaluator never trains', site.name)
+  const known = setup.kind === 'script' || site.isEvaluator ? events.length : step - run.after
   const trained = observed?.trained ?? 0
   const evidence = `${site.name} trained ${known} rounds: ${JSON.stringify(observed)}`
   life.expect(trained <= known, 'the record invents no rounds', evidence)

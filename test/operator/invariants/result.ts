@@ -12,6 +12,7 @@ export async function checkResult(life: Life): Promise<void> {
   for (const site of life.members) {
     checkReport(life, site)
     checkBest(life, site)
+    checkPublished(life, site)
     if (life.setup.kind === 'script') checkSavedFile(life, site)
     if (life.setup.kind === 'private') checkEpsilon(life, site)
   }
@@ -67,6 +68,22 @@ function checkReport(life: Life, site: Site): void {
       'the reported own model is current',
       said,
     )
+}
+
+function checkPublished(life: Life, site: Site): void {
+  const { peer, report, starts, process } = site
+  const hasChosen = starts.some(({ process }) => process.args.includes('--publish-metrics'))
+  // Members that are started after the end need not meet.
+  const isDue = process?.args.includes('--publish-metrics') && report?.stepMs.length && !life.run.isDisturbed
+  for (const other of life.members.filter((one) => one !== site)) {
+    const { published } = other.report?.members.find((one) => one.peer === peer) ?? {}
+    const [got, sent] = [published, report?.evaluation].map((one) =>
+      JSON.stringify([one?.step, one?.samples, one?.metrics]),
+    )
+    if (!hasChosen) life.expect(published === undefined, 'a member publishes only if asked to', `${got}`)
+    if (isDue && report.evaluation?.fromScript !== 'training')
+      life.expect(got === sent, 'published metrics arrive', `${other.name}: ${got} for ${sent}`)
+  }
 }
 
 const sumOf = (values: readonly number[] = []) => values.reduce((sum, value) => sum + value, 0)

@@ -273,3 +273,17 @@ test('an update that fits no position does not stop members while another one sk
     [1, 3, 4, 5],
   )
 })
+
+test("no update of an evaluator moves a model, and it ends with the others' model", async () => {
+  const swarm = { ...base, n: 4, f: 1, steps: 4, rule: 'lenient>clamp' }
+  const without = await runProtocol(swarm)
+  const { models, reports } = await runProtocol({
+    ...swarm,
+    n: 5,
+    options: { evaluators: new Set(['p004']) },
+  })
+  assert.equal(models.size, 5)
+  for (const model of models.values()) assert.deepEqual(model, without.models.get(0))
+  for (const { gradient } of reports.flat())
+    assert.deepEqual([gradient?.received.length, gradient?.missing], [4, []])
+})

@@ -1,0 +1,142 @@
+/** Stated facts, the table of results, and a site that only evaluates. */
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { openKey } from '../../src/daemon/state/key.ts'
+import { makeStateDirectory } from '../../src/daemon/state/state-directory.ts'
+import { differingFacts } from '../../src/model/trainer/stated-facts.ts'
+import { silentLog } from '../../src/util/log.ts'
+import { onLoopback, setFlags } from '../medoid-process.ts'
+import { withPython } from '../model/trainer/line-trainer.ts'
+import { MedoidProcess, readReport, temporaryDirectory } from './daemons.ts'
+
+/** With "flips", the script fails once, and its next start has another order of classes. */
+const script = `
+import os, sys, medoid
+classes, auroc, samples, *flips = sys.argv[1:]
+if flips and os.path.exists("failed") and not os.path.exists("flipped"):
+    classes = classes[::-1]
+    open("flipped", "w").close()
+model = {"w": [0.0]}
+evaluate = lambda: {"w": model["w"][0], "auroc": float(auroc), "samples": int(samples)}
+with medoid.join(model, evaluate, facts={"classes": list(classes), "unit": "mm"}) as swarm:
+    while swarm.receive():
+        if flips and not os.path.exists("failed"):
+            open("failed", "w").close()
+            raise MemoryError
+        model["w"][0] += int(samples)
+        swarm.send(samples=10)
+`
+const trainer = (words: string) => ['--trainer', `python3 train.py ${words}`]
+
+async function sites() {
+  const directory = await temporaryDirectory()
+  const file = (name: string) => join(directory, name)
+  await writeFile(file('train.py'), script)
+  await makeStateDirectory(file('Bonn'))
+  const { peer } = await openKey(file('Bonn'), silentLog)
+  const medoid = (...words: string[]) => new MedoidProcess(directory, ...words)
+  const common = ['--publish-metrics', '--no-page', '--no-baseline', ...onLoopback]
+  return {
+    ...{ file, medoid, evaluator: setFlags([`membership.evaluators=[${peer}]`]) },
+    init: (...words: string[]) =>
+      medoid(
+        'init',
+        's.yaml',
+        '--data',
+        'Aachen',
+        ...setFlags(['n=2', 'f=0', 'training.steps=3']),
+        ...words,
+      ).succeeds(),
+    up: (name: string, ...words: string[]) =>
+      medoid('up', '--data', name, '--name', name, '--report', `${name}/report.json`, ...common, ...words),
+  }
+}
+
+test('a fact survives rounding, but no other order, unit or shape', withPython, () => {
+  const program = `
+import json, math, struct
+from medoid._facts import stated_facts
+x = [math.sin(i) for i in range(3000)]
+pairs = {
+    "float16": (x, [struct.unpack("e", struct.pack("e", one))[0] for one in x]),
+    "zero": (0.0, 1e-9),
+    "keys": ({"a": 1, "b": 2}, {"b": 2, "a": 1}),
+    "flipped": (x, x[::-1]),
+    "scaled": (x, [one * 1.01 for one in x]),
+    "nested": (x, [x]),
+    "small beside large": ([250000.0, 0.0], [250000.0, 1.0]),
+    "token": ([30000], [30001]),
+}
+print(json.dumps([stated_facts({}, {name: two[i] for name, two in pairs.items()}) for i in (0, 1)]))`
+  const cwd = join(import.meta.dirname, '../../python')
+  const [one, other] = JSON.parse(`${execFileSync('python3', ['-B', '-c', program], { cwd })}`)
+  assert.deepEqual(differingFacts(one, other), ['flipped', 'scaled', 'nested', 'small beside large', 'token'])
+})
+
+test(
+  "another fact is refused at every start, and an evaluator's script only measures",
+  withPython,
+  async () => {
+    const { file, medoid, evaluator, init, up } = await sites()
+    await init('--script', ...evaluator)
+    const founder = up('Aachen', '--swarm', 's.yaml', '--best', 'max:auroc', ...trainer('ny 0.5 10 flips'))
+    const invitation = (await founder.invitation()).slice(0, 4)
+    const wrong = up('Bonn', ...invitation, ...trainer('yn 0.9 30'))
+    assert.notEqual(await wrong.ended(), 0)
+    const named = /the fact "classes" \(here \['y', 'n'\]\)\./
+    assert.match(wrong.errors, named)
+    await up('Bonn', ...invitation, '--evaluate-only', ...trainer('ny 0.9 30')).succeeds()
+    assert.match(
+      await founder.succeeds(),
+      /Bonn \(only evaluates\) +3 +30 +0.9 +30\n +pooled over 2 +3 +40 +0.8 +30\n/,
+    )
+    assert.match(founder.errors, named)
+    assert.doesNotMatch(await readFile(file('Bonn/swarm.json'), 'utf8'), /'mm'/)
+    await medoid('verify', 'Aachen/record.json', '--card', 'card.md').succeeds()
+    const card = await readFile(file('card.md'), 'utf8')
+    assert.match(card, /\| pooled over 2 \| 3 \| 40 \| 30 \| 0.8 \|/)
+    assert.match(card, /\| Bonn \| - \| 0 \| 0 \| - \| - \|/)
+  },
+)
+
+test(
+  'in a swarm that earlier releases can read, another fact is a warning at both members',
+  withPython,
+  async () => {
+    const { init, up } = await sites()
+    await init('--script')
+    const founder = up('Aachen', '--swarm', 's.yaml', '--oldest-member', '0.3.0', ...trainer('ny 0.5 10'))
+    const words = [...(await founder.invitation()).slice(0, 4), ...trainer('yn 0.9 30')]
+    const unlisted = up('Bonn', ...words, '--evaluate-only')
+    await unlisted.ended()
+    assert.match(unlisted.errors, /DAEMON_CANNOT_EVALUATE/)
+    assert.match(await up('Bonn', ...words).succeeds(), /^warning .*Aachen.* in the fact "classes"/m)
+    assert.match(await founder.succeeds(), /^warning .*Bonn.* in the fact "classes"/m)
+  },
+)
+
+test('an evaluator measures a built-in model on all its rows, which shape not even the encoding', async () => {
+  const { file, evaluator, init, up } = await sites()
+  const table = (ward: string) =>
+    `age,ward,label\n${Array.from({ length: 60 }, (_, i) => `${i % 17}.5,${ward}${i % 3},${i % 2}\n`).join('')}`
+  await writeFile(file('rows.csv'), table('north'))
+  await writeFile(file('test.csv'), table('south'))
+  await init(...evaluator, ...setFlags(['task.data=own', 'data.kind=table', 'model=table:hidden=4']))
+  const founder = up('Aachen', '--swarm', 's.yaml', '--dataset', 'rows.csv')
+  const joiner = up('Bonn', ...(await founder.invitation()).slice(0, 4), '--dataset', 'test.csv')
+  await Promise.all([founder.succeeds(), joiner.succeeds()])
+  const { members, record } = await readReport(file('Aachen'))
+  const { published, size, influence, missed } = members.find(({ evaluatesOnly }) => evaluatesOnly) ?? {}
+  assert.deepEqual(
+    [published?.samples, size, influence, missed, record?.signers.length],
+    [60, undefined, undefined, 0, 2],
+  )
+  assert.deepEqual(
+    [...new Set((await readFile(file('Aachen/model.safetensors'), 'latin1')).match(/north|south/g))],
+    ['north'],
+  )
+  assert.doesNotMatch(joiner.errors, /trained on/)
+})

@@ -1,0 +1,43 @@
+"""The facts that are stated for transformers and PEFT, and those of arrays."""
+
+import numpy as np
+import peft
+import pytest
+import torch
+from medoid._facts import stated_facts
+from torch import nn
+from transformers import BertConfig, BertForSequenceClassification
+
+
+def bert(**options):
+    sizes = {"vocab_size": 8, "hidden_size": 4, "num_hidden_layers": 1, "num_attention_heads": 1}
+    return BertForSequenceClassification(BertConfig(**sizes, intermediate_size=4, **options))
+
+
+def test_a_label_map_is_stated_also_inside_a_wrapper(play):
+    model = bert(id2label={1: "yes", 0: "no"})
+    stated = play(nn.Sequential(model)).hello["facts"]
+    assert stated == stated_facts({}, {"id2label": ["no", "yes"]}) != stated_facts({}, {"id2label": ["yes", "no"]})
+    assert stated_facts(bert(), None) == stated_facts(model, {"id2label": None}) == {}
+
+
+def test_every_way_to_another_scaling_is_another_fact():
+    def digest(**options):
+        model = peft.get_peft_model(bert(), peft.LoraConfig(r=4, **options))
+        return stated_facts(model, None)["peft_scaling"]["digest"]
+
+    others = [digest(lora_alpha=32), digest(use_rslora=True), digest(alpha_pattern={"query": 16})]
+    assert digest(lora_alpha=8) == digest(lora_alpha=8.0, lora_dropout=0.5) not in others
+
+
+def test_the_library_of_an_array_does_not_matter():
+    values = [[0.5, float("nan")], [2.0, -1.0]]
+    arrays = (values, np.array(values, np.float16), torch.tensor(values, requires_grad=True))
+    first, *others = (stated_facts({}, {"sample": one}) for one in arrays)
+    assert others == [first, first]
+
+
+@pytest.mark.parametrize("facts", [["a"], {"": 1}, {"a": [object()]}, {"a": np.broadcast_to(0, (9999, 9999))}])
+def test_a_bad_fact_is_refused(facts):
+    with pytest.raises((TypeError, ValueError), match="fact"):
+        stated_facts({}, facts)
