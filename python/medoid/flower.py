@@ -84,7 +84,9 @@ def run(
     # Flower's base class has an `evaluate` that returns a loss of 0.
     evaluates = hasattr(client, "evaluate") and not client.evaluate.__module__.endswith(".numpy_client")
     held_out = None if validate is None else lambda: validate(copies(model.arrays))
-    swarm = Swarm(model, evaluate if evaluates else None, validate=held_out, exchange=exchange, local=local, facts=facts)
+    swarm = Swarm(
+        model, evaluate if evaluates else None, validate=held_out, exchange=exchange, local=local, facts=facts
+    )
     while swarm.receive():
         arrays, samples, metrics = client.fit(copies(model.arrays), configuration())
         if len(arrays) != len(model.arrays):

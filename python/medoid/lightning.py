@@ -99,7 +99,13 @@ class SwarmCallback(Callback):
         model = wrapper if wrapper is not None and is_older_fsdp(wrapper) else pl_module
         schedules = _schedules_of(trainer)
         self.swarm = Swarm(
-            model, evaluate, validate=validate, exchange=self._exchange, local=self._local, schedules=schedules, facts=self.__facts
+            model,
+            evaluate,
+            validate=validate,
+            exchange=self._exchange,
+            local=self._local,
+            schedules=schedules,
+            facts=self.__facts,
         )
         if schedules is not None:
             # No watcher needs to inspect the script. `on_train_end` stands for the end of the block.

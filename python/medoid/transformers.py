@@ -134,7 +134,15 @@ class SwarmCallback(TrainerCallback):
             evaluate, validate = (one and partial(self._measure, one) for one in measures)
             model = self._trainer.model
             # The callback moves the schedule and votes by itself, so no watcher needs to inspect the script.
-            swarm = Swarm(model, evaluate, validate=validate, exchange=self._exchange, local=self._local, schedules=[], facts=self.__facts)
+            swarm = Swarm(
+                model,
+                evaluate,
+                validate=validate,
+                exchange=self._exchange,
+                local=self._local,
+                schedules=[],
+                facts=self.__facts,
+            )
             self.swarm = swarm.__enter__()
             self._is_training = self.swarm.receive()
         self._begin_round(self.swarm, state, control)
