@@ -38,9 +38,14 @@ export async function openEnding(
   const { run } = membership.signed.roster
   const { steps } = swarm.settings.training
   const wishes = new Map([[identity.peer, await readEndVote(data, run)]])
-  const isWanted = () => wishes.get(identity.peer) === true
   const members = () => rosters.current.members.map(({ peer }) => peer)
-  const voters = () => members().filter((peer) => wishes.get(peer))
+  const { evaluators } = swarm.plan
+  // An evaluator has no loop to leave, so it follows the members that train.
+  const wants = (peer: PeerId) =>
+    wishes.get(peer) ||
+    (evaluators?.has(peer) && members().every((one) => evaluators.has(one) || wishes.get(one)))
+  const isWanted = () => wants(identity.peer) === true
+  const voters = () => members().filter(wants)
   const unable = () => members().filter((peer) => !features.has(peer, 'end'))
   let isWarned = false
   let stored = Promise.resolve()

@@ -4,6 +4,7 @@ import type { z } from 'zod'
 import { decodeSummary } from '../../../src/data/decode-facts.ts'
 import { combineSummaries } from '../../../src/data/shared-facts.ts'
 import { parseScriptMessage } from '../../../src/model/trainer/messages.ts'
+import { sharedFactsSchema } from '../../../src/model/trainer/stated-facts.ts'
 import {
   answerSchema,
   BadFrameError,
@@ -81,4 +82,5 @@ export const fuzz = oneOf(
   frame(processProtocol.request),
   frame(noteSchema),
   frame(resultsSchema),
+  frame(sharedFactsSchema),
 )
