@@ -14,6 +14,7 @@ from ._connection import Report, Request, map_memory, planned_steps, say_alone
 from ._device import with_device
 from ._ending import watch_final
 from ._exchange import Exchange, exchange_of
+from ._facts import stated_facts
 from ._fallback import has_own_fallback, script_frame
 from ._farewell import Farewell
 from ._files import FileWatch
@@ -52,6 +53,7 @@ def join(
     private_records: int | None = None,
     optimizers: Sequence[Optimizer] = (),
     schedules: Sequence[LRScheduler] | None = None,
+    facts: Mapping[str, object] | None = None,
 ) -> Swarm:
     """Connects to medoid, with the first model. Under torchrun, every rank calls it.
 
@@ -72,6 +74,8 @@ def join(
     optimizers: PyTorch's optimisers that train `model`. medoid checks that they start each round from the swarm's
         model. By default it checks those that take a step.
     schedules: PyTorch's learning-rate schedules that medoid moves to the swarm's round after a restart.
+    facts: values that must be equal at all members, by name: classes, a vocabulary, or the result of the preprocessing
+        on one public sample. They are not secret. `id2label` and `peft_scaling` are added, unless they are None here.
     """
     return Swarm(
         model,
@@ -83,6 +87,7 @@ def join(
         private_records=private_records,
         optimizers=optimizers,
         schedules=schedules,
+        facts=facts,
     )
 
 
@@ -117,12 +122,13 @@ class Swarm:
         private_records: int | None = None,
         optimizers: Sequence[Optimizer] = (),
         schedules: Sequence[LRScheduler] | None = None,
+        facts: Mapping[str, object] | None = None,
     ) -> None:
         _check_list("optimizers", optimizers, "torch.optim", "Optimizer")
         _check_list("schedules", schedules or (), "torch.optim.lr_scheduler", "LRScheduler")
         if validate is not None:
             _check_validate(validate, evaluate, local)
-        elif not (exchange or local or private_records or optimizers) and schedules is None and check_output:
+        elif not (exchange or local or private_records or optimizers or facts) and schedules is None and check_output:
             _leave_to_own_fallback()
         self.__facts = SimpleNamespace(
             round=0,
@@ -139,6 +145,7 @@ class Swarm:
         self.__measures = {"evaluate": evaluate, "validate": validate}
         self.__patterns = exchange, local
         self.__given = model
+        self.__stated = stated_facts(model, facts)
         self.__is_leader = rank_and_count()[0] == 0
         #: Rank 0 can read a sharded model only together with the other ranks.
         self.__reads_model = self.__is_leader or self.__model.is_sharded
@@ -185,6 +192,8 @@ class Swarm:
         hello["evaluates"] = self.__measures["evaluate"] is not None
         if self.__measures["validate"] is not None:
             hello["validates"] = True
+        if self.__stated:
+            hello["facts"] = self.__stated
         frozen = self.__frozen_digest() if self.__reads_model else None
         if frozen is not None:
             hello["frozen"] = frozen

@@ -14,6 +14,7 @@ import { Cleanup } from '../util/cleanup.ts'
 import type { CodedError } from '../util/coded-error.ts'
 import { withoutCredentials } from '../util/credentials.ts'
 import { daemonError } from './errors.ts'
+import { compareStatedFacts, requireSignedFacts } from './learner/compare-stated-facts.ts'
 import { makeFirstModel } from './learner/first-model.ts'
 import type { MemberPrivacy } from './learner/private-run.ts'
 import { restoreScriptModel } from './learner/script-model.ts'
@@ -94,6 +95,7 @@ async function prepare(given: CompleteOptions, cleanup: Cleanup) {
   const name = await ownName(data, found.settings, opened.identity.peer, given.name)
   if (name !== undefined) names.set(opened.identity.peer, name)
   const options = { ...opened.options, name, learner: given.learner ?? (await given.learnerFor?.(found)) }
+  requireSignedFacts(found.settings, options.learner, log)
   const reading = await settleReadingOfRun(withOwnRule(found, given.ownRule), data, log)
   const swarm = await restoreScriptModel(reading, options.learner, {
     data,
@@ -110,7 +112,7 @@ async function prepare(given: CompleteOptions, cleanup: Cleanup) {
     )
   const best = metric && (await openBestRound(data, metric, log))
   const facts = checkBeforeStart(swarm, opened.identity.peer, options)
-  await checkMachineBeforeStart(swarm, options)
+  await checkMachineBeforeStart(swarm, options, swarm.plan.evaluators?.has(opened.identity.peer))
   const unusedCard = options.learner === undefined && (await requireEngine(options.backend))
   if (unusedCard) log.warn(unusedCard)
   return { peer: { ...opened, options }, swarm, facts, best }
@@ -126,6 +128,7 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
   if (note) peer.log.info(note)
   const gathered = await admitMembers(peer, swarm, tracker)
   const rosters = await openRosters(peer, swarm, gathered)
+  await compareStatedFacts(await peer.openHost(), swarm.settings, peer.options.learner)
   const ending = await openEnding(peer, swarm, rosters, gathered)
   tracker.ending = ending.status
   const { pace, voteEnd } = await openNotes(peer, swarm, gathered, tracker, ending)

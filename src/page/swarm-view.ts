@@ -97,7 +97,7 @@ function summarise(status: DaemonStatus, members: readonly MemberView[]): string
   if (phase !== 'learning' && phase !== 'done') return sentence(doing)
   const isDone = phase === 'done'
   if (isDone && step < swarm.steps) return `Training ended early, after step ${step}. The log says why.`
-  const size = status.members.length
+  const size = status.members.filter(({ evaluatesOnly }) => !evaluatesOnly).length
   return [
     size === 1
       ? `One member ${isDone ? 'has trained' : 'trains'} alone.`

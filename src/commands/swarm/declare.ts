@@ -276,6 +276,7 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
       "tell the other members the model's loss and metrics on this peer's test data",
     )
     .option('--no-publish-metrics', 'keep them to this peer, although its last start published them')
+    .option('--evaluate-only', 'never train: refuse a swarm whose membership.evaluators lacks this peer')
     .option('--sign-script <file>', "add this file's SHA-256 to this member's statement in the record")
     .option(
       '--best <metric>',

@@ -286,6 +286,7 @@ export class StatusTracker {
         peer,
         ...(names?.has(peer) && { name: names.get(peer) }),
         self: peer === this.#facts.peer,
+        ...(this.#facts.swarm.evaluators?.includes(peer) && { evaluatesOnly: true }),
         connected: peer === this.#facts.peer || this.#present.has(peer),
         ...this.#sources.link?.(peer),
         ...record,

@@ -120,6 +120,8 @@ const currentStatus = z.object({
     f: z.number(),
     /** One role name for each server of the swarm. Empty if the protocol has no servers. */
     servers: z.array(z.string()),
+    /** Those of the n members that only evaluate. */
+    evaluators: z.array(z.string()).optional(),
     steps: z.number(),
     model: z.string(),
     protocol: z.string(),
@@ -156,6 +158,7 @@ const currentStatus = z.object({
       /** The member whose place this member took. */
       replaces: z.string().optional(),
       self: z.boolean(),
+      evaluatesOnly: z.boolean().optional(),
       connected: z.boolean(),
       /**
        * How this peer reaches the member, or last reached it. `punched` means by NAT hole punching (docs/NETWORKS.md).

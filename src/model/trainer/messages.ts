@@ -3,6 +3,7 @@
  * describes them.
  */
 import * as z from 'zod'
+import { statedFactsSchema } from './stated-facts.ts'
 
 /** The version of this protocol. A script with another version is refused. */
 export const trainerVersion = 1
@@ -46,6 +47,8 @@ const scriptMessage = z.discriminatedUnion('kind', [
       .string()
       .regex(/^[0-9a-f]{64}$/)
       .optional(),
+    /** Values that must be equal at all members. */
+    facts: statedFactsSchema.optional(),
     /** Whether the script trains only as the field `privacy` of `train` says. */
     private: z.boolean().default(false),
     /** The number of a private script's training records. It stays on this machine. */

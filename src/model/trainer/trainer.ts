@@ -28,6 +28,7 @@ import type { ScriptPrivacy, TrainerReport } from './messages.ts'
 import { ScriptSupervisor, type TrainerOptions } from './script-supervisor.ts'
 import { firstModelDigest } from './script-tensors.ts'
 import type { ScriptWarnings } from './script-warnings.ts'
+import type { StatedFacts } from './stated-facts.ts'
 import type { TrainerScript, Training } from './trainer-script.ts'
 
 export type { TrainerOptions }
@@ -70,6 +71,8 @@ export class Trainer implements ExternalLearner {
   readonly firstModel: string
   readonly dimension: number
   readonly script: ScriptModel | undefined
+  /** What the script has stated at its first start. */
+  readonly facts?: StatedFacts
   readonly warnings: ScriptWarnings
   readonly isPrivate: boolean
   /** The true number of records that a private script declared at its first start. */
@@ -102,6 +105,7 @@ export class Trainer implements ExternalLearner {
     this.dimension = script.tensors.dimension
     this.script = script.tensors.script
     this.firstModel = firstModelDigest(script.tensors, model)
+    this.facts = script.facts
     this.warnings = supervisor.warnings
     this.isPrivate = script.privateRecords !== undefined
     this.privateRecords = script.privateRecords
@@ -118,6 +122,10 @@ export class Trainer implements ExternalLearner {
   /** Whether the script asks for a model of its own, and is not known to save after a `break`. Read it after `finish`. */
   get validates(): boolean {
     return this.#validates && !this.#supervisor.leftMark.isSet
+  }
+
+  watchFacts(onFacts: ScriptSupervisor['onFacts']): void {
+    this.#supervisor.onFacts = onFacts
   }
 
   setMember(member: number): Promise<void> {

@@ -2,8 +2,9 @@
 import type { ComponentChildren } from 'preact'
 import { describeModel, formatBytes, formatDuration, shortStanding } from '../../util/format.ts'
 import { inTraining } from '../figures.ts'
-import { countTimes, listNames, vouchText } from '../member-view.ts'
+import { countTimes, hasLeft, listNames, vouchText } from '../member-view.ts'
 import type { PlottedPoint, ShownVerdict } from '../page-state.ts'
+import { resultsTable } from '../site-results.ts'
 import type { SwarmView } from '../swarm-view.ts'
 import { Curves, type CurvesProps } from './curves.tsx'
 import { formatFigure, labelOf, metricsOf, percent } from './format.ts'
@@ -21,7 +22,7 @@ interface SwarmProps {
 export function Swarm({ swarm, curves, badge, isRunning }: SwarmProps) {
   const { status, figures, members, summary, nameOf } = swarm
   const { name, steps, n, servers } = status.swarm
-  const [metric = 'accuracy'] = metricsOf([figures])
+  const [metric = 'accuracy'] = metricsOf([figures], status.leadMetric)
   const own = curves.points
     .filter(({ curve }) => (curves.names.get(curve) ?? curve) === nameOf(status.peer))
     .sort((a, b) => a.step - b.step)
@@ -50,13 +51,35 @@ export function Swarm({ swarm, curves, badge, isRunning }: SwarmProps) {
       </section>
       <Verdicts swarm={swarm} />
       <SignedRecord swarm={swarm} />
-      <Curves {...curves} steps={steps} width="wide" />
+      <Curves {...curves} steps={steps} lead={status.leadMetric} width="wide" />
       <Target members={members} />
       {members.length > 0 && <Members swarm={swarm} />}
+      <Results swarm={swarm} />
       <Faults swarm={swarm} />
       <Resources swarm={swarm} />
       <Proof swarm={swarm} />
     </>
+  )
+}
+
+function Results({ swarm: { members, status } }: Pick<SwarmProps, 'swarm'>) {
+  const results = resultsTable(
+    members.filter((member) => !hasLeft(member)),
+    status,
+  )
+  if (results === undefined) return null
+  const [titles = [], ...rows] = results.table
+  return (
+    <Card title="How good is the model at each site?">
+      <div style={{ overflowX: 'auto' }}>
+        <Table<string[]>
+          rows={rows}
+          keyOf={(row) => rows.indexOf(row)}
+          columns={titles.map((title, i) => ({ title, cell: (row) => row[i] }))}
+        />
+      </div>
+      <p class="note">{results.sentences.join(' ')}</p>
+    </Card>
   )
 }
 
