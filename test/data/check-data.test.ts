@@ -113,7 +113,7 @@ test('no kind of test data is trained on in silence', async () => {
       await writeFile(join(directory, name), content)
     }
     const said = async (holdout: number) =>
-      JSON.stringify(await check({ kind, holdout }, join(directory, path)))
+      JSON.stringify(await checkData({ ...dataSettings.parse({ kind }), holdout }, join(directory, path)))
     assert.match(await said(0.1), /as test data, and they are trained on/)
     assert.doesNotMatch(await said(1), /trained on/)
   }

@@ -46,7 +46,7 @@ export function startupLines(
 }
 
 /** @param label begins the first line, and indents the others */
-export function resultLines(status: DaemonStatus, label: string): string[] {
+export function siteResultLines(status: DaemonStatus, label: string): string[] {
   const { table = [], sentences = [] } = resultsTable(sitesIn(status), status) ?? {}
   return [...alignColumns(table), ...sentences].map(
     (line, i) => (i === 0 ? label : ' '.repeat(label.length)) + line,
@@ -79,7 +79,7 @@ export function conclusionLines(report: DaemonReport): string[] {
       ? [`ended   early by the members' vote, after ${ending.step} of ${ending.planned} steps`]
       : []),
     ...(privacy ? [`privacy ${privacyText(privacy)}`] : []),
-    ...resultLines(report, 'results '),
+    ...siteResultLines(report, 'results '),
     ...warnings.map(({ message }) => `warning ${message}`),
   ]
   const but = failure?.code.startsWith('MODEL_TRAINER_')

@@ -29,7 +29,7 @@ import { stateRoot } from '../shared/choices.ts'
 import { printEarlierRuns } from '../shared/earlier-runs.ts'
 import { readRecordedPeer } from '../shared/last-run.ts'
 import { recentDirectories } from '../shared/page.ts'
-import { resultLines } from '../shared/peer-lines.ts'
+import { siteResultLines } from '../shared/peer-lines.ts'
 import { describeActivity, evaluationText, patienceText, swarmLine } from '../shared/progress-line.ts'
 
 export interface StatusFlags {
@@ -166,7 +166,7 @@ export function formatStatus(directory: string, status: ShownStatus): string[] {
     ...(evaluation?.common === undefined
       ? []
       : [`common     ${evaluationText(evaluation.common)} on ${evaluation.common.samples} samples`]),
-    ...resultLines(status, 'results    '),
+    ...siteResultLines(status, 'results    '),
     ...(status.record === undefined
       ? []
       : [`record     ${status.record.path}: ${vouchText(status.record, nameOf)}`]),
