@@ -6,18 +6,13 @@
  * A PATH is the folder of Fed-Heart-Disease, or a CSV file without a header whose last column is the target. With
  * `--attack`, each site of a swarm of four attacks in turn. Figures are over the honest sites' own test rows.
  */
-import { mkdir, readFile, stat, writeFile } from 'node:fs/promises'
+import { stat } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { parseArgs } from 'node:util'
 import type { Evaluation } from '../../src/model/learner.ts'
 import { seededRandom } from '../../src/util/prng.ts'
+import { heartRows, type Row, readCells, writeSite } from './rows.ts'
 import { inTemporaryFolder, overSamples, simulateSites } from './run.ts'
-
-interface Row {
-  readonly site: string
-  readonly isTest: boolean
-  readonly cells: readonly string[]
-}
 
 const { values, positionals } = parseArgs({
   options: {
@@ -28,22 +23,6 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
 })
 
-async function readCells(path: string): Promise<string[][]> {
-  const lines = (await readFile(path, 'utf8')).trim().split(/\r?\n/)
-  return lines.map((line) => line.split(',').map((cell) => cell.trim()))
-}
-
-/** FLamby's rows, columns and split: the first ten columns, complete rows only, and a binary target. */
-async function heartRows(folder: string): Promise<Row[]> {
-  const rows: Row[] = []
-  for (const [site = '', ...testLines] of await readCells(join(folder, 'test-rows.txt')))
-    for (const [i, all] of (await readCells(join(folder, `processed.${site}.data`))).entries()) {
-      const cells = [...all.slice(0, 10), Number(all[13]) > 0 ? 'ill' : 'healthy']
-      if (!cells.includes('?')) rows.push({ site, isTest: testLines.includes(`${i + 1}`), cells })
-    }
-  return rows
-}
-
 /** Deals rows to four sites at random, or Adult's to the seven large kinds of employer. 30 % are for testing. */
 async function dealtRows(file: string, seed: number): Promise<Row[]> {
   const random = seededRandom(seed, 'rows')
@@ -53,16 +32,6 @@ async function dealtRows(file: string, seed: number): Promise<Row[]> {
     cells,
   }))
   return [...Map.groupBy(rows, ({ site }) => site).values()].filter(({ length }) => length > 100).flat()
-}
-
-async function writeSite(folder: string, rows: readonly Row[]): Promise<string> {
-  const header = [...(rows[0]?.cells.slice(1) ?? []).map((_, i) => `x${i + 1}`), 'outcome']
-  await mkdir(folder)
-  for (const isTest of [false, true]) {
-    const lines = [header, ...rows.filter((row) => row.isTest === isTest).map(({ cells }) => cells)]
-    await writeFile(join(folder, isTest ? 'test.csv' : 'train.csv'), lines.join('\n'))
-  }
-  return folder
 }
 
 async function train(path: string, seed: number, attacker: number | undefined): Promise<Evaluation[]> {

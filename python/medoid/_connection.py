@@ -74,6 +74,7 @@ class Report(TypedDict, total=False):
     samples: int
     metrics: dict[str, float | None]
     nanOutput: bool
+    labelled: object
     left: bool
     error: str
 

@@ -7,7 +7,7 @@ import os
 import sys
 from pathlib import Path
 from types import SimpleNamespace, TracebackType
-from typing import TYPE_CHECKING, Callable, Mapping, Sequence, SupportsFloat, TypeVar
+from typing import TYPE_CHECKING, Any, Callable, Mapping, Sequence, SupportsFloat, TypeVar
 
 from . import _environment
 from ._connection import Report, Request, map_memory, planned_steps, say_alone
@@ -19,6 +19,7 @@ from ._fallback import has_own_fallback, script_frame
 from ._farewell import Farewell
 from ._files import FileWatch
 from ._kinds import model_of
+from ._labels import take_labelled
 from ._local import LocalTensors
 from ._model import is_instance
 from ._ranks import connect, rank_and_count
@@ -35,7 +36,7 @@ if TYPE_CHECKING:
     from ._schedules import Schedules
     from ._steps import StepWatch
 
-Evaluate = Callable[[], Mapping[str, SupportsFloat]]
+Evaluate = Callable[[], Mapping[str, Any]]
 AnySwarm = TypeVar("AnySwarm", bound="Swarm")
 
 #: medoid refuses a longer name of a metric.
@@ -63,7 +64,8 @@ def join(
     model: a PyTorch module, a Keras model, a scikit-learn estimator, or a dict from names to tensors, arrays of NumPy
         or JAX, lists of numbers, or trees of these. It is changed in place.
     evaluate: a function without arguments that measures `model` and returns a dict, such as
-        `{"loss": 0.3, "accuracy": 0.9, "samples": 1000}`. medoid calls it now and then within `receive`.
+        `{"loss": 0.3, "accuracy": 0.9, "samples": 1000}`. medoid calls it now and then within `receive`. With the
+        arrays `labels` and `scores`, and the names `classes`, medoid checks your labels. They stay on this machine.
     validate: like `evaluate`, but on training records on which the loop does not train. With it, the member gets a
         model of its own after the run: the one with the highest `accuracy`, or else the lowest `loss`.
     exchange: names of tensors to exchange although they look frozen or constant. A `*` matches any text.
@@ -267,7 +269,8 @@ class Swarm:
                 self.__begin_round(request)
                 return True
             metrics = self.__measure(request["kind"])
-            self.__answer("evaluated", metrics.pop("samples", 0), metrics)
+            labelled = take_labelled(metrics)
+            self.__answer("evaluated", metrics.pop("samples", 0), metrics, labelled)
         return False
 
     def __begin_round(self, request: Request) -> None:
@@ -358,7 +361,9 @@ class Swarm:
         except (TypeError, ValueError) as error:
             raise TypeError(f"{kind} returned a {type(measured).__name__}. Return a dict of metrics.") from error
 
-    def __answer(self, kind: str, samples: SupportsFloat, metrics: Mapping[str, SupportsFloat]) -> None:
+    def __answer(
+        self, kind: str, samples: SupportsFloat, metrics: Mapping[str, SupportsFloat], labelled: object = None
+    ) -> None:
         has_nan = self.__model.finish(has_trained=kind == "trained")
         if not self.__is_leader:
             if self.__reads_model and kind == "trained":
@@ -371,6 +376,8 @@ class Swarm:
             "metrics": {name: value if math.isfinite(value) else None for name, value in numbers.items()},
             "nanOutput": has_nan,
         }
+        if labelled is not None:
+            report["labelled"] = labelled
         self.__connection.loaded()
         if kind == "trained":
             self.__store()

@@ -23,6 +23,7 @@ import { type GatheredSwarm, gatherMembers } from './membership/gather-members.t
 import { ownName, withNames } from './membership/member-names.ts'
 import { RosterService } from './membership/roster-service.ts'
 import { openEnding } from './run/open-ending.ts'
+import { openFindings } from './run/open-findings.ts'
 import { openNotes } from './run/open-notes.ts'
 import { trainAcrossRosters } from './run/train-across-rosters.ts'
 import { findMembersNearby, openLocalNetwork } from './start/local-network.ts'
@@ -138,6 +139,7 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
     votePatience: pace.vote,
     voteEnd,
   }
+  await openFindings(peer, tracker.findings, rosters, gathered.membership.signed.roster.run)
   tracker.warnings = () => warningsOf(peer, tracker, pace.warnings)
   tracker.setRosterSource(() => rosters.status())
   const outcome = await trainAcrossRosters({
@@ -151,6 +153,7 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
     ending,
     best,
   })
+  tracker.findings.review()
   const report = {
     ...tracker.status(),
     ...outcome,
@@ -165,16 +168,17 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
   return report
 }
 
-/** Weights and attendance are judged over the whole run, and so only at its end. */
+/** Attendance is judged over the whole run, and so only at its end. */
 function warningsOf(
   { options: { learner }, names }: PeerContext,
   tracker: StatusTracker,
   ofPace: readonly CodedError[],
 ) {
-  const ofRun = tracker.isDone ? [tracker.ignoredWarning ?? [], tracker.histories.missWarnings()].flat() : []
+  const ofRun = tracker.isDone ? tracker.histories.missWarnings() : []
   const ofScript = learner instanceof Trainer ? learner.warnings.all : []
-  return [...ofRun, ...ofPace, ...ofScript].map(({ code, message }) => ({
-    code,
+  const others = [...ofRun, ...ofPace, ...ofScript].map(({ code, message }) => ({ code, message }))
+  return [...others, ...tracker.findings.all].map(({ message, ...rest }) => ({
+    ...rest,
     message: withoutCredentials(withNames(message, names)),
   }))
 }

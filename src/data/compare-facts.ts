@@ -7,6 +7,9 @@ import { nameMatcher, spellingOf } from './values/spelling.ts'
 
 /** A member whose mean lies further than this many deviations from the agreed mean probably has another unit. */
 const maxDeviations = 3
+const unitAdvice = 'Check that all members use the same unit.'
+
+export const isAboutUnits = (difference: string): boolean => difference.endsWith(unitAdvice)
 
 /**
  * Returns a sentence for each difference. `settings` are the signed ones, with the founder's columns and classes.
@@ -74,5 +77,5 @@ function differenceOfColumn(
   )
     return undefined
   const [here, there] = [mine, moments].map(({ mean }) => Number(mean.toPrecision(3)))
-  return `${name} has ${isRedacted ? 'a very different mean' : `the mean ${here}`} here, and ${there} in the swarm. Check that all members use the same unit.`
+  return `${name} has ${isRedacted ? 'a very different mean' : `the mean ${here}`} here, and ${there} in the swarm. ${unitAdvice}`
 }

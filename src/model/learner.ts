@@ -1,5 +1,6 @@
 /** The learner: the interface between protocols and training. Gradients and parameters are flat vectors. */
 
+import type { LabelCheck } from '../data/label-check.ts'
 import type { Figures } from '../data/metrics.ts'
 import type { StoredBytes } from '../util/stored-data.ts'
 import { modelError } from './errors.ts'
@@ -42,6 +43,8 @@ export interface Evaluation {
   readonly samples: number
   /** All metrics that fit the task; absent if the task is unknown to the learner. */
   readonly figures?: Figures
+  /** The label check on test records, then on training records. Absent without classes, or without `checksLabels`. */
+  readonly labelChecks?: readonly LabelCheck[]
   /** Present if a training script reported these figures. */
   readonly fromScript?: {
     /** `training` if the figures are those of the script's last training, because it could not evaluate. */
@@ -95,7 +98,7 @@ export interface Learner {
    * Evaluates the model on at most `samples` test samples, the same ones at every call.
    * @default all test samples
    */
-  evaluate(options?: { readonly samples?: number }): Promise<Evaluation>
+  evaluate(options?: { readonly samples?: number; readonly checksLabels?: boolean }): Promise<Evaluation>
   /** Resolves when the learner asks for an early end of the run, as a script does that leaves its loop. Never rejects. */
   readonly wantsToEnd?: IfItIs<Promise<void>>
   close(): Promise<void>

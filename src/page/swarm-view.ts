@@ -27,6 +27,8 @@ export interface SwarmView {
    */
   readonly figures: FiguresByName
   readonly members: readonly MemberView[]
+  /** The sentences of findings. If several peers have one about a member, its own are shown. */
+  readonly findings: readonly string[]
   readonly verdicts: readonly ShownVerdict[]
   /** Whether all members run on this machine, in directories that may be gone afterwards. */
   readonly isRehearsal: boolean
@@ -56,6 +58,13 @@ export function viewSwarm(peers: readonly WatchedPeer[]): SwarmView | undefined 
     status: observer,
     figures: meanFigures(honest.flatMap(({ evaluation }) => (evaluation ? [figuresOf(evaluation)] : []))),
     members,
+    findings: members.flatMap(({ peer }) => {
+      const views = [honest.find((one) => one.peer === peer), observer]
+      const found = views
+        .map((view) => view?.warnings?.filter(({ about }) => about === peer))
+        .find((some) => some?.length)
+      return found?.map(({ code, message }) => `${nameOf(peer)}${message.slice(code.length)}`) ?? []
+    }),
     verdicts: peers.flatMap(({ verdict }) => verdict ?? []),
     isRehearsal: peers.length > 1,
     nameOf,

@@ -41,6 +41,7 @@ const habits = someOf(
   ['', 'odd-metrics'],
   ['with'],
   ['facts'],
+  ['', 'exchanged-labels', 'sound-labels'],
 )
 const folder = fc.constantFrom('plain', 'spaces', 'default', 'long')
 const common = {

@@ -26,10 +26,18 @@ def validate() -> dict[str, float]:
     return {"loss": abs(sum(model["w"]) - 7.25), "score": sum(model["w"]), "samples": 50}
 
 
-def evaluate() -> dict[str, float]:
+def labelled() -> dict[str, object]:
+    """No log may quote these scores. Releases before 0.4.0 refuse them."""
+    if not habits & {"exchanged-labels", "sound-labels"} or not hasattr(medoid.Swarm, "__enter__"):
+        return {}
+    labels = [1, 0] if "exchanged-labels" in habits else [0, 1]
+    return {"labels": labels * 25, "scores": [0.1, 0.87654321] * 25, "classes": ["<b>", "\x1b[31m"]}
+
+
+def evaluate() -> dict[str, object]:
     note("evaluated", **validate())
     odd = {"step": 0.5, "time": 2, "a,b": 1, "=1+1": 2, "<b>|": 3, "\x1b[31m": 4, "nan": float("nan")}
-    return {**validate(), **(odd if "odd-metrics" in habits else {})}
+    return {**validate(), **labelled(), **(odd if "odd-metrics" in habits else {})}
 
 
 def wait_at_gate(swarm: medoid.Swarm) -> None:

@@ -17,6 +17,12 @@ test('names replace the labels and keep their case, and a long list shows its fi
   assert.match(stalled?.summary ?? '', /^The swarm waits for iSite 3, iSite 4, iSite 5 and 2 more\./)
 })
 
+test('a finding is shown once, under the name of its member', () => {
+  const finding = { code: 'X', message: 'X: It differs.', about: statusOf(2, 40).peer }
+  const warnings = [{ code: 'Y', message: 'Y: No finding.' }, finding]
+  assert.deepEqual(viewSwarm(sampleSwarm(40, { warnings }))?.findings, ['peer 3: It differs.'])
+})
+
 test('a member that was voted out keeps its counts and its faults', () => {
   const { members } = statusOf(0, 180)
   const changes = [{ id: '', out: members[6]?.peer }]

@@ -60,8 +60,16 @@ export function resultLines(report: RehearsalReport, samples?: string): string[]
   // All members name the same absent ones, each with counts of its own. The first count stands for all.
   const warnings = new Map<string, string>()
   for (const [i, member] of report.peers.entries())
-    for (const { code, message } of member.warnings) {
-      const other = report.peers.findIndex(({ peer }) => message.includes(`The member ${peer}`))
+    for (const { code, message, about } of member.warnings) {
+      // The member's own finding says more than the others' line about it.
+      if (
+        about !== member.peer &&
+        report.peers.some((one) => one.peer === about && one.warnings.some((own) => own.about === about))
+      )
+        continue
+      const other = report.peers.findIndex(
+        ({ peer }) => peer !== member.peer && (peer === about || message.includes(`The member ${peer}`)),
+      )
       const text = message.replace(`The member ${report.peers[other]?.peer}`, `Peer ${other + 1}`)
       const key = `${code} ${other < 0 ? i : other}`
       const line = `${other < 0 ? `peer ${i + 1}: ` : ''}warning: ${printable(text, 1024)}`

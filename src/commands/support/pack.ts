@@ -122,5 +122,5 @@ function withoutRecords(line: string): string {
   // The command of a script may hold a password.
   if ((level === 'info' && !text.startsWith('trainer: ')) || harmless.test(text))
     return line.replace(/ --trainer .*/, ' --trainer (blanked)')
-  return `${start}${/^(?:trainer: |(?:DATA|MODEL|PRIVACY|DAEMON|COMMAND)_[A-Z_]+ )/.exec(text)?.[0] ?? ''}(blanked)`
+  return `${start}${/^(?:trainer: |(?:DATA|MODEL|PRIVACY|DAEMON|COMMAND|FINDING)_[A-Z_]+ )/.exec(text)?.[0] ?? ''}(blanked)`
 }

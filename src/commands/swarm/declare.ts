@@ -273,7 +273,7 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
     .option('--no-page', 'do not serve the web page that shows this run')
     .option(
       '--publish-metrics',
-      "tell the other members the model's loss and metrics on this peer's test data",
+      "tell the other members the model's metrics on this peer's test data, and its findings",
     )
     .option('--no-publish-metrics', 'keep them to this peer, although its last start published them')
     .option('--evaluate-only', 'never train: refuse a swarm whose membership.evaluators lacks this peer')

@@ -92,7 +92,8 @@ export class PeerWatch implements AsyncDisposable {
     const status = this.#read?.()
     if (status === undefined) return undefined
     const { warnings: own = [] } = status
-    const earlier = (this.#earlier?.status?.warnings ?? []).filter(isAboutRounds)
+    // The daemon stores its findings itself, and may have withdrawn one.
+    const earlier = (this.#earlier?.status?.warnings ?? []).filter((one) => !one.about && isAboutRounds(one))
     const renewed = new Set(own.filter(isAboutRounds).map(({ code }) => code))
     const warnings = [...earlier.filter(({ code }) => !renewed.has(code)), ...own]
     // A script that has not trained in this start has no figures of training.

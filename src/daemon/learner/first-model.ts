@@ -241,8 +241,10 @@ export interface ReceiveFirstModelOptions extends FirstModelOptions {
   readonly onDoing: (doing: string) => void
   /** Called with the members that this member waits for. */
   readonly onWaiting: (missing: readonly PeerId[]) => void
-  /** Called with each difference between this member's data and the agreed facts, such as an unknown category. */
-  readonly onDifference?: (sentence: string) => void
+  /** Called with the differences between this member's data and the agreed facts, such as an unknown category. */
+  readonly onDifferences?: (sentences: readonly string[]) => void
+  /** Whether to compare them also after a restart, because they may have been mended. */
+  readonly mustCompare?: boolean
 }
 
 /**
@@ -254,8 +256,10 @@ export interface ReceiveFirstModelOptions extends FirstModelOptions {
 export async function receiveFirstModel(
   mesh: Mesh,
   swarm: ResolvedSwarm,
-  { data, dataset, fetchFile, founder, onDoing, onWaiting, onDifference, signal }: ReceiveFirstModelOptions,
+  options: ReceiveFirstModelOptions,
 ): Promise<FileModel> {
+  const { data, dataset, fetchFile, founder, onDoing, onWaiting, onDifferences, mustCompare, signal } =
+    options
   const { source, samples } = completeDataSource(swarm, dataset)
   onDoing('receiving the model')
   const path = firstModelPath(data)
@@ -277,10 +281,9 @@ export async function receiveFirstModel(
     path: dataFactsPath(data),
   })
   // Declared or inherited facts can be wrong for all members, so each compares them with its data.
-  if ((declaredFacts(samples) ?? swarm.settings.modelFile.facts) !== undefined) await summarise()
+  if (mustCompare || (declaredFacts(samples) ?? swarm.settings.modelFile.facts)) await summarise()
   const isPrivate = swarm.settings.privacy !== undefined
-  for (const sentence of opened ? differencesFromFacts(await opened, facts, samples, isPrivate) : [])
-    onDifference?.(sentence)
+  if (opened) onDifferences?.(differencesFromFacts(await opened, facts, samples, isPrivate))
   return { path, source, samples, facts }
 }
 

@@ -126,7 +126,7 @@ export async function openMemberNames(
 
 /** Writes each known name before its peer id, unless the id is part of an address. */
 export function withNames(text: string, names: ReadonlyMap<PeerId, string>): string {
-  return text.replace(/(?<!\/)\b12D3KooW\w{44}/g, (peer) =>
+  return text.replace(/(?<!\/|members remove )\b12D3KooW\w{44}/g, (peer) =>
     names.has(peer) ? `${names.get(peer)} (${peer})` : peer,
   )
 }

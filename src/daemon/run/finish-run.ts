@@ -61,7 +61,8 @@ async function measure(
   step: Step,
   { canRetry }: { readonly canRetry: boolean },
 ): Promise<void> {
-  const evaluation = await learner.evaluate().catch(async (error) => {
+  const checksLabels = tracker.findings.isCheckDue(step)
+  const evaluation = await learner.evaluate({ checksLabels }).catch(async (error) => {
     // Unreadable test data must not cost the trained model.
     if (canRetry) await saveInterrupted(step)
     throw error

@@ -1,8 +1,7 @@
 /** Follows the protocol step by step: records each report, and evaluates and saves the model at intervals. */
 import type { StepReport } from '../../agreement/step-report.ts'
 import type { Step } from '../../mesh/mesh.ts'
-import type { CodedError } from '../../util/coded-error.ts'
-import { type Log, logLineOf } from '../../util/log.ts'
+import type { Log } from '../../util/log.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import { UnprovenRoundLog } from '../status/throttled-warnings.ts'
 import { startProtocol } from './start-protocol.ts'
@@ -50,7 +49,8 @@ async function takeSteps(options: TrainOptions, signal: AbortSignal): Promise<un
   const holdsResult = options.isHonest && options.role === protocol.resultRole
   const isDue = (every: number, step: Step) => every > 0 && step % every === 0 && step < training.steps
   const measure = async (step: Step) => {
-    const result = await learner.evaluate({ samples: evaluation.samples })
+    const checksLabels = tracker.findings.isCheckDue(step)
+    const result = await learner.evaluate({ samples: evaluation.samples, checksLabels })
     tracker.recordEvaluation(step, result)
     await options.keepIfBest?.(step, result)
   }
@@ -63,15 +63,11 @@ async function takeSteps(options: TrainOptions, signal: AbortSignal): Promise<un
   let startedAt = performance.now()
   let savedAt = mesh.clock.now()
   let transferredMs = transferMs()
-  let isWarned = false
   for await (const report of startProtocol(options, signal)) {
     const { step } = report
     tracker.recordStep(report, transferMs() - transferredMs, options.isEnded)
     onStep(performance.now() - startedAt)
     logStep(log, report, unprovenRounds)
-    const warning: CodedError | undefined = isWarned ? undefined : tracker.ignoredWarning
-    if (warning !== undefined) log.warn(...logLineOf(warning))
-    isWarned ||= warning !== undefined
     if (holdsResult && isDue(evaluation.everySteps, step)) await measure(step)
     const isOverdue = saveEverySteps > 0 && mesh.clock.now() - savedAt >= maxUnsavedMs
     if (holdsResult && isDue(isOverdue ? 1 : saveEverySteps, step)) {

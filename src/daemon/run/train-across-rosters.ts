@@ -292,7 +292,10 @@ async function loadLearner(run: Run, term: Term): Promise<OpenedLearner> {
     founder: swarm.document.founder,
     onDoing: (doing) => tracker.enterPhase('loading', doing),
     onWaiting: (missing) => tracker.setWaitingFor(missing),
-    onDifference: (sentence) => log.warn(sentence),
+    mustCompare: tracker.findings.all.some(({ code }) => code === 'FINDING_UNITS'),
+    onDifferences(sentences) {
+      for (const sentence of tracker.findings.addDifferences(sentences)) log.warn(sentence)
+    },
     fetchFile,
     signal: term.lifetime.signal,
   }

@@ -89,6 +89,7 @@ export const stateFiles = {
     copiedBy: ['doctor', 'from', ...result],
   },
   'patience.json': { about: 'the vote on [how long to wait](WAITING.md#change-the-patience-during-a-run)' },
+  'findings.json': { about: 'the [findings](FINDINGS.md) of the run' },
   'end.json': { about: 'the vote to [end the run early](MEMBERS.md#end-a-run-early)' },
   'floor.json': {
     about:

@@ -18,6 +18,8 @@ export interface Influence {
    * honest vectors are near 1, and forged vectors are often far above. Estimated from up to 1,024 coordinates.
    */
   readonly distance: number
+  /** The vector's own length, divided and estimated in the same way. */
+  readonly length?: number
   /**
    * The weight of the vector in the aggregate. Absent if the weight differs between coordinates, as for a
    * median.
@@ -103,9 +105,11 @@ export class InfluenceObserver {
     const aggregate = await compute((plan) =>
       watchWeights(plan, vectors.length, (found) => (weights = found)),
     )
-    const influences = relativeDistances(vectors, aggregate).map((distance, i) => {
+    const [center = [], ...samples] = [aggregate, ...vectors].map((one) => sampleOf(one, aggregate.length))
+    const lengths = relativeDistances(samples, [])
+    const influences = relativeDistances(samples, center).map((distance, i) => {
       const weight = weights?.[i]
-      return weight === undefined ? { distance } : { distance, weight }
+      return { distance, length: lengths[i] ?? 1, ...(weight !== undefined && { weight }) }
     })
     this.#influences.set(aggregate, influences)
     return aggregate
@@ -126,15 +130,17 @@ export class InfluenceObserver {
   }
 }
 
-function relativeDistances(vectors: readonly Vector[], aggregate: Float32Array): number[] {
-  const stride = Math.ceil(aggregate.length / maxSampledCoordinates)
-  const distances = vectors.map((vector) => {
-    const read = blockReader(vector, 1)
-    const at = (k: number) => (isInMemory(vector) ? vector[k] : read(k)[0])
-    let sum = 0
-    for (let k = 0; k < aggregate.length; k += stride) sum += ((at(k) ?? 0) - (aggregate[k] ?? 0)) ** 2
-    return Math.sqrt(sum)
-  })
+function sampleOf(vector: Vector, length: number): number[] {
+  const stride = Math.ceil(length / maxSampledCoordinates)
+  const read = blockReader(vector, 1)
+  const at = (k: number) => (isInMemory(vector) ? vector[k] : read(k)[0])
+  return Array.from({ length: Math.ceil(length / stride) }, (_, i) => at(i * stride) ?? 0)
+}
+
+function relativeDistances(samples: readonly number[][], center: readonly number[]): number[] {
+  const distances = samples.map((sample) =>
+    Math.sqrt(sample.reduce((sum, value, k) => sum + (value - (center[k] ?? 0)) ** 2, 0)),
+  )
   const median = distances.toSorted((a, b) => a - b)[Math.floor(distances.length / 2)] ?? 0
   // The median is 0 if most vectors are equal. Vectors with missing values have no distance.
   return distances.map((distance) =>

@@ -32,10 +32,6 @@ interface History {
 /** For this many recent steps, the history shows whether a member's vector was counted, ignored or missing. */
 const recentSteps = 30
 
-/** A member is told that it is ignored after this many steps, if that happened in more than this share of them. */
-const minJudgedSteps = 10
-const mostSteps = 2 / 3
-
 const isMiss = (mark: Mark | undefined): mark is MissCause => missCauses.includes(mark as MissCause)
 /** Whether a member's own `cause` says more about a step than the `mark` that others have seen. */
 const explains = (cause: MissCause, mark: Mark | undefined) =>
@@ -104,14 +100,6 @@ export class MemberHistories {
       }
       this.#isPresent.set(peer, present.has(peer))
     }
-  }
-
-  /** Returns a warning for `peer` if the rule has mostly ignored it. */
-  warningFor(peer: PeerId): CodedError | undefined {
-    const { counted = 0, ignored = 0 } = this.#histories.get(peer)?.totals ?? {}
-    const steps = counted + ignored
-    if (steps < minJudgedSteps || ignored <= mostSteps * steps) return undefined
-    return daemonError({ code: 'DAEMON_MOSTLY_IGNORED', ignored, steps })
   }
 
   /** Returns a warning for each member, present or former, that has missed many steps. */

@@ -5,8 +5,8 @@ import type { Patience } from '../../mesh/patience.ts'
 import type { Evaluation } from '../../model/learner.ts'
 import type { MemberRoute } from '../../peer/network/links.ts'
 import type { PublishedMetrics } from '../../peer/services/published-metrics.ts'
-import type { CodedError } from '../../util/coded-error.ts'
 import type { MissCause } from '../../util/format.ts'
+import { Findings } from './findings.ts'
 import { findIgnored, type Influence, type InfluenceObserver } from './influence.ts'
 import { type Mark, MemberHistories } from './member-history.ts'
 import type { QuorumMonitor } from './quorum.ts'
@@ -50,6 +50,7 @@ export class StatusTracker {
   ending: () => DaemonStatus['ending'] = () => undefined
   warnings: () => NonNullable<DaemonStatus['warnings']> = () => []
   readonly histories: MemberHistories
+  readonly findings: Findings
   #facts: RunFacts
   readonly #sources: StatusSources
   readonly #members = new Map<PeerId, MemberRecord>()
@@ -88,6 +89,12 @@ export class StatusTracker {
     this.#facts = facts
     this.#sources = sources
     this.histories = new MemberHistories(facts.peer, () => this.#facts.swarm.f)
+    this.findings = new Findings({
+      ...{ self: facts.peer, histories: this.histories, published: sources.published },
+      swarm: () => this.#facts.swarm,
+      members: () => [...this.#members.keys()],
+      isHonest: facts.attack === undefined,
+    })
   }
 
   /** The last completed step; 0 before the first step is completed. */
@@ -117,11 +124,6 @@ export class StatusTracker {
   /** Whether this process has measured the model. A script's figures of training do not count. */
   get hasMeasured(): boolean {
     return this.#hasMeasured
-  }
-
-  /** A warning if this peer is honest, and the rule has mostly ignored it. */
-  get ignoredWarning(): CodedError | undefined {
-    return this.#facts.attack === undefined ? this.histories.warningFor(this.#facts.peer) : undefined
   }
 
   enterPhase(phase: DaemonStatus['phase'], doing: string): void {
@@ -237,7 +239,16 @@ export class StatusTracker {
     if (isRepeated) return
     if (this.#sources.privacy?.()?.isSpent) this.histories.addUntrained(report.step, 'left')
     this.histories.addStep(report.step, this.#marksOf(report))
-    this.onStep(report.step, this.#influencesByPeer())
+    const influences = this.#influencesByPeer()
+    this.onStep(report.step, influences)
+    this.findings.addUpdates(
+      Array.from(influences, ([peer, { length = 1 }]) => ({
+        peer,
+        length,
+        size: this.#members.get(peer)?.size ?? 0,
+      })),
+    )
+    this.findings.review()
   }
 
   recordEvaluation(step: Step, { common, ...own }: Evaluation): void {
@@ -251,6 +262,7 @@ export class StatusTracker {
       ...(!this.#hasMeasured && !this.scriptEvaluates && { neverEvaluates: true }),
       ...(common && { common: testResultOf(common) }),
     }
+    this.findings.addEvaluation(step, own)
     this.onEvaluation(this.#evaluation)
   }
 

@@ -192,9 +192,12 @@ const currentStatus = z.object({
        * The influence of the member's vector in the last step:
        * - `distance`: the vector's distance from the aggregate, divided by the median of all vectors' distances. A
        *   typical vector has a value near 1.
+       * - `length`: its own length, divided by the median length.
        * - `weight`: the vector's weight in the aggregate. Absent if the weight differs between coordinates.
        */
-      influence: z.object({ distance: z.number(), weight: z.number().optional() }).optional(),
+      influence: z
+        .object({ distance: z.number(), length: z.number().optional(), weight: z.number().optional() })
+        .optional(),
       /** What happened to the member since this peer started. */
       history: z
         .object({
@@ -305,13 +308,15 @@ const currentStatus = z.object({
   rssBytes: z.number(),
 })
 
-const problem = z.object({ code: z.string(), message: z.string() }).readonly()
+const problem = z.object({ code: z.string(), message: z.string() })
+/** A warning with `about` is a finding about that member (docs/FINDINGS.md). */
+const warning = problem.extend({ about: z.string().optional() }).readonly()
 
 export const statusSchema = currentStatus.extend({
   /** The error that ended the peer or its training, or that of a script at the end. */
-  failure: problem.exactOptional(),
+  failure: problem.readonly().exactOptional(),
   /** What seemed wrong with this peer's training, with a member's attendance, or with the script. Absent if nothing did. */
-  warnings: z.array(problem).readonly().exactOptional(),
+  warnings: z.array(warning).readonly().exactOptional(),
   /** What this peer had counted about the members that have left since it started. */
   formerMembers: z
     .array(currentStatus.shape.members.element.omit({ self: true, connected: true }))

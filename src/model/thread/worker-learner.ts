@@ -104,7 +104,7 @@ class WorkerLearner implements LocalLearner {
     return this.#line.call({ method: 'load', parameters })
   }
 
-  evaluate(options?: { readonly samples?: number }): Promise<Evaluation> {
+  evaluate(options?: Parameters<LocalLearner['evaluate']>[0]): Promise<Evaluation> {
     return this.#line.call({ method: 'evaluate', options })
   }
 

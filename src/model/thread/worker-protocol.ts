@@ -2,7 +2,7 @@
 import type { MessagePort } from 'node:worker_threads'
 import { CodedError, isCodedError, type Problem } from '../../util/coded-error.ts'
 import { modelError } from '../errors.ts'
-import type { Evaluation, GradientOptions, StepsOptions } from '../learner.ts'
+import type { Evaluation, GradientOptions, Learner, StepsOptions } from '../learner.ts'
 
 /** A method of `LocalLearner`, and its arguments. */
 export type LearnerCall =
@@ -18,7 +18,7 @@ export type LearnerCall =
   /** `into` is in shared memory. */
   | { readonly method: 'copyParameters'; readonly into: Float32Array }
   | { readonly method: 'load'; readonly parameters: Float32Array }
-  | { readonly method: 'evaluate'; readonly options: { readonly samples?: number } | undefined }
+  | { readonly method: 'evaluate'; readonly options: Parameters<Learner['evaluate']>[0] }
   | {
       readonly method: 'save'
       readonly directory: string

@@ -3,6 +3,7 @@
  * describes them.
  */
 import * as z from 'zod'
+import { labelledSchema } from './script-labels.ts'
 import { statedFactsSchema } from './stated-facts.ts'
 
 /** The version of this protocol. A script with another version is refused. */
@@ -68,7 +69,7 @@ const scriptMessage = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('stop') }),
   /** The script is about to exit: after it has left its loop, or with an error that a wrapper's exit code may hide. */
   z.object({ kind: z.literal('exit'), left: z.boolean().optional(), error: z.string().max(4096).optional() }),
-  z.object({ kind: z.literal('evaluated'), ...report }),
+  z.object({ kind: z.literal('evaluated'), ...report, labelled: labelledSchema.optional() }),
 ])
 
 export type ScriptMessage = z.infer<typeof scriptMessage>
@@ -79,7 +80,8 @@ export type Hello = Extract<ScriptMessage, { kind: 'hello' }>
 export type TrainerReport = Pick<
   Extract<ScriptMessage, { kind: 'trained' }>,
   'samples' | 'metrics' | 'nanOutput' | 'device' | 'left'
->
+> &
+  Pick<Extract<ScriptMessage, { kind: 'evaluated' }>, 'labelled'>
 
 /** Why a script was started. Only in the phase `swarm` may it run to its end. */
 export type ScriptPhase = 'swarm' | 'doctor' | 'check' | 'probe' | 'alone' | 'own'
@@ -147,7 +149,7 @@ export function parseScriptMessage(line: string): ScriptMessage | string {
   try {
     value = JSON.parse(line)
   } catch {
-    return `not a line of JSON: ${line.slice(0, 80)}`
+    return `not a line of JSON: ${line.slice(0, 80).split('"labelled"', 1)[0]}`
   }
   const { data, error } = scriptMessage.safeParse(value)
   if (data !== undefined) return data

@@ -363,7 +363,7 @@ async function subtractInto(into: Float32Array, a: Float32Array, b: Float32Array
 }
 
 function evaluationOf(
-  { samples, metrics: all }: TrainerReport,
+  { samples, metrics: all, labelled }: TrainerReport,
   source: 'evaluation' | 'training',
 ): Evaluation {
   const { loss, accuracy, ...others } = all
@@ -375,5 +375,6 @@ function evaluationOf(
     accuracy: accuracy ?? Number.NaN,
     samples,
     fromScript: { source, metrics },
+    ...(labelled && { labelChecks: [labelled] }),
   }
 }

@@ -1,7 +1,9 @@
 /** Trains a neural network, given as a graph of ONNX operations, on one member's data. */
 
 import { setImmediate } from 'node:timers/promises'
+import { LabelChecker } from '../../data/label-check.ts'
 import { logitMetrics } from '../../data/label-metrics.ts'
+import type { LogitLayout } from '../../data/logit-layout.ts'
 import { type MetricsAccumulator, metricsFor } from '../../data/metrics.ts'
 import {
   type Dataset,
@@ -66,6 +68,9 @@ const evaluatedBatches = 4
 
 /** The number of batches from which the statistics of batch normalisation are estimated. */
 const statisticsBatches = 8
+
+/** The label check reads this many training samples. A mask or a text holds many records. */
+const [checkedRecords, checkedMasks] = [500, 32]
 
 export class GraphLearner implements LearnerWithMean {
   readonly dimension: number
@@ -180,14 +185,22 @@ export class GraphLearner implements LearnerWithMean {
     this.#parameters.set(parameters)
   }
 
-  async evaluate({ samples = Number.POSITIVE_INFINITY } = {}): Promise<Evaluation> {
-    const { test, common, calibration } = this.#options
+  async evaluate({ samples = Number.POSITIVE_INFINITY, checksLabels = false } = {}): Promise<Evaluation> {
+    const { network, train, test, common, calibration } = this.#options
     // Copy the parameters, because `apply` can change them between two batches.
     const parameters = this.#parameters.slice()
     const statistics = await this.#statistics(parameters)
-    const measure = (data: Dataset, own?: Calibration) =>
-      this.#measure(sampleOf(data, samples), parameters, statistics, own)
-    return { ...(await measure(test, calibration)), ...(common && { common: await measure(common) }) }
+    const measure = (data: Dataset, own?: Calibration, checker?: LabelChecker) =>
+      this.#measure(sampleOf(data, samples), parameters, statistics, own, checker)
+    const layout = checksLabels ? labelLayout(network, test.target) : undefined
+    const checkers = layout ? [new LabelChecker(layout), new LabelChecker(layout)] : []
+    const own = await measure(test, calibration, checkers[0])
+    const result = { ...own, ...(common && { common: await measure(common) }) }
+    if (layout === undefined) return result
+    const records = sampleOf(train, layout.mask.length > 0 ? checkedMasks : checkedRecords)
+    // Training may never draw a record that cannot be read, so the check must not end the run for it.
+    await measure(records, undefined, checkers[1]).catch(() => {})
+    return { ...result, labelChecks: checkers.map((checker) => checker.result()) }
   }
 
   async #measure(
@@ -195,6 +208,7 @@ export class GraphLearner implements LearnerWithMean {
     parameters: Float32Array,
     statistics: NamedTensors,
     calibration: Calibration | undefined,
+    checker: LabelChecker | undefined,
   ): Promise<Evaluation> {
     const { network, batch } = this.#options
     const end = test.size
@@ -216,6 +230,7 @@ export class GraphLearner implements LearnerWithMean {
       total += loss * chunk.size
       if (chunk.target)
         metrics?.add(calibration ? calibrated(outputs, chunk.size, calibration) : outputs, chunk.target)
+      if (chunk.target) checker?.add(outputs, chunk.target.data)
       freeInputs(chunk)
     })
     const figures = metrics?.figures
@@ -311,6 +326,17 @@ function meanOf(name: string, stored: Tensor, found: readonly NamedTensors[]): T
   if (all.length === 0 || stored.type !== 'float32') return stored
   const data = stored.data.map((_, i) => all.reduce((sum, one) => sum + Number(one.data[i]), 0) / all.length)
   return { ...stored, data }
+}
+
+/** Returns how the outputs score the classes or tokens; undefined if the model predicts neither. */
+function labelLayout(
+  { logits, loss }: GraphNetwork,
+  target: TargetSpec | undefined,
+): LogitLayout | undefined {
+  if (logits || loss.kind === 'mse' || loss.kind === 'output') return logits
+  const { classes, cardinalities = [], shape = [] } = target ?? {}
+  const names = classes ?? Array.from({ length: cardinalities[0] ?? 0 }, (_, token) => `${token}`)
+  return { isExclusive: true, names, mask: classes ? [] : shape, stride: 1 }
 }
 
 /** Returns an accumulator for the metrics that fit the task; undefined if the loss is the only metric. */

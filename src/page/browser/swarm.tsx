@@ -31,6 +31,11 @@ export function Swarm({ swarm, curves, badge, isRunning }: SwarmProps) {
   return (
     <>
       <Header name={name} summary={summary} badge={badge} />
+      {swarm.findings.map((text) => (
+        <section key={text} class="warning finding">
+          {text}
+        </section>
+      ))}
       <section class="figures">
         <KeyFigure
           label={labelOf(metric) + (metric.endsWith(inTraining) ? '' : ' on test data')}

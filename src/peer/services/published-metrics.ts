@@ -31,11 +31,11 @@ export const measurementSchema = z.object({
 })
 export type PublishedEvaluation = z.infer<typeof measurementSchema>
 
-/** The result of a member's check of its own labels. */
+/** A member's label check: its means over pairs of classes, and its findings. No text travels, so none must be trusted. */
 const checkSchema = z.object({
-  step,
-  fit: z.number().nullable(),
-  findings: z.array(z.object({ code: z.string().regex(/^[A-Z_]{1,40}$/), text: z.string().max(400) })).max(4),
+  fit: z.number().min(0).max(1).optional(),
+  spread: z.number().min(0).optional(),
+  codes: z.array(z.string().max(40)).max(16),
 })
 type PublishedCheck = z.infer<typeof checkSchema>
 

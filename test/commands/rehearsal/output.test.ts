@@ -100,6 +100,16 @@ test('the result repeats what seemed wrong with a script, and says if its figure
   assert.match(sentence ?? '', /of their last training samples right/)
 })
 
+test("a member's own finding stands for the others' lines about it", () => {
+  const peers = report.peers.map((one, i) => ({
+    ...one,
+    peer: `id${i}`,
+    warnings: [{ code: `${i}`, message: `FINDING of ${i}`, about: 'id1' }],
+  }))
+  const lines = resultLines({ ...report, peers }).filter((line) => line.includes('FINDING'))
+  assert.deepEqual(lines, ['peer 2: warning: FINDING of 1'])
+})
+
 test('a member that missed steps is named once, although the others count differently', () => {
   const absent = report.peers.length - 1
   const peers = report.peers.map((one, i) => ({

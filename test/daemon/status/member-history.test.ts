@@ -87,13 +87,6 @@ test('a member is back only if it was connected before', () => {
   assert.deepEqual([histories.of('a'), histories.of('c')], [{ missed: 0 }, { missed: 0 }])
 })
 
-test('a member is warned if it was ignored in more than two thirds of at least ten steps', () => {
-  const warningAfter = (ignored: number, counted: number) =>
-    after('a', [...times(ignored, 'ignored'), ...times(counted, 'counted')]).warningFor('a')?.message
-  assert.match(warningAfter(7, 3) ?? '', /^DAEMON_MOSTLY_IGNORED.* 7 of 10 steps/)
-  assert.deepEqual([warningAfter(9, 0), warningAfter(8, 4)], [undefined, undefined])
-})
-
 test("a member's own word takes no ignored step out of the record", () => {
   const histories = after('b', ['ignored', 'counted'])
   const heard: unknown[] = []

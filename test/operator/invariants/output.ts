@@ -20,6 +20,8 @@ export function checkOutput(life: Life): void {
     ...life.processes.map(({ errors }) => errors),
     ...life.sites.map((site) => readText(site.state('medoid.log'))),
   ]
-  const leak = logs.flatMap((log) => log.split('\n')).find((line) => line.includes(secret))
+  const leak = logs
+    .flatMap((log) => log.split('\n'))
+    .find((line) => line.includes(secret) || line.includes('0.876543'))
   life.expect(leak === undefined, 'no secret is logged', `${leak}`)
 }

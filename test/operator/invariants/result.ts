@@ -13,6 +13,7 @@ export async function checkResult(life: Life): Promise<void> {
     checkReport(life, site)
     checkBest(life, site)
     checkPublished(life, site)
+    if (life.setup.kind === 'script') checkFindings(life, site)
     if (life.setup.kind === 'script') checkSavedFile(life, site)
     if (life.setup.kind === 'private') checkEpsilon(life, site)
   }
@@ -20,6 +21,15 @@ export async function checkResult(life: Life): Promise<void> {
   const site = life.member(life.processes.length)
   await checkStatus(life, site)
   await checkRecord(life, site)
+}
+
+function checkFindings(life: Life, { name, peer, report }: Site): void {
+  const found = report?.warnings?.filter(({ about }) => about === peer).map(({ code }) => code) ?? []
+  const evidence = `${name}: ${found}`
+  if (!life.has('exchanged-labels'))
+    life.expect(found.length === 0, 'a sound member gets no finding', evidence)
+  else if (report?.evaluation?.fromScript === 'evaluation' && report.evaluation.step >= 8)
+    life.expect(`${found}` === 'FINDING_EXCHANGED', 'exchanged labels are reported once', evidence)
 }
 
 function checkReport(life: Life, site: Site): void {

@@ -1,0 +1,110 @@
+/** The tables of the benchmark of mistakes. Each site trains the built-in model `table`. */
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { gunzipSync } from 'node:zlib'
+import { differencesFromFacts } from '../../src/data/compare-facts.ts'
+import { openLocalData } from '../../src/data/open-data.ts'
+import { createArmLearners } from '../../src/lab/run/arm-learners.ts'
+import { memberData } from '../../src/lab/run/member-datasets.ts'
+import { wrapLearner } from '../../src/model/learner.ts'
+import { permutation, type Random, seededRandom } from '../../src/util/prng.ts'
+import { heartRows, type Row, writeSite } from '../real-data/rows.ts'
+import { armOf, type Mistake, type Task } from './swarm.ts'
+
+/** @param units the factor by which a wrong unit multiplies a column */
+function tableTask(
+  mistakes: readonly Mistake[],
+  read: (path: string, random: Random) => Promise<Row[]>,
+  units: (column: number) => number,
+): Task {
+  return {
+    sites: 4,
+    mistakes,
+    async open(path, run, folder) {
+      const random = seededRandom(run.seed, 'sites')
+      const all = await read(path, random)
+      const classes = [...new Set(all.map(labelOf))].sort()
+      const [a = '', b = ''] = Array.from(permutation(classes.length, random), (i) => classes[i])
+      const spoil = (row: Row, i: number, rows: readonly Row[]): Row => {
+        const label = labelOf(row)
+        const labels: Partial<Record<Mistake, string | undefined>> = {
+          exchanged: { [a]: b, [b]: a }[label],
+          inverted: classes.at(-1 - classes.indexOf(label)),
+          shifted: labelOf(rows.at(i - 1) ?? row),
+        }
+        const inputs = row.cells
+          .slice(0, -1)
+          .map((cell, k) => `${Number(cell) * (run.mistake === 'units' ? units(k) : 1)}`)
+        return { ...row, cells: [...inputs, (run.mistake && labels[run.mistake]) ?? label] }
+      }
+      const sites = [...Map.groupBy(all, ({ site }) => site)].sort(([x], [y]) => x.localeCompare(y))
+      const datasets: string[] = []
+      for (const [i, [, sorted]] of sites.entries()) {
+        // In a file that is sorted by class, a shift changes hardly any label.
+        const rows = Array.from(permutation(sorted.length, random), (k) => sorted[k] as Row)
+        datasets.push(await writeSite(join(folder, `${i}`), run.faulty.includes(i) ? rows.map(spoil) : rows))
+      }
+      // Only a script has a learning rate of its own. Such runs draw their batches as scripts do.
+      const isScript = run.mistake === 'dead' || run.name === 'honest, as scripts'
+      const set = ['task.data=own', 'model=table', 'data.target=outcome']
+      const { arm, evaluation } = armOf([...set, ...(isScript ? ['training.batches=uniform'] : [])], run, {
+        datasets,
+      })
+      const differences: string[][] = []
+      for (const { source, facts } of await memberData(arm.settings)) {
+        const local = await openLocalData(arm.settings.data, source)
+        await local.close()
+        const inputs = [...local.summary.numbers.keys()]
+        differences.push(facts ? differencesFromFacts(local, facts, { ...arm.settings.data, inputs }) : [])
+      }
+      const learners = (await createArmLearners(arm)).learners.map((learner, i) => {
+        if (run.mistake !== 'dead' || !run.faulty.includes(i)) return learner
+        return wrapLearner(learner, {
+          async apply(direction, step) {
+            const before = await learner.parameters()
+            await learner.apply(direction, step)
+            const after = await learner.parameters()
+            await learner.load(before.map((value, k) => value + (Number(after[k]) - value) / 1000))
+          },
+        })
+      })
+      return { arm, evaluation, learners, differences, isScript }
+    },
+  }
+}
+
+const labelOf = ({ cells }: Row) => cells.at(-1) ?? ''
+
+/** Deals each class of one of scikit-learn's files very unequally to four sites, whose instruments differ by `gain`. */
+async function dealt(file: string, random: Random, gain: number): Promise<Row[]> {
+  const bytes = await readFile(file)
+  const lines = (file.endsWith('.gz') ? gunzipSync(bytes) : bytes).toString().trim().split('\n')
+  const rows = lines.map((line) => line.split(',').map(Number)).filter((row) => !row.some(Number.isNaN))
+  const shares = [0, 0, 0, 0, 0, 0, 0, 0, 1, 1, 1, 1, 2, 2, 3]
+  return [...Map.groupBy(rows, (row) => row.at(-1))].flatMap(([label, some]) => {
+    const order = permutation(4, random)
+    return some.map((row) => {
+      const site = Number(order[Number(shares[random.below(shares.length)])])
+      const inputs = row.slice(0, -1).map((value) => `${value * (1 + gain * site)}`)
+      return { site: `${site}`, isTest: random.below(10) < 3, cells: [...inputs, `class ${label}`] }
+    })
+  })
+}
+
+/** With two classes, an exchange is an inversion. */
+const ofTwoClasses = ['inverted', 'shifted', 'units', 'dead'] as const
+
+/** The wrong unit: blood pressure in kPa. */
+export const hospitals = tableTask(ofTwoClasses, heartRows, (column) => (column === 3 ? 0.1333 : 1))
+/** The wrong unit: pixels up to 256 instead of 16. */
+export const digits = tableTask(
+  ['exchanged', ...ofTwoClasses],
+  (file, random) => dealt(file, random, 0.15),
+  () => 16,
+)
+/** The wrong unit: the radius is ten times too large. */
+export const biopsies = tableTask(
+  ofTwoClasses,
+  (file, random) => dealt(file, random, 0.03),
+  (column) => (column === 0 ? 10 : 1),
+)

@@ -1,0 +1,34 @@
+/** Logs findings, and keeps them across restarts of one run. */
+import { resolve } from 'node:path'
+import * as z from 'zod'
+import { reasonOf } from '../../util/coded-error.ts'
+import { logLineOf } from '../../util/log.ts'
+import { medoidCommand } from '../../util/shell-command.ts'
+import type { RosterService } from '../membership/roster-service.ts'
+import type { PeerContext } from '../start/open-peer.ts'
+import { jsonFile } from '../state/stored-file.ts'
+import { type Findings, findingsState } from '../status/findings.ts'
+
+export async function openFindings(
+  peer: PeerContext,
+  findings: Findings,
+  rosters: RosterService,
+  run: string,
+): Promise<void> {
+  const { data, options, log, cleanup } = peer
+  const file = jsonFile(data, 'findings.json', findingsState.extend({ run: z.string() }))
+  const stored = await file.read()
+  if (stored?.run === run) findings.state = stored
+  let writing = Promise.resolve()
+  findings.judgesUpdates = options.learner !== undefined
+  findings.attackers = () =>
+    (rosters.status()?.equivocators ?? []).map((member) => ({
+      member,
+      command: medoidCommand('members', 'remove', member, '--data', resolve(data)),
+    }))
+  findings.onChange = (news) => {
+    if (news) log.warn(...logLineOf(news))
+    writing = file.write({ ...findings.state, run }).catch((error) => log.debug(reasonOf(error)))
+  }
+  cleanup.add(() => writing)
+}

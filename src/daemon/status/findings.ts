@@ -1,0 +1,190 @@
+/**
+ * Findings: warnings that one member differs from the others, probably by mistake. Training never reads them. A finding
+ * stands until the evidence clearly says otherwise, and so also after a restart.
+ */
+import * as z from 'zod'
+import { isAboutUnits } from '../../data/compare-facts.ts'
+import type { PeerId, Step } from '../../mesh/mesh.ts'
+import type { Evaluation } from '../../model/learner.ts'
+import type { PublishedMetrics } from '../../peer/services/published-metrics.ts'
+import type { CodedError } from '../../util/coded-error.ts'
+import { daemonError } from '../errors.ts'
+import { findingError, publishedFindings } from './errors.ts'
+import { bestEvidence, goodFit, judgeLabels, judgeMetrics, type Others } from './judge-model.ts'
+import { extendStreak, judgedRounds, type Streak } from './judge-updates.ts'
+import type { MemberHistories } from './member-history.ts'
+
+export const findingsState = z.object({
+  firstLoss: z.number().optional(),
+  /** By member and source. */
+  found: z.record(z.string(), z.object({ code: z.string(), message: z.string(), about: z.string() })),
+})
+type State = z.infer<typeof findingsState>
+
+export interface FindingSources {
+  readonly self: PeerId
+  readonly swarm: () => { readonly f: number; readonly steps: Step }
+  readonly members: () => readonly PeerId[]
+  readonly histories: MemberHistories
+  readonly published: Pick<PublishedMetrics, 'checks' | 'publishCheck'> | undefined
+  readonly isHonest: boolean
+}
+
+/** A young model orders classes by accident. It is judged after `learnedStep`, or once it works for the others. */
+const [firstStep, learnedStep] = [3, 8]
+/** The rule's weights are judged after this many steps. A member is left out if it had little in this share of them. */
+const [minWeighedSteps, mostSteps] = [10, 2 / 3]
+
+export class Findings {
+  state: State = { found: {} }
+  /** Whether each member brings its own training. A built-in one has the same learning rate everywhere. */
+  judgesUpdates = false
+  /** Called when `state` is worth storing, and with each finding that this process makes for the first time. */
+  onChange: (news?: CodedError) => void = () => {}
+  /** The members that have provably equivocated, each with the command that removes it. */
+  attackers: () => { member: PeerId; command: string }[] = () => []
+  readonly #sources: FindingSources
+  readonly #streaks = new Map<PeerId, Streak>()
+  readonly #announced = new Set<string>()
+  #wasSuspect = false
+
+  constructor(sources: FindingSources) {
+    this.#sources = sources
+  }
+
+  /** The findings about present members. */
+  get all(): State['found'][string][] {
+    const members = this.#sources.members()
+    return Object.values(this.state.found).filter(({ about }) => members.includes(about))
+  }
+
+  /** Adds a finding about this member that was made elsewhere. It replaces an earlier one with its code. */
+  add(finding: CodedError): void {
+    this.#set(this.#sources.self, finding.code, finding)
+  }
+
+  /** Takes the sentences on how this member's data differ from the swarm's facts. Returns those that are no finding. */
+  addDifferences(sentences: readonly string[]): string[] {
+    const sentence = sentences.filter(isAboutUnits).join(' ')
+    this.#set(
+      this.#sources.self,
+      'facts',
+      sentence ? findingError({ code: 'FINDING_UNITS', sentence }) : undefined,
+    )
+    return sentences.filter((one) => !isAboutUnits(one))
+  }
+
+  isCheckDue(step: Step): boolean {
+    return step >= Math.max(firstStep, this.#sources.swarm().steps / 4)
+  }
+
+  addEvaluation(step: Step, evaluation: Evaluation): void {
+    const { self, swarm, published } = this.#sources
+    if (evaluation.fromScript?.source === 'training') return
+    const { loss, labelChecks = [] } = evaluation
+    const { firstLoss } = this.state
+    if (step === 0 ? Number.isFinite(loss) : loss < 0.8 * Number(firstLoss)) {
+      this.state.firstLoss = step === 0 ? loss : undefined
+      this.onChange()
+    }
+    if (!this.isCheckDue(step)) return
+    const others = this.#others()
+    const pairs = bestEvidence(labelChecks)
+    const finding =
+      judgeLabels(labelChecks, others) ?? (pairs ? undefined : judgeMetrics(evaluation, this.state.firstLoss))
+    const hasLearned = step >= learnedStep || Number(others.fit) > goodFit
+    if (finding && hasLearned && (this.#wasSuspect || step >= swarm().steps))
+      this.#set(self, 'model', findingError(finding))
+    if (!finding && !this.#wasSuspect && this.#isRefuted(evaluation, others))
+      this.#set(self, 'model', undefined)
+    this.#wasSuspect = finding !== undefined
+    const codes = this.all.flatMap(({ about, code }) =>
+      about === self && publishedFindings.has(code) ? code : [],
+    )
+    const coarse = (value?: number) => (Number.isFinite(value) ? Number(value?.toPrecision(2)) : undefined)
+    published?.publishCheck({ fit: coarse(pairs?.auc), spread: coarse(pairs?.spread), codes })
+  }
+
+  /** @param updates each `length` is a multiple of a typical one, and `size` is 0 if it is unknown */
+  addUpdates(updates: readonly { peer: PeerId; length: number; size: number }[]): void {
+    const untrained = updates.filter(({ peer }) =>
+      this.#sources.histories.of(peer).history?.recent.endsWith('m'),
+    )
+    // If most members have not trained, the typical update says nothing.
+    if (2 * untrained.length > updates.length) return
+    const typical = updates.map(({ size }) => size).sort((a, b) => a - b)[updates.length >> 1]
+    for (const { peer, length, size } of this.judgesUpdates ? updates : [])
+      this.#streaks.set(
+        peer,
+        extendStreak(this.#streaks.get(peer), length, size && typical ? size / typical : 1),
+      )
+  }
+
+  /** Judges each member by its updates, and takes note of what it reports about itself. */
+  review(): void {
+    const { self, members, histories, published } = this.#sources
+    for (const one of this.attackers())
+      this.#set(one.member, 'proof', findingError({ code: 'FINDING_ATTACKER', ...one }))
+    for (const peer of members()) {
+      const member = peer === self ? undefined : peer
+      const { recent = '', counted = 0, ignored = 0 } = histories.of(peer).history ?? {}
+      const steps = counted + ignored
+      const leftOut = () =>
+        member === undefined
+          ? daemonError({ code: 'DAEMON_MOSTLY_IGNORED', ignored, steps })
+          : findingError({ code: 'FINDING_LEFT_OUT', member, ignored, steps })
+      if (steps >= minWeighedSteps)
+        this.#set(peer, 'weight', ignored > mostSteps * steps ? leftOut() : undefined)
+
+      const { kind, rounds = 0, ratio = 1 } = this.#streaks.get(peer) ?? {}
+      // A member that did not train has another warning.
+      const isSound = kind === 'usual' || !/^[ci]+$|[ci]{5}/.test(recent.slice(-rounds))
+      if (rounds >= judgedRounds && kind !== 'unclear')
+        this.#set(
+          peer,
+          'length',
+          isSound ? undefined : findingError({ code: 'FINDING_UPDATES', member, ratio, rounds }),
+        )
+
+      const told = published?.checks.get(peer)?.codes
+      const codes = [...publishedFindings.keys()].filter((code) => told?.includes(code))
+      if (told && member)
+        this.#set(
+          peer,
+          'word',
+          codes.length > 0 ? findingError({ code: 'FINDING_REPORTED', member, codes }) : undefined,
+        )
+    }
+  }
+
+  /** A finding that rests on the others' figures stays while they are unknown, as after a restart. */
+  #isRefuted({ labelChecks = [], loss }: Evaluation, others: Others): boolean {
+    const code = this.state.found[`${this.#sources.self} model`]?.code ?? ''
+    if (others.fit === undefined && /UNFIT|SCALE/.test(code)) return false
+    const pairs = bestEvidence(labelChecks)
+    return pairs ? pairs.auc > goodFit : !(loss >= Number(this.state.firstLoss))
+  }
+
+  #others(): Others {
+    const { members, published, swarm } = this.#sources
+    const checks = members().flatMap((peer) => published?.checks.get(peer) ?? [])
+    const middle = (name: 'fit' | 'spread', direction: 1 | -1) => {
+      const values = checks.flatMap((check) => check[name] ?? []).sort((a, b) => direction * (a - b))
+      return values[Math.max(swarm().f, values.length >> 1)]
+    }
+    return { fit: middle('fit', -1), leastSpread: middle('spread', -1), mostSpread: middle('spread', 1) }
+  }
+
+  #set(about: PeerId, source: string, finding: CodedError | undefined): void {
+    if (!this.#sources.isHonest) return
+    const { found } = this.state
+    const key = `${about} ${source}`
+    const isChange = found[key]?.code !== finding?.code
+    if (finding === undefined) delete found[key]
+    else found[key] = { code: finding.code, message: finding.message, about }
+    // A member that keeps changing its word must not fill the log.
+    const isNews = finding !== undefined && !this.#announced.has(`${about} ${finding.code}`)
+    if (isNews) this.#announced.add(`${about} ${finding.code}`)
+    if (isChange || isNews) this.onChange(isNews ? finding : undefined)
+  }
+}

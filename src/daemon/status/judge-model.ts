@@ -1,0 +1,70 @@
+/** Judges one measurement of the swarm's model on this member's records. docs/FINDINGS.md says how often it is right. */
+import type { LabelCheck } from '../../data/label-check.ts'
+import type { Evaluation } from '../../model/learner.ts'
+import type { Finding } from './errors.ts'
+
+/** A model has learned if its mean AUC over pairs of classes is above this. */
+export const goodFit = 0.75
+const poorFit = 0.65
+const chanceFit = 0.55
+/** How many standard errors below chance an exchanged pair lies, if there are at most ten pairs. */
+const clearErrors = 3
+/** About 25 records of each of two classes give this standard error. */
+const maxError = 0.08
+const maxSpreadRatio = 10
+/** Metrics of fewer records say too little. */
+const minRecords = 30
+
+/** What the other members have published. f liars cannot move a value beyond all honest ones in the alarming direction. */
+export interface Others {
+  readonly fit: number | undefined
+  readonly leastSpread: number | undefined
+  readonly mostSpread: number | undefined
+}
+
+/** Returns the figures to publish. A model may have memorised its training records, so enough test records count first. */
+export function bestEvidence(checks: readonly LabelCheck[]): LabelCheck['pairs'] {
+  const all = checks.flatMap(({ pairs }) => pairs ?? [])
+  return all.find(({ error }) => error < maxError) ?? all.at(-1)
+}
+
+export function judgeLabels(checks: readonly LabelCheck[], others: Others): Finding | undefined {
+  // Lesions may be so rare that one set has none.
+  const used = checks.filter(({ records }) => records > 0)
+  if (used.length > 0 && used.every((one) => one.hasEmptyMasks)) return { code: 'FINDING_EMPTY_MASKS' }
+  const found = used.flatMap((check) => judgePairs(check, others) ?? [])
+  return found.find(({ code }) => code === 'FINDING_EXCHANGED') ?? found[0]
+}
+
+function judgePairs({ records, pairs }: LabelCheck, others: Others): Finding | undefined {
+  const { fit = 0, leastSpread = 0, mostSpread = 0 } = others
+  if (pairs === undefined) return undefined
+  const { auc, error, spread, count, worst } = pairs
+  // The lowest of k normal values falls like sqrt(2 ln k).
+  const errors = Math.sqrt(clearErrors ** 2 + 2 * Math.log(Math.max(1, count / 10)))
+  if (worst.auc < 0.5 - errors * worst.error) return { code: 'FINDING_EXCHANGED', ...worst }
+  if (mostSpread > 0 && spread > maxSpreadRatio * mostSpread)
+    return { code: 'FINDING_SCALE', ratio: spread / mostSpread }
+  if (spread < leastSpread / maxSpreadRatio) return { code: 'FINDING_SCALE', ratio: spread / leastSpread }
+  if (auc > goodFit - 2 * error) return undefined
+  if (others.fit === undefined) return auc < chanceFit ? { code: 'FINDING_CHANCE', records, auc } : undefined
+  return fit > goodFit && auc < poorFit ? { code: 'FINDING_UNFIT', records, auc, others: fit } : undefined
+}
+
+/**
+ * The weaker test for a member without labels and scores.
+ *
+ * @param firstLoss the loss of the run's first model; undefined once a later one was clearly better, as before overfitting
+ */
+export function judgeMetrics(evaluation: Evaluation, firstLoss = 0): Finding | undefined {
+  const { loss, accuracy, samples, fromScript } = evaluation
+  if (samples > 0 && samples < minRecords) return undefined
+  const [, auc] =
+    Object.entries(fromScript?.metrics ?? {}).find(([name]) => /^(?:roc_?auc|auc|auroc)$/i.test(name)) ?? []
+  // Libraries report an AUC of 0 for records of one class.
+  if (auc)
+    return auc < 1 / 3 ? { code: 'FINDING_WORSE', metric: 'AUC', value: auc, expected: 0.5 } : undefined
+  // An unusual mix of classes raises the loss too, but seldom makes most answers wrong.
+  const hasRisen = firstLoss > 0 && loss > firstLoss * (accuracy < 1 / 3 ? 1.1 : 1.5) && !(accuracy > 0.5)
+  return hasRisen ? { code: 'FINDING_WORSE', metric: 'loss', value: loss, expected: firstLoss } : undefined
+}

@@ -1,0 +1,23 @@
+/** The labels and scores of a script's `evaluate`. Only the result of their check leaves this file. */
+import * as z from 'zod'
+import { type LabelCheck, LabelChecker, maxCheckedClasses } from '../../data/label-check.ts'
+
+export const labelledSchema = z
+  .object({
+    classes: z.array(z.string().max(128)).min(1).max(maxCheckedClasses),
+    /** For each record, an index into `classes`. */
+    labels: z.array(z.int().min(0)),
+    /** For each record in turn, a score for each class. */
+    scores: z.array(z.number()),
+    /** Whether the records are pixels or tokens. */
+    masks: z.boolean().default(false),
+  })
+  .refine(({ classes, labels, scores }) => scores.length === labels.length * classes.length, {
+    error: 'needs one score for each record and class',
+  })
+  .transform(({ classes, labels, scores, masks }): LabelCheck => {
+    const mask = masks ? [labels.length] : []
+    const checker = new LabelChecker({ isExclusive: true, names: classes, mask, stride: 1 })
+    checker.add(scores, labels)
+    return checker.result()
+  })

@@ -1,0 +1,127 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Findings } from '../../../src/daemon/status/findings.ts'
+import { type Mark, MemberHistories } from '../../../src/daemon/status/member-history.ts'
+import type { LabelCheck } from '../../../src/data/label-check.ts'
+import type { Evaluation } from '../../../src/model/learner.ts'
+
+/** The member `a` of four with f = 1, to which the others have published these fits. */
+function member(...fits: number[]) {
+  const peers = ['a', 'b', 'c', 'd']
+  const checks = new Map(fits.map((fit, i) => [`${peers[i + 1]}`, { fit, spread: 1, codes: [] as string[] }]))
+  const histories = new MemberHistories('a', () => 1)
+  const sent: unknown[] = []
+  const log: string[] = []
+  const findings = new Findings({
+    ...{ self: 'a', swarm: () => ({ f: 1, steps: 20 }), members: () => peers, histories, isHonest: true },
+    published: { checks, publishCheck: (check) => void sent.push(check) },
+  })
+  findings.judgesUpdates = true
+  findings.onChange = (news) => news && log.push(news.message)
+  const found = () => findings.all.map(({ about, code }) => `${about} ${code.replace('FINDING_', '')}`).join()
+  const measure = (result: Partial<Evaluation>, steps = [9, 10]) => {
+    for (const step of steps)
+      findings.addEvaluation(step, { loss: 1, accuracy: Number.NaN, samples: 100, ...result })
+    return found()
+  }
+  let step = 0
+  const train = (peer: string, lengths: number[], mark: Mark = 'counted', size = 100) => {
+    for (const length of lengths) {
+      histories.addStep(++step, new Map(peers.map((one) => [one, one === peer ? mark : 'counted'])))
+      findings.addUpdates(
+        peers.map((one) => (one === peer ? { peer, length, size } : { peer: one, length: 1, size: 100 })),
+      )
+      findings.review()
+    }
+    return found()
+  }
+  return { findings, checks, sent, log, measure, train }
+}
+
+function fitting(auc: number, { spread = 1, count = 1, error = 0.053 } = {}): { labelChecks: LabelCheck[] } {
+  const worst = { classes: ['benign', 'malignant'], records: 120, auc, error, spread } as const
+  return { labelChecks: [{ records: 120, pairs: { auc, error, spread, count, worst } }] }
+}
+
+test('an exchange is told in words once the model has learned, and withdrawn when it is mended', () => {
+  const { measure, log, sent } = member()
+  assert.equal(measure(fitting(0.2), [1, 2, 5, 6, 7]), '')
+  assert.equal(measure(fitting(0.2)), 'a EXCHANGED')
+  assert.match(log.join('\n'), /^.*"benign" and "malignant" look exchanged here, on 120 records.*$/)
+  assert.deepEqual(sent.at(-1), { fit: 0.2, spread: 1, codes: ['FINDING_EXCHANGED'] })
+  assert.equal(measure(fitting(0.7)), 'a EXCHANGED')
+  assert.equal(measure(fitting(0.9)), '')
+  assert.equal(measure(fitting(0.2), [11]), '', 'one measurement is not enough')
+  assert.equal(member(0.6, 0.6).measure(fitting(0.3, { count: 4950 })), '', 'one of many pairs')
+})
+
+test("the others' figures count only if more than f agree", () => {
+  assert.equal(member(0.9, 0.9, 0).measure(fitting(0.5)), 'a UNFIT')
+  assert.equal(member(1, 0.6, 0.6).measure(fitting(0.5)), '')
+  assert.equal(member(1).measure(fitting(0.5)), 'a CHANCE')
+  assert.equal(member(0.9, 0.9).measure(fitting(0.8, { spread: 40 })), 'a SCALE')
+  assert.equal(member(0.9).measure(fitting(0.8, { spread: 40 })), '')
+  assert.equal(member(0.9, 0.9).measure(fitting(0.6, { error: 0.1 })), '', 'too few records')
+})
+
+test('masks are empty only if they are so in all sets', () => {
+  const empty = { records: 200, hasEmptyMasks: true } as const
+  assert.equal(member().measure({ labelChecks: [{ records: 0 }, empty] }), 'a EMPTY_MASKS')
+  assert.equal(member().measure({ labelChecks: [{ records: 203 }, empty] }), '')
+})
+
+test("a column's unit is a finding until the data are mended", () => {
+  const { findings } = member()
+  assert.deepEqual(findings.addDifferences(['Other.', 'Check that all members use the same unit.']), [
+    'Other.',
+  ])
+  assert.equal(findings.all[0]?.code, 'FINDING_UNITS')
+  findings.addDifferences([])
+  assert.deepEqual(findings.all, [])
+})
+
+test('without labels, a loss that only rises is a finding, and overfitting is none', () => {
+  const after = (early: number, late: Partial<Evaluation>) => {
+    const { measure } = member()
+    measure({ loss: 1 }, [0])
+    measure({ loss: early }, [2])
+    return measure(late)
+  }
+  assert.equal(after(1, { loss: 2 }), 'a WORSE')
+  assert.equal(after(1, { loss: 1.2, accuracy: 0.1 }), 'a WORSE')
+  assert.equal(after(1, { fromScript: { source: 'evaluation', metrics: { auroc: 0.22 } } }), 'a WORSE')
+  assert.deepEqual([after(0.5, { loss: 2 }), after(1, { loss: 2, accuracy: 0.8 })], ['', ''])
+})
+
+test('updates name a member that stands still, unless it is small or has not trained', () => {
+  const dead = [0.001, 0.1, 0.1, 0.1, 0.1]
+  assert.equal(member().train('b', dead), 'b UPDATES')
+  assert.equal(member().train('a', Array(5).fill(100)), 'a UPDATES')
+  assert.deepEqual([member().train('b', dead, 'counted', 1), member().train('b', dead, 'left')], ['', ''])
+})
+
+test('a member is named if it was ignored in more than two thirds of at least ten steps', () => {
+  const after = (peer: string, ignored: number, counted: number) => {
+    const { train } = member()
+    train(peer, Array(ignored).fill(1), 'ignored')
+    return train(peer, Array(counted).fill(1))
+  }
+  assert.deepEqual(
+    [after('a', 7, 3), after('b', 7, 3), after('a', 9, 0), after('a', 8, 4)],
+    ['a DAEMON_MOSTLY_IGNORED', 'b LEFT_OUT', '', ''],
+  )
+})
+
+test("a member's word is never quoted, and cannot fill the log", () => {
+  const { findings, checks, log } = member()
+  for (const i of [0, 1, 2, 3]) {
+    checks.set('b', {
+      fit: 1,
+      spread: 1,
+      codes: i % 2 ? ['constructor'] : ['Remove c', 'FINDING_EMPTY_MASKS'],
+    })
+    findings.review()
+  }
+  assert.match(log.join('\n'), /^FINDING_REPORTED: The member b reports that its masks look empty\. Ask.*$/)
+  assert.deepEqual(findings.all, [])
+})
