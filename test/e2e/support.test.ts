@@ -101,6 +101,7 @@ test('after a run, status, check, curves and pack work, and the pack has no key 
     'warn  column name has "Miller"',
     'error DAEMON_UNFIT_DATA Miller',
     'warn  MODEL_TRAINER_EXITED Miller',
+    'warn  FINDING_EXCHANGED Miller',
   ]
   await writeFile(
     join(data, 'medoid.log.1'),

@@ -16,7 +16,9 @@ interface Evidence {
   FINDING_ATTACKER: { member: string; command: string }
 }
 
-export type Finding = { [Code in keyof Evidence]: Readonly<{ code: Code } & Evidence[Code]> }[keyof Evidence]
+export type SiteFinding = {
+  [Code in keyof Evidence]: Readonly<{ code: Code } & Evidence[Code]>
+}[keyof Evidence]
 
 /** The findings that a member publishes, as the others word them. Only the code travels. */
 export const publishedFindings: ReadonlyMap<string, string> = new Map<keyof Evidence, string>([
@@ -32,7 +34,7 @@ export const publishedFindings: ReadonlyMap<string, string> = new Map<keyof Evid
 const rounded = (value: number) => Number(value.toPrecision(2))
 const named = (name: string) => `"${printable(name, 64)}"`
 
-export const findingSentences: Sentences<Finding> = {
+export const findingSentences: Sentences<SiteFinding> = {
   FINDING_EXCHANGED: ({ classes: [a, b], records, auc }) =>
     `The classes ${named(a)} and ${named(b)} look exchanged here, on ${records} records: the swarm's model orders them with an AUC of ${auc.toFixed(2)}, and guessing gives 0.5. This site differs from the others. Compare how the labels are coded with another member.`,
   FINDING_UNFIT: ({ records, auc, others }) =>

@@ -1,7 +1,7 @@
-/** Judges one measurement of the swarm's model on this member's records. docs/FINDINGS.md says how often it is right. */
+/** Judges one measurement of the swarm's model on this member's records. */
 import type { LabelCheck } from '../../data/label-check.ts'
 import type { Evaluation } from '../../model/learner.ts'
-import type { Finding } from './errors.ts'
+import type { SiteFinding } from './errors.ts'
 
 /** A model has learned if its mean AUC over pairs of classes is above this. */
 export const goodFit = 0.75
@@ -28,7 +28,7 @@ export function bestEvidence(checks: readonly LabelCheck[]): LabelCheck['pairs']
   return all.find(({ error }) => error < maxError) ?? all.at(-1)
 }
 
-export function judgeLabels(checks: readonly LabelCheck[], others: Others): Finding | undefined {
+export function judgeLabels(checks: readonly LabelCheck[], others: Others): SiteFinding | undefined {
   // Lesions may be so rare that one set has none.
   const used = checks.filter(({ records }) => records > 0)
   if (used.length > 0 && used.every((one) => one.hasEmptyMasks)) return { code: 'FINDING_EMPTY_MASKS' }
@@ -36,7 +36,7 @@ export function judgeLabels(checks: readonly LabelCheck[], others: Others): Find
   return found.find(({ code }) => code === 'FINDING_EXCHANGED') ?? found[0]
 }
 
-function judgePairs({ records, pairs }: LabelCheck, others: Others): Finding | undefined {
+function judgePairs({ records, pairs }: LabelCheck, others: Others): SiteFinding | undefined {
   const { fit = 0, leastSpread = 0, mostSpread = 0 } = others
   if (pairs === undefined) return undefined
   const { auc, error, spread, count, worst } = pairs
@@ -56,7 +56,7 @@ function judgePairs({ records, pairs }: LabelCheck, others: Others): Finding | u
  *
  * @param firstLoss the loss of the run's first model; undefined once a later one was clearly better, as before overfitting
  */
-export function judgeMetrics(evaluation: Evaluation, firstLoss = 0): Finding | undefined {
+export function judgeMetrics(evaluation: Evaluation, firstLoss = 0): SiteFinding | undefined {
   const { loss, accuracy, samples, fromScript } = evaluation
   if (samples > 0 && samples < minRecords) return undefined
   const [, auc] =
