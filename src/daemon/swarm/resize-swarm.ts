@@ -32,9 +32,10 @@ export function resizeSwarm<Swarm extends ResolvedSwarm>(
   n: number,
   gone: Iterable<PeerId | undefined> = [],
 ): Swarm {
-  const evaluators = swarm.plan.evaluators?.difference(new Set(gone))
-  if (n === swarm.settings.n && evaluators?.size === swarm.plan.evaluators?.size) return swarm
-  const membership = { ...swarm.settings.membership, ...(evaluators && { evaluators: [...evaluators] }) }
+  const [listed, former] = [swarm.settings.membership.evaluators, new Set(gone)]
+  const evaluators = listed?.filter((peer) => !former.has(peer))
+  if (n === swarm.settings.n && evaluators?.length === listed?.length) return swarm
+  const membership = { ...swarm.settings.membership, ...(evaluators && { evaluators }) }
   const { protocol, roles } = swarm
   const accepted = ['proven', protocol.assess(swarm.plan).standing]
   // The plan may hold a user's rule, which cannot be parsed from the settings.

@@ -32,6 +32,7 @@ const protocols: Readonly<Record<ProtocolName, string | null>> = {
   direct: carrier,
   pull: carrier,
   file: carrier,
+  facts: null,
   datagram: null,
   metrics: null,
   results: null,
