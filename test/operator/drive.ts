@@ -52,6 +52,10 @@ export function waitsIn(life: Life, site: Site): number | undefined {
     : undefined
 }
 
+/** An evaluator reaches no gate. */
+const hasMeasured = (site: Site) =>
+  site.isRunning && site.events('evaluated').at(-1)?.start === site.starts.at(-1)?.id
+
 /** Waits for a goal of the members. A member that fails meanwhile ends the sequence. */
 export async function watch(
   life: Life,
@@ -123,7 +127,7 @@ export async function getUnderWay(life: Life, manner: Manner): Promise<boolean> 
   const isUnderWay = (site: Site) =>
     setup.kind === 'script'
       ? site.isEvaluator
-        ? site.isRunning
+        ? hasMeasured(site)
         : waitsIn(life, site) !== undefined
       : (site.model?.step ?? 0) > saved
   if (members.every(isUnderWay)) return true
