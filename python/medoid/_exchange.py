@@ -61,6 +61,12 @@ class Exchange:
             for name, shape in self._shapes.items()
         ]
 
+    def tables(self, patterns: Sequence[str]) -> list[str]:
+        """The field `tables` of `hello`. A tied tensor is a table if it is one under any of its names."""
+        names = [name for name, role in self._roles.items() if role.is_table]
+        chosen = {self._ties.get(name, name) for name in [*names, *_matching(list(self._roles), patterns)]}
+        return [name for name in self._shapes if name in chosen and not self._roles[name].is_buffer]
+
     def frozen_digest(self) -> str | None:
         """The field `frozen` of `hello`."""
         return frozen_digest(self._model, {name: self._roles[name] for name in self._fixed})

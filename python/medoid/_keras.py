@@ -26,6 +26,7 @@ def keras_model(layer: Layer, check_output: bool, exchange: Sequence[str], local
     if known and Exchange(Module(layer, False), exchange, local).frozen_digest() in known:
         return Module(layer, check_output)
     statistics = {id(one.value) for one in _statistics_of(layer)}
+    tables = {id(one.value) for one in _tables_of(layer)}
     # Such as the seeds of Dropout.
     states = {id(one.value) for one in layer.variables} - {id(one.value) for one in layer.weights}
     patterns = [exchange] if isinstance(exchange, str) else exchange
@@ -38,6 +39,8 @@ def keras_model(layer: Layer, check_output: bool, exchange: Sequence[str], local
                     roles[name] = Role(Use.LOCAL)
                 elif id(entry.value) in statistics and not any(fnmatchcase(name, one) for one in patterns):
                     roles[name] = Role(Use.EXCHANGED, is_buffer=True)
+                elif id(entry.value) in tables:
+                    roles[name] = roles[name]._replace(is_table=True)
             return roles
 
     return KerasModule(layer, check_output)
@@ -54,10 +57,20 @@ class KerasModel(Model):
 
     def roles(self) -> dict[str, Role]:
         statistics = set(map(id, _statistics_of(self._layer)))
+        tables = set(map(id, _tables_of(self._layer)))
         return {
-            name: Role(Use.EXCHANGED if one.trainable or id(one) in statistics else Use.FROZEN, id(one) in statistics)
+            name: Role(
+                Use.EXCHANGED if one.trainable or id(one) in statistics else Use.FROZEN,
+                id(one) in statistics,
+                id(one) in tables,
+            )
             for name, one in zip(self.tensors(), self._layer.weights)
         }
+
+
+def _tables_of(root: Layer) -> list[Variable]:
+    found = [one for one in root._flatten_layers() if isinstance(one, layers.Embedding)]
+    return [one for layer in found for one in layer.weights if one.name == "embeddings"]
 
 
 def _statistics_of(root: Layer) -> list[Variable]:

@@ -26,6 +26,8 @@ class Use(Enum):
 class Role(NamedTuple):
     use: Use
     is_buffer: bool = False
+    #: Whether the data choose its rows, as in an embedding.
+    is_table: bool = False
 
 
 class Model(ABC):

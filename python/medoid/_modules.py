@@ -31,9 +31,10 @@ class Entry(NamedTuple):
     def role(self, name: str, root: nn.Module) -> Role:
         if self.key in self.owner._buffers:
             return Role(use_of_buffer(self.owner, self.key, self.value, root), is_buffer=True)
+        is_table = isinstance(self.owner, (nn.Embedding, nn.EmbeddingBag)) and self.key == "weight"
         if self.value.requires_grad:
-            return Role(Use.EXCHANGED)
-        return Role(Use.CONSTANT if is_named_as_computed(name) else Use.FROZEN)
+            return Role(Use.EXCHANGED, is_table=is_table)
+        return Role(Use.CONSTANT if is_named_as_computed(name) else Use.FROZEN, is_table=is_table)
 
 
 def inner_of(module: nn.Module) -> nn.Module | None:

@@ -50,6 +50,7 @@ def join(
     validate: Evaluate | None = None,
     exchange: Sequence[str] = (),
     local: Sequence[str] = (),
+    tables: Sequence[str] = (),
     check_output: bool = True,
     private_records: int | None = None,
     optimizers: Sequence[Optimizer] = (),
@@ -70,6 +71,8 @@ def join(
         model of its own after the run: the one with the highest `accuracy`, or else the lowest `loss`.
     exchange: names of tensors to exchange although they look frozen or constant. A `*` matches any text.
     local: names of tensors that each member keeps for itself, in its state directory.
+    tables: names of look-up tables beside the embeddings of PyTorch and Keras. The swarm then learns the rows that few
+        members use. The founder's script decides for all.
     check_output: whether to look for NaN in the output of a module.
     private_records: the number of training records. With it, the script promises to train only by
         `Swarm.private_gradient`. A private swarm needs this, and any other swarm refuses it.
@@ -85,6 +88,7 @@ def join(
         validate=validate,
         exchange=exchange,
         local=local,
+        tables=tables,
         check_output=check_output,
         private_records=private_records,
         optimizers=optimizers,
@@ -120,6 +124,7 @@ class Swarm:
         validate: Evaluate | None = None,
         exchange: Sequence[str] = (),
         local: Sequence[str] = (),
+        tables: Sequence[str] = (),
         check_output: bool = True,
         private_records: int | None = None,
         optimizers: Sequence[Optimizer] = (),
@@ -130,7 +135,11 @@ class Swarm:
         _check_list("schedules", schedules or (), "torch.optim.lr_scheduler", "LRScheduler")
         if validate is not None:
             _check_validate(validate, evaluate, local)
-        elif not (exchange or local or private_records or optimizers or facts) and schedules is None and check_output:
+        elif (
+            not any((exchange, local, tables, private_records, optimizers, facts))
+            and schedules is None
+            and check_output
+        ):
             _leave_to_own_fallback()
         self.__facts = SimpleNamespace(
             round=0,
@@ -146,6 +155,7 @@ class Swarm:
         self.__model = self.__private or model_of(model, check_output, exchange, local)
         self.__measures = {"evaluate": evaluate, "validate": validate}
         self.__patterns = exchange, local
+        self.__tables = tables
         self.__given = model
         self.__stated = stated_facts(model, facts)
         self.__is_leader = rank_and_count()[0] == 0
@@ -196,6 +206,8 @@ class Swarm:
             hello["validates"] = True
         if self.__stated:
             hello["facts"] = self.__stated
+        if tables := self.__exchange.tables(self.__tables):
+            hello["tables"] = tables
         frozen = self.__frozen_digest() if self.__reads_model else None
         if frozen is not None:
             hello["frozen"] = frozen

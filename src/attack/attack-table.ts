@@ -45,7 +45,7 @@ import {
   reverseMean,
   uniformNoise,
 } from './simple-attacks.ts'
-import { drift, oppose, sideways } from './steering-attacks.ts'
+import { drift, oppose, rareRows, sideways } from './steering-attacks.ts'
 import { boundedDeviation, edgeOfRange, forgeCoordinates, inNoise } from './targeted-attacks.ts'
 
 const maxWhole = 1_000_000_000
@@ -173,6 +173,14 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
       'steers the result along the honest standard deviations; searches like `oppose`',
       {},
       () => drift,
+    ),
+    'always',
+  ),
+  'rare-rows': searching(
+    commonVector(
+      'steers the coordinates that mainly one honest member moves: against that member (`undo`), or all the same way (`shift`); searches like `oppose`',
+      { aim: oneOf('undo', 'shift') },
+      ({ aim }) => rareRows(aim),
     ),
     'always',
   ),

@@ -72,5 +72,18 @@ function orthogonalPart(vector: FloatVector, basis: readonly Float64Array[]): Fl
   return norm(rest) > 1e-6 * norm(vector) ? rest : rest.fill(0)
 }
 
+/**
+ * Steers only the coordinates that one honest member moves more than all others together, such as the rows of its own
+ * customers. The clamp's leeway opens them to attackers, and nobody else corrects them.
+ */
+export const rareRows = (aim: 'undo' | 'shift'): VectorAttack =>
+  steer(({ honest }, center) =>
+    center.map((mean, k) => {
+      const total = honest.reduce((sum, vector) => sum + Math.abs(vector[k] as number), 0)
+      if (honest.every((vector) => 2 * Math.abs(vector[k] as number) <= total)) return 0
+      return aim === 'undo' ? -mean : 1
+    }),
+  )
+
 /** Steers all coordinates the same way in every round, each in proportion to its honest standard deviation. */
 export const drift: VectorAttack = steer(({ honest }, center) => standardDeviation(honest, center, 1))

@@ -150,6 +150,8 @@ export interface LearnerSummary {
   readonly dimension: number
   /** Where each trained tensor starts and ends in the vector of all trained parameters. */
   readonly layout: Layout
+  /** The names of the look-up tables in `layout`. */
+  readonly tables?: readonly string[] | undefined
   /** The engine with its device, such as `onnxruntime on cpu`. */
   readonly backend: string
   /**

@@ -111,6 +111,8 @@ export interface Learner {
 export interface ExternalLearner extends Learner {
   /** The names and shapes of the model's tensors, and their positions in the flat vector. */
   readonly layout: Layout
+  /** The names of the look-up tables in `layout`. */
+  readonly tables?: readonly string[] | undefined
   /** The SHA-256 digest of `layout` and the initial weights. It must be the same for all members. */
   readonly firstModel: string
   /** More that must be the same for all members. Absent in a swarm whose settings have no `scriptModel`. */

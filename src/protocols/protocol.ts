@@ -8,6 +8,7 @@
 import type { AgreementPlan, Guarantee } from '../agreement/guard.ts'
 import type { LearnOptions } from '../agreement/learn.ts'
 import type { StepReport } from '../agreement/step-report.ts'
+import type { TensorRange } from '../gar/leeway.ts'
 import type { DescribeTag, Member, Mesh, Step, Tag } from '../mesh/mesh.ts'
 import type { UpdateControl } from '../mesh/update-control.ts'
 import type { Learner } from '../model/learner.ts'
@@ -20,6 +21,8 @@ export interface ProtocolPlan extends AgreementPlan {
   readonly dimension: number
   /** How many of the last coordinates of a vector are buffers (agreement/combine-buffers.ts). @default 0 */
   readonly buffers?: number | undefined
+  /** The look-up tables, in which the clamp has leeway (gar/leeway.ts). Empty until the founder has found them. */
+  readonly tables?: readonly TensorRange[] | undefined
   /** For a rule that weighs sizes: the sizes that the settings fix. Members then claim none. */
   readonly sizes?: ReadonlyMap<string, number> | undefined
   /** Under local steps: those of the n members that only follow the model. The rule never sees their updates. */
@@ -31,7 +34,14 @@ export const claimsSizes = ({ rule, sizes }: ProtocolPlan): boolean =>
   rule.weighsSizes === true && sizes === undefined
 
 /** The options of a run. Every protocol takes the options of LEARN, and ignores the options that it does not need. */
-export type RunOptions = ProtocolPlan & LearnOptions & ReturnOptions
+export type RunOptions = ProtocolPlan &
+  LearnOptions &
+  ReturnOptions & {
+    /** Under local steps, `onHeld` gets the tensors in which the clamp keeps removing most of this member's change. */
+    readonly heldTensors?:
+      | { readonly layout: readonly TensorRange[]; onHeld(names: string[]): void }
+      | undefined
+  }
 
 /**
  * Options for a member that returns after an absence. Used only by protocols that fetch the current model themselves

@@ -4,6 +4,7 @@ import { profiles } from '../agreement/profile.ts'
 import { type AgreementRule, parseAgreementRule } from '../agreement/rule.ts'
 import type { ProtocolPlan } from '../protocols/protocol.ts'
 import { choiceSetting, describeAllowed, setting, textSetting, wholeSetting } from '../util/settings-table.ts'
+import { signedTables } from './lookup-tables.ts'
 
 const day = 24 * 60 * 60 * 1000
 
@@ -104,6 +105,7 @@ export interface PlanSettings {
     readonly sizes?: Readonly<Record<string, number>> | undefined
     readonly evaluators?: readonly string[] | undefined
   }
+  readonly lookupTables?: unknown
   readonly scriptModel?: { readonly buffers: number } | undefined
 }
 
@@ -115,7 +117,7 @@ export interface PlanSettings {
  * @throws GAR_* if a rule is invalid
  */
 export function resolvePlan(
-  { n, f, agreement, synchrony, membership, scriptModel }: PlanSettings,
+  { n, f, agreement, synchrony, membership, scriptModel, lookupTables = 'none' }: PlanSettings,
   dimension: number,
 ): ProtocolPlan {
   const { profile, halvings, rounds, modelRounds, rule, modelRule } = agreement
@@ -124,6 +126,7 @@ export function resolvePlan(
     f,
     dimension,
     ...(scriptModel && { buffers: scriptModel.buffers }),
+    ...(lookupTables !== 'none' && { tables: signedTables(lookupTables) ?? [] }),
     ...(membership?.sizes && { sizes: new Map(Object.entries(membership.sizes)) }),
     ...(membership?.evaluators && { evaluators: new Set(membership.evaluators) }),
     late: synchrony.late === 'f' ? f : synchrony.late,

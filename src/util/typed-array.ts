@@ -68,3 +68,10 @@ export function copyInto(bytes: Uint8Array, into: Uint8Array): void {
 export function freeArray({ buffer, byteLength }: ArrayBufferView): void {
   if (buffer instanceof ArrayBuffer && byteLength > 0 && byteLength === buffer.byteLength) buffer.transfer(0)
 }
+
+/** The largest absolute value. */
+export function largestSize(values: Float32Array): number {
+  let largest = 0
+  for (let k = 0; k < values.length; k++) largest = Math.max(largest, Math.abs(values[k] as number))
+  return largest
+}

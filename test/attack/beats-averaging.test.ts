@@ -157,13 +157,19 @@ for (const [attack, more] of sideways)
     }
   })
 
+test('rare-rows reverses the plain average where each member has its own coordinates', () => {
+  const sparse = gradients(n, d, 1).map((vector, j) => vector.map((x, k) => (k % n === j ? x : 0)))
+  const { center, harmed } = exchangeUnder('rare-rows', 1, sparse)
+  assert.ok(progress(harmed, center) < -1)
+})
+
 for (const attack of ['inf', 'nan'])
   test(`${attack} makes the plain average infinite or NaN`, () => {
     for (const seed of seeds) assert.ok(exchangeUnder(attack, seed).harmed.every((x) => !Number.isFinite(x)))
   })
 
 test('the lists above contain every attack on vectors, and honest vectors satisfy none of them', () => {
-  const tried = [...backwards, ...rearranging, ...sideways, ['inf'], ['nan']].map(([text]) =>
+  const tried = [...backwards, ...rearranging, ...sideways, ['inf'], ['nan'], ['rare-rows']].map(([text]) =>
     `${text}`.split(':', 1).join(),
   )
   const forging = Object.keys(attackTable).filter((name) => parseAttack(name).forge !== undefined)

@@ -147,6 +147,13 @@ test("sideways leaves the honest mean at right angles to all honest vectors, aga
   assert.equal(forged[3], -8)
 })
 
+test('rare-rows steers only the coordinates that one member moves', () => {
+  const honest = [Float32Array.of(3, 0, 1, 0), Float32Array.of(0, -3, 1, 0), Float32Array.of(0, 0, 1, 0)]
+  const signs = (text: string) => [...forge(text, { honest })].map((x, k) => (k < 2 ? Math.sign(x) : x))
+  assert.deepEqual(signs('rare-rows'), [-1, 1, 1, 0])
+  assert.deepEqual(signs('rare-rows:aim=shift'), [1, 1, 1, 0])
+})
+
 test('the search takes the greatest strength that the rule lets through', () => {
   const aggregate = (vectors: Float32Array[]) => vectors.findLast((vector) => norm(vector) <= 3.01)
   // The mean is at 1 there, and the median length is 2.

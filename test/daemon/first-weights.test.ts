@@ -4,6 +4,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
+import { newSwarm } from '../../src/commands/swarm/init.ts'
 import { makeFirstModel } from '../../src/daemon/learner/first-model.ts'
 import { checkLearner } from '../../src/daemon/learner/open-learner.ts'
 import { firstModelPath } from '../../src/daemon/state/state-directory.ts'
@@ -34,6 +35,18 @@ test('a swarm starts from the weights of a file, whose path it does not reveal',
   assert.equal(settings.weights, 'model.safetensors')
   const first = await openModel(firstModelPath(data), { seed: 1 })
   assert.deepEqual(first.initializers, trained.initializers)
+})
+
+test("the founder of a new swarm signs the place of a built-in model's embedding", async ({ signal }) => {
+  const dataset = join(data, 'wards.csv')
+  await writeFile(
+    dataset,
+    ['ward,label', ...Array.from({ length: 50 }, (_, i) => `w${i % 3},${i % 2}`)].join('\n'),
+  )
+  const swarm = newSwarm(['model=table:hidden=4', 'task.data=own', 'training.batch=8'])
+  const { settings, plan } = await makeFirstModel(swarm, { data, dataset, signal })
+  const end = 8 * (Number(settings.modelFile.categories[0]) + 1)
+  assert.deepEqual(plan.tables, [{ name: 'categories.embedding.weight', start: 0, end }])
 })
 
 test('weights for members that bring their own learner are refused', () => {

@@ -31,6 +31,9 @@ export async function begin(life: Life): Promise<void> {
   life.members = [founder, ...joiners]
   life.run = { after: 0, rounds: roundsOf(life), firstStart: 0 }
   const settings = [`n=${members}`, 'f=0', `training.steps=${life.run.rounds}`]
+  // With f = 0, a founder signs only the look-up tables that its file names.
+  if (kind !== 'private' && !isListed)
+    settings.push(`lookupTables=[${kind === 'script' ? 'w' : 'head.weight'}]`)
   if (isListed)
     settings.push('membership.policy=listed', `membership.peers=[${joiners.map(({ peer }) => peer)}]`)
   const last = joiners.at(-1)

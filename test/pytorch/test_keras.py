@@ -58,6 +58,13 @@ for socket in sys.argv[1:]:
     print("end of a run", file=sys.stderr)
     # Earlier releases took the model for a plain module.
     os.environ["MEDOID_FROZEN"] = Exchange(Module(model, False), (), ()).frozen_digest()
+
+from medoid._keras import KerasModel, keras_model
+
+text = keras.Sequential([keras.Input([2]), layers.Embedding(5, 2), layers.Dense(1)])
+for kind in KerasModel(text), keras_model(text, False, (), ()):
+    (table,) = Exchange(kind, (), ()).tables(())
+    assert table.endswith("embeddings")
 """
     new, earlier = daemon(("train", numpy.ones_like), "end"), daemon()
     command = [sys.executable, "-c", MODEL + script, new.path, earlier.path]

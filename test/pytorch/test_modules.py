@@ -36,6 +36,21 @@ FORMS = {
 }
 
 
+@pytest.mark.parametrize("form", ["module", "state_dict"])
+def test_tables_are_the_exchanged_embeddings_and_the_named_tensors(play, form):
+    model = nn.ModuleDict({name: nn.Linear(2, 5, False) for name in ("head", "embedding", "named")})
+    model.update({name: nn.Embedding(5, 2) for name in ("tied", "frozen", "own")})
+    model.bag, model.tied.weight = nn.EmbeddingBag(5, 2), model.head.weight
+    model.frozen.requires_grad_(False)
+    daemon = play(FORMS[form](model), "end", tables=["named.*"], local=["own.*"])
+    assert daemon.hello["tables"] == ["head.weight", "named.weight", "bag.weight"]
+
+
+def test_a_table_must_exist():
+    with pytest.raises(ValueError, match="No tensor matches 'user'"):
+        medoid.join({"users": numpy.zeros(2)}, tables=["user"])
+
+
 @pytest.mark.parametrize("form", FORMS)
 def test_tied_weights_travel_once_under_the_plain_name(play, form):
     model = tied()

@@ -15,6 +15,7 @@ import {
   reserveDirectory,
   type StoredMembership,
 } from '../../daemon/state/state-directory.ts'
+import { storedTables } from '../../daemon/swarm/choose-tables.ts'
 import { withoutUpgradeNotice } from '../../daemon/swarm/earlier-members.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import { withReadingOf } from '../../daemon/swarm/signed-reading.ts'
@@ -157,7 +158,7 @@ function isDescribedBy(description: string, swarm: ResolvedSwarm): boolean {
   if (modelKind !== 'file') return description === formatSwarmDescription(settings)
   // If the model is a file, the founder adds facts about the model and its data to the settings before it signs them.
   const data = Object.assign({ reading: settings.data.reading }, valueAt(signed, ['data']))
-  const facts = { data, modelFile: valueAt(signed, ['modelFile']) }
+  const facts = { data, modelFile: valueAt(signed, ['modelFile']), lookupTables: storedTables(swarm, signed) }
   const names = { model: basename(`${settings.model}`), weights: basename(settings.weights) }
   return description === formatSwarmDescription({ ...settings, ...names, ...facts } as SwarmSettings)
 }

@@ -2,6 +2,7 @@
 import { digestOfScriptModel, modelFileOf, readScriptModel } from '../../daemon/learner/script-model.ts'
 import { readMembership } from '../../daemon/state/state-directory.ts'
 import { readStoredStep } from '../../daemon/state/stored-model.ts'
+import { chooseTables } from '../../daemon/swarm/choose-tables.ts'
 import { oldestAdmitted } from '../../daemon/swarm/features.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
@@ -14,7 +15,7 @@ import { bytesOf } from '../../util/typed-array.ts'
 
 /** What a founder signs about its script's model. */
 export type FoundingModel = Pick<ExternalLearner, 'dimension' | 'firstModel' | 'script'> &
-  Partial<Pick<SwarmSettings, 'modelFile'>>
+  Partial<Pick<SwarmSettings, 'lookupTables' | 'modelFile'>>
 
 /**
  * Loads `weights` into the script, if the swarm names any.
@@ -32,7 +33,9 @@ export async function foundingModel(
   const maySign = privacy === undefined && oldestAdmitted(swarm) === '0.4.0' && Object.keys(stated).length > 0
   const facts = stored ? stored.scriptModel?.facts : maySign && sharedFactsSchema.parse(stated)
   const script = learner.script && { ...learner.script, ...(facts && { facts }) }
-  const own = { dimension, script, firstModel: learner.firstModel }
+  const trained = layout.filter(({ end }) => end <= dimension - (learner.script?.buffers ?? 0))
+  const lookupTables = chooseTables(swarm, { layout: trained, tables: learner.tables }, stored)
+  const own = { lookupTables, dimension, script, firstModel: learner.firstModel }
   if (weights !== 'none') {
     const model = await learner.parameters()
     const unused = await readScriptWeights(weights, layout, model, script?.buffers ?? 0)

@@ -257,6 +257,7 @@ function localStepsDefaults(given: (name: string) => string | undefined): string
   return [
     'agreement.protocol=local-steps',
     'agreement.rule=lenient>clamp',
+    'lookupTables=auto',
     `training.steps=${steps}`,
     // After a power cut of all members, the run continues from the saved models. A round is long, so few may be lost.
     'saveEverySteps=2',

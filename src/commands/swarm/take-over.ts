@@ -58,6 +58,7 @@ export async function readEarlierRun(data: string): Promise<RunToTakeOver> {
     data,
     settings: swarmSchema.parse({
       ...settings,
+      ...(settings.lookupTables && { lookupTables: 'auto' }),
       training: { ...settings.training, steps: swarm.settings.training.steps - (continues?.step ?? 0) },
       membership: { ...settings.membership, peers, roles: Object.fromEntries(reserved) },
     }),

@@ -10,6 +10,7 @@ import {
   readMembership,
   type StoredMembership,
 } from '../../daemon/state/state-directory.ts'
+import { storedTables } from '../../daemon/swarm/choose-tables.ts'
 import { oldestAdmitted } from '../../daemon/swarm/features.ts'
 import { type ResolvedSwarm, resolveSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import { formatSwarmDescription, parseSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
@@ -113,7 +114,12 @@ export async function chooseDirectory(
   const places = (await readFoundedRuns()).flatMap(({ data, membership }) => {
     const stored = storedSettings(membership)
     if (typeof stored?.model !== 'number') return []
-    const model = { ...stored, dimension: stored.model, script: stored.scriptModel }
+    const model = {
+      ...stored,
+      dimension: stored.model,
+      script: stored.scriptModel,
+      lookupTables: storedTables(given, stored),
+    }
     return isRunOf(withModelOf(model, given), stored) ? [{ data, stored }] : []
   })
   const runs = places.map(({ stored }) => stored)
@@ -197,7 +203,7 @@ async function start(
  *   each request to train is one step that the ledger pays for.
  */
 function withModelOf(
-  { dimension, firstModel: found, script, modelFile }: FoundingModel,
+  { dimension, firstModel: found, script, lookupTables, modelFile }: FoundingModel,
   { settings, oldestMember, fileFormat }: ResolvedSwarm,
 ): ResolvedSwarm {
   const model = typeof settings.model === 'number' ? settings.model : dimension
@@ -208,7 +214,7 @@ function withModelOf(
   const data = oldestMember === 'f7370257' ? { ...settings.data, reading: undefined } : settings.data
   const file = { weights: basename(settings.weights), modelFile: modelFile ?? settings.modelFile }
   return {
-    ...resolveSwarm({ ...settings, ...file, data, model, firstModel, scriptModel, agreement }),
+    ...resolveSwarm({ ...settings, ...file, data, model, firstModel, scriptModel, lookupTables, agreement }),
     oldestMember,
     ...(fileFormat && { fileFormat }),
   }

@@ -11,6 +11,7 @@ import { forgingLearner } from '../../attack/forging.ts'
 import type { Attack } from '../../attack/parse-attack.ts'
 import { runScript, type Script } from '../../attack/script.ts'
 import { attackedRule } from '../../attack/vector-attack.ts'
+import { withLeeway } from '../../gar/leeway.ts'
 import { fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
 import type { Mesh, PeerId } from '../../mesh/mesh.ts'
 import { type Learner, wrapLearner } from '../../model/learner.ts'
@@ -75,13 +76,15 @@ function attackContext(
   colluders: ReadonlySet<PeerId>,
   { settings, protocol, plan }: ResolvedSwarm,
 ): AttackContext {
+  const { n, tables } = plan
+  const rule = tables ? { ...plan.rule, aggregate: withLeeway(plan.rule, { tables, n }) } : plan.rule
   return {
     colluders,
     // How long the attacker waits for honest vectors before it sends its own. It must still meet the honest
     // members' deadline.
     rushMs: Math.min(1000, fixedDeadlineMs(settings.synchrony.deadlineMs) / 4),
     ...(protocol.forgesAtLearner && { isAttacked: ({ kind }) => kind !== 'word' }),
-    aggregateOf: (phase) => attackedRule(phase === 'gradient' ? plan.rule : plan.modelRule, plan.f),
+    aggregateOf: (phase) => attackedRule(phase === 'gradient' ? rule : plan.modelRule, plan.f),
   }
 }
 

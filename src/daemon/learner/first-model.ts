@@ -37,6 +37,7 @@ import { daemonError } from '../errors.ts'
 import { fileTimeoutMs, startTimeoutMs } from '../recovery/handover.ts'
 import { withReadingOfRun } from '../state/isolated-records.ts'
 import { dataFactsPath, firstModelPath, readMembership } from '../state/state-directory.ts'
+import { chooseTables } from '../swarm/choose-tables.ts'
 import { checkPrivateSwarm, withoutNoise } from '../swarm/private-swarm.ts'
 import { type ResolvedSwarm, resolveSwarm } from '../swarm/resolve-swarm.ts'
 import { decodeSwarmDescription, withStoredReading } from '../swarm/swarm-file.ts'
@@ -85,6 +86,8 @@ export async function makeFirstModel(
   const swarm = withStoredReading(stored, founded)
   const { settings, modelKind } = swarm
   checkPrivateSwarm(swarm)
+  // A program's own learner has no names of tensors, so this refuses any.
+  if (modelKind === 'own' && stored === undefined) chooseTables(swarm, {})
   if (modelKind !== 'file') return swarm
   const reader = await withReadingOfRun(swarm, directory)
   const { own, ...given } = await openFounderData(reader, dataset, stored, onWarning)
@@ -157,6 +160,7 @@ export async function makeFirstModel(
       weights: basename(settings.weights),
       ...(settings.task.data === 'own' && { data: samples }),
       modelFile: { ...modelFile, ...file, parameters: learner.dimension },
+      lookupTables: chooseTables(swarm, learner.summary, stored && decodeSwarmDescription(stored)),
     })
     return { ...founding, oldestMember: swarm.oldestMember, hasTensorRoles }
   } finally {

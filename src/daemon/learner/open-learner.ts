@@ -78,6 +78,7 @@ export interface OpenedLearner {
   readonly learner: Learner
   /** Writes the model to the state directory. The second argument is stored in the file's metadata. */
   readonly save: LocalLearner['save']
+  readonly layout?: ModelShape['layout']
   /** Returns the digest of the weights that `save` would write. It may use the directory for a temporary copy. */
   readonly digest: (directory: string) => Promise<string>
   /**
@@ -143,6 +144,7 @@ async function openGiven(options: OpenLearnerOptions, given: Learner): Promise<O
         buffers: plan.buffers,
       },
     ),
+    ...(isExternal(given) && { layout: given.layout }),
     ...storeParameters(given, isExternal(given) ? { ...shape, layout: given.layout } : shape),
   }
 }
@@ -159,6 +161,7 @@ async function openBuiltIn(
     throw daemonError({ code: 'DAEMON_WRONG_DIMENSION', found: dimension, dimension: plan.dimension })
   return {
     learner: guarded(options, learner, counts),
+    layout: learner.summary.layout,
     save: (directory, notes) => learner.save(directory, notes),
     async digest(directory) {
       await using aside = await makeWorkFolder(directory)

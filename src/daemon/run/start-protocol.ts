@@ -6,7 +6,7 @@ import type { PeerId, Step } from '../../mesh/mesh.ts'
 import type { Patience } from '../../mesh/patience.ts'
 import { type GradientOptions, type Learner, wrapLearner } from '../../model/learner.ts'
 import { memberCount } from '../../peer/membership/roster.ts'
-import type { ReturnOptions } from '../../protocols/protocol.ts'
+import type { ReturnOptions, RunOptions } from '../../protocols/protocol.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
 import { logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
@@ -22,7 +22,7 @@ export function startProtocol(options: TrainOptions, signal: AbortSignal): Async
   const { protocol, settings, window } = swarm
   const { steps } = settings.training
   const wait = waitOptions(settings, canReturn(swarm), options.pace.patience)
-  const run = protocolRunner(options, wait)
+  const run = protocolRunner(options, wait, heldTensorsWatch(options))
   if (recovery === undefined)
     return run(mesh, { firstStep: 1, isBehind: false, lastStep: steps, onProgress: () => {}, signal })
   const { greeter, rules, source, savedStep, onModel } = recovery
@@ -49,6 +49,7 @@ export function startProtocol(options: TrainOptions, signal: AbortSignal): Async
 function protocolRunner(
   { learner, swarm, tracker, log, combine, recovery, pace, unreached }: TrainOptions,
   wait: AgreementWait,
+  heldTensors: RunOptions['heldTensors'],
 ): RecoveryOptions['run'] {
   const { protocol, settings, plan, window } = swarm
   const logStall = stallLogger(log, settings.n - settings.f, unreached)
@@ -65,6 +66,7 @@ function protocolRunner(
       window,
       wait,
       combine,
+      heldTensors,
       onProgress(progress) {
         if (adaptive !== undefined) recovery?.rules.setRoundMs(adaptive.stallMs)
         // A step that waits for working members is not stuck, so recovery must not give it up.
@@ -85,6 +87,19 @@ function protocolRunner(
       },
       signal,
     })
+}
+
+/** The clamp holds nothing with f = 0, and the noise of privacy moves every value. */
+function heldTensorsWatch({ swarm, layout, isHonest, tracker }: TrainOptions): RunOptions['heldTensors'] {
+  const { f, dimension, buffers = 0, tables = [] } = swarm.plan
+  if (layout === undefined || f === 0 || swarm.settings.privacy !== undefined || !isHonest) return undefined
+  return {
+    layout: layout.filter(({ end }) => end <= dimension - buffers),
+    onHeld(tensors) {
+      const areTables = tensors.every((one) => tables.some(({ name }) => name === one))
+      tracker.findings.add(daemonError({ code: 'DAEMON_TENSOR_HELD', tensors, areTables }))
+    },
+  }
 }
 
 function startModels({ firstModel, latestModel }: Recovery): Pick<ReturnOptions, 'firstModel' | 'streamed'> {

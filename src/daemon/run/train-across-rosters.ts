@@ -408,6 +408,7 @@ async function trainAndSave(
       record: run.record,
       ending: run.ending,
       isEnded,
+      layout: run.opened?.layout,
       script: options.learner && isExternal(options.learner) ? options.learner : undefined,
       data,
       swarm,

@@ -1,6 +1,7 @@
 /** The parts of a member that take part in training under one roster. */
 import type { Combine } from '../../agreement/rule.ts'
 import type { Mesh, Step } from '../../mesh/mesh.ts'
+import type { Layout } from '../../model/flatten.ts'
 import type { Evaluation, ExternalLearner, Learner } from '../../model/learner.ts'
 import type { Log } from '../../util/log.ts'
 import type { GatheredSwarm } from '../membership/gather-members.ts'
@@ -29,6 +30,8 @@ export interface TrainOptions {
   readonly isEnded: boolean
   /** The user's script behind `learner`, if there is one. */
   readonly script: ExternalLearner | undefined
+  /** The model's tensors, if they have names. */
+  readonly layout: Layout | undefined
   readonly swarm: ResolvedSwarm
   readonly tracker: StatusTracker
   readonly log: Log

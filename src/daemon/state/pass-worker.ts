@@ -1,8 +1,10 @@
 /** The thread that runs the passes over scratch files, one after another. */
 import { runInNewContext } from 'node:vm'
 import { parentPort } from 'node:worker_threads'
+import { leewayPass } from '../../gar/leeway.ts'
 import { combineStoredInto, reduceStored, subtractFrom } from '../../gar/threads/stored-passes.ts'
 import { keepsOwnModelPass } from '../../protocols/local-steps/coarse-positions.ts'
+import { heldSharesPass } from '../../protocols/local-steps/held-tensors.ts'
 import {
   applyUpdatePass,
   digestPass,
@@ -18,7 +20,9 @@ const passes: readonly BlockPass<unknown, unknown>[] = [
   combineStoredInto,
   digestPass,
   encodeUpdatePass,
+  heldSharesPass,
   keepsOwnModelPass,
+  leewayPass,
   reduceStored,
   subtractFrom,
   updateFaultPass,

@@ -5,6 +5,7 @@
  * of an ONNX file. Members of f7370257 cannot follow these additions, and a swarm without them reads data and treats
  * buffers in the earlier, worse way. So the founder leaves them out only if `ResolvedSwarm.oldestMember` asks for it.
  */
+import { withoutTableKeyword } from '../../settings/lookup-tables.ts'
 import { canonicalJson } from '../../util/digest.ts'
 import { type Release, releases } from '../../util/settings-table.ts'
 import { daemonError } from '../errors.ts'
@@ -16,8 +17,9 @@ import { withReadingOf, withSignedReading } from './signed-reading.ts'
 export type EarlierRelease = Release | keyof typeof releaseOfCommit
 
 /** Returns the swarm as a founder signs it for members of the release `name`. @throws SWARM_BAD_VALUE */
-export function forMembersOf(name: EarlierRelease, swarm: ResolvedSwarm): ResolvedSwarm {
+export function forMembersOf(name: EarlierRelease, given: ResolvedSwarm): ResolvedSwarm {
   const release: Release = Reflect.get(releaseOfCommit, name) ?? name
+  const swarm = release === '0.4.0' ? given : { ...given, settings: withoutTableKeyword(given.settings) }
   const later = unknownTo(release, swarm.settings)
   if (later !== undefined) {
     const allowed = `a later release, because ${name} does not know ${later}`

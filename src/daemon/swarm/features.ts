@@ -1,5 +1,6 @@
 /** What each release can do: the settings that it reads, and the features that its members have during a run. */
 import type { PeerId } from '../../mesh/mesh.ts'
+import { withoutTableKeyword } from '../../settings/lookup-tables.ts'
 import { type Release, releases, valueAt } from '../../util/settings-table.ts'
 import type { ResolvedSwarm } from './resolve-swarm.ts'
 import { withSignedReading } from './signed-reading.ts'
@@ -35,7 +36,9 @@ const isBefore = (one: Release, other: Release) => releases.indexOf(one) < relea
 /** Names something in the settings that `release` does not know, if there is anything. */
 export function unknownTo(release: Release, settings: SwarmSettings): string | undefined {
   // Reading 1 is signed by leaving it out.
-  const signed = settings.data.reading === undefined ? settings : withSignedReading(settings)
+  const signed = withoutTableKeyword(
+    settings.data.reading === undefined ? settings : withSignedReading(settings),
+  )
   const values = laterValues.map(([since, find]) => isBefore(release, since) && find(settings))
   const paths = settingRows().flatMap(({ path, since }) => (since && isBefore(release, since) ? path : []))
   return values.find(Boolean) || paths.find((path) => valueAt(signed, path.split('.')) !== undefined)

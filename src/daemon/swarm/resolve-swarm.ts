@@ -13,6 +13,7 @@ import { resolvePlan } from '../../settings/agreement.ts'
 import { type ModelName, modelNames } from '../../settings/training.ts'
 import { firstProblem } from '../../util/settings-table.ts'
 import { daemonError } from '../errors.ts'
+import { checkTables } from './choose-tables.ts'
 import { type FileFormat, withoutFormat } from './file-format.ts'
 import { isOwnRuleSetting, matchOwnRule, type OwnRuleCopy, standInFor } from './own-rule-setting.ts'
 import { type SwarmInput, type SwarmSettings, swarmSchema } from './swarm-schema.ts'
@@ -94,6 +95,7 @@ export function resolveUncheckedSwarm(value: unknown): ResolvedSwarm {
   checkNames(settings)
   checkFixedSizes(plan, protocol)
   checkEvaluators(settings, protocol)
+  checkTables({ settings, plan, protocol })
   checkSize(settings, roles)
   checkRoles(settings.membership.roles, roles)
   const window = Math.max(settings.limits.window, protocol.window?.(plan) ?? 0)
@@ -143,14 +145,15 @@ function completeSettings(value: unknown): SwarmSettings {
  *
  * @throws SWARM_BAD_VALUE, MODEL_UNKNOWN, MODEL_BAD_PARAMETER, MODEL_BAD_VALUE
  */
-function modelKindOf({ task, model, weights, data, training }: SwarmSettings): ModelKind {
+function modelKindOf({ task, model, weights, data, training, lookupTables }: SwarmSettings): ModelKind {
   if (typeof model === 'number') return 'own'
   const { optimiser, train, freeze, loss } = training
   const isPlain =
     weights === 'none' && optimiser.kind === 'sgd' && optimiser.momentum === 0 && loss === 'auto'
   const trainsAll = train.join() === '*' && freeze.length === 0
   const isSmallPicture = task.data === 'mnist' || fitsBuiltInModels(data)
-  if (isReference(model) && isSmallPicture && isPlain && trainsAll) return 'reference'
+  if (isReference(model) && isSmallPicture && isPlain && trainsAll && !Array.isArray(lookupTables))
+    return 'reference'
   if (!isModelFile(model)) parseBuiltInModel(model)
   return 'file'
 }

@@ -14,6 +14,7 @@ const comments: Readonly<Record<string, string>> = {
   'training.scriptMomentum': "the swarm adds none to the script's optimiser",
   'agreement.protocol': 'who sends what in a round',
   'agreement.rule': "combines the members' updates",
+  lookupTables: 'embeddings learn rows that few members use; or none, or further names',
   'synchrony.late': 'honest members that may answer too late',
   'evaluation.everySteps': "rounds between two calls of the script's evaluate",
   saveEverySteps: 'rounds between two saved models',

@@ -6,6 +6,7 @@ import { readFile } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { parse, stringify } from 'yaml'
 import { isModelFile } from '../../model/training/open-model.ts'
+import { withoutTableKeyword } from '../../settings/lookup-tables.ts'
 import { canonicalJson, type Json } from '../../util/digest.ts'
 import { valueAt } from '../../util/settings-table.ts'
 import { daemonError } from '../errors.ts'
@@ -82,7 +83,7 @@ export function resolveOwnSwarm(value: unknown): ResolvedSwarm {
 
 /** Returns the settings as the JSON text that the founder signs. Equal settings always give the same text. */
 export function formatSwarmDescription(settings: SwarmSettings): string {
-  return canonicalJson(withSignedReading(settings) as Json)
+  return canonicalJson(withSignedReading(withoutTableKeyword(settings)) as Json)
 }
 
 /**

@@ -11,6 +11,7 @@ import { nameRule, nameSchema } from '../../peer/membership/names.ts'
 import { rolePattern } from '../../peer/membership/roster.ts'
 import { peerIdSchema } from '../../peer/membership/swarm-document.ts'
 import { agreementSchema, synchronySchema } from '../../settings/agreement.ts'
+import { lookupTablesSchema } from '../../settings/lookup-tables.ts'
 import { aboutPrivacy, privacySettings } from '../../settings/privacy.ts'
 import { alphaSetting, evaluationSchema, modelSetting } from '../../settings/task.ts'
 import { trainingSettings } from '../../settings/training.ts'
@@ -224,6 +225,11 @@ export const swarmSchema = z.strictObject({
   training: setting('The training.', training),
   privacy: setting(aboutPrivacy, privacySettings.optional(), '0.2.0'),
   agreement: setting('How members agree on gradients and models.', agreementSchema.prefault({})),
+  lookupTables: setting(
+    "The tensors in which the clamp has leeway, so that rows that few members use are learned. auto: the embeddings of the founder's model. A list of names adds to them. If there are any, the founder's medoid up signs their places, and members need medoid 0.4.0. If this setting is absent, there are none.",
+    lookupTablesSchema.optional(),
+    '0.4.0',
+  ),
   synchrony: setting(
     'How long members wait for each other.',
     synchronySchema({ maxMembers, late: 'f', deadlineMs: 'auto' }).prefault({}),

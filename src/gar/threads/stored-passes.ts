@@ -63,6 +63,19 @@ export const combineStoredInto: BlockPass<
   },
 }
 
+/** Yields the inputs and the result of `pass`, block by block. A block is valid until the next pause. */
+export function* combineRange(
+  { pass, ...inputs }: Pick<StoredInputs, 'origins' | 'start'> & { readonly pass: CombinationPass },
+  { start, end }: { readonly start: number; readonly end: number },
+) {
+  for (let from = start; from < end; from += rowLength) {
+    const rows = { ...readRows({ ...inputs, d: end }, pass, from), checked: true }
+    const combined = blockMemory().row(0, Math.min(rowLength, end - from))
+    blockMemory().kernels.combine(pass.combination, rows, 0, combined.length, combined)
+    yield { from, rows: rows.vectors.slice(0, inputs.origins.length), combined }
+  }
+}
+
 /** Writes `minuend - vector` to `into`, which may be `vector`. Coordinates beyond the end of `minuend` are subtracted from 0. */
 export const subtractFrom: BlockPass<
   { readonly minuend: Float32Array; readonly vector: Float32Array; readonly into: Float32Array },
@@ -99,7 +112,7 @@ function addDistances(
 }
 
 function readRows(
-  { origins, d, start }: StoredInputs,
+  { origins, d, start }: Omit<StoredInputs, 'kernels'>,
   { mixes, withStart }: ReductionPass | CombinationPass,
   from: number,
 ): Rows {

@@ -72,6 +72,7 @@ async function learnerOn(samples: OpenedSamples, options: LearnerOptions): Promi
     model,
     dimension: learner.dimension,
     layout: network.layout,
+    ...(network.tables.length > 0 && { tables: network.tables }),
     backend: engines.find(({ reason }) => reason === undefined)?.engine ?? '',
     engines,
     ...(warnings.length > 0 && { warnings }),

@@ -65,6 +65,20 @@ export function parametersOf(
   return parameters
 }
 
+/** Returns the stored tensors whose rows a `Gather` picks by the values of the model's inputs. */
+export function lookupTablesOf({ nodes, inputs, initializers }: Graph): string[] {
+  const fromData = new Set(inputs.map(({ name }) => name))
+  const sources = new Map([...initializers.keys()].map((name) => [name, name]))
+  return nodes.flatMap((node) => {
+    const [first = '', indices = ''] = node.inputs
+    const source = sources.get(first)
+    if (!/^(?:Shape|Size)$/.test(node.operation) && node.inputs.some((name) => fromData.has(name)))
+      for (const name of node.outputs) fromData.add(name)
+    if (source && /^(?:Identity|Cast)$/.test(node.operation)) sources.set(node.outputs[0] ?? '', source)
+    return source && node.operation === 'Gather' && fromData.has(indices) ? source : []
+  })
+}
+
 /** One use of a tensor in the graph: `node` reads the tensor as its input number `input`. */
 interface Use {
   readonly node: Node

@@ -37,6 +37,8 @@ const scriptMessage = z.discriminatedUnion('kind', [
     kind: z.literal('hello'),
     version: z.int(),
     tensors: z.array(tensor).min(1).max(50_000),
+    /** The names of the tensors that are look-up tables. */
+    tables: z.array(tensor.shape.name).max(50_000).optional(),
     /** Whether the script answers `evaluate` requests. */
     evaluates: z.boolean().default(false),
     /** Whether the script answers `validate` requests. */

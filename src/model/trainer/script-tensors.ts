@@ -7,6 +7,7 @@ import { type Hello, maxTrainerParameters } from './messages.ts'
 export interface ScriptTensors {
   /** The tensors in the order of the flat vector. */
   readonly layout: Layout
+  readonly tables?: readonly string[] | undefined
   readonly dimension: number
   readonly script: ScriptModel | undefined
   /** Where the parts of the flat vector lie in the shared memory, which has the script's own order. */
@@ -31,7 +32,10 @@ export const isBuffer = ({ name, buffer }: Hello['tensors'][number]): boolean =>
  *
  * @param isPlain whether to treat all tensors as parameters, for a swarm whose settings have no `scriptModel`
  */
-export function placeTensors({ tensors, frozen = 'none' }: Hello, isPlain: boolean): ScriptTensors | string {
+export function placeTensors(
+  { tensors, tables, frozen = 'none' }: Hello,
+  isPlain: boolean,
+): ScriptTensors | string {
   const names = new Set(tensors.map(({ name }) => name))
   if (names.size < tensors.length || names.has('__metadata__'))
     return 'two tensors have the same name, or one is named __metadata__'
@@ -53,7 +57,7 @@ export function placeTensors({ tensors, frozen = 'none' }: Hello, isPlain: boole
     else stretches.push({ start, end, shared: slot.start })
   }
   const script = isPlain ? undefined : { buffers: layoutOf(buffers).at(-1)?.end ?? 0, frozen }
-  return { layout: layoutOf(ordered), dimension, script, stretches }
+  return { layout: layoutOf(ordered), ...(tables && { tables }), dimension, script, stretches }
 }
 
 /** Returns a text that differs between models with other tensors, or with other buffers. */

@@ -68,6 +68,7 @@ interface TrainingStart {
 
 export class Trainer implements ExternalLearner {
   readonly layout: Layout
+  readonly tables: readonly string[] | undefined
   readonly firstModel: string
   readonly dimension: number
   readonly script: ScriptModel | undefined
@@ -101,6 +102,7 @@ export class Trainer implements ExternalLearner {
   readonly #late = new WeakSet<Float32Array>()
 
   constructor(script: TrainerScript, model: Float32Array, supervisor: ScriptSupervisor, log: Log) {
+    this.tables = script.tensors.tables
     this.layout = script.tensors.layout
     this.dimension = script.tensors.dimension
     this.script = script.tensors.script

@@ -9,7 +9,7 @@ import { flatten, type Layout, layoutOf, unflatten } from '../flatten.ts'
 import { freezeNormalisation } from '../graph/fixed-layers.ts'
 import { type Graph, intOf, type Tensor } from '../graph/graph.ts'
 import type { Loss } from '../graph/losses.ts'
-import { type ParameterSelection, parametersOf, separateMerged } from '../graph/parameters.ts'
+import { lookupTablesOf, type ParameterSelection, parametersOf, separateMerged } from '../graph/parameters.ts'
 import {
   evaluationGraph,
   predictionGraph,
@@ -102,6 +102,7 @@ export class GraphNetwork {
    * file.
    */
   readonly layout: Layout
+  readonly tables: readonly string[]
   /** Number of trained parameters. */
   readonly dimension: number
   readonly loss: Loss
@@ -139,6 +140,7 @@ export class GraphNetwork {
     this.layout = layoutOf(trained)
     this.dimension = this.layout.at(-1)?.end ?? 0
     const names = new Set(trained.map(({ name }) => name))
+    this.tables = lookupTablesOf(model).filter((name) => names.has(name))
     const others = [...model.initializers].filter(([name]) => !names.has(name))
     this.storedStatistics = new Map(others.filter(([name]) => statistics.has(name)))
     this.frozen = asInputs(

@@ -95,10 +95,11 @@ function alsoWithoutEvaluators(assess: (plan: ProtocolPlan) => Guarantee) {
 }
 
 /** Returns what is known about the training rounds. docs/PROOFS.md has the proof of the honest range. */
-function describeRounds({ rule }: ProtocolPlan): string {
+function describeRounds({ rule, tables }: ProtocolPlan): string {
+  const leeway = tables ? ', or in a look-up table within an n-th of the largest honest step of them' : ''
   const measured = `is not proven, and was measured with the rule ${rule.withRound ? 'history' : /\blenient\b/.test(rule.text) ? 'lenient' : 'arc>caf'}`
   return rule.isInHonestRange
-    ? `in every round, each coordinate of an honest model provably stays between honest members' values; that the model learns under attack ${measured}>clamp`
+    ? `in every round, each coordinate of an honest model provably stays between honest members' values${leeway}; that the model learns under attack ${measured}>clamp`
     : `that the rounds withstand attackers ${measured}`
 }
 

@@ -6,7 +6,7 @@
  *   update.
  * Guarantees: after the last step, peers exchange and aggregate whole models. This brings the honest models closer
  *   together; the guard says by how much. With a clamp after the rule, each coordinate of w stays between honest
- *   positions in every step. That the model learns under attack is measured, not proven.
+ *   positions in every step, up to the leeway of look-up tables. That the model learns under attack is measured, not proven.
  * Terms: a member's position is the model that it has published so far: the initial model plus all its updates. Every
  *   peer keeps track of all positions (positions.ts).
  * How, in each step, for a peer with the model w:
@@ -32,6 +32,7 @@ import type { Learner } from '../../model/learner.ts'
 import type { RunOptions } from '../protocol.ts'
 import { catchUp } from './catch-up.ts'
 import { diskStore } from './disk-store.ts'
+import { watchHeldTensors } from './held-tensors.ts'
 import { PublishedPositions } from './positions.ts'
 import {
   agreeIfDue,
@@ -61,7 +62,10 @@ export async function* localSteps(
   const store = mesh.scratch ? diskStore(mesh.scratch, w, format) : memoryStore(w.length, format)
   const first = await store.adopt(options.streamed?.firstModel ?? options.firstModel ?? w)
   const positions = new PublishedPositions(mesh, first, store, options.evaluators)
-  const memory = options.rule.withRound && new RuleMemory(mesh, options)
+  const memory = {
+    rule: options.rule.withRound && new RuleMemory(mesh, options),
+    held: options.heldTensors && watchHeldTensors(options.heldTensors),
+  }
   const run: LocalStepsRun = { mesh, learner, positions, timer, first, store, options }
   // If `follow` fails, the mesh is closed, and the next exchange fails too.
   positions.follow(signal).catch(() => {})

@@ -11,7 +11,7 @@
 import type { Kernel } from '../../gar/kernels/simd/binary.ts'
 import type { Decoded } from '../../mesh/codec.ts'
 import type { FaultKind } from '../../mesh/fault.ts'
-import { allFinite } from '../../util/typed-array.ts'
+import { allFinite, largestSize } from '../../util/typed-array.ts'
 
 export type Bits = 1 | 4 | 8
 
@@ -174,12 +174,6 @@ function levelOf(value: number, scale: number, largest: number): number {
   const level = rest > 0.5 || (rest === 0.5 && below % 2 !== 0) ? below + 1 : below
   // A scale near the smallest float32 is rounded so coarsely that a level could exceed the largest one.
   return Math.max(-largest, Math.min(largest, level))
-}
-
-function largestSize(block: Float32Array): number {
-  let largest = 0
-  for (let i = 0; i < block.length; i++) largest = Math.max(largest, Math.abs(block[i] as number))
-  return largest
 }
 
 function meanSize(block: Float32Array): number {

@@ -4,6 +4,7 @@ import { combineGathered, reportExchange } from '../../agreement/combine-gathere
 import { agreementError } from '../../agreement/errors.ts'
 import { type AgreementReport, reportWork, waitingCallback } from '../../agreement/step-report.ts'
 import type { StepTimer } from '../../agreement/step-timer.ts'
+import { leewayPass, watchClamp } from '../../gar/leeway.ts'
 import { subtractFrom } from '../../gar/threads/stored-passes.ts'
 import { collect } from '../../mesh/exchange.ts'
 import type { Mesh, Milliseconds, Step } from '../../mesh/mesh.ts'
@@ -14,6 +15,7 @@ import { averagingWait } from '../averaging-guard.ts'
 import type { RunOptions } from '../protocol.ts'
 import { difference } from '../vectors.ts'
 import { keepsOwnModelPass } from './coarse-positions.ts'
+import type { watchHeldTensors } from './held-tensors.ts'
 import { type PublishedPositions, updateTags } from './positions.ts'
 import type { Bits } from './quantisation.ts'
 import { omitRepeatedModels } from './repeated-models.ts'
@@ -40,6 +42,12 @@ export interface LocalStepsRun {
   readonly first: Position
   readonly store: RoundStore
   readonly options: RunOptions & LocalStepsOptions
+}
+
+/** What a member learns from the rounds in which it takes part. */
+interface RoundMemory {
+  readonly rule: RuleMemory | undefined
+  readonly held: ReturnType<typeof watchHeldTensors> | undefined
 }
 
 export const catchUpMs: Milliseconds = 60_000
@@ -167,13 +175,13 @@ async function waitUntilLeftBehind(
  * is the new model.
  *
  * @param memory absent while catching up. Such differences span many rounds, so they are neither judged by earlier
- *   rounds nor remembered
+ *   rounds nor remembered, and give the clamp no leeway
  */
 export function approachOthers(
   run: LocalStepsRun,
   step: Step,
   w: Float32Array,
-  memory?: RuleMemory,
+  memory?: RoundMemory,
 ): Promise<AgreementReport> {
   return run.positions.keepUnchanged(() => applyRule(run, step, w, memory))
 }
@@ -182,9 +190,9 @@ async function applyRule(
   { mesh, positions, timer, store, options }: LocalStepsRun,
   step: Step,
   w: Float32Array,
-  memory?: RuleMemory,
+  memory?: RoundMemory,
 ): Promise<AgreementReport> {
-  const { f, rule, combine, buffers = 0, onProgress, signal } = options
+  const { n, f, rule, combine, buffers = 0, tables = [], onProgress, signal } = options
   const moved = await timer.exchange(() => positions.after(step, rule.minimum(f), signal))
   const present = new Set(moved.map(({ peer }) => peer))
   // Buffers are measured from 0, because `w - (w - position)` would round them.
@@ -195,11 +203,21 @@ async function applyRule(
     invalid: [],
   }
   reportWork(onProgress, { step, phase: updateTags.phase, doing: 'rule' })
-  const used = memory ? await timer.rule(() => memory.ruleFor(differences.received)) : rule
+  const { rule: past, held } = memory ?? {}
+  const current = past ? await timer.rule(() => past.ruleFor(differences.received)) : rule
+  const clamp = held || (memory && tables.length > 0) ? watchClamp(current) : undefined
+  const used = clamp?.rule ?? current
   const sizes = rule.weighsSizes ? moved.map(({ peer, size }) => options.sizes?.get(peer) ?? size) : undefined
   const change = await timer.rule(() =>
     combineGathered(mesh, differences, { rule: used, f, own: w, sizes, combine, into: store.models.take(w) }),
   )
+  const vectors = differences.received.map(({ value }) => value)
+  const round = clamp?.roundOf(vectors, change.vector, w)
+  if (round && tables.length > 0) {
+    const added = await timer.rule(() => store.run(leewayPass, { ...round, tables, n }))
+    change.distances?.set(change.distances.map((squared, j) => Math.max(0, squared + (added[j] as number))))
+  }
+  if (round && held) await timer.rule(() => held(store, step, round, [...present].indexOf(mesh.self)))
   const after = store.models.inPlaceOf(change.vector)
   await timer.rule(() => store.run(subtractFrom, { minuend: origin, vector: change.vector, into: after }))
   const report = reportExchange(differences, change, { before: w, f, sizes })

@@ -82,6 +82,10 @@ const cases: Record<string, () => Partial<ProtocolSwarm>> = {
     const sizes = new Map([5, 300, 40, 1].map((size, k) => [memberName(k), size]))
     return { rule: 'lenient>clamp', options: { buffers: 7, combine, sizes } }
   },
+  'a look-up table, and buffers': () => ({
+    rule: 'lenient>clamp',
+    options: { buffers: 7, combine, tables: [{ name: 'rows', start: 5, end: 293 }] },
+  }),
   ...Object.fromEntries(
     Object.keys(localStepsRow.parameters).map((name) => {
       const value = otherValues[name] ?? assert.fail(`add another value of ${name} to otherValues`)

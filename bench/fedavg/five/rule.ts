@@ -1,0 +1,35 @@
+/** For run.py: reads each round's five updates as float32, lets the last site attack, and writes the rule's result. */
+import { parseAttack } from '../../../src/attack/parse-attack.ts'
+import { roundingAggregate } from '../../../src/attack/vector-attack.ts'
+import { withLeeway } from '../../../src/gar/leeway.ts'
+import { parseRule } from '../../../src/gar/pipeline.ts'
+import { seededRandom } from '../../../src/util/prng.ts'
+import { bytesOf } from '../../../src/util/typed-array.ts'
+
+const { rule: text, f, attack, tables, sizes, dimension } = JSON.parse(process.argv[2] ?? '')
+const n = sizes.length
+if (attack.includes('claim=huge')) sizes[n - 1] = 2 ** 31
+const rule = withLeeway(parseRule(text), { tables, n })
+const aggregate = roundingAggregate((vectors) => rule(vectors, f, { sizes }))
+const forge = attack === 'none' ? undefined : parseAttack(attack).forge?.()
+if (attack !== 'none' && forge === undefined) throw new Error(`${attack} needs daemons`)
+
+const all = new Float32Array(n * dimension)
+const honest = Array.from({ length: n - 1 }, (_, j) => all.subarray(j * dimension, (j + 1) * dimension))
+const own = all.subarray(-dimension)
+const view = {
+  honest,
+  own,
+  colluding: [own],
+  sizes: sizes.slice(0, -1),
+  attackers: 1,
+  rank: 0,
+  aggregate,
+  random: seededRandom(1),
+}
+let filled = 0
+for await (const piece of process.stdin) {
+  bytesOf(all).set(piece, filled)
+  filled = (filled + piece.length) % all.byteLength
+  if (filled === 0) process.stdout.write(bytesOf(rule([...honest, forge?.(view) ?? own], f, { sizes })))
+}
