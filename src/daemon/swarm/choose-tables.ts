@@ -1,11 +1,12 @@
 /** Decides which tensors are look-up tables. Only the founder does, so all members have the same, whatever their scripts say. */
 import type { TensorRange } from '../../gar/leeway.ts'
+import type { Protocol, ProtocolPlan } from '../../protocols/protocol.ts'
 import { signedTables } from '../../settings/lookup-tables.ts'
 import { valueAt } from '../../util/settings-table.ts'
 import { daemonError } from '../errors.ts'
-import type { ResolvedSwarm } from './resolve-swarm.ts'
+import type { SwarmSettings } from './swarm-schema.ts'
 
-type Swarm = Pick<ResolvedSwarm, 'settings' | 'plan' | 'protocol'>
+type Swarm = { readonly settings: SwarmSettings; readonly plan: ProtocolPlan; readonly protocol: Protocol }
 
 interface ModelTensors {
   /** The trained tensors, without buffers. */
