@@ -91,6 +91,7 @@ export async function findingsOf(sites: Sites, { seed, mistake, attacker }: Run)
     tracker.recordEvaluation(step, await learner.evaluate({ samples: evaluation.samples, checksLabels }))
   }
   for (const site of peers.keys()) await measure(site, 0)
+  const { attackedVectors } = arm.protocol
   await runSimulatedSwarm({
     ...plan,
     seed,
@@ -98,8 +99,7 @@ export async function findingsOf(sites: Sites, { seed, mistake, attacker }: Run)
     protocol: {
       ...arm.protocol,
       describe: (_, members) => arm.protocol.describe(plan, members),
-      attackedVectors:
-        arm.protocol.attackedVectors && ((mesh) => arm.protocol.attackedVectors?.(mesh, plan) as never),
+      ...(attackedVectors && { attackedVectors: (mesh) => attackedVectors(mesh, plan) }),
       run: (mesh, learner, options) => arm.protocol.run(mesh, learner, { ...options, ...plan, combine }),
     },
     learner: (site) => learners[site] as Learner,

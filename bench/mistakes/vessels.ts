@@ -15,7 +15,7 @@ function startPython() {
   const answers = createInterface(child.stdout)[Symbol.asyncIterator]()
   return async (request: object) => {
     child.stdin.write(`${JSON.stringify(request)}\n`)
-    return JSON.parse((await answers.next()).value)
+    return JSON.parse((await answers.next()).value ?? '')
   }
 }
 let python: ReturnType<typeof startPython> | undefined

@@ -61,7 +61,7 @@ export class LabelChecker {
     const first = (i: number) => (stride > 1 ? firstLogit(this.#layout, i) : i * width)
     for (let i = 0; i < labels.length; i++) {
       const label = Number(labels[i])
-      const column = this.#columns.get(isExclusive ? label : labelAt(this.#layout, i))
+      const column: number | undefined = this.#columns.get(isExclusive ? label : labelAt(this.#layout, i))
       if (column === undefined || !(label >= 0)) continue
       // An independent label is a pair of classes of its own: absent and present.
       const key = isExclusive ? column : 2 * column + Number(label > 0.5)

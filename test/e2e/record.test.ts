@@ -24,6 +24,8 @@ test('verify accepts the model, names the signers and proves the fault; it refus
   const [aarau = '', basel = '', chur = '', davos = '', eve = ''] = swarm.data
   const { peer: liar } = await waitForStatus(eve, () => true)
   await waitForStatus(aarau, ({ step, roster }) => step === 3 && roster?.equivocators.includes(liar) === true)
+  const advice = new RegExp(`^FINDING_ATTACKER: The member Eve .* members remove ${liar} --data `)
+  await waitForStatus(aarau, ({ warnings = [] }) => warnings.some(({ message }) => advice.test(message)))
   await members(['remove', 'Eve'], { data: aarau, json: false, outsideProof: false }, () => {})
   await waitForStatus(basel, ({ members }) => members.length === 4)
   while (!/"rounds":\[\[1,3\]\]/.test(await readFile(join(basel, 'journal.json'), 'utf8')))
