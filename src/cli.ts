@@ -5,8 +5,7 @@ import { declareAudit } from './commands/audit/declare.ts'
 import { declareDoctor } from './commands/doctor/declare.ts'
 import * as models from './commands/models/declare.ts'
 import * as research from './commands/research/declare.ts'
-import type { CommandContext } from './commands/shared/declaration.ts'
-import { commandError } from './commands/shared/errors.ts'
+import { type CommandContext, checkWaysBack } from './commands/shared/declaration.ts'
 import { type ExitCode, exitCodeOf, exitCodes } from './commands/shared/exit-codes.ts'
 import { onStopRequest } from './commands/shared/stop-requests.ts'
 import { flushOutput, onOutputFailure, Screen } from './commands/shared/terminal.ts'
@@ -14,7 +13,6 @@ import { declareSupport } from './commands/support/declare.ts'
 import * as swarm from './commands/swarm/declare.ts'
 import { declareVerify } from './commands/verify/declare.ts'
 import { withoutCredentials } from './util/credentials.ts'
-import { listedWaysBack, waysBack } from './util/ways-back.ts'
 
 /** The commands, in the order of `medoid --help`. */
 const declarations = [
@@ -84,12 +82,7 @@ const program = new Command('medoid')
   .configureHelp({ optionDescription })
   .configureOutput({ outputError: (text, write) => write(withoutCredentials(text)) })
   .exitOverride()
-  .hook('preAction', () => {
-    const value = listedWaysBack().find((word) => !waysBack.some((way) => way === word))
-    const allowed = `one of ${waysBack.join(', ')}`
-    if (value)
-      throw commandError({ code: 'COMMAND_BAD_OPTION', option: 'A word of MEDOID_COMPAT', value, allowed })
-  })
+  .hook('preAction', checkWaysBack)
   .addHelpText(
     'after',
     `

@@ -41,12 +41,12 @@ class Farewell:
     def enter_loop(self) -> None:
         """Remembers the innermost function of the script that has a loop, or else the outermost one."""
         self._calls = _stack_to(lambda frame: _may_have_rounds(frame.f_code))
-        self._loop, self._is_in_round = self._calls[-1].frame, True
+        self._loop, self._is_in_round = self._calls[-1][0], True
 
     def end_round(self) -> None:
         if self._loop is not None:
             calls = _stack_to(lambda frame: frame is self._loop)
-            self._calls, self._is_in_round = calls if calls[-1].frame is self._loop else [], False
+            self._calls, self._is_in_round = calls if calls[-1][0] is self._loop else [], False
             self._sends.update((frame.f_code, offset) for frame, offset in calls)
 
     def end_loop(self) -> None:
@@ -89,10 +89,10 @@ def _failure(error: object) -> Report:
 def _stack_to(is_last: Callable[[FrameType], bool]) -> list[Call]:
     """Begins above the method of `Farewell`, whose frame would keep the stack alive in a cycle."""
     frame = sys._getframe(2)
-    calls = [Call(frame, frame.f_lasti)]
+    calls = [(frame, frame.f_lasti)]
     while frame.f_back is not None and not is_last(frame):
         frame = frame.f_back
-        calls.append(Call(frame, frame.f_lasti))
+        calls.append((frame, frame.f_lasti))
     return calls
 
 

@@ -6,7 +6,7 @@ import dis
 import inspect
 from collections import defaultdict
 from types import CodeType, FrameType
-from typing import Collection, Iterable, NamedTuple, Sequence
+from typing import Collection, Iterable, Sequence, Tuple
 
 from ._origin import is_library
 
@@ -14,12 +14,8 @@ JUMPS = frozenset((*dis.hasjabs, *dis.hasjrel))
 _NO_NEXT = ("RETURN_V", "RETURN_C", "RAISE", "RERAISE", "JUMP_FORWARD", "JUMP_BACKWARD", "JUMP_ABSOLUTE")
 _KEEP_TRUTH = ("TO_BOOL", "COPY", "DUP_TOP", "EXTENDED_ARG")
 
-
-class Call(NamedTuple):
-    """A frame, and the place where it waited for `receive` or `send`."""
-
-    frame: FrameType
-    offset: int
+#: A frame, and the offset at which it waited for `receive` or `send`.
+Call = Tuple[FrameType, int]
 
 
 def has_returned(frame: FrameType) -> bool:

@@ -154,17 +154,6 @@ export function isExternal(learner: Learner): learner is ExternalLearner {
   return 'firstModel' in learner
 }
 
-/** Returns the number of training records, or 0 unless `size` is a method that returns a number. */
-export function sizeOf(learner: Learner): number {
-  try {
-    const size: unknown = learner.size?.()
-    if (size instanceof Promise) size.catch(() => {})
-    return typeof size === 'number' && size > 0 ? size : 0
-  } catch {
-    return 0
-  }
-}
-
 /**
  * Returns a learner with the methods in `changes`. All other methods are those of `learner`. If `gradient` or `apply`
  * changes, the result lacks `learner.takeSteps`, which would bypass the change. The same holds for `parameters` and

@@ -1,6 +1,9 @@
 /** What the declarations of all commands share: their context, common options, and parsers for values. */
+
 import { InvalidArgumentError, Option } from 'commander'
+import { listedWaysBack, waysBack } from '../../model/trainer/ways-back.ts'
 import { backendChoices, kernelChoices } from './choices.ts'
+import { commandError } from './errors.ts'
 import type { ExitCode } from './exit-codes.ts'
 import type { Screen } from './terminal.ts'
 
@@ -56,4 +59,11 @@ export function decimalNumber(value: string): number {
   if (!/^\d{1,9}(?:\.\d{1,17})?$/.test(value))
     throw new InvalidArgumentError('It must be a number, such as 2.5.')
   return Number(value)
+}
+
+export function checkWaysBack(): void {
+  const value = listedWaysBack().find((word) => !waysBack.some((way) => way === word))
+  const allowed = `one of ${waysBack.join(', ')}`
+  if (value)
+    throw commandError({ code: 'COMMAND_BAD_OPTION', option: 'A word of MEDOID_COMPAT', value, allowed })
 }

@@ -6,6 +6,7 @@ import { daemonError } from '../../daemon/errors.ts'
 import { isInUse, readLockHolder } from '../../daemon/state/state-directory.ts'
 import { askStatus, explainSilence } from '../../daemon/status/control-socket.ts'
 import type { DaemonStatus } from '../../daemon/status/status.ts'
+import { isRestored } from '../../model/trainer/ways-back.ts'
 import {
   countTimes,
   type MemberView,
@@ -24,7 +25,6 @@ import {
   formatDuration,
   shortStanding,
 } from '../../util/format.ts'
-import { isRestored } from '../../util/ways-back.ts'
 import { stateRoot } from '../shared/choices.ts'
 import { printEarlierRuns } from '../shared/earlier-runs.ts'
 import { readRecordedPeer } from '../shared/last-run.ts'

@@ -1,11 +1,12 @@
 /** A member's waiting (mesh/patience.ts), and its counts of the steps in which it has trained. */
 import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
 import { Patience, type WorkClaim } from '../../mesh/patience.ts'
-import { isExternal, sizeOf } from '../../model/learner.ts'
+import { isExternal } from '../../model/learner.ts'
 import { systemClock } from '../../peer/base/system.ts'
 import { peerError } from '../../peer/errors.ts'
 import type { Note } from '../../peer/services/member-notes.ts'
 import type { Sharing } from '../../peer/services/share-with-members.ts'
+import { learnerSize } from '../../protocols/learner-size.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import type { MissCause } from '../../util/format.ts'
 import { logLineOf } from '../../util/log.ts'
@@ -57,7 +58,7 @@ export async function openPace(
   }
 
   const ownClaim = (): WorkClaim => ({
-    size: !tellsSize ? 0 : script && answeredStep === 0 ? null : sizeOf(learner),
+    size: !tellsSize ? 0 : script && answeredStep === 0 ? null : learnerSize(learner),
     isWorking:
       tracker.isTakingPart && overtaken === undefined && (isPrivate || script?.health?.() !== 'restarting'),
     voteMs,

@@ -15,7 +15,6 @@ import { withoutCredentials } from '../../util/credentials.ts'
 import type { StoredBytes } from '../../util/stored-data.ts'
 import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
 import { allFinite } from '../../util/typed-array.ts'
-import { isRestored } from '../../util/ways-back.ts'
 import { modelError } from '../errors.ts'
 import { DiscardWatch, watchedLength } from './discard-watch.ts'
 import {
@@ -31,6 +30,7 @@ import { type EnvironmentOptions, pythonFolder, scriptEnvironment } from './scri
 import { type ScriptExit, ScriptProcess } from './script-process.ts'
 import { isBuffer, placeTensors, type ScriptTensors } from './script-tensors.ts'
 import { SharedModel } from './shared-model.ts'
+import { isRestored } from './ways-back.ts'
 
 export interface TrainerScriptOptions extends EnvironmentOptions {
   /** The command that starts the script. A shell runs it. */

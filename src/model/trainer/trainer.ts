@@ -12,7 +12,6 @@ import { type CodedError, isCodedError } from '../../util/coded-error.ts'
 import type { Log } from '../../util/log.ts'
 import type { StoredBytes } from '../../util/stored-data.ts'
 import { freeArray } from '../../util/typed-array.ts'
-import { isRestored } from '../../util/ways-back.ts'
 import { type ModelProblem, modelError } from '../errors.ts'
 import { type Layout, requireLength } from '../flatten.ts'
 import type {
@@ -29,6 +28,7 @@ import { ScriptSupervisor, type TrainerOptions } from './script-supervisor.ts'
 import { firstModelDigest } from './script-tensors.ts'
 import type { ScriptWarnings } from './script-warnings.ts'
 import type { TrainerScript, Training } from './trainer-script.ts'
+import { isRestored } from './ways-back.ts'
 
 export type { TrainerOptions }
 

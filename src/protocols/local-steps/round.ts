@@ -7,10 +7,11 @@ import type { StepTimer } from '../../agreement/step-timer.ts'
 import { subtractFrom } from '../../gar/threads/stored-passes.ts'
 import { collect } from '../../mesh/exchange.ts'
 import type { Mesh, Milliseconds, Step } from '../../mesh/mesh.ts'
-import { type Learner, sizeOf } from '../../model/learner.ts'
+import type { Learner } from '../../model/learner.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import type { StoredBytes } from '../../util/stored-data.ts'
 import { averagingWait } from '../averaging-guard.ts'
+import { learnerSize } from '../learner-size.ts'
 import type { RunOptions } from '../protocol.ts'
 import { difference } from '../vectors.ts'
 import { keepsOwnModelPass } from './coarse-positions.ts'
@@ -93,7 +94,7 @@ export async function exchangePositions(
   u: Float32Array | undefined,
 ): Promise<boolean> {
   const { learner, positions, timer } = run
-  const encode = (model: Float32Array | StoredBytes) => positions.encodeMove(model, sizeOf(learner))
+  const encode = (model: Float32Array | StoredBytes) => positions.encodeMove(model, learnerSize(learner))
   const update = await (u ? encode(u) : learner.readInPlace?.(encode))
   if (update === undefined) throw agreementError({ code: 'AGREEMENT_DIVERGED', step, phase: 'model' })
   return (

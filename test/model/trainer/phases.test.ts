@@ -202,7 +202,7 @@ for name in ("addaudithook", "settrace", "_getframe"): spy(sys, name)
 spy(ast, "parse"), spy(linecache, "getlines"), spy(dis, "get_instructions"), spy(gc, "get_objects")
 atexit.register(lambda: save(sorted(used)))
 `
-  const plain = 'swarm = medoid.join(model)\nwhile swarm.receive(): train()'
+  const plain = 'swarm = medoid.join(model)\ndef main():\n    while swarm.receive(): train()\nmain()'
   for (const [body, prefix, expected] of [
     [plain, '', ['_getframe', 'addaudithook', 'get_instructions']],
     [plain, 'MEDOID_WATCH=0', []],
