@@ -398,6 +398,13 @@ export class TrainerScript {
     this.#socket = socket
     // The exit code says more than this error. It only shows that the script has closed without reading.
     socket.on('error', () => (this.#hasUnread = true))
+    // A failed write would destroy the socket, and with it the script's unread farewell.
+    const write = socket._write.bind(socket)
+    socket._write = (chunk, encoding, done) =>
+      write(chunk, encoding, (error) => {
+        this.#hasUnread ||= Boolean(error)
+        done()
+      })
     socket.on('close', () => {
       const fail = () => this.#fail(badMessage('the script closed its connection and goes on running'))
       if (!this.#isEnding) setTimeout(fail, exitMs).unref()

@@ -1,6 +1,6 @@
 /** A script's results and local tensors in every phase, and the form `with medoid.join(model) as swarm`. */
 import assert from 'node:assert/strict'
-import { existsSync } from 'node:fs'
+import { existsSync, writeFileSync } from 'node:fs'
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -92,6 +92,31 @@ test('a break in the block is a vote, and the one start gets the final model', w
   await trainer.load(Float32Array.of(7, 0, 0))
   assert.deepEqual([await trainer.finish(), warningsOf(trainer)], [undefined, ''])
   assert.deepEqual([await hasVoted(trainer), trainer.validates, await saved()], [true, true, [7]])
+})
+
+test('a vote is heard although the next request finds the script gone', withPython, async (t) => {
+  const { command, state } = await script(
+    t,
+    `atexit.register(lambda: (os.closerange(3, 99), save(), os._exit(0)))
+swarm = medoid.join(model)
+while swarm.receive():
+    train()
+    if swarm.round == 1: break
+while not os.path.exists("go"): pass`,
+  )
+  let isLeaving = false
+  // This runs right before each request, and keeps medoid from reading meanwhile.
+  const swarms = async () => {
+    if (isLeaving) writeFileSync(join(state, 'go'), '')
+    while (isLeaving && !existsSync(join(state, 'saved')));
+    return []
+  }
+  const leaver = await TrainerScript.start({ command, swarms, timeoutMs: undefined, onOutput() {}, signal })
+  t.after(() => leaver.stop())
+  const train = (step: number) => leaver.train(new Float32Array(3), { step }, async () => {})
+  await train(1)
+  isLeaving = true
+  await assert.rejects(train(2), { code: 'MODEL_TRAINER_LEFT' })
 })
 
 test('an exception that leaves the block is no vote, also if it is caught', withPython, async (t) => {
