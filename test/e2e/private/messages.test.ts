@@ -34,6 +34,7 @@ const protocols: Readonly<Record<ProtocolName, string | null>> = {
   file: carrier,
   datagram: null,
   metrics: null,
+  results: null,
   statistics: null,
 }
 const files: Readonly<Record<FileName, string | null>> = {
