@@ -330,7 +330,7 @@ export class RecoveryRules {
    */
   decide(now: Milliseconds, modelsOf: Step): RecoveryAction {
     this.#startedAt ??= now
-    const { window } = this.#settings
+    const { window, steps } = this.#settings
     const { reached } = this
     // Another member has a message by this member that is later than the reservation on disk. So the state
     // directory was restored from a copy. Skip one more step, because this member may have published a message
@@ -349,8 +349,10 @@ export class RecoveryRules {
     // BEHIND: the other members no longer keep the messages of this member's step.
     if (reached > this.#at + window)
       return this.#wait(this.#nextBlock(Math.max(reached, this.#floor)), 'behind')
-    // ADOPT: take over the latest model that n - f members have sent.
-    if (this.#mode === 'WAIT' && modelsOf > this.#model) return { is: 'adopt', step: modelsOf }
+    // ADOPT: take over the latest model that n - f members have sent. But not that of the first step, in which the
+    // others wait for this member: a fast member's vector can arrive before the last hello.
+    const isAwaited = this.#isAtStart && modelsOf === this.#at && modelsOf < steps
+    if (this.#mode === 'WAIT' && modelsOf > this.#model && !isAwaited) return { is: 'adopt', step: modelsOf }
     // LEAVE: n - f members are present, but the step does not end, because some of them publish only in later
     // steps.
     const leaveAt = this.#leaveAt(now)

@@ -48,6 +48,15 @@ test('members begin when all are ready, or when enough are ready after the timeo
   assert.deepEqual(decisions(rules, 1), [{ is: 'learn', step: 1 }])
 })
 
+test('a member takes the first step although the vectors of the others overtake their hellos', () => {
+  const rules = rulesOf()
+  rules.start()
+  for (const peer of ['b', 'c', 'd']) rules.heardStep(peer, 1)
+  assert.deepEqual(decisions(rules, 0, 1), [])
+  for (const peer of ['b', 'c']) rules.heardHello(peer, 1, 0)
+  assert.deepEqual(decisions(rules, 1, 1), [{ is: 'learn', step: 1 }])
+})
+
 test('a restarted member publishes nothing of a block that it had reserved, and returns with the model of the others', () => {
   const rules = rulesOf({ floor: 16, modelStep: 10 })
   assert.deepEqual(rules.start(), { is: 'wait', from: 17, why: 'start' })
