@@ -1,14 +1,15 @@
 /**
  * Plays schedules of failures with whole daemons in virtual time (docs/TESTING.md). Exits with 1 if a schedule
- * violates an invariant. Without `--protocol`, the seed chooses one. With `LOG=1`, prints the logs of all daemons.
+ * violates an invariant. Without `--protocol`, half of the seeds play `default`, the settings of `medoid init`.
+ * With `LOG=1`, prints the logs of all daemons.
  *
- *     npm run life-cycle:daemons -- [--schedules 17] [--seed 1] [--protocol NAME] [--jobs CORES] [--real-crypto]
+ *     npm run life-cycle:daemons -- [--schedules 34] [--seed 1] [--protocol NAME] [--jobs CORES] [--real-crypto]
  */
 import { fork } from 'node:child_process'
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { z } from 'zod'
-import { playSchedule, swarmNames } from '../test/virtual/schedule.ts'
+import { playSchedule, swarmNames, swarmOfSeed } from '../test/virtual/schedule.ts'
 
 type Outcome = Awaited<ReturnType<typeof playSchedule>> | { readonly violation: string }
 
@@ -20,7 +21,7 @@ function readOptions() {
   })
   const { data, error } = z
     .object({
-      schedules: whole.default(swarmNames.length),
+      schedules: whole.default(2 * (swarmNames.length - 1)),
       seed: whole.default(1),
       protocol: z.enum(swarmNames).optional(),
       jobs: whole.default(Math.min(availableParallelism(), 8)),
@@ -32,7 +33,7 @@ function readOptions() {
 }
 
 const options = readOptions()
-const protocolOf = (seed: number) => options.protocol ?? swarmNames[seed % swarmNames.length] ?? 'learn'
+const protocolOf = (seed: number) => options.protocol ?? swarmOfSeed(seed)
 
 /** A schedule takes seconds. After this much real time, it is in an endless loop. */
 const maxScheduleMs = 600_000

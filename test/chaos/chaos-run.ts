@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Repair } from '../hosts/link-faults.ts'
 import { type Fault, faultKinds } from './faults.ts'
 import { Member, type MemberContext } from './member.ts'
-import { calmSteps, memberCount } from './task.ts'
+import { calmSteps } from './task.ts'
 
 /** Steps before the first fault. */
 export const warmUpSteps = 2
@@ -53,7 +53,7 @@ export class ChaosRun {
 
   /** Starts the members, and waits until all of them learn. */
   async gather(): Promise<void> {
-    for (let i = 0; i < memberCount; i++) this.members.push(await Member.create(this.#context, i))
+    for (let i = 0; i < this.#context.task.n; i++) this.members.push(await Member.create(this.#context, i))
     const [founder, ...joiners] = this.members
     founder?.start()
     await this.#until('the founder listens', () => founder?.status !== undefined)
@@ -107,7 +107,7 @@ export class ChaosRun {
     const old = this.members[position]
     old?.kill()
     this.#note(`member ${position} is gone`)
-    const newcomer = await Member.create(this.#context, memberCount + position)
+    const newcomer = await Member.create(this.#context, this.#context.task.n + position)
     newcomer.start({ kind: 'join', address: this.honest.at(-1)?.status?.addresses[0] ?? '' })
     await this.#until('the newcomer has reached a member', () => newcomer.status !== undefined)
     const change = { out: old?.status?.peer ?? '', in: newcomer.status?.peer ?? '' }

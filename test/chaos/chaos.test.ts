@@ -5,9 +5,9 @@ import { faultKinds, planFaults } from './faults.ts'
 import { Invariants } from './invariants.ts'
 
 test('a seed determines the faults; ten minutes have every kind and a power cut, and all faults end', () => {
-  const faults = planFaults('mixed', 7, 120)
-  assert.deepEqual(faults, planFaults('mixed', 7, 120))
-  assert.notDeepEqual(faults, planFaults('mixed', 8, 120))
+  const faults = planFaults('mixed', 7, 120, 8)
+  assert.deepEqual(faults, planFaults('mixed', 7, 120, 8))
+  assert.notDeepEqual(faults, planFaults('mixed', 8, 120, 8))
   assert.deepEqual(new Set(faults.map(({ kind }) => kind)), new Set(Object.keys(faultKinds)))
   assert.ok(faults.some(({ kind, victims }) => kind === 'kill' && victims.length === 8))
   assert.ok(faults.every(({ from, until }) => from < until && until <= 120))

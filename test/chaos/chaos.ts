@@ -1,9 +1,11 @@
-/** `npm run chaos`: eight daemons under real faults. docs/TESTING.md explains it. Exits with 1 if an invariant is violated. */
+/** `npm run chaos`: daemons under real faults. docs/TESTING.md explains it. Exits with 1 if an invariant is violated. */
+
 import { glob, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { runSimulatedSwarm } from '../../src/lab/run/simulated-swarm.ts'
+import { withMomentum } from '../../src/model/training/momentum.ts'
 import { TestNetwork } from '../hosts/namespaces.ts'
 import { ChaosRun, warmUpSteps } from './chaos-run.ts'
 import { planFaults, schedules } from './faults.ts'
@@ -16,7 +18,8 @@ interface Flags {
   readonly steps?: number
   readonly faults: keyof typeof schedules
   readonly replace: string
-  readonly protocol: string
+  readonly members: number
+  readonly protocol?: string
 }
 
 const atLeast = (least: number) => (text: string) => {
@@ -26,11 +29,12 @@ const atLeast = (least: number) => (text: string) => {
 
 /** The accuracy of the same swarm, with its attacker but without faults, in the simulator. */
 async function referenceAccuracy(task: Task): Promise<number> {
-  const { plan, protocol } = swarmOf(task)
+  const { plan, protocol, settings } = swarmOf(task)
   const first = taskLearner(task, 0)
   await runSimulatedSwarm({
     ...{ ...plan, ...task, protocol },
-    learner: (position) => (position === 0 ? first : taskLearner(task, position)),
+    learner: (position) =>
+      withMomentum(position === 0 ? first : taskLearner(task, position), settings.training.momentum),
     attacks: new Map([[liar.position, liar.attack]]),
   })
   return (await first.evaluate()).accuracy
@@ -46,18 +50,20 @@ const flags = new Command('npm run chaos --')
       .choices(['0', '1', '2'])
       .default('0'),
   )
-  .option('--protocol <protocol>', 'local-steps or learn', 'local-steps:local=4')
+  .option('--protocol <protocol>', 'local-steps or learn (default: that of medoid init)')
+  .option('--members <number>', 'members, of which one attacks', atLeast(5), 8)
   .parse()
   .opts<Flags>()
 const { minutes, seed, protocol, steps = warmUpSteps + 12 * minutes + calmSteps } = flags
-const task = { seed, protocol, steps }
+const task = { seed, n: flags.members, protocol, steps }
+const { agreement } = swarmOf(task).settings
 const ticks = steps - warmUpSteps - calmSteps
-const faults = planFaults(flags.faults, seed, ticks)
+const faults = planFaults(flags.faults, seed, ticks, task.n)
 const reference = await referenceAccuracy(task)
 const network = await TestNetwork.create()
 const directory = await mkdtemp(join(tmpdir(), 'medoid-chaos-'))
 console.log(
-  `chaos: ${minutes} minutes, seed ${seed}, ${steps} steps of ${protocol}; logs and report in ${directory}`,
+  `chaos: ${minutes} minutes, seed ${seed}, ${steps} steps of ${agreement.protocol} with ${agreement.rule}; logs and report in ${directory}`,
 )
 
 const invariants = new Invariants()

@@ -2,7 +2,6 @@
 import { permutation, seededRandom } from '../../src/util/prng.ts'
 import { delayPackets, filterPackets, type Repair } from '../hosts/link-faults.ts'
 import type { Member } from './member.ts'
-import { memberCount } from './task.ts'
 
 type Inject = (
   victims: readonly Member[],
@@ -50,17 +49,15 @@ export interface Fault {
   readonly strength: number
 }
 
-const everybody = Array.from({ length: memberCount }, (_, i) => i)
-
 /** Every 4 ticks a fault of 0.4 to 20 ticks, each kind equally often. Every 120 ticks all members are killed at once. */
-function mixed(seed: number, ticks: number): Fault[] {
+function mixed(seed: number, ticks: number, n: number): Fault[] {
   const random = seededRandom(seed, 'faults')
   const kinds = Object.keys(faultKinds) as Fault['kind'][]
   const faults: Fault[] = []
   for (let tick = 0; tick < ticks; )
     for (const index of permutation(kinds.length, random)) {
       const kind = kinds[index] ?? 'kill'
-      const victims = [...permutation(memberCount, random)].slice(0, 1 + random.below(faultKinds[kind].most))
+      const victims = [...permutation(n, random)].slice(0, 1 + random.below(faultKinds[kind].most))
       const from = tick + 4 * random.uniform()
       faults.push({
         kind,
@@ -71,17 +68,18 @@ function mixed(seed: number, ticks: number): Fault[] {
       })
       tick += 4
     }
+  const everybody = Array.from({ length: n }, (_, i) => i)
   for (let from = 40 + 40 * random.uniform(); from < ticks; from += 120)
     faults.push({ kind: 'kill', victims: everybody, from, until: from + 1, strength: 1 })
   return faults
 }
 
 /** Every 50 ticks the next member is killed, stopped or cut off, for 1 to 100 ticks. */
-function absences(seed: number, ticks: number): Fault[] {
+function absences(seed: number, ticks: number, n: number): Fault[] {
   const random = seededRandom(seed, 'faults')
   return Array.from({ length: Math.ceil(ticks / 50) }, (_, i) => ({
     kind: (['kill', 'stop', 'partition'] as const)[i % 3] ?? 'kill',
-    victims: [i % memberCount],
+    victims: [i % n],
     from: 50 * i,
     until: 50 * i + 1 + random.below(100),
     strength: 1,
@@ -92,8 +90,13 @@ function absences(seed: number, ticks: number): Fault[] {
 export const schedules = { mixed, absences, none: (): Fault[] => [] }
 
 /** The faults of a seed. All of them end within `ticks`. */
-export function planFaults(schedule: keyof typeof schedules, seed: number, ticks: number): Fault[] {
-  return schedules[schedule](seed, ticks)
+export function planFaults(
+  schedule: keyof typeof schedules,
+  seed: number,
+  ticks: number,
+  n: number,
+): Fault[] {
+  return schedules[schedule](seed, ticks, n)
     .filter(({ from }) => from < ticks)
     .map((fault) => ({ ...fault, until: Math.min(ticks, fault.until) }))
 }

@@ -1,34 +1,34 @@
 /** What the swarm learns under chaos: a linear classifier of noisy points, so small that it costs almost no CPU. */
 import { parseAttack } from '../../src/attack/parse-attack.ts'
-import { resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
 import type { Learner } from '../../src/model/learner.ts'
 import { type Random, seededRandom } from '../../src/util/prng.ts'
+import { initSwarm } from '../init-swarm.ts'
 
 /** The settings of one run. */
 export interface Task {
   readonly seed: number
-  readonly protocol: string
+  readonly n: number
+  /** @default that of `medoid init` */
+  readonly protocol: string | undefined
   readonly steps: number
 }
 
-export const memberCount = 8
 /** The attacker's position, and an attack that ruins plain averaging. */
-export const liar = { position: 7, attack: parseAttack('sign-flip:scale=10') }
+export const liar = { position: 3, attack: parseAttack('sign-flip:scale=10') }
 /** The last steps have no faults, and a learning rate of 0: a model that the faults ruined is not learned anew. */
 export const calmSteps = 48
 
 const classes = 10
 const features = 32
 const dimension = classes * features
-const batch = 16
+const batch = 8
 const testSamples = 2000
 
-/** The swarm of a run. Its deadlines and its window are the defaults. */
-export function swarmOf({ seed, protocol, steps }: Task) {
-  return resolveSwarm({
-    ...{ n: memberCount, f: 1, seed, model: dimension, saveEverySteps: 2 },
-    training: { steps, momentum: 0 },
-    agreement: { protocol },
+/** The swarm of a run. Its rules, momentum, deadlines, window and saves are those of `medoid init`. */
+export function swarmOf({ seed, n, protocol, steps }: Task) {
+  return initSwarm({
+    ...{ n, seed, model: dimension, training: { steps }, agreement: { protocol } },
+    evaluation: { everySteps: 0 },
     // Whole models are pulled, like those of a real size.
     limits: { inlineBytes: 1024, readyTimeoutMs: 600_000, lingerMs: 240_000 },
   })
@@ -58,6 +58,7 @@ export function taskLearner({ seed, steps }: Task, position: number): Learner {
   }
   return {
     dimension,
+    size: () => 100 * (1 + (position % 3)),
     async gradient({ step }) {
       const random = seededRandom(seed, 'batch', position, step)
       const gradient = new Float32Array(dimension)

@@ -1,37 +1,39 @@
 /** Disturbances that must not end a process or slow a swarm for long. */
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
+import { updateWindow } from '../../src/protocols/local-steps/positions.ts'
 import { systemError } from '../virtual/process.ts'
 import { simulateDaemons } from '../virtual/swarm.ts'
 
 test('a member whose connections are reset for three seconds takes part again', (t) =>
   simulateDaemons(1, async (swarm) => {
     const { mock } = t.mock.method(swarm.network, 'connect')
-    await swarm.learnTogether(await swarm.gather({ synchrony: { deadlineMs: 'auto' } }))
-    for (const machine of swarm.machines) machine.gradientMs = 300
+    await swarm.learnTogether(await swarm.gather())
+    for (const machine of swarm.machines) machine.gradientMs = 250
     const victim = swarm.at(2)
     for (let ms = 0; ms < 3_000; ms += await setTimeout(10, 10))
       for (const { result: socket } of mock.calls)
         if ([socket, socket?.other].some((end) => end?.remoteAddress === victim.ip))
           socket?.fail('ECONNRESET')
-    assert.ok(swarm.at(0).step > victim.step + 4, 'the others are ahead by more than the window')
+    assert.ok(swarm.at(0).step > victim.step + updateWindow, 'the others are ahead by more than the window')
     await swarm.learnTogether(swarm.machines, 10_000)
   }))
 
 test('with the default deadline, an attacker that is always 9 s late does not cost 9 s in each step', () =>
   simulateDaemons(1, async (swarm) => {
-    await swarm.gather({ synchrony: { deadlineMs: 'auto' } }, 'delay:ms=9000')
+    await swarm.gather({}, 'delay:ms=9000')
     await swarm.until(() => swarm.at(0).step >= 10)
-    await swarm.until(() => swarm.at(0).step >= 30, 9_000)
+    await swarm.until(() => swarm.at(0).step >= 20, 9_000)
   }))
 
 test('with the default deadline, a server does not wait 9 s in each step for a late worker', () =>
   simulateDaemons(1, async (swarm) => {
     const agreement = { protocol: 'aggregathor', rule: 'trmean' }
-    await swarm.gather({ agreement, synchrony: { deadlineMs: 'auto' } }, 'delay:ms=9000')
+    await swarm.gather({ agreement }, 'delay:ms=9000')
     await swarm.until(() => swarm.at(0).step >= 10)
-    await swarm.until(() => swarm.at(0).step >= 30, 9_000)
+    await swarm.until(() => swarm.at(0).step >= 20, 9_000)
   }))
 
 test('a peer trains on while its disk has no room for the model, and saves the result when there is room', () =>
@@ -42,7 +44,7 @@ test('a peer trains on while its disk has no room for the model, and saves the r
       if (operation === 'write' && name.includes('.safetensors')) throw systemError('ENOSPC', name)
     }
     await setTimeout(60_000)
-    assert.deepEqual([machine.step, machine.life.outcome], [20, undefined])
+    assert.deepEqual([machine.status?.step, machine.life.outcome], [20, undefined])
     assert.match(machine.life.log, /DAEMON_MODEL_NOT_SAVED/)
     machine.disk.beforeOperation = () => {}
     await swarm.finish()

@@ -8,16 +8,9 @@ import { returningSwarms, type SwarmName, swarmNames } from '../virtual/schedule
 import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 import { shortOrFull } from './length.ts'
 
-const play = (scenario: (swarm: VirtualSwarm) => Promise<void>, seed = 1) =>
-  simulateDaemons(seed, scenario, { cheapCrypto: true })
+const play = (scenario: (swarm: VirtualSwarm) => Promise<void>, seed = 1) => simulateDaemons(seed, scenario)
 
-/** No member of an earlier release can join this swarm. */
-const usual: SwarmInput = {
-  agreement: { protocol: 'local-steps:local=1', rule: 'lenient>clamp' },
-  saveEverySteps: 1,
-}
-
-async function gather(swarm: VirtualSwarm, settings: SwarmInput, attack?: string) {
+async function gather(swarm: VirtualSwarm, settings: SwarmInput = {}, attack?: string) {
   const machines = await swarm.gather(settings, attack)
   for (const machine of machines) machine.gradientMs = 1000
   await swarm.until(() => swarm.honest.every(({ status }) => (status?.step ?? 0) >= 3))
@@ -37,7 +30,7 @@ async function assertOneEnd(machines: readonly Machine[], tolerance = 1e-6) {
 
 test('a majority ends the run with the current round, and fewer members do not', () =>
   play(async (swarm) => {
-    const [a, b, c, d] = await gather(swarm, usual)
+    const [a, b, c, d] = await gather(swarm)
     assert.match(await a.members('end'), /^1 of 3 members want to end the run; run .* at 2 more/)
     await b.members('end')
     await swarm.learnTogether(swarm.machines)
@@ -70,7 +63,7 @@ test('a majority ends the run with the current round, and fewer members do not',
 
 test('a silent attacker cannot prevent the end, and a vote survives a restart', () =>
   play(async (swarm) => {
-    const [a, b, c] = await gather(swarm, usual, 'silent')
+    const [a, b, c] = await gather(swarm, {}, 'silent')
     await a.members('end')
     a.cutPower()
     a.start()
@@ -82,7 +75,7 @@ test('a silent attacker cannot prevent the end, and a vote survives a restart', 
 
 test('a member that was away at the end learns on its return what to check', () =>
   play(async (swarm) => {
-    const [a, b, c, d] = await gather(swarm, usual)
+    const [a, b, c, d] = await gather(swarm)
     d.kill()
     for (const machine of [a, b, c]) await machine.members('end')
     await swarm.finish([a, b, c])
@@ -93,7 +86,7 @@ test('a member that was away at the end learns on its return what to check', () 
 
 test('a change of the roster starts no measurement, for which a script would be too busy', () =>
   play(async (swarm) => {
-    const [a, b, c, d] = await gather(swarm, { ...usual, f: 0, evaluation: { everySteps: 1000 } })
+    const [a, b, c, d] = await gather(swarm, { f: 0, evaluation: { everySteps: 1000 } })
     for (const machine of [a, b, c]) await machine.members('remove', d.id)
     await swarm.until(() => a.status?.members.length === 3)
     await swarm.learnTogether([a, b, c])
@@ -102,7 +95,7 @@ test('a change of the roster starts no measurement, for which a script would be 
 
 test('learners that ask for the end cast their votes', () =>
   play(async (swarm) => {
-    const machines = await gather(swarm, usual)
+    const machines = await gather(swarm)
     const { promise: wantsToEnd, resolve } = Promise.withResolvers<void>()
     for (const machine of machines.slice(1)) {
       machine.optionsFor = (learner) => ({ learner: { ...learner, wantsToEnd } })
@@ -120,7 +113,7 @@ test('members that lose power between the decision and the closing still close',
   play(async (swarm) => {
     // Their models differ, so only the closing makes them equal.
     swarm.noise = 0.1
-    const [a, b, c, d] = await gather(swarm, { ...returningSwarms['local-steps'], ...usual }, 'equivocate')
+    const [a, b, c, d] = await gather(swarm, {}, 'equivocate')
     for (const machine of [a, b, c]) await machine.members('end')
     await swarm.until(() => /end the run early/.test(a.life.log))
     for (const machine of [a, b, c, d]) machine.cutPower()

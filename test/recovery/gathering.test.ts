@@ -4,7 +4,6 @@ import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { readMembership } from '../../src/daemon/state/state-directory.ts'
 import { founding, simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
-import { finishIfFull } from './length.ts'
 
 /** Adds a founder that does not run yet, and starts its joiners. */
 async function startJoiners(swarm: VirtualSwarm, count: number) {
@@ -29,7 +28,7 @@ test('joiners wait for a founder that starts a minute late, and is killed while 
 
 test('a founder signs one roster, even if it is killed before it hands it out, and later loses all but its key', () =>
   simulateDaemons(19, async (swarm) => {
-    const origin = founding({ training: { steps: 64 } })
+    const origin = founding({ training: { steps: 14 } })
     const founder = await startJoiners(swarm, 3)
     const onlyKey = founder.disk.backUp()
     const runs = () =>
@@ -59,7 +58,7 @@ test('a founder signs one roster, even if it is killed before it hands it out, a
     await setTimeout(20_000)
     assert.equal((await runs())[0], undefined, 'one member alone cannot bring a run back')
     for (const machine of swarm.machines.slice(1, 3)) machine.start()
-    await finishIfFull(swarm)
+    await swarm.finish()
   }))
 
 test('a second process with the key of a joiner is refused, unless the first one has lost its power', () =>

@@ -67,7 +67,7 @@ async function crashAt(cut: number, crash: 'kill' | 'cutPower', syncsAppends = t
     await swarm.finish()
     assert.equal(machine.status?.privacy?.steps, assertPaid(machine, rounds))
   }
-  await simulateDaemons(cut, scenario, { cheapCrypto: true })
+  await simulateDaemons(cut, scenario)
   return operations > cut
 }
 

@@ -1,10 +1,10 @@
 /** A real daemon with a tiny model and slow gradients. It sends its status to the parent process, and ends with it. */
 import { setTimeout } from 'node:timers/promises'
 import { runDaemon } from '../../src/daemon/daemon.ts'
-import { resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
 import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
 import { wrapLearner } from '../../src/model/learner.ts'
 import { createLog } from '../../src/util/log.ts'
+import { initSwarm } from '../init-swarm.ts'
 import { classifier } from './classifier.ts'
 
 /** The argument of the process. */
@@ -26,7 +26,7 @@ await runDaemon({
       ? { kind: 'join', address: origin }
       : origin === undefined
         ? { kind: 'resume' }
-        : { kind: 'found', swarm: resolveSwarm(origin) },
+        : { kind: 'found', swarm: initSwarm(origin) },
   learner: wrapLearner(learner, {
     gradient(options) {
       sendStatus()

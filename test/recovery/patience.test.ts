@@ -3,29 +3,20 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { formatStatus } from '../../src/commands/swarm/status.ts'
-import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
-import { wrapLearner } from '../../src/model/learner.ts'
 import { viewSwarm } from '../../src/page/swarm-view.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { founding, simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 import { shortOrFull } from './length.ts'
 
-const play = (scenario: (swarm: VirtualSwarm) => Promise<void>) =>
-  simulateDaemons(1, scenario, { cheapCrypto: true })
+const play = (scenario: (swarm: VirtualSwarm) => Promise<void>) => simulateDaemons(1, scenario)
 
 /** Starts a member for each pair of a size and the time of its round. */
 async function gather(swarm: VirtualSwarm, sites: readonly (readonly [number, number])[], steps: number) {
-  const agreement = { protocol: 'local-steps:local=1', rule: 'lenient>clamp' }
-  const settings: SwarmInput = {
-    n: sites.length,
-    agreement,
-    training: { steps },
-    synchrony: { deadlineMs: 'auto' },
-  }
+  const settings = { n: sites.length, training: { steps } }
   for (const [i, [size, ms]] of sites.entries()) {
     const machine = await swarm.add()
     machine.gradientMs = ms
-    machine.optionsFor = (learner) => ({ learner: wrapLearner(learner, { size: () => size }) })
+    machine.size = size
     machine.start(i === 0 ? founding(settings) : swarm.at(0).invitation)
     await setTimeout(100)
   }

@@ -4,18 +4,21 @@ import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
 import { crashInWrite } from '../virtual/schedule.ts'
-import { deadlineMs, simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
+import { deadlineMs, simulateDaemons, underLearn, type VirtualSwarm } from '../virtual/swarm.ts'
 import { classifier, dimension } from './classifier.ts'
-import { finishIfFull, shortOrFull } from './length.ts'
+import { shortOrFull } from './length.ts'
 
 const { saveEverySteps, savedStep, cutStep, nextBlock, steps } = shortOrFull(
   { saveEverySteps: 4, savedStep: 4, cutStep: 7, nextBlock: 9, steps: 12 },
-  { saveEverySteps: 100, savedStep: 200, cutStep: 250, nextBlock: 257, steps: 300 },
+  { saveEverySteps: 100, savedStep: 200, cutStep: 255, nextBlock: 257, steps: 300 },
 )
 
 async function gather(swarm: VirtualSwarm, lastStep: number, attack?: string): Promise<void> {
   swarm.createLearner = () => classifier(swarm.random.below(2 ** 30))
-  await swarm.gather({ model: dimension, saveEverySteps, training: { steps: lastStep } }, attack)
+  await swarm.gather(
+    { model: dimension, saveEverySteps, training: { steps: lastStep }, evaluation: { everySteps: 0 } },
+    attack,
+  )
 }
 
 async function killAll(swarm: VirtualSwarm): Promise<void> {
@@ -55,11 +58,11 @@ for (const attack of [undefined, 'sign-flip', 'equivocate', 'silent'])
 
 test('two members wait and skip nothing, three go on, and the fourth returns later', () =>
   simulateDaemons(4, async (swarm) => {
-    await gather(swarm, 390)
+    await gather(swarm, shortOrFull(22, 390))
     await killAll(swarm)
     const three = swarm.machines.slice(0, 3)
     for (const machine of three.slice(0, 2)) machine.start()
-    await setTimeout(300_000)
+    await setTimeout(shortOrFull(30_000, 300_000))
     for (const { id } of swarm.machines.slice(2))
       assert.match(swarm.at(0).life.log, new RegExp(`DAEMON_STALLED .*${id}`))
     swarm.at(2).start()
@@ -71,13 +74,13 @@ test('two members wait and skip nothing, three go on, and the fourth returns lat
     swarm.at(3).start()
     await swarm.learnTogether(swarm.machines)
     assert.match(swarm.at(3).life.log, /DAEMON_RETURNED .* the model of the others/)
-    assert.ok(swarm.at(3).step <= step + 16)
-    await finishIfFull(swarm)
+    assert.ok(swarm.at(3).step <= step + 4)
+    await swarm.finish()
   }))
 
-test('with a silent attacker and floors in two blocks, the honest members meet within three deadlines', () =>
+test('under learn, with a silent attacker and floors in two blocks, the honest members meet within three deadlines', () =>
   simulateDaemons(23, async (swarm) => {
-    await swarm.gather({ training: { steps: 24 } }, 'silent')
+    await swarm.gather({ ...underLearn, training: { steps: 19 } }, 'silent')
     await swarm.until(() => swarm.at(0).step === 8)
     for (const machine of swarm.machines.slice(1)) machine.gradientMs = 1_000
     await swarm.until(() => swarm.at(0).step === 9)
@@ -88,15 +91,15 @@ test('with a silent attacker and floors in two blocks, the honest members meet w
     }
     await swarm.until(() => swarm.honest.every(({ step }) => step === 17), 3 * deadlineMs)
     await swarm.learnTogether(swarm.honest)
-    await finishIfFull(swarm)
+    await swarm.finish()
   }))
 
-test('under local-steps, a power cut in the last round does not round the trained model to few bits', () =>
+test('a power cut in the last round does not round the trained model to few bits', () =>
   simulateDaemons(1, async (swarm) => {
     const center = Float32Array.from({ length: dimension }, (_, i) => Math.sqrt(i))
     swarm.createLearner = () => quadraticLearner({ center, schedule: { kind: 'constant', rate: 1 } })
     const settings = { n: 2, f: 0, saveEverySteps: 1, training: { steps: 5 } }
-    const machines = await swarm.gather({ ...settings, agreement: { protocol: 'local-steps:local=1' } })
+    const machines = await swarm.gather(settings)
     await swarm.until(() => swarm.at(0).life.gradients.length === 5)
     for (const machine of machines) machine.cutPower()
     for (const machine of machines) machine.start()
@@ -105,12 +108,7 @@ test('under local-steps, a power cut in the last round does not round the traine
   }))
 
 async function cutPowerOften(swarm: VirtualSwarm, cuts: number, syncsDirectory: boolean): Promise<void> {
-  const machines = await swarm.gather({
-    n: 2,
-    f: 0,
-    saveEverySteps: 0,
-    agreement: { protocol: 'local-steps:local=1' },
-  })
+  const machines = await swarm.gather({ n: 2, f: 0, saveEverySteps: 0 })
   await swarm.learnTogether(machines)
   for (const { disk } of machines) disk.syncsDirectory = syncsDirectory
   for (let cut = 0; cut < cuts; cut++) {

@@ -4,7 +4,7 @@ import { setTimeout } from 'node:timers/promises'
 import { resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
 import { protocolTable } from '../../src/protocols/protocol-table.ts'
 import { canReturn } from '../../src/protocols/recovery-method.ts'
-import { playSchedule, returningSwarms, swarmNames } from '../virtual/schedule.ts'
+import { playSchedule, returningSwarms, swarmNames, swarmOfSeed } from '../virtual/schedule.ts'
 import { simulateDaemons } from '../virtual/swarm.ts'
 import { shortOrFull } from './length.ts'
 
@@ -14,8 +14,15 @@ test('every protocol under which members can return has a swarm for the tests of
       assert.ok(protocol in returningSwarms, `add ${protocol} to returningSwarms in test/virtual/schedule.ts`)
 })
 
+test('half of the schedules play the default, and every swarm gets both kinds of deadline', () => {
+  const names = Array.from({ length: 4 * (swarmNames.length - 1) }, (_, seed) => swarmOfSeed(seed))
+  assert.equal(names.filter((name) => name === 'default').length, names.length / 2)
+  for (const parity of [0, 1])
+    assert.deepEqual(new Set(names.filter((_, seed) => seed % 2 === parity)), new Set(swarmNames))
+})
+
 /** Other tests, or a variant with the same code, cover these. */
-const covered = shortOrFull(['learn', 'learn-reliable', 'local-steps', 'cs-plus', 'gts', 'guanyu'], [])
+const covered = shortOrFull(['default', 'learn-reliable', 'local-steps', 'cs-plus', 'gts', 'guanyu'], [])
 
 for (const name of swarmNames.filter((name) => !covered.includes(name)))
   test(`under ${name}, the first and the last member return after a restart, and all finish`, () =>
@@ -64,8 +71,5 @@ test('under a protocol without a quorum, a member that is left alone waits for t
   }))
 
 test('a seed replays a schedule of failures, packet by packet, with real and with cheap cryptography', async () => {
-  assert.deepEqual(
-    await playSchedule(1, 'local-sgd'),
-    await playSchedule(1, 'local-sgd', { cheapCrypto: true }),
-  )
+  assert.deepEqual(await playSchedule(3, 'default'), await playSchedule(3, 'default', { cheapCrypto: false }))
 })

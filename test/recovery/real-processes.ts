@@ -1,4 +1,5 @@
 /** The long tests of recovery with real processes, signals, sockets and files. Times are only reported. */
+
 import assert from 'node:assert/strict'
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
@@ -8,6 +9,7 @@ import { join } from 'node:path'
 import { suite, type TestContext, test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import type { DaemonStatus } from '../../src/daemon/status/status.ts'
+import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
 import { dimension } from './classifier.ts'
 import type { PacedOptions } from './paced-daemon.ts'
 
@@ -49,7 +51,7 @@ class Member {
   }
 }
 
-async function startSwarm(t: TestContext, n: number, gradientMs: number, steps = 100_000) {
+async function startSwarm(t: TestContext, n: number, gradientMs: number, settings: SwarmInput = {}) {
   const directory = await mkdtemp(join(tmpdir(), 'medoid-recovery-'))
   const members = Array.from(
     { length: n },
@@ -81,10 +83,7 @@ async function startSwarm(t: TestContext, n: number, gradientMs: number, steps =
     )
     return first.step - step
   }
-  first.start({
-    ...{ n, f: 1, model: dimension, agreement: { protocol: 'learn' }, training: { steps } },
-    synchrony: { late: 0, deadlineMs: 5_000 },
-  })
+  first.start({ n, model: dimension, training: { steps: 100_000 }, ...settings })
   await until(() => first.status)
   for (const member of members.slice(1)) member.start(first.status?.addresses[0])
   await until(() => members.every(({ step }) => step > 1))
@@ -94,7 +93,7 @@ async function startSwarm(t: TestContext, n: number, gradientMs: number, steps =
 // The processes are idle most of the time.
 suite('real processes', { concurrency: true }, () => {
   test('one of five processes gets SIGKILL 50 times', async (t) => {
-    const { first, last, untilReturned } = await startSwarm(t, 5, 800)
+    const { first, last, untilReturned } = await startSwarm(t, 5, 80)
     const delays: number[] = []
     while (delays.length < 50) {
       await setTimeout(4_000 * Math.random())
@@ -108,7 +107,7 @@ suite('real processes', { concurrency: true }, () => {
   })
 
   test('one of four processes gets SIGSTOP for 60 s', async (t) => {
-    const { first, last, untilReturned } = await startSwarm(t, 4, 60)
+    const { first, last, untilReturned } = await startSwarm(t, 4, 20)
     last.child?.kill('SIGSTOP')
     await setTimeout(60_000)
     const missed = first.step - last.step
@@ -116,8 +115,12 @@ suite('real processes', { concurrency: true }, () => {
     t.diagnostic(`missed ${missed} steps; heard ${await untilReturned()} steps after its return`)
   })
 
-  test('all get SIGKILL at step 250; two start, a third after 5 minutes, the fourth 100 steps later', async (t) => {
-    const { members, first, last, until, untilReturned } = await startSwarm(t, 4, 300, 450)
+  test('under learn, all get SIGKILL at step 250; two start, a third after 5 minutes, the fourth 100 steps later', async (t) => {
+    const { members, first, last, until, untilReturned } = await startSwarm(t, 4, 300, {
+      agreement: { protocol: 'learn' },
+      training: { steps: 450 },
+      synchrony: { deadlineMs: 5_000 },
+    })
     await until(() => first.step >= 250)
     await Promise.all(members.map((member) => member.kill()))
     for (const member of members.slice(0, 2)) member.start()

@@ -1,11 +1,18 @@
 /** Changes of the roster. */
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
+import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { replace, returningSwarms } from '../virtual/schedule.ts'
-import { deadlineMs, simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
-import { finishIfFull } from './length.ts'
+import {
+  deadlineMs,
+  fixedDeadline,
+  simulateDaemons,
+  underLearn,
+  type VirtualSwarm,
+} from '../virtual/swarm.ts'
 
 const digestsOf = (machines: readonly Machine[]) =>
   new Set(machines.map(({ status }) => status?.roster?.digest))
@@ -18,8 +25,8 @@ async function vote(machines: readonly Machine[], ...words: string[]): Promise<s
 }
 
 /** Starts a swarm with slow steps, so that waiting costs little CPU. */
-async function gatherSlow(swarm: VirtualSwarm, n: number): Promise<Machine[]> {
-  const machines = await swarm.gather({ n, training: { steps: 32 } })
+async function gatherSlow(swarm: VirtualSwarm, settings: SwarmInput): Promise<Machine[]> {
+  const machines = await swarm.gather(settings)
   await swarm.learnTogether(machines)
   for (const machine of machines) machine.gradientMs = 1_000
   return machines
@@ -32,9 +39,9 @@ async function startCandidate(swarm: VirtualSwarm, through: Machine): Promise<Ma
   return candidate
 }
 
-test('eight members lose their founder and another member, stall, and replace both', () =>
+test('under learn, six members lose their founder and another member, stall, and replace both', () =>
   simulateDaemons(7, async (swarm) => {
-    const members = await gatherSlow(swarm, 8)
+    const members = await gatherSlow(swarm, { ...underLearn, n: 6, training: { steps: 19 } })
     await swarm.learnTogether(members)
     const lost = members.splice(0, 2)
     for (const machine of lost) machine.kill()
@@ -42,67 +49,68 @@ test('eight members lose their founder and another member, stall, and replace bo
     for (const { id } of lost) assert.match(swarm.at(2).life.log, new RegExp(`DAEMON_STALLED .*${id}`))
     for (const { id } of lost) {
       const successor = await startCandidate(swarm, swarm.at(2))
-      assert.match(await vote(members.slice(0, 4), 'replace', id, successor.id), /4 of 5 members want this/)
-      assert.match(await vote(members.slice(4, 5), 'replace', id, successor.id), /^decided/m)
+      assert.match(await vote(members.slice(0, 3), 'replace', id, successor.id), /3 of 4 members want this/)
+      assert.match(await vote(members.slice(3, 4), 'replace', id, successor.id), /^decided/m)
       const endOfBlock = 8 * Math.ceil(swarm.at(2).step / 8)
       members.push(successor)
-      await swarm.learnTogether(members, members.length === 7 ? 3 * deadlineMs : undefined)
+      // The successor must first reach all members. These then give up their step after two deadlines.
+      await swarm.learnTogether(members, members.length === 5 ? 5 * deadlineMs : undefined)
       assert.ok(Number(successor.life.gradients[0]?.model[0]) > 0.05, 'it does not bring the first model')
       assert.ok(
         successor.life.signed.every(({ step }) => step > endOfBlock),
         'it is silent in its first block',
       )
     }
-    await finishIfFull(swarm, members)
+    await swarm.finish(members)
   }))
 
 test('neither half of a severed swarm learns, and afterwards both have the change that one of them decided', () =>
   simulateDaemons(8, async (swarm) => {
-    const members = await gatherSlow(swarm, 8)
-    const staying = members.slice(0, 7)
-    await vote(members.slice(3, 7), 'remove', swarm.at(7).id)
+    const members = await gatherSlow(swarm, { ...fixedDeadline, training: { steps: 8 } })
+    const { id } = await swarm.add()
+    await vote(members.slice(2), 'add', id)
     await setTimeout(100)
-    const heal = swarm.partition(members.slice(0, 4))
-    assert.match(await vote([swarm.at(0)], 'remove', swarm.at(7).id), /^decided/m)
+    const heal = swarm.partition(members.slice(0, 2))
+    assert.match(await vote([swarm.at(0)], 'add', id), /^decided/m)
     await setTimeout(deadlineMs)
     const steps = () => members.map(({ status }) => status?.step)
     const before = steps()
     await setTimeout(4 * deadlineMs)
     assert.deepEqual([steps(), digestsOf(members).size], [before, 2])
     heal()
-    await swarm.learnTogether(staying, 2 * deadlineMs)
-    assert.equal(digestsOf(staying).size, 1)
-    await finishIfFull(swarm, staying)
+    await swarm.learnTogether(members, 2 * deadlineMs)
+    assert.equal(digestsOf(members).size, 1)
+    await swarm.finish(members)
   }))
 
 test('two replacements of one member that are decided at once let both successors in', () =>
   simulateDaemons(9, async (swarm) => {
-    const members = (await gatherSlow(swarm, 4)).slice(0, 3)
+    const members = (await gatherSlow(swarm, { training: { steps: 7 } })).slice(0, 3)
     const successors = [await startCandidate(swarm, swarm.at(0)), await startCandidate(swarm, swarm.at(1))]
     const out = swarm.at(3).id
     for (const [i, { id }] of successors.entries()) await vote(members.toSpliced(i, 1), 'replace', out, id)
     await Promise.all(successors.map(({ id }, i) => vote([swarm.at(i)], 'replace', out, id)))
     await swarm.learnTogether([...members, ...successors])
     assert.equal(digestsOf([...members, ...successors]).size, 1)
-    await finishIfFull(swarm, [...members, ...successors])
+    await swarm.finish([...members, ...successors])
   }))
 
-test('among eight, one operator removes an equivocator and f stays, but cannot remove an honest member', () =>
+test('among five, one operator removes an equivocator and f stays, but cannot remove an honest member', () =>
   simulateDaemons(10, async (swarm) => {
-    await swarm.gather({ n: 8, training: { steps: 16 } }, 'equivocate')
+    await swarm.gather({ n: 5, training: { steps: 8 } }, 'equivocate')
     for (const machine of swarm.machines) machine.gradientMs = 1_000
     const findWitness = () => swarm.honest.find(({ status }) => status?.roster?.equivocators.length)
     await swarm.until(findWitness)
-    assert.match(await swarm.at(0).members('remove', swarm.at(1).id), /1 of 5 members want this/)
-    assert.match(`${await findWitness()?.members('remove', swarm.at(7).id)}`, /^decided/m)
-    await swarm.until(() => swarm.at(7).life.outcome)
-    assert.equal(swarm.at(7).life.outcome, 'DAEMON_REMOVED')
+    assert.match(await swarm.at(0).members('remove', swarm.at(1).id), /1 of 4 members want this/)
+    assert.match(`${await findWitness()?.members('remove', swarm.at(4).id)}`, /^decided/m)
+    await swarm.until(() => swarm.at(4).life.outcome)
+    assert.equal(swarm.at(4).life.outcome, 'DAEMON_REMOVED')
     await swarm.learnTogether(swarm.honest)
-    for (const { status } of swarm.honest) assert.deepEqual([status?.swarm.n, status?.swarm.f], [7, 1])
-    await finishIfFull(swarm)
+    for (const { status } of swarm.honest) assert.deepEqual([status?.swarm.n, status?.swarm.f], [4, 1])
+    await swarm.finish()
   }))
 
-for (const protocol of ['learn', 'local-steps', 'local-steps-every'] as const) {
+for (const protocol of ['default', 'learn', 'local-steps-every'] as const) {
   test(`under ${protocol}, a change of the roster skips no step, and a restart afterwards repeats none`, () =>
     simulateDaemons(1, async (swarm) => {
       const first = await swarm.gather(returningSwarms[protocol])

@@ -5,16 +5,15 @@ import { setTimeout } from 'node:timers/promises'
 import { returningSwarms } from '../virtual/schedule.ts'
 import { deadlineMs, simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 
-const play = (scenario: (swarm: VirtualSwarm) => Promise<void>) =>
-  simulateDaemons(1, scenario, { cheapCrypto: true })
+const play = (scenario: (swarm: VirtualSwarm) => Promise<void>) => simulateDaemons(1, scenario)
 
 for (const [protocol, needed] of [
-  ['local-steps:local=1', 3],
+  ['default', 3],
   ['learn', 4],
 ] as const)
   test(`under ${protocol}, a stall of five members names the ${needed} that it needs`, () =>
     play(async (swarm) => {
-      const members = await swarm.gather({ n: 5, f: 1, agreement: { protocol, rule: 'trmean' } })
+      const members = await swarm.gather({ ...returningSwarms[protocol], n: 5 })
       await swarm.learnTogether(members)
       for (const machine of members.splice(needed)) machine.kill()
       await swarm.learnTogether(members)
@@ -39,8 +38,7 @@ for (const name of ['draco', 'guanyu'] as const)
 test('under byzsgd with one server lost, training goes on after another server restarts', () =>
   play(async (swarm) => {
     const machines = await swarm.gather({
-      n: 2,
-      f: 0,
+      ...returningSwarms.byzsgd,
       agreement: { protocol: 'byzsgd:gather=100', rule: 'trmean' },
     })
     await swarm.until(() => swarm.at(1).step >= 3)
@@ -74,7 +72,7 @@ test('under guanyu, training goes on if the servers give up the last step of a b
     await swarm.until(() => swarm.honest.every(({ step }) => step > 9))
   }))
 
-for (const name of ['local-steps', 'local-steps-every'] as const)
+for (const name of ['default', 'local-steps-every'] as const)
   test(`under ${name}, all finish if the closing agreement needs a member that restarted in the last block`, () =>
     play(async (swarm) => {
       const settings = { ...returningSwarms[name], synchrony: { deadlineMs }, training: { steps: 4 } }

@@ -2,7 +2,7 @@
 import { setTimeout } from 'node:timers/promises'
 import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
 import type { Machine } from './machine.ts'
-import { deadlineMs, type VirtualSwarm } from './swarm.ts'
+import { deadlineMs, founding, type VirtualSwarm } from './swarm.ts'
 
 /** One member restarts. If f allows it, another one attacks or is lost for good. All others must finish. */
 export async function playEnding(
@@ -39,7 +39,7 @@ export async function playEnding(
   const isLosing = settings.f !== 0 && attack === undefined
   const [isInTime] = await Promise.all([restart(), isLosing && lose(swarm.at(-1))])
   // Also not covered (docs/RECOVERY.md): the victim's own message may be one of only n - f in the last exchange.
-  const overhears = /^(learn|monna|local-steps)/.test(`${settings.agreement?.protocol}`)
+  const overhears = /^(learn|monna|local-steps)/.test(founding(settings).swarm.protocol.text)
   const lacksOwn =
     overhears && victim.lives[0]?.signed.some(({ step, phase }) => phase === 'model' && step >= steps)
   await swarm.finish(staying.filter((machine) => (isInTime && !lacksOwn) || machine !== victim))

@@ -61,6 +61,8 @@ export class Machine implements Host {
   attack: string | undefined
   /** The virtual time of a gradient. */
   gradientMs = 80
+  /** The number of records that the learner claims. */
+  size = 100
   /** Returns further options for a new process, which has `learner`. */
   optionsFor: (learner: Learner) => Partial<DaemonOptions> = (learner) => ({ learner })
   readonly #swarm: Surroundings
@@ -148,6 +150,7 @@ export class Machine implements Host {
 
   #paced({ learner, gradients }: Life): Learner {
     return wrapLearner(learner, {
+      size: () => this.size,
       gradient: async (options) => {
         gradients.push({
           step: options.step,

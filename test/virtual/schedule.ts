@@ -4,17 +4,19 @@ import { setTimeout } from 'node:timers/promises'
 import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
 import { playEnding } from './ending.ts'
 import type { Machine } from './machine.ts'
-import { deadlineMs, simulateDaemons, type VirtualSwarm } from './swarm.ts'
+import { deadlineMs, fixedDeadline, simulateDaemons, type VirtualSwarm } from './swarm.ts'
 import type { SystemOptions } from './system.ts'
 
-const swarmOf = (protocol: string, n: number, f: number, rule = 'trmean'): SwarmInput => ({
-  ...{ n, f, agreement: { protocol, rule } },
+const swarmOf = (protocol: string, n: number, f: number): SwarmInput => ({
+  ...{ n, f, agreement: { protocol, rule: 'trmean' } },
+  ...fixedDeadline,
 })
 
-/** A small swarm of each protocol under which members can return. */
+/** A small swarm of each protocol under which members can return. `default` is that of `medoid init`. */
 export const returningSwarms = {
+  default: {},
   learn: swarmOf('learn', 4, 1),
-  'learn-reliable': { ...swarmOf('learn', 4, 1), synchrony: { policy: 'reliable' } },
+  'learn-reliable': { ...swarmOf('learn', 4, 1), synchrony: { policy: 'reliable', deadlineMs } },
   'local-steps': { ...swarmOf('local-steps:local=1', 4, 1), synchrony: { deadlineMs: 'auto' } },
   'local-steps-every': swarmOf('local-steps:local=1,every=2', 4, 1),
   monna: swarmOf('monna', 5, 1),
@@ -33,6 +35,12 @@ export const returningSwarms = {
 } satisfies Record<string, SwarmInput>
 export type SwarmName = keyof typeof returningSwarms
 export const swarmNames = Object.keys(returningSwarms) as SwarmName[]
+
+/** Two of four seeds play the default, and the others each further swarm in turn. So all get odd and even seeds. */
+export function swarmOfSeed(seed: number): SwarmName {
+  const turn = 2 * Math.floor(seed / 4) + (seed % 2)
+  return swarmNames[seed % 4 < 2 ? 0 : 1 + (turn % (swarmNames.length - 1))] as SwarmName
+}
 
 /** Causes a failure, and resolves when it is over. `pause` lasts for up to a minute. */
 type Failure = (swarm: VirtualSwarm, machine: Machine, pause: () => Promise<void>) => Promise<void>
@@ -78,9 +86,12 @@ const failures = {
   },
 } satisfies Record<string, Failure>
 
-const steps = 120
-/** No failure begins or lasts beyond this step, because nobody can return to a run that has ended. */
-const lastStormyStep = 56
+/**
+ * No failure begins or lasts beyond `lastStormyStep`, because nobody can return to a run that has ended. The default
+ * has short blocks, so its failures use up fewer steps.
+ */
+const lengthOf = (name: SwarmName) =>
+  name === 'default' ? { steps: 64, lastStormyStep: 28 } : { steps: 120, lastStormyStep: 56 }
 
 /**
  * Plays one schedule; every third seed plays `ending.ts`. Returns how often each failure happened, and rejects if an
@@ -121,11 +132,17 @@ async function play(
     await playEnding(swarm, settings, attack)
     return count('endings', swarm.at(0))
   }
-  let members = await swarm.gather({ ...settings, training: { steps }, saveEverySteps: 5 }, attack)
+  const { steps, lastStormyStep } = lengthOf(name)
+  const saving = name === 'default' ? {} : { saveEverySteps: 5 }
+  let members = await swarm.gather({ ...settings, training: { steps }, ...saving }, attack)
   if (attack !== undefined) count('attackers', swarm.at(-1))
   const honest = () => members.filter((machine) => machine.attack === undefined)
   await swarm.learnTogether(honest())
-  for (const machine of members) machine.gradientMs = 700 + random.below(300)
+  for (const machine of members) {
+    machine.gradientMs = 700 + random.below(300)
+    // A silent attacker with a huge size costs minutes in a round (docs/WAITING.md), which would look like a stall.
+    machine.size = pick([100, 100, 300, machine.attack === 'silent' ? 300 : 3_000])
+  }
 
   const isStormy = () => members.every(({ step }) => step < lastStormyStep)
   const pause = async () => {
@@ -153,7 +170,7 @@ async function play(
   }
 
   // The calm rest of a run costs more than all its failures.
-  if (random.below(8) > 0) return assertRecovers(swarm, honest())
+  if (random.below(8) > 0) return assertRecovers(swarm, honest(), steps)
   count('finishedRuns', swarm.at(0))
   await assertFinishes(swarm, honest())
 }
@@ -166,7 +183,11 @@ async function distanceOf({ life }: Machine): Promise<number> {
 }
 
 /** All must take new steps together, and be near the optimum after three in a row. */
-async function assertRecovers(swarm: VirtualSwarm, machines: readonly Machine[]): Promise<void> {
+async function assertRecovers(
+  swarm: VirtualSwarm,
+  machines: readonly Machine[],
+  steps: number,
+): Promise<void> {
   for (let inRow = 0; inRow < 3; ) {
     await swarm.learnTogether(machines)
     const distance = Math.max(...(await Promise.all(machines.map(distanceOf))))

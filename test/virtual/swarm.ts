@@ -7,16 +7,17 @@ import { setTimeout } from 'node:timers/promises'
 import { generateKeyPairFromSeed, privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import type { SwarmOrigin } from '../../src/daemon/membership/find-swarm.ts'
-import { resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
 import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
 import { formatTag } from '../../src/mesh/tag.ts'
 import type { Learner } from '../../src/model/learner.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
 import { memberCount } from '../../src/peer/membership/roster.ts'
 import { type Publication, Publisher } from '../../src/peer/messages/publications.ts'
+import { withTrainerDefaults } from '../../src/protocols/protocol-table.ts'
 import { VirtualClock } from '../../src/sim/virtual-clock.ts'
 import { toHex } from '../../src/util/digest.ts'
 import { type Random, seededRandom } from '../../src/util/prng.ts'
+import { initSwarm } from '../init-swarm.ts'
 import type { VirtualDisk } from './disk.ts'
 import { Machine } from './machine.ts'
 import { VirtualNetwork } from './network.ts'
@@ -24,6 +25,10 @@ import { currentProcess, VirtualProcess } from './process.ts'
 import { installSystem, type SystemOptions } from './system.ts'
 
 export const deadlineMs = 2_000
+/** For tests that count deadlines. Those of `medoid init` adapt. */
+export const fixedDeadline = { synchrony: { deadlineMs } } satisfies SwarmInput
+export const underLearn = { ...fixedDeadline, agreement: { protocol: 'learn' } } satisfies SwarmInput
+
 const dimension = 8
 /** The virtual time after which a wait fails. */
 const patienceMs = 180_000
@@ -59,15 +64,17 @@ export async function simulateDaemons(
   }
 }
 
-/** The origin of a founder. Its swarm trains until the scenario ends, unless the settings say otherwise. */
+const { agreement, training } = initSwarm().settings
+/** A learner is treated as a training script: one call in each round, and the momentum for scripts. */
+const likeScript: SwarmInput = {
+  model: dimension,
+  agreement: { protocol: withTrainerDefaults(agreement.protocol) },
+  training: { steps: 100_000, momentum: training.scriptMomentum },
+}
+
+/** The origin of a founder. Apart from `settings`, its swarm is that of `medoid init`, and trains until the scenario ends. */
 export function founding(settings: SwarmInput): Extract<SwarmOrigin, { kind: 'found' }> {
-  const swarm = resolveSwarm({
-    ...{ n: 4, f: 1, model: dimension, agreement: { protocol: 'learn' } },
-    ...settings,
-    training: { steps: 100_000, momentum: 0, ...settings.training },
-    synchrony: { late: 0, deadlineMs, ...settings.synchrony },
-  })
-  return { kind: 'found', swarm }
+  return { kind: 'found', swarm: initSwarm(likeScript, settings) }
 }
 
 export class VirtualSwarm {
@@ -121,7 +128,7 @@ export class VirtualSwarm {
   }
 
   /** Starts all members, one after another, so the servers come first. The last member runs `attack`. */
-  async gather(settings: SwarmInput, attack?: string): Promise<Machine[]> {
+  async gather(settings: SwarmInput = {}, attack?: string): Promise<Machine[]> {
     const origin = founding(settings)
     const count = memberCount(origin.swarm.roles)
     for (let i = 0; i < count; i++) {

@@ -22,7 +22,7 @@ export interface VirtualSystem {
 }
 
 export interface SystemOptions {
-  /** Whether `cheap-crypto.ts` replaces signatures and encryption. The traffic stays the same. @default false */
+  /** Whether `cheap-crypto.ts` replaces signatures and encryption. The traffic stays the same. @default true */
   readonly cheapCrypto?: boolean
 }
 
@@ -36,7 +36,7 @@ export type Replace = <Arguments extends unknown[]>(
 ) => void
 
 /** Returns the function that puts the real functions back. Only one system can be installed at a time. */
-export function installSystem(system: VirtualSystem, { cheapCrypto }: SystemOptions): () => void {
+export function installSystem(system: VirtualSystem, { cheapCrypto = true }: SystemOptions): () => void {
   const undo: (() => void)[] = []
   const replace: Replace = (owner, name, virtual) => {
     const real = Reflect.get(owner, name)

@@ -1,0 +1,16 @@
+/** The swarm that users get, for tests that call `runDaemon`. It follows every change of the defaults. */
+import { newSwarm } from '../src/commands/swarm/init.ts'
+import type { ResolvedSwarm } from '../src/daemon/swarm/resolve-swarm.ts'
+import type { SwarmInput } from '../src/daemon/swarm/swarm-schema.ts'
+
+/** Returns what `medoid init` writes with a `--set` for each value of `changes`. Later ones win. */
+export const initSwarm = (...changes: readonly SwarmInput[]): ResolvedSwarm =>
+  newSwarm(changes.flatMap((change) => assignmentsOf(change)))
+
+function assignmentsOf(section: object, prefix = ''): string[] {
+  return Object.entries(section).flatMap(([name, value]) => {
+    if (value === undefined) return []
+    if (Array.isArray(value)) return `${prefix}${name}=${JSON.stringify(value)}`
+    return typeof value === 'object' ? assignmentsOf(value, `${prefix}${name}.`) : `${prefix}${name}=${value}`
+  })
+}
