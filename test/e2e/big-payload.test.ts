@@ -1,4 +1,4 @@
-/** A payload of 100 MB between two processes, also past a relay that serves one wrong chunk, in bounded memory. */
+/** A payload of 100 MB between two processes, past a relay that serves one wrong chunk, in bounded memory. */
 import assert from 'node:assert/strict'
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
@@ -92,23 +92,7 @@ function report(what: string, ms: number, senderBytes: number, receiverBytes: nu
   )
 }
 
-test('100 MB said by one process are pulled by another, each growing by less than 300 MB', async () => {
-  const keys = (await newKeys(2)) as [Key, Key]
-  const roster = rosterOf(keys)
-  const { remote: alice, addresses } = await Remote.start(keys[0], roster)
-  const { remote: bob } = await Remote.start(keys[1], roster)
-  await bob.dial(addresses)
-  const hearing = bob.hear()
-  await alice.say()
-  const { root, ms } = await hearing
-  assert.equal(root, await expectedRoot)
-  const [senderBytes, receiverBytes] = await Promise.all([alice.grownBytes(), bob.grownBytes()])
-  report('straight', ms, senderBytes, receiverBytes)
-  assert.ok(senderBytes < maxGrownBytes && receiverBytes < maxGrownBytes)
-  assert.deepEqual([...alice.blames, ...bob.blames], [])
-})
-
-test('a relay that serves one wrong chunk is blamed by name, and the rest comes from the origin', async () => {
+test('a relay that serves one wrong chunk is blamed by name, and the rest of 100 MB comes from the origin, in bounded memory', async () => {
   const keys = (await newKeys(3)) as [Key, Key, Key]
   const roster = rosterOf(keys)
   const { remote: alice, addresses: atAlice } = await Remote.start(keys[0], roster)
@@ -134,7 +118,7 @@ test('a relay that serves one wrong chunk is blamed by name, and the rest comes 
     const [senderBytes, receiverBytes] = await Promise.all([alice.grownBytes(), bob.grownBytes()])
     report('past a lying relay', ms, senderBytes, receiverBytes)
     assert.ok(senderBytes < maxGrownBytes && receiverBytes < maxGrownBytes)
-    assert.equal(bob.blames.length, 1)
+    assert.deepEqual([alice.blames.length, bob.blames.length], [0, 1])
   } finally {
     await stop([relay])
   }

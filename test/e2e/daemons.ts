@@ -46,7 +46,7 @@ export interface Swarm {
 /**
  * Starts a swarm as a user would: `init`, `up`, and `up --join` with the multiaddr that `up` printed.
  *
- * @param settings of the swarm file; n is the number of peers unless they say something else
+ * @param settings that differ from those of `init`. By default n is the number of peers, and only the last step is measured
  * @param roles peers that have a role by name, by position; the founder is 0
  */
 export async function startSwarm(
@@ -63,13 +63,7 @@ export async function startSwarm(
       return `membership.roles.${role}=[${ids.join(', ')}]`
     }),
   )
-  const set = setFlags([
-    'agreement.protocol=learn',
-    'evaluation.everySteps=0',
-    `n=${peers}`,
-    ...settings,
-    ...named,
-  ])
+  const set = setFlags(['evaluation.everySteps=0', `n=${peers}`, ...settings, ...named])
   // If the founder has a rule of its own, the swarm file must name it.
   const [founderFlags = []] = flags
   const at = founderFlags.indexOf('--rule')

@@ -1,66 +1,55 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { askStatus } from '../../src/daemon/status/control-socket.ts'
-import { readReport, startSwarm, waitForStatus } from './daemons.ts'
+import { askEnd, askStatus } from '../../src/daemon/status/control-socket.ts'
+import type { DaemonStatus } from '../../src/daemon/status/status.ts'
+import { updateWindow } from '../../src/protocols/local-steps/positions.ts'
+import { assertNoFaults, readReport, startSwarm, waitForStatus } from './daemons.ts'
 
-/** Halts a process until `others` is true of the others, as a laptop does whose lid is closed. */
-async function asleep(
-  peer: { kill(signal: NodeJS.Signals): void } | undefined,
-  until: () => Promise<unknown>,
-) {
-  peer?.kill('SIGSTOP')
-  try {
-    await until()
-  } finally {
-    peer?.kill('SIGCONT')
+test('processes that are halted, as in a laptop whose lid is closed', async (t) => {
+  // The run lasts until the members vote, so that no halt comes too late on a busy machine.
+  const { peers, data } = await startSwarm(4, [
+    ...['training.steps=100000', 'training.batch=8', 'training.learningRate.rate=0.1'],
+    ...['synchrony.deadlineMs=500', 'synchrony.missLimit=1000'],
+  ])
+  const [first = '', , third = ''] = data
+  const { peer: sleeper } = await waitForStatus(third, ({ step }) => step >= 1)
+
+  /** Halts the peers at `positions` until `holds` is true of the founder, and waits until it hears all again. */
+  const halt = async (positions: readonly number[], holds: (status: DaemonStatus) => boolean) => {
+    for (const i of positions) peers[i]?.kill('SIGSTOP')
+    const { step } = await waitForStatus(first, holds)
+    for (const i of positions) peers[i]?.kill('SIGCONT')
+    await waitForStatus(first, ({ members }) => members.every(({ lastHeardStep }) => lastHeardStep > step))
   }
-}
 
-test('a peer that hangs is done without after the deadline, and catches up within the window when it is back', async () => {
-  const steps = 40
-  const { peers, data } = await startSwarm(4, [
-    ...['f=1', `training.steps=${steps}`, 'synchrony.deadlineMs=1000', 'synchrony.missLimit=1000'],
-    ...['limits.window=16'],
-  ])
-  const [first = '', , sleeper = ''] = data
-  await waitForStatus(first, ({ step }) => step >= 5)
-  const before = await askStatus(first)
-  await asleep(peers[2], () => waitForStatus(first, ({ step }) => step >= before.step + 4))
-  for (const peer of peers) await peer.succeeds()
-  const { members, step } = await readReport(first)
-  assert.equal(step, steps)
-  const record = members.find(({ missed }) => missed > 0)
-  assert.ok(record !== undefined, 'somebody was missing for a while')
-  assert.equal(record.lastHeardStep, steps, 'and was heard again')
-  assert.equal((await readReport(sleeper)).step, steps)
-})
+  for (const rounds of [2, updateWindow + 2])
+    await t.test(
+      `the others do without one for ${rounds} rounds, and then use its updates again`,
+      async () => {
+        const missed = ({ members }: DaemonStatus) =>
+          members.find(({ peer }) => peer === sleeper)?.missed ?? 0
+        const before = missed(await askStatus(first))
+        await halt([2], (status) => missed(status) >= before + rounds)
+      },
+    )
 
-test('a peer that is away for longer than the window returns with the model of the others', async () => {
-  const { peers, data } = await startSwarm(4, [
-    ...['f=1', 'training.steps=60', 'synchrony.deadlineMs=500', 'synchrony.missLimit=1', 'limits.window=2'],
-    'training.batch=8',
-  ])
-  const [first = ''] = data
-  await waitForStatus(first, ({ step }) => step >= 5)
-  const before = await askStatus(first)
-  await asleep(peers[2], () => waitForStatus(first, ({ step }) => step >= before.step + 20))
-  for (const peer of peers) await peer.succeeds()
-  assert.match(peers[2]?.errors ?? '', /DAEMON_RETURNED /)
-  for (const directory of data) assert.ok((await readReport(directory)).step >= 60)
-})
-
-test('a swarm in which too few answer says so, and goes on by itself when they return', async () => {
-  const steps = 30
-  const { peers, data } = await startSwarm(4, [
-    ...['f=1', `training.steps=${steps}`, 'synchrony.deadlineMs=1000', 'synchrony.missLimit=1000'],
-  ])
-  const [first = ''] = data
-  await waitForStatus(first, ({ step }) => step >= 5)
-  await asleep(peers[2], () => asleep(peers[3], () => waitForStatus(first, ({ stalled }) => stalled)))
-  for (const peer of peers) await peer.succeeds()
-  const stalls = peers[0]?.errors.match(
-    /DAEMON_STALLED Step \d+ is stalled: fewer than 3 members answer\. Missing: 12D3.*/g,
+  await t.test(
+    'without two, the swarm says once that it is stalled, and goes on when they return',
+    async () => {
+      const logged = peers[0]?.errors.length
+      const stalls = () => peers[0]?.errors.slice(logged).match(/DAEMON_STALLED .*/g) ?? []
+      const ofSleeper = new RegExp(`fewer than 3 members answer\\. Missing: .*${sleeper}`)
+      await halt([2, 3], ({ stalled }) => stalled && stalls().some((line) => ofSleeper.test(line)))
+      assert.deepEqual(stalls(), [...new Set(stalls())])
+    },
   )
-  assert.equal(stalls?.length, 1, peers[0]?.errors)
-  assert.equal((await readReport(first)).step, steps)
+
+  await t.test('all end with the same accuracy, and blame nobody', async () => {
+    for (const one of data.slice(0, 3)) await askEnd(one, true)
+    for (const peer of peers) await peer.succeeds()
+    const reports = await Promise.all(data.map(readReport))
+    for (const report of reports) assertNoFaults(report)
+    const accuracies = reports.map(({ evaluation }) => evaluation?.accuracy ?? 0)
+    assert.ok(Math.min(...accuracies) > Math.max(0.5, Math.max(...accuracies) - 0.02), accuracies.join())
+  })
 })

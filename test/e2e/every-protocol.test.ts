@@ -1,39 +1,62 @@
-/** Every protocol of the table as daemons: none of them is one of the simulator alone. */
+/** Every protocol of the table as daemons, in one process over real sockets: none is one of the simulator alone. */
 import assert from 'node:assert/strict'
+import { join } from 'node:path'
 import { test } from 'node:test'
-import { parseProtocol, protocolTable } from '../../src/protocols/protocol-table.ts'
-import { assertNoFaults, readReport, startSwarm } from './daemons.ts'
+import { runDaemon } from '../../src/daemon/daemon.ts'
+import type { SwarmOrigin } from '../../src/daemon/membership/find-swarm.ts'
+import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
+import { protocolTable } from '../../src/protocols/protocol-table.ts'
+import { initSwarm } from '../init-swarm.ts'
+import { assertNoFaults, temporaryDirectory } from './daemons.ts'
 
 const trainers = 3
 const steps = 3
+const center = new Float32Array(512).fill(1)
+const newLearner = () => quadraticLearner({ center, schedule: { kind: 'constant', rate: 0.5 } })
+const { loss: firstLoss } = await newLearner().evaluate()
 
-for (const name of Object.keys(protocolTable)) {
-  test(`${name}: ${trainers} members that train, and its servers, take their steps and end`, async () => {
-    const { servers, trainer } = parseProtocol(name)
-    const swarm = await startSwarm(
-      servers.length + trainers,
-      [
-        ...[`agreement.protocol=${name}`, `n=${trainers}`, 'f=0', 'agreement.rule=average'],
-        ...[`training.steps=${steps}`, 'training.learningRate.rate=1', 'limits.lingerMs=5000'],
-        'synchrony.deadlineMs=20000',
-      ],
-      [['--outside-proof']],
+for (const protocol of Object.keys(protocolTable))
+  test(`${protocol}: ${trainers} members that train, and its servers, take their steps and end`, async ({
+    signal,
+  }) => {
+    // Members of BTARD compute each other's batches, which takes a real model and its data.
+    const isBuiltIn = protocol === 'btard'
+    const swarm = initSwarm(
+      { n: trainers, f: 0, agreement: { protocol, rule: 'average' }, training: { steps } },
+      // Vectors are pulled, like those of a real size.
+      { limits: { inlineBytes: 1024 }, synchrony: { deadlineMs: 60_000 }, evaluation: { everySteps: 0 } },
+      isBuiltIn
+        ? { training: { learningRate: { rate: 1 } } }
+        : { model: center.length, training: { momentum: 0 } },
     )
-    for (const peer of swarm.peers) await peer.succeeds()
-    const reports = await Promise.all(swarm.data.map(readReport))
+    const roles = [...swarm.roles.servers, ...Array(trainers).fill(swarm.roles.trainer)]
+    const directory = await temporaryDirectory()
+    const invitation = Promise.withResolvers<SwarmOrigin>()
+    const reports = await Promise.all(
+      roles.map(async (_, i) =>
+        runDaemon({
+          ...{ listen: ['/ip4/127.0.0.1/tcp/0'], rules: { threads: 1 }, outsideProof: true, signal },
+          data: join(directory, `${i}`),
+          origin: i === 0 ? { kind: 'found', swarm } : await invitation.promise,
+          learner: isBuiltIn ? undefined : newLearner(),
+          onRunning: (status) => invitation.resolve({ kind: 'join', address: status().addresses[0] ?? '' }),
+        }),
+      ),
+    )
 
-    const roles = reports.map(({ role }) => role ?? '')
-    assert.deepEqual(roles.toSorted(), [...servers, ...Array(trainers).fill(trainer)].toSorted())
+    assert.deepEqual(reports.map(({ role }) => role).sort(), roles.sort())
     for (const report of reports) {
       const { role, failure, evaluation } = report
       assert.equal(failure, undefined, role)
       assertNoFaults(report)
-      // The start is at 0.1.
-      if (evaluation !== undefined) {
-        assert.equal(evaluation.step, steps)
-        assert.ok((evaluation.accuracy ?? 0) > 0.2, `accuracy ${evaluation.accuracy} of a ${role}`)
-      }
+      if (evaluation === undefined) continue
+      const { step, accuracy, loss } = evaluation
+      assert.equal(step, steps)
+      // Guessing gets 0.1 of the digits right.
+      assert.ok(
+        isBuiltIn ? Number(accuracy) > 0.2 : (loss ?? firstLoss) < firstLoss / 2,
+        `a ${role}: ${accuracy}, ${loss}`,
+      )
     }
     assert.ok(reports.some(({ evaluation }) => evaluation !== undefined))
   })
-}

@@ -6,13 +6,17 @@ import { createHost } from '../../src/peer/host/host.ts'
 import { newIdentity } from '../../src/peer/identity.ts'
 import { fetchDocument, join } from '../../src/peer/membership/admission-client.ts'
 import { rosterDigest } from '../../src/peer/membership/roster.ts'
+import { updateTags } from '../../src/protocols/local-steps/positions.ts'
+import { updateBytes, updateFormatOf } from '../../src/protocols/local-steps/updates.ts'
 import { HostilePeer } from '../hostile-peer.ts'
+import { initSwarm } from '../init-swarm.ts'
 import { startSwarm, waitForStatus } from './daemons.ts'
 
 const dimension = 79_510
-/** Attacks use a step in the middle of the window, which the victim has neither reached nor forgotten when they arrive. */
-const window = 64
-const vector = (value: number) => new Uint8Array(new Float32Array(dimension).fill(value).buffer)
+const updateLength = updateBytes(dimension, updateFormatOf(4, initSwarm().plan))
+/** With the byte 255, every scale is NaN. */
+const update = (byte: number) => new Uint8Array(updateLength).fill(byte)
+const tagAt = (step: Step) => ({ ...updateTags, step })
 
 /** What to throw, the code that the daemon's owner sees, and how to throw it at a step that is still to come. */
 const throws: readonly [string, string, (hostile: HostilePeer, step: Step) => Promise<void>][] = [
@@ -20,41 +24,29 @@ const throws: readonly [string, string, (hostile: HostilePeer, step: Step) => Pr
   ['an oversized frame', 'GOSSIP_BAD_ENVELOPE', (h) => h.oversizedFrame('direct')],
   ['a half-open connection', 'PEER_NO_HANDSHAKE', (h) => h.silentSocket()],
   [
-    'a vector of the wrong length',
+    'an update of the wrong length',
     'CODEC_WRONG_LENGTH',
-    (h, step) => h.announce(tagAt(step, 'gradient'), new Uint8Array(400)),
+    (h, step) => h.announce(tagAt(step), new Uint8Array(400)),
   ],
   [
     'a replayed announcement',
     'MESH_REPLAY',
     async (h, step) => {
-      await h.serve(vector(1))
-      const announcement = h.announcement(tagAt(step, 'model'), vector(1), { inline: undefined })
+      await h.serve(update(0))
+      const announcement = h.announcement(tagAt(step + 1), update(0), { inline: undefined })
       for (const _ of [1, 2]) await h.frame('direct', announcement)
-    },
-  ],
-  [
-    'a vector of NaN',
-    'CODEC_NOT_FINITE',
-    async (h, step) => {
-      await h.serve(vector(Number.NaN))
-      await h.announce(tagAt(step + 1, 'gradient'), vector(Number.NaN), { inline: undefined })
     },
   ],
   [
     'an announcement whose bytes do not match its digest',
     'GOSSIP_DIGEST_MISMATCH',
     async (h, step) => {
-      await h.serve(vector(1))
-      const digest = payloadDigest(new Uint8Array(32), 4 * dimension)
-      await h.announce(tagAt(step + 1, 'model'), vector(1), { digest, inline: undefined })
+      await h.serve(update(0))
+      const digest = payloadDigest(new Uint8Array(32), updateLength)
+      await h.announce(tagAt(step + 2), update(0), { digest, inline: undefined })
     },
   ],
 ]
-
-function tagAt(step: Step, phase: string) {
-  return { step, phase, kind: 'value', round: 0 }
-}
 
 /** A member that is admitted as any other and then says nothing that a member would say. */
 async function hostileMember(address: string): Promise<HostilePeer> {
@@ -75,8 +67,14 @@ test('whatever a member throws at a running daemon is logged with its code, and 
     join: joining,
   } = await startSwarm(3, [
     // The members train until the test ends them, so that no attack comes too late on a busy machine.
-    ...['n=4', 'f=1', 'training.steps=1000000', 'limits.readyTimeoutMs=1000', `limits.window=${window}`],
-    'synchrony.deadlineMs=200',
+    ...['n=4', 'training.steps=1000000', 'training.batch=8', 'training.learningRate.rate=0.1'],
+    // Updates are pulled, like those of a larger model.
+    ...[
+      'limits.inlineBytes=1024',
+      'limits.readyTimeoutMs=1000',
+      'synchrony.deadlineMs=1000',
+      'synchrony.missLimit=1000',
+    ],
   ])
   const [victim] = peers
   const [directory = ''] = data
@@ -85,13 +83,19 @@ test('whatever a member throws at a running daemon is logged with its code, and 
   after(() => hostile.close())
   await waitForStatus(directory, ({ step }) => step >= 1)
 
+  // Without this member the victim stands still, so it neither reaches nor forgets a step before the attack arrives.
+  peers[1]?.kill('SIGSTOP')
+  const { step } = await waitForStatus(directory, ({ stalled }) => stalled)
   for (const [what, code, attack] of throws) {
-    const { step } = await waitForStatus(directory, () => true)
-    await attack(hostile, step + window / 2)
+    await attack(hostile, step + 3)
     await victim.says(new RegExp(`${code}.*(${hostile.self}|/ip4/)`)).catch((error: Error) => {
       throw new Error(`${what}: ${error.message}`)
     })
   }
-  const { step } = await waitForStatus(directory, () => true)
-  await waitForStatus(directory, (status) => status.step >= step + 2)
+  // The values of an update are read only in its round.
+  await hostile.serve(update(255))
+  await hostile.announce(tagAt(step + 6), update(255), { inline: undefined })
+  peers[1]?.kill('SIGCONT')
+  await victim.says(new RegExp(`CODEC_NOT_FINITE.*${hostile.self}`))
+  await waitForStatus(directory, (status) => status.step >= step + 7)
 })

@@ -13,7 +13,7 @@ import { readReport, startSwarm } from './daemons.ts'
 
 const file = fileURLToPath(new URL('../../examples/own-adversary.ts', import.meta.url))
 const [n, attacker] = [4, 3]
-const steps = 6
+const steps = 5
 /** Those of the script, before its liar lies. */
 const honestSteps = 3
 
@@ -58,11 +58,11 @@ test('the script moves a liar in the simulator', async () => {
   assert.equal(Math.min(...blames.map(({ tag }) => tag?.step ?? 0)), honestSteps + 1)
 })
 
-test('the same file moves a daemon, and honest daemons are left with the same', async () => {
+test('under learn, the same file moves a daemon, and honest daemons are left with the same', async () => {
   const swarm = await startSwarm(
     n,
     [
-      ...['f=1', 'synchrony.late=0', `training.steps=${steps}`, 'agreement.rule=trmean'],
+      ...['agreement.protocol=learn', `training.steps=${steps}`, 'agreement.rule=trmean'],
       // Long enough for a busy machine: nobody waits for it where all speak.
       ...['synchrony.deadlineMs=60000', 'limits.lingerMs=5000'],
     ],

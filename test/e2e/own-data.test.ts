@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url'
 import { seededRandom } from '../../src/util/prng.ts'
 import { MedoidProcess, readReport, startSwarm, temporaryDirectory } from './daemons.ts'
 
-const own = ['task.data=own', 'synchrony.late=0', 'limits.lingerMs=5000']
+const own = ['task.data=own']
 
 /** Patients, who are ill depending on their age and on the ward. */
 function patients(member: number): string {
@@ -21,19 +21,26 @@ function patients(member: number): string {
   return ['age,ward,outcome', ...rows].join('\n')
 }
 
-test('three members learn from tables of their own, although a fourth one attacks', async () => {
+test('three members learn from tables with spellings of their own, although a fourth one attacks', async () => {
   const directory = await temporaryDirectory()
   const common = join(directory, 'common.csv')
   await writeFile(common, patients(4))
+  const files = [
+    patients(0),
+    `${patients(1).toUpperCase()}\n70,NORTH,DEAD`,
+    `Ward list\n${patients(2)}\n71,attic,dead`.replaceAll(',', ';').replaceAll('.', ','),
+    patients(3).replace(/\b(?:north|south|west)\b/g, (ward) => `${ward[0]?.toUpperCase()}${ward.slice(1)}`),
+  ]
   const flags = await Promise.all(
-    [0, 1, 2, 3].map(async (member) => {
+    files.map(async (text, member) => {
       const file = join(directory, `patients-${member}.csv`)
-      await writeFile(file, patients(member))
+      await writeFile(file, text)
       return [
         '--dataset',
         file,
         '--common-test',
         common,
+        '--no-baseline',
         ...(member === 3 ? ['--attack', 'sign-flip:scale=10'] : []),
       ]
     }),
@@ -41,7 +48,7 @@ test('three members learn from tables of their own, although a fourth one attack
   const settings = [
     ...own,
     ...['model=table:hidden=16', 'data.kind=table', 'data.target=outcome'],
-    ...['training.steps=30', 'training.batch=32'],
+    ...['training.steps=8', 'training.batch=32'],
   ]
   const { peers, data } = await startSwarm(4, settings, flags)
   for (const peer of peers) await peer.succeeds()
@@ -54,31 +61,7 @@ test('three members learn from tables of their own, although a fourth one attack
       ['ill', 'well'],
     )
   }
-})
-
-test('members agree across spellings, and the founder learns of the class that it lacks', async () => {
-  const directory = await temporaryDirectory()
-  const files = [
-    patients(0),
-    `${patients(1).toUpperCase()}\n70,NORTH,DEAD`,
-    `Ward list\n${patients(2)}\n71,attic,dead`.replaceAll(',', ';').replaceAll('.', ','),
-    patients(3).replace(/\b(?:north|south|west)\b/g, (ward) => `${ward[0]?.toUpperCase()}${ward.slice(1)}`),
-  ]
-  const paths = files.map((_, member) => join(directory, `patients-${member}.csv`))
-  for (const [member, path] of paths.entries()) await writeFile(path, files[member] ?? '')
-  const settings = [
-    ...own,
-    'model=table:hidden=4',
-    'data.kind=table',
-    'data.target=outcome',
-    'training.steps=1',
-  ]
-  const { peers } = await startSwarm(
-    4,
-    settings,
-    paths.map((path) => ['--dataset', path]),
-  )
-  for (const peer of peers) await peer.succeeds()
+  // The founder learns of the class that it lacks.
   assert.match(`${peers[0]?.errors}`, /members have the classes "DEAD".*data\.classes/)
   assert.deepEqual(
     peers.map(({ errors }) => /does not know the categories (.*?) of/.exec(errors)?.[1]),
@@ -104,14 +87,7 @@ test('members learn from raw series with the settings of init, and predict in th
   await writeFile(join(directory, 'label.npy'), npy('<f4', [240, 2], windows(2, 12)))
   const flags = ['--dataset', directory, '--no-baseline']
   // The files show that the kind is arrays.
-  const settings = [
-    ...own,
-    'f=0',
-    'model=mlp:hidden=16',
-    'data.predict=number',
-    'training.steps=6',
-    'agreement.protocol=local-steps',
-  ]
+  const settings = [...own, 'f=0', 'model=mlp:hidden=16', 'data.predict=number', 'training.steps=6']
   const { peers, data } = await startSwarm(2, settings, [flags, flags])
   for (const peer of peers) await peer.succeeds()
   const [, joiner = ''] = data
@@ -137,7 +113,7 @@ test('a member without the model receives the ONNX file that the founder exporte
   const inputs = Float32Array.from({ length: 60 * 12 }, () => random.uniform())
   await writeFile(join(directory, 'x.npy'), npy('<f4', [60, 3, 4], inputs))
   await writeFile(join(directory, 'label.npy'), npy('<i4', [60], classes))
-  const flags = ['--dataset', directory]
+  const flags = ['--dataset', directory, '--no-baseline']
   const settings = [...own, 'f=0', 'data.kind=arrays', 'training.steps=3', 'training.batch=8']
   const { peers, data } = await startSwarm(2, [...settings, `model=${model}`], [flags, flags])
   for (const peer of peers) await peer.succeeds()

@@ -1,6 +1,6 @@
 /**
  * A training script with a size, whose rounds take the given milliseconds; the last value repeats. In a round with the
- * value `fail` it exits, and with `end` it answers only when the file `go` exists in its state directory. It writes its
+ * value `fail` it exits, and with any other word it answers once its state directory has a file of that name. It writes its
  * rounds to the file `rounds` when it gets the final model. Its training loss is 1, and its test loss is 7.
  */
 import { existsSync, openSync, writeFileSync, writeSync } from 'node:fs'
@@ -24,10 +24,10 @@ for await (const line of createInterface({ input: socket })) {
     send({ kind: 'ready' })
   } else if (kind === 'evaluate') send({ kind: 'evaluated', samples: 5, metrics: { loss: 7 } })
   else if (kind === 'train') {
-    const time = times[round - 1] ?? times.at(-1)
+    const time = times[round - 1] ?? times.at(-1) ?? '0'
     if (time === 'fail') process.exit(1)
-    if (time !== 'end') await setTimeout(Number(time))
-    else while (!existsSync(join(MEDOID_STATE, 'go'))) await setTimeout(100)
+    if (/^\d+$/.test(time)) await setTimeout(Number(time))
+    else while (!existsSync(join(MEDOID_STATE, time))) await setTimeout(100)
     writeSync(memory, Float32Array.of(round), 0, 4, 0)
     rounds.push(round)
     send({ kind: 'trained', samples: Number(size), metrics: { loss: 1 } })

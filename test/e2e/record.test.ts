@@ -16,10 +16,10 @@ test('verify accepts the model, names the signers and proves the fault; it refus
   // From round 4 on, each script waits for the file `go`.
   const flags = names.map((name, i) => [
     ...['--name', name, '--no-page', '--no-baseline', '--threads', '1'],
-    ...['--trainer', `"${process.execPath}" "${script}" ${100 * (i + 1)} 0 0 0 end`],
+    ...['--trainer', `"${process.execPath}" "${script}" ${100 * (i + 1)} 0 0 0 go`],
     ...(name === 'Aarau' ? ['--sign-script', script] : name === 'Eve' ? ['--attack', 'equivocate'] : []),
   ])
-  const settings = ['agreement.protocol=local-steps', 'training.steps=20', 'synchrony.deadlineMs=60000']
+  const settings = ['training.steps=20', 'synchrony.deadlineMs=60000']
   const swarm = await startSwarm(5, settings, flags)
   const [aarau = '', basel = '', chur = '', davos = '', eve = ''] = swarm.data
   const { peer: liar } = await waitForStatus(eve, () => true)

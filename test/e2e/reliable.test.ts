@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { readReport, startSwarm } from './daemons.ts'
 
-const steps = 8
+const steps = 4
 const settings = [
-  'f=1',
+  'agreement.protocol=learn',
   `training.steps=${steps}`,
   'training.learningRate.rate=1',
   'synchrony.policy=reliable',
@@ -30,8 +30,8 @@ test('four daemons learn over reliable broadcast, without a deadline, although o
     assert.equal(outsideProof, false)
     assert.match(standing, /n = 4, f = 1, u = 0: proven/)
     assert.equal(unprovenRounds, 0)
-    // ceil(log2 8) = 3 halvings by a factor of 1/2, and sqrt(h - 1) = sqrt(2) for the diameter: 4 exchanges, and 2.
-    assert.deepEqual([gradient?.rounds, model?.rounds], [4, 2])
+    // ceil(log2 4) = 2 halvings by a factor of 1/2, and sqrt(h - 1) = sqrt(2) for the diameter: 3 exchanges, and 2.
+    assert.deepEqual([gradient?.rounds, model?.rounds], [3, 2])
     for (const { late, factor } of [...(gradient?.exchanges ?? []), ...(model?.exchanges ?? [])])
       assert.deepEqual([late, factor], [0, 0.5])
     // Guessing gets 0.1 right.

@@ -56,8 +56,8 @@ async function assertCounts(
 const listen = ['--listen', '/ip4/127.0.0.1/tcp/0']
 
 test('a founder and a joiner resolve their swarm once, at the first start and at every restart', async (t) => {
-  const swarm = await startSwarm(2, ['f=0', 'training.steps=100000'])
-  for (const data of swarm.data) await waitForStatus(data, ({ step }) => step > 1)
+  const swarm = await startSwarm(2, ['f=0', 'training.steps=100000', 'training.batch=8'])
+  for (const data of swarm.data) await waitForStatus(data, ({ step }) => step > 0)
   const [founder, joiner] = swarm.peers
   assert.ok(founder && joiner)
   await assertCounts(t, 'founder', founder, 1, 1)
@@ -81,12 +81,14 @@ test('a founder and a joiner resolve their swarm once, at the first start and at
 
 test("a founder resolves a second time only to add its model file's digest to the settings", async (t) => {
   const directory = await temporaryDirectory()
-  const set = ['n=1', 'f=0', 'model=mlp:hidden=8', 'training.steps=100000'].flatMap((text) => ['--set', text])
+  const set = ['n=1', 'f=0', 'model=mlp:hidden=8', 'training.steps=100000', 'training.batch=8'].flatMap(
+    (text) => ['--set', text],
+  )
   await new MedoidProcess(directory, 'init', 'swarm.yaml', ...set).succeeds()
   for (const who of ['founder with a model file', 'its restart without --data']) {
     const daemon = new MedoidProcess(directory, 'up', '--swarm', 'swarm.yaml', ...listen)
     await daemon.says(/the swarm is complete/)
-    await waitForStatus(join(directory, '.medoid', 'founder'), ({ step }) => step > 1)
+    await waitForStatus(join(directory, '.medoid', 'founder'), ({ step }) => step > 0)
     await assertCounts(t, who, daemon, 1, 2)
   }
 })

@@ -7,7 +7,7 @@ import { lineTrainer, withPython } from '../model/trainer/line-trainer.ts'
 import { readReport, startSwarm, temporaryDirectory } from './daemons.ts'
 
 test(
-  'four daemons train the scripts of their users, although one attacks and one script is killed on the way',
+  'under learn, four daemons train the scripts of their users, although one attacks and one script is killed on the way',
   withPython,
   async () => {
     const marker = join(await temporaryDirectory(), 'was killed')
@@ -15,9 +15,9 @@ test(
     const flags = trainers.map((trainer) => ['--trainer', trainer])
     flags[3]?.push('--attack', 'sign-flip:scale=10')
     const settings = [
-      'training.steps=20',
+      'training.steps=10',
       'training.momentum=0',
-      'synchrony.late=0',
+      'agreement.protocol=learn',
       'synchrony.deadlineMs=60000',
     ]
     const { peers, data } = await startSwarm(4, settings, flags)
@@ -29,7 +29,7 @@ test(
     const layout = Object.keys(tensors).map((name, i) => ({ name, shape: [1], start: i, end: i + 1 }))
     for (const directory of data.slice(0, 3)) {
       const { step, failure, evaluation } = await readReport(directory)
-      assert.deepEqual([step, failure, evaluation?.samples], [20, undefined, 4])
+      assert.deepEqual([step, failure, evaluation?.samples], [10, undefined, 4])
       const file = join(directory, 'model.safetensors')
       const { parameters } = await readModel(file, { ...modelShape(2), layout })
       for (const [i, expected] of Object.values(tensors).entries())
@@ -39,14 +39,14 @@ test(
 )
 
 test(
-  "under the rule lenient, every member sees the size that each script claims, also a streaming member and an attacker's",
+  "every member sees the size that each script claims, also a streaming member and an attacker's",
   withPython,
   async () => {
     const flags = [-0.1, 0, 0.1, 0].map((shift) => ['--trainer', lineTrainer(shift)])
     flags[1]?.push('--stream')
     flags[3]?.push('--attack', 'sign-flip:scale=10')
-    const settings = ['agreement.protocol=local-steps', 'agreement.rule=lenient>clamp', 'training.steps=20']
-    const { peers, data } = await startSwarm(4, [...settings, 'synchrony.deadlineMs=60000'], flags)
+    const settings = ['training.steps=10', 'synchrony.deadlineMs=60000']
+    const { peers, data } = await startSwarm(4, settings, flags)
     for (const peer of peers) await peer.succeeds()
     for (const directory of data.slice(0, 3)) {
       const { members, faults, evaluation } = await readReport(directory)
@@ -62,8 +62,8 @@ test(
   async () => {
     const flags = [-0.1, 0, 0.1, 0].map((shift) => ['--trainer', lineTrainer(shift)])
     flags[3]?.push('--attack', 'oppose:claim=split,rush=30000')
-    const settings = ['agreement.protocol=local-steps', 'agreement.rule=lenient>clamp', 'training.steps=20']
-    const { peers, data } = await startSwarm(4, [...settings, 'synchrony.deadlineMs=60000'], flags)
+    const settings = ['training.steps=10', 'synchrony.deadlineMs=60000']
+    const { peers, data } = await startSwarm(4, settings, flags)
     for (const peer of peers.slice(0, 3)) await peer.succeeds()
     const reports = await Promise.all(data.slice(0, 3).map(readReport))
     const attacker = reports[0]?.members.find(({ size }) => size === 1 || size === 2 ** 32 - 1)

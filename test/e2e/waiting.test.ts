@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { readReport, startSwarm } from './daemons.ts'
+import { describeActivity } from '../../src/commands/shared/progress-line.ts'
+import { readReport, startSwarm, waitForStatus } from './daemons.ts'
 
 const script = (...words: readonly (string | number)[]) => [
   '--trainer',
@@ -12,12 +13,25 @@ const script = (...words: readonly (string | number)[]) => [
     ...words,
   ].join(' '),
 ]
-const localSteps = ['agreement.protocol=local-steps', 'agreement.rule=lenient>clamp']
 
 test('a script with most of the data is waited for, also in the round before its size is known', async () => {
-  // The usual deadline is about 12 s in the first round, and 2 s once the reserve is spent.
-  const flags = [script(10_000, 14_000, 4000), ...[300, 200, 100].map((size) => script(size, 400))]
-  const { peers, data } = await startSwarm(4, [...localSteps, 'training.steps=2'], flags)
+  const flags = [script(10_000, 'go-1', 'go-2'), ...[300, 200, 100].map((size) => script(size, 400))]
+  const { peers, data } = await startSwarm(4, ['training.steps=2'], flags)
+  const [large = '', ...others] = data
+  const { peer: awaited } = await waitForStatus(large, () => true)
+  // test/recovery/patience.test.ts lets such waits outlast the usual deadline, in virtual time.
+  for (const round of [1, 2]) {
+    for (const other of others)
+      await waitForStatus(other, (status) => {
+        assert.ok(status.step < round, `round ${round} has ended without the large script`)
+        return (
+          status.step === round - 1 &&
+          `${status.waitingFor}` === awaited &&
+          describeActivity(status).includes('still working')
+        )
+      })
+    await writeFile(join(large, `go-${round}`), '')
+  }
   for (const peer of peers) await peer.succeeds()
   for (const directory of data) {
     const { members, warnings = [], waitingFor } = await readReport(directory)
@@ -29,14 +43,14 @@ test('a script with most of the data is waited for, also in the round before its
 })
 
 test('all members name a slow and a failing script with their causes, and the slow one gets the final model', async () => {
-  const flags = [script(1, 0, 'end'), script(1, 0, 0, 'fail'), ...Array(3).fill(script(1, 0))]
+  const flags = [script(1, 0, 'go'), script(1, 0, 0, 'fail'), ...Array(3).fill(script(1, 0))]
   const settings = [
     'training.steps=5',
-    'synchrony.deadlineMs=3000',
+    'synchrony.deadlineMs=5000',
     'synchrony.missLimit=1',
     'evaluation.everySteps=1',
   ]
-  const { peers, data } = await startSwarm(5, [...localSteps, ...settings], flags)
+  const { peers, data } = await startSwarm(5, settings, flags)
   await peers[0]?.says(/the trainer gets it after its round/)
   await writeFile(join(data[0] ?? '', 'go'), '')
   for (const peer of peers) await peer.succeeds()

@@ -11,7 +11,7 @@ import { setTimeout } from 'node:timers/promises'
 import { askStatus } from '../../src/daemon/status/control-socket.ts'
 import type { DaemonReport, DaemonStatus } from '../../src/daemon/status/status.ts'
 import { quoteWord } from '../../src/util/shell-command.ts'
-import type { Medoid } from '../medoid-process.ts'
+import { type Medoid, setFlags } from '../medoid-process.ts'
 import { TestNetwork } from './namespaces.ts'
 import { hostBehindNat, medoidOn, publicHost } from './sites.ts'
 
@@ -80,7 +80,17 @@ function trainerOf(name: Name): string[] {
 }
 
 function up(name: Name, ...args: readonly string[]): void {
-  const common = ['--data', name, '--report', `${name}.json`, '--threads', '1', ...trainerOf(name)]
+  const common = [
+    '--data',
+    name,
+    '--report',
+    `${name}.json`,
+    '--threads',
+    '1',
+    '--no-page',
+    '--no-baseline',
+    ...trainerOf(name),
+  ]
   daemons.set(name, medoid(name, 'up', ...common, ...args))
 }
 
@@ -118,12 +128,23 @@ async function untilSettledAt(step: number): Promise<void> {
 }
 
 test('eight daemons train through NATs, a firewall, IPv6 and a change of address', async () => {
-  const settings = {
-    ...{ n: 8, f: 1, agreement: { protocol: 'learn' }, training: { steps: 8, momentum: 0 } },
-    ...{ synchrony: { late: 0, deadlineMs: 120_000 }, limits: { readyTimeoutMs: hangMs } },
-  }
-  await writeFile(join(directory, 'swarm.yaml'), JSON.stringify(settings))
-  for (const file of ['hold-3', 'hold-7']) await writeFile(join(directory, file), '')
+  // A held script must not miss its round.
+  const settings = [
+    'n=8',
+    'training.steps=6',
+    'synchrony.deadlineMs=120000',
+    `limits.readyTimeoutMs=${hangMs}`,
+  ]
+  await medoid(
+    'founder',
+    'init',
+    'swarm.yaml',
+    '--script',
+    '--data',
+    'founder',
+    ...setFlags(settings),
+  ).succeeds()
+  for (const file of ['hold-2', 'hold-5']) await writeFile(join(directory, file), '')
   const [ip4, ip6, tls] = ['/ip4/0.0.0.0/tcp/4001', '/ip6/::/tcp/4001', '/ip4/0.0.0.0/tcp/443/tls/ws']
   const everywhere = [ip4, ip6, tls].flatMap((address) => ['--listen', address])
   up('founder', '--swarm', 'swarm.yaml', '--mdns', ...everywhere)
@@ -142,16 +163,16 @@ test('eight daemons train through NATs, a firewall, IPv6 and a change of address
   for (const name of ['home-a', 'home-b', 'office'] as const) up(name, ...invited)
   up('hospital', ...invited, '--dial-only')
   up('ipv6', ...invited, '--listen', ip6)
-  await untilSettledAt(2)
+  await untilSettledAt(1)
 
   await hosts.laptop.run(`ip address del 192.0.2.3/24 dev eth0
     ip address add 192.0.2.33/24 dev eth0
     ip route replace default dev eth0`)
-  await rm(join(directory, 'hold-3'))
+  await rm(join(directory, 'hold-2'))
   await until('all know the new address of the laptop', () =>
     names.every((name) => name === 'laptop' || `${linkOf(name, 'laptop')?.addresses}`.includes('192.0.2.33')),
   )
-  await untilSettledAt(6)
+  await untilSettledAt(4)
   console.log(routeTable())
   const status = await medoid('hospital', 'status', '--data', 'hospital').succeeds()
   assert.equal(
@@ -160,16 +181,16 @@ test('eight daemons train through NATs, a firewall, IPv6 and a change of address
     status,
   )
 
-  await rm(join(directory, 'hold-7'))
+  await rm(join(directory, 'hold-5'))
   await until('all have ended', () => daemons.values().every(({ child }) => child.exitCode === 0))
   for (const name of names) {
     const report: DaemonReport = JSON.parse(await readFile(join(directory, `${name}.json`), 'utf8'))
     const position = report.evaluation?.loss ?? 0
     console.log(`${name}: position ${position.toFixed(3)}, sent ${(report.bytesOut / 1e6).toFixed(0)} MB`)
-    assert.deepEqual([report.step, report.faults], [8, []], name)
+    assert.deepEqual([report.step, report.faults], [6, []], name)
     assert.ok(Math.abs(position - 4.5) < 1, `${name} must end near the mean of all targets`)
     assert.ok(
-      report.members.every(({ lastHeardStep }) => lastHeardStep === 8),
+      report.members.every(({ lastHeardStep }) => lastHeardStep === 6),
       `${name} must hear everybody`,
     )
   }

@@ -10,12 +10,11 @@ import { createInterface } from 'node:readline'
 import { setTimeout } from 'node:timers/promises'
 
 const [target = '0', directory = ''] = process.argv.slice(2)
-/** Too large for an announcement, so members pull it from each other. */
-const model = new Float32Array(50_000)
+/** Even in 4 bits too large for an announcement, so members pull it from each other. */
+const model = new Float32Array(140_000)
 const socket = connect(process.env.MEDOID_SOCKET ?? '').on('close', () => process.exit())
 const send = (message: object) => socket.write(`${JSON.stringify(message)}\n`)
 let memory = -1
-let step = 0
 
 send({ kind: 'hello', version: 1, tensors: [{ name: 'x', shape: [model.length] }], evaluates: true })
 for await (const line of createInterface({ input: socket })) {
@@ -32,8 +31,7 @@ for await (const line of createInterface({ input: socket })) {
     send({ kind: 'evaluated', samples: 1, metrics: { loss: model.at(-1) } })
     continue
   }
-  step += 1
-  while (existsSync(join(directory, `hold-${step}`))) await setTimeout(100)
+  while (existsSync(join(directory, `hold-${request.round}`))) await setTimeout(100)
   writeSync(
     memory,
     model.map((x) => (x + Number(target)) / 2),

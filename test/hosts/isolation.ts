@@ -69,7 +69,9 @@ function beyond({ targets, written }: Trace): string[] {
 const rows = Array.from({ length: 400 }, (_, i) => `${i / 4},${Number(i >= 200)}`)
 await writeFile(join(cwd, 'a.csv'), ['age,label', ...rows].join('\n'))
 await writeFile(join(cwd, 'facts.yaml'), 'data: {kind: table, classes: [0, 1], scales: {age: [50, 30]}}')
-await medoid('init s.yaml --private --records 360 --facts facts.yaml --set training.steps=2')
+await medoid(
+  'init s.yaml --private --records 360 --facts facts.yaml --set training.steps=2 --set n=2 --set f=0',
+)
 
 // The telemetry first posts nine seconds after the runtime's start, so each learner's thread pauses for longer.
 const preload = `
@@ -86,7 +88,7 @@ const preload = `
   }`
 await writeFile(join(root, 'preload.cjs'), preload)
 const rehearse = (TELEMETRY: string) =>
-  medoid(`rehearse --swarm s.yaml --no-baseline${' --dataset a.csv'.repeat(4)}`, {
+  medoid(`rehearse --swarm s.yaml --no-baseline${' --dataset a.csv'.repeat(2)}`, {
     NODE_OPTIONS: `--require=${join(root, 'preload.cjs')}`,
     TELEMETRY,
   })

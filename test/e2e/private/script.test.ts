@@ -30,7 +30,13 @@ async function site(t: TestContext, swarm: object) {
   const up = async (trainer: string) => {
     const child = spawn(
       process.execPath,
-      [pathOf('../../../src/cli.ts'), 'up', ...options, ...quiet, `--trainer=${trainer}`],
+      [
+        process.env.MEDOID_CLI ?? pathOf('../../../src/cli.ts'),
+        'up',
+        ...options,
+        ...quiet,
+        `--trainer=${trainer}`,
+      ],
       { cwd, signal: t.signal, env: { ...process.env, MEDOID_LEDGERS: join(cwd, 'ledgers') } },
     )
     let output = ''
