@@ -1,3 +1,4 @@
+import gc
 import json
 import os
 import socket
@@ -7,6 +8,12 @@ import threading
 import numpy
 import pytest
 import torch
+
+
+def pytest_collection_finish():
+    """`medoid.join` searches the heap. Hides the objects of the imported frameworks, and collects as usual again."""
+    gc.freeze()
+    gc.set_threshold(700)
 
 
 class Daemon:

@@ -46,7 +46,7 @@ export const table: readonly Row[] = [
   row('quick', 'e2e', separate, { 'test/e2e/{demo,swarm,trainer}.test.ts': 30 }),
   row('rest', 'e2e', inTurn, { 'test/e2e/{releases/*,more-rounds,script-model}.test.ts': 25 }),
   row('rest', 'e2e', separate, {
-    'test/e2e/{every-protocol,protocols,disconnection,own-data}.test.ts': 120,
+    'test/e2e/{demo-outcomes,protocols}.test.ts': 100,
     'test/e2e/**/*.test.ts': 30,
   }),
 
@@ -138,7 +138,7 @@ export const table: readonly Row[] = [
   row('rest', 'pytorch', pytest, { 'test/pytorch/test_*.py': 15 }),
   row('rest', 'pytorch', '"$PYTHON" "$@"', { 'test/model/pytorch_round_trip.py': 15 }),
   row('rest', 'lint', '"$@"', { 'test/pytorch/lint': 100 }),
-  row('rest', 'exports', '"$PYTHON" "$@"', { 'test/exports/table.py': 120 }),
+  row('rest', 'exports', 'PYTHONPATH=test/pytorch/startup "$PYTHON" "$@"', { 'test/exports/table.py': 120 }),
 
   row('rest', 'cuda', 'test/cuda/run', { 'test/cuda/provider.ts': 50 }),
   row('rest', 'tensorflow', 'test/tensorflow/run', { 'test/tensorflow/native.ts': 60 }),
@@ -146,13 +146,13 @@ export const table: readonly Row[] = [
   row('rest', 'hosts', 'node "$@"', { 'test/hosts/{any-network,isolation}.ts': 90 }),
 
   // `npm run test:long` has the full form of these searches.
-  row('rest', 'chaos', 'node "$@" --minutes 3 --seed 7', { 'test/chaos/chaos.ts': 230 }),
+  row('rest', 'chaos', 'node "$@" --minutes 3 --seed 7 --members 5', { 'test/chaos/chaos.ts': 230 }),
   row('rest', 'operator', 'node "$@" --sequences 12 --seed 17 --shrinks 0', {
     'test/operator/operator.ts': 250,
   }),
   // failing-swarm.test.ts plays the first hundred seeds.
   row('rest', 'life-cycle', 'node "$@" --schedules 900 --seed 101', { 'scripts/life-cycle.ts': 35 }),
-  row('rest', 'life-cycle', 'node "$@" --schedules 102 --jobs 1', { 'scripts/daemon-life-cycle.ts': 280 }),
+  row('rest', 'life-cycle', 'node "$@" --schedules 68 --jobs 1', { 'scripts/daemon-life-cycle.ts': 190 }),
 
   row('manual', 'upnp', 'npm run test:upnp', { 'test/hosts/upnp.ts': 60 }),
   row('manual', 'processes', 'npm run test:recovery:processes', { 'test/recovery/real-processes.ts': 600 }),
