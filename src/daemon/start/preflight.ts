@@ -239,7 +239,7 @@ export function modelMetadata(
     seed: `${settings.seed}`,
     ...(evaluation === undefined ||
     evaluation.accuracy === null ||
-    evaluation.fromScript === 'training' ||
+    (evaluation.fromScript === 'training' && !evaluation.neverEvaluates) ||
     settings.privacy !== undefined
       ? {}
       : { accuracy: `${evaluation.accuracy}`, accuracyStep: `${evaluation.step}` }),
