@@ -1,0 +1,70 @@
+/** The only differences from a recording that pass. Mend any other in the product. */
+
+/** The three behaviours in which 0.3.0 contradicts earlier releases, as words of MEDOID_COMPAT. The list is closed. */
+export type WayBack = 'status-fails' | 'break-restarts' | 'after-loop-warns'
+export const releasesWithWaysBack: readonly string[] = ['8ddb182', 'f7370257', 'c2db4067']
+
+/** A result that was wrong in a release. */
+export interface Correction {
+  readonly release: string
+  readonly probe: string
+  readonly reason: string
+  /** Whole lines of the replay, after the probe's name. They state the right result too. */
+  readonly differences: readonly string[]
+}
+
+export const corrections: readonly Correction[] = [
+  {
+    release: 'bcc3c1fb',
+    probe: 'own-learner',
+    reason: 'A learner with a field of its own crashed.',
+    differences: [
+      'own-learner.mjs > output > with every field: was "TypeError", is "w = 3.00 after 3 steps, closed 0 times"',
+    ],
+  },
+  {
+    release: 'bcc3c1fb',
+    probe: 'two-scripts',
+    reason: '`doctor` said that a machine cannot run a peer, although it can.',
+    differences: [
+      'doctor --join ADDRESS --swarm-id HEX --data b --json > exit: was 1, is 0',
+      'doctor --join ADDRESS --swarm-id HEX --data b --json > output > ready: was false, is true',
+      'doctor --data a --json # beside its peer > exit: was 1, is 0',
+      'doctor --data a --json # beside its peer > output > ready: was false, is true',
+    ],
+  },
+  {
+    release: 'bcc3c1fb',
+    probe: 'failing-scripts',
+    reason: 'A caught error counted as a vote to end the run.',
+    differences: [
+      'the script catches > events: was "train 0.0, end 1.0", is "train 0.0, train 1.0, train 2.0, train 3.0, end 4.0"',
+      'the script catches > phase swarm > swarm > round: was 1, is 4',
+    ],
+  },
+  {
+    release: 'bcc3c1fb',
+    probe: 'failure-after-the-loop',
+    reason: '`status` called a run finished although `up` had failed, against its manual.',
+    differences: [
+      'status --data fails-late --json > exit: was 0, is 1',
+      'status --data fails-late --json > output > ended: was "finished", is "failed"',
+    ],
+  },
+]
+
+/** Returns the differences that no correction names, and the corrections' lines that match nothing. */
+export function unexcused(
+  release: string,
+  probe: string,
+  found: readonly string[],
+  list = corrections,
+): string[] {
+  const excused = list
+    .filter((one) => one.release === release && one.probe === probe)
+    .flatMap(({ differences }) => differences.map((line) => `${probe} > ${line}`))
+  return [
+    ...found.filter((line) => !excused.includes(line)),
+    ...excused.filter((line) => !found.includes(line)).map((line) => `a correction matches nothing: ${line}`),
+  ]
+}
