@@ -113,7 +113,7 @@ while not os.path.exists("go"): pass`,
   }
   const leaver = await TrainerScript.start({ command, swarms, timeoutMs: undefined, onOutput() {}, signal })
   t.after(() => leaver.stop())
-  const train = (step: number) => leaver.train(new Float32Array(3), { step }, async () => {})
+  const train = (step: number) => leaver.train(new Float32Array(3), { step, round: step }, async () => {})
   await train(1)
   isLeaving = true
   await assert.rejects(train(2), { code: 'MODEL_TRAINER_LEFT' })
