@@ -1,4 +1,5 @@
 /** Mistakes and accidents around a daemon, with the real command line. */
+
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -7,9 +8,9 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { askStatus } from '../../src/daemon/status/control-socket.ts'
+import { testedCli } from '../medoid-process.ts'
 import { MedoidProcess, startSwarm, temporaryDirectory } from './daemons.ts'
 
-const cli = join(import.meta.dirname, '../../src/cli.ts')
 const listen = ['--listen', '/ip4/127.0.0.1/tcp/0']
 
 test('a daemon trains on although the reader of its output has left, its log is on a full disk, and it gets SIGHUP', async () => {
@@ -25,7 +26,7 @@ test('a daemon trains on although the reader of its output has left, its log is 
   ).succeeds()
   await using full = await open('/dev/full', 'w')
   const words = [
-    cli,
+    testedCli,
     'up',
     '--swarm',
     'swarm.yaml',

@@ -1,4 +1,5 @@
 /** A real daemon of a private swarm, with a script. test/pytorch has the real mechanism. */
+
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -7,6 +8,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
+import { testedCli } from '../../medoid-process.ts'
 import { nodeTrainer } from '../../model/trainer/line-trainer.ts'
 
 const pathOf = (name: string) => fileURLToPath(new URL(name, import.meta.url))
@@ -28,17 +30,11 @@ async function site(t: TestContext, swarm: object) {
   await writeFile(join(cwd, 'records'), '')
   /** Runs the daemon until it ends, and kills it if its script hangs. */
   const up = async (trainer: string) => {
-    const child = spawn(
-      process.execPath,
-      [
-        process.env.MEDOID_CLI ?? pathOf('../../../src/cli.ts'),
-        'up',
-        ...options,
-        ...quiet,
-        `--trainer=${trainer}`,
-      ],
-      { cwd, signal: t.signal, env: { ...process.env, MEDOID_LEDGERS: join(cwd, 'ledgers') } },
-    )
+    const child = spawn(process.execPath, [testedCli, 'up', ...options, ...quiet, `--trainer=${trainer}`], {
+      cwd,
+      signal: t.signal,
+      env: { ...process.env, MEDOID_LEDGERS: join(cwd, 'ledgers') },
+    })
     let output = ''
     for (const stream of [child.stdout, child.stderr])
       stream.on('data', (text) => {
