@@ -125,6 +125,8 @@ export async function collect<T>(
   let present: ReadonlySet<PeerId> | undefined
   /** The members that were connected at any time during this exchange. */
   const wasPresent = new Set<PeerId>()
+  /** The senders that were disconnected at any time during this exchange. */
+  const wasAway = new Set<PeerId>()
   let isLate = false
   const adaptive = wait.policy === 'synchronous' ? wait.adaptive : undefined
   const beganAt = mesh.clock.now()
@@ -164,7 +166,7 @@ export async function collect<T>(
     const decoded = decodeDelivery(codec, delivery)
     if ('value' in decoded) {
       received.set(from, decoded.value)
-      patient?.arrived()
+      patient?.arrived(wasAway.has(from))
     } else {
       invalid.add(from)
       mesh.blame({ peer: from, kind: decoded.fault, tag })
@@ -216,6 +218,7 @@ export async function collect<T>(
         if (isOver) return
         present = now
         for (const peer of now) wasPresent.add(peer)
+        if (patient !== undefined) for (const peer of senders) if (!now.has(peer)) wasAway.add(peer)
         settled = 0
         check()
       }

@@ -42,8 +42,8 @@ export interface PatienceOptions {
 
 /** The part of `Patience` in one exchange. */
 export interface PatientExchange {
-  /** Records a valid value. */
-  arrived(): void
+  /** Records a valid value. `wasAway`: its sender was disconnected at some time in this exchange. */
+  arrived(wasAway?: boolean): void
   /**
    * Returns, for those of `awaited` that still have an extension, the time at which it ends unless they speak again.
    *
@@ -144,7 +144,8 @@ export class Patience {
       }
     }
     return {
-      arrived: () => void arrivals.push(clock.now() - since),
+      // An outage is no time of work, and an extension would multiply it.
+      arrived: (wasAway) => void arrivals.push(wasAway ? (arrivals.at(-1) ?? 0) : clock.now() - since),
       extend: (awaited, usualEnd) => {
         const now = clock.now()
         countWait(now)

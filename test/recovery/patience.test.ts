@@ -67,6 +67,24 @@ test('after a power cut at the largest site, the others go on within the usual d
     assert.equal(rowOf(large, small).missed, 1)
   }))
 
+test('the length of an outage does not multiply the wait for a large site that hangs', () =>
+  play(async (swarm) => {
+    const [large, small, , away] = await gather(
+      swarm,
+      [300, 100, 100, 100].map((size) => [size, 1000]),
+      6,
+    )
+    await swarm.until(() => large.life.gradients.length === 2)
+    large.gradientMs = 3_600_000
+    await swarm.until(() => away.life.gradients.length === 3)
+    const heal = swarm.partition([away])
+    await setTimeout(60_000)
+    assert.deepEqual([small.status?.step, small.status?.stalled], [2, true])
+    heal()
+    // Its size explains eight times the others' time, which is a second and not a minute.
+    await swarm.until(() => small.status?.step === 3, 60_000)
+  }))
+
 test('two votes make four members wait for a slow one, a vote survives a restart, and all name the missed steps', () =>
   play(async (swarm) => {
     const sites = [30_000, 1000, 1000, 1000].map((ms) => [100, ms] as const)
