@@ -2,6 +2,7 @@
  * The only recursive removal in medoid. It takes no path, so it can reach only a directory that this process has
  * created under a new name.
  */
+import { spawn } from 'node:child_process'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -17,5 +18,20 @@ export interface TemporaryDirectory extends AsyncDisposable {
 export async function makeTemporaryDirectory(prefix: string, parent = tmpdir()): Promise<TemporaryDirectory> {
   const path = await mkdtemp(join(resolve(parent), prefix))
   const remove = () => rm(path, { recursive: true, force: true })
+  return { path, remove, [Symbol.asyncDispose]: remove }
+}
+
+/** Creates a temporary directory that also goes if this process is killed: a shell waits for the end of its input. */
+export async function makeConfidentialDirectory(
+  prefix: string,
+  parent = tmpdir(),
+): Promise<TemporaryDirectory> {
+  const { path, remove: removeNow } = await makeTemporaryDirectory(prefix, parent)
+  // The pause lets the programs end that write there.
+  const guard = spawn('/bin/sh', ['-c', 'read line; sleep 1; rm -rf "$0"', path], {
+    detached: true,
+    stdio: ['pipe', 'ignore', 'ignore'],
+  }).on('error', () => {})
+  const remove = () => removeNow().finally(() => guard.kill('SIGKILL'))
   return { path, remove, [Symbol.asyncDispose]: remove }
 }

@@ -130,6 +130,8 @@ def test_no_run_outside_the_swarm_loses_a_file_of_the_script(tmp_path):
     listen = "--listen=/ip4/127.0.0.1/tcp/0"
     done = medoid(tmp_path, "doctor", "--data=state", listen, f"--trainer='{sys.executable}' train.py")
     assert "TRAINER_OVERWROTE" in done.stdout, done
+    done = medoid(tmp_path, "doctor", "--swarm=swarm.yaml", "--data=state", listen)
+    assert done.returncode == 0 and "Not tried" in done.stdout, done
     assert {copy.read_text() for copy in tmp_path.glob("state/overwritten-*/absolute")} == {"swarm", "own"}
     assert (tmp_path / "final").read_text() == (tmp_path / "in-loop").read_text() == "swarm"
 

@@ -6,14 +6,22 @@ import { Writable } from 'node:stream'
 import { type CheckedStart, checkStart } from '../../daemon/daemon.ts'
 import { daemonError } from '../../daemon/errors.ts'
 import type { DaemonOptions } from '../../daemon/start/options.ts'
-import { isInUse, keyPath, readLockHolder, writingDirectory } from '../../daemon/state/state-directory.ts'
+import {
+  isInUse,
+  keyPath,
+  readLockHolder,
+  readMembership,
+  writingDirectory,
+} from '../../daemon/state/state-directory.ts'
 import { filesFor, rowOf } from '../../daemon/state/state-files.ts'
 import { canChangeRoster } from '../../daemon/swarm/resize-swarm.ts'
+import { decodeSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
 import { Trainer } from '../../model/trainer/trainer.ts'
 import { peerError } from '../../peer/errors.ts'
 import { silentLog } from '../../util/log.ts'
+import { valueAt } from '../../util/settings-table.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
-import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
+import { makeConfidentialDirectory } from '../../util/temporary-directory.ts'
 import { existingParent } from '../../util/write-file.ts'
 import { readOrigin } from '../shared/options.ts'
 import { chooseStateDirectory, rejectDatasetAsStateDirectory } from '../swarm/choose-state-directory.ts'
@@ -48,9 +56,13 @@ export async function tryStart(flags: DoctorFlags, data: string, signal: AbortSi
     await rejectDatasetAsStateDirectory(data)
   if (await writingDirectory(data, () => isInUse(data)))
     throw daemonError({ code: 'DAEMON_DATA_IN_USE', data, ...(await readLockHolder(data)) })
+  // Only the script's model tells whether a swarm file describes the stored swarm.
+  const stored = flags.swarm && flags.trainer === undefined && (await readMembership(data))
+  const dimension = stored && valueAt(decodeSwarmDescription(stored.document.description), ['model'])
+  if (typeof dimension === 'number') throw daemonError({ code: 'DAEMON_NO_LEARNER', dimension })
   // On the same disk and with the same rights as the state directory.
   await using folder = await writingDirectory(data, () =>
-    makeTemporaryDirectory('.medoid-doctor-', existingParent(data)),
+    makeConfidentialDirectory('.medoid-doctor-', existingParent(data)),
   )
   const copy = folder.path
   const watch = new ScriptWatch(signal)

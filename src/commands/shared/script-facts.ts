@@ -9,7 +9,7 @@ import { chosenIdentity } from '../../model/trainer/script-environment.ts'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
 import { parseProtocol, withTrainerDefaults } from '../../protocols/protocol-table.ts'
 import { valueAt } from '../../util/settings-table.ts'
-import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
+import { makeConfidentialDirectory } from '../../util/temporary-directory.ts'
 
 export interface ScriptSwarm {
   readonly settings: SwarmSettings
@@ -48,7 +48,7 @@ export async function withTemporaryScript<Script extends { abort(): Promise<void
   start: (run: ScriptRunFacts) => Promise<Script>,
   use: (script: Script) => Promise<T> | T,
 ): Promise<T> {
-  await using state = await makeTemporaryDirectory(`medoid-${facts.phase}-`)
+  await using state = await makeConfidentialDirectory(`medoid-${facts.phase}-`)
   const script = await start({ ...facts, state: state.path })
   try {
     return await use(script)

@@ -1,9 +1,11 @@
 /** A script's results and local tensors in every phase, and the form `with medoid.join(model) as swarm`. */
 import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
 import { existsSync, writeFileSync } from 'node:fs'
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { setTimeout } from 'node:timers/promises'
 import { checkAlone } from '../../../src/commands/doctor/trainer.ts'
 import { scriptFacts } from '../../../src/commands/shared/script-facts.ts'
 import { newSwarm } from '../../../src/commands/swarm/init.ts'
@@ -145,6 +147,15 @@ test('in a run alone, the block reads its files and leaves them as they are', wi
   const { alone, saved, state } = await script(t, body)
   await writeFile(join(state, 'saved'), '10')
   assert.deepEqual([await alone(), await saved()], [3, [10]])
+})
+
+test('the folder of a run alone goes although medoid is killed', async (t) => {
+  const module = new URL('../../../src/util/temporary-directory.ts', import.meta.url)
+  const program = `const { path } = await (await import('${module}')).makeConfidentialDirectory('medoid-test-')
+process.stdout.write(path, () => process.kill(process.pid, 'SIGKILL'))`
+  const { stdout, signal } = spawnSync(process.execPath, ['--input-type=module', '-e', program])
+  assert.deepEqual([signal, stdout.includes('medoid-test-')], ['SIGKILL', true])
+  while (existsSync(stdout)) await setTimeout(50, undefined, { signal: t.signal })
 })
 
 test('a script that runs on after a break asks for no run alone, also later', withPython, async (t) => {
