@@ -20,6 +20,7 @@ import { watchRun } from '../shared/page.ts'
 import type { Screen } from '../shared/terminal.ts'
 import { canTrainAlone, type Outcome } from '../verdict/outcome.ts'
 import { ownPath } from '../verdict/own-model.ts'
+import { keepScriptFiles } from '../verdict/script-files.ts'
 import { showVerdict } from '../verdict/verdict.ts'
 import { LocalSwarm } from './local-swarm.ts'
 import { createMembers, type MemberChoices, type RehearsalMember, withMembers } from './members.ts'
@@ -83,6 +84,8 @@ export async function runRehearsal(
   await checkOutputFile(rehearsal.report)
   const { path: root, remove } = await makeTemporaryDirectory(`medoid-${kind}-`)
   try {
+    const warn = (text: string) => screen.print(`warning: ${text}`)
+    await using _copies = trainer === undefined ? undefined : await keepScriptFiles(process.cwd(), root, warn)
     const members = await createMembers(root, rehearsal)
     const { model, training, agreement } = swarm.settings
     const rules = `${swarm.plan.rule.text} on gradients and ${agreement.modelRule} on models`

@@ -5,10 +5,10 @@
  * It puts none back: another program or the user may have made the change.
  */
 import { createHash } from 'node:crypto'
-import { constants, createReadStream, existsSync } from 'node:fs'
+import { constants, createReadStream, existsSync, globSync, statSync } from 'node:fs'
 import { copyFile, mkdir, opendir, rm, stat } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
-import { keyPath, writingDirectory } from '../../daemon/state/state-directory.ts'
+import { dirname, join, resolve } from 'node:path'
+import { keyPath, modelPath, writingDirectory } from '../../daemon/state/state-directory.ts'
 import { rowOf } from '../../daemon/state/state-files.ts'
 import { modelError } from '../../model/errors.ts'
 import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
@@ -24,16 +24,26 @@ interface KeptFiles extends AsyncDisposable {
   findLost(): Promise<string[]>
 }
 
-/** Copies the files of `folder` that are newer than the member's key in `data`. Dispose of it after the script's run. */
+/**
+ * Copies the files of `folder` that are newer than a member's key. Dispose of it after the script's run.
+ *
+ * @param given the member's state directory. Without a key there, it is the one with the oldest model in `folder`
+ */
 export async function keepScriptFiles(
   folder: string,
-  data: string,
+  given: string,
   warn: (text: string) => void,
 ): Promise<KeptFiles | undefined> {
-  const key = await stat(keyPath(data)).catch(() => undefined)
-  const files = key === undefined ? [] : await recentFiles(folder, key.mtimeMs)
+  const trained = () => oldestFirst(folder, modelPath('{*,.medoid/*}')).map(dirname)
+  const hasKey = (data: string) => existsSync(keyPath(data))
+  const data = hasKey(given) ? given : trained().find(hasKey)
+  if (data === undefined) return undefined
+  const files = await recentFiles(folder, modifiedAt(keyPath(data)))
   if (files.length === 0) return undefined
-  const copies = await writingDirectory(data, () => makeTemporaryDirectory('overwritten-', data))
+  const making = writingDirectory(data, () => makeTemporaryDirectory('overwritten-', data))
+  // A directory that the user has not named may be another user's.
+  const copies = await (data === given ? making : making.catch(() => undefined))
+  if (copies === undefined) return undefined
   const copied: string[] = []
   for (const name of files) {
     try {
@@ -56,10 +66,21 @@ export async function keepScriptFiles(
       const lost = await findLost()
       for (const name of copied) if (!lost.includes(name)) await rm(join(copies.path, name))
       if (lost.length === 0) await copies.remove()
-      else warn(modelError({ code: 'MODEL_TRAINER_OVERWROTE', files: lost, copies: copies.path }).message)
+      else {
+        // After a run that was killed, the swarm's version is in that run's folder.
+        const all = oldestFirst(data, 'overwritten-*').join(', ')
+        warn(modelError({ code: 'MODEL_TRAINER_OVERWROTE', files: lost, copies: all }).message)
+      }
     },
   }
 }
+
+const modifiedAt = (path: string) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0
+
+const oldestFirst = (folder: string, pattern: string) =>
+  globSync(pattern, { cwd: folder })
+    .map((name) => resolve(folder, name))
+    .sort((a, b) => modifiedAt(a) - modifiedAt(b))
 
 /** Searches breadth first, without medoid's own files and links. Returns the newest files that fit into `maxBytes`. */
 async function recentFiles(root: string, sinceMs: number): Promise<string[]> {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { appendFile, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { appendFile, mkdir, readdir, readFile, rm, utimes, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { keepScriptFiles } from '../../../src/commands/verdict/script-files.ts'
@@ -43,4 +43,21 @@ test("in a state directory that is the working directory, only the script's file
     await write('alone')
   }
   assert.match(`${warnings}`, /results: final\.pt\. /)
+})
+
+test("a run without a member keeps the files of one nearby, and names a killed run's copies first", async () => {
+  await using folder = await makeTemporaryDirectory('medoid-test-')
+  const at = (...names: string[]) => join(folder.path, ...names)
+  await mkdir(at('state/overwritten-killed'), { recursive: true })
+  await utimes(at('state/overwritten-killed'), 1, 1)
+  for (const name of ['state/identity.key', 'state/model.safetensors', 'final.pt'])
+    await writeFile(at(name), 'swarm')
+  const warnings: string[] = []
+  {
+    await using _copies = await keepScriptFiles(folder.path, at('none'), (text) => warnings.push(text))
+    await writeFile(at('final.pt'), 'rehearsal')
+  }
+  const [first, second = ''] = `${warnings}`.match(/overwritten-\w+/g) ?? []
+  assert.equal(first, 'overwritten-killed')
+  assert.equal(await readFile(at('state', second, 'final.pt'), 'utf8'), 'swarm')
 })
