@@ -126,7 +126,7 @@ export const modelSentences: Sentences<ModelProblem> = {
   MODEL_TRAINER_NO_SOCKET: () =>
     'The trainer began to train alone, because its environment lacks MEDOID_SOCKET. A wrapper such as docker, ssh or env -i must pass on all MEDOID_* variables, and share the temporary folder and /dev/shm. Or start medoid itself within that wrapper.',
   MODEL_TRAINER_OVERWROTE: (p) =>
-    `These files changed while the trainer ran outside the swarm, so they may not hold the swarm's results: ${listOf(p.files)}. Their earlier versions, the oldest first, are in ${p.copies}. Let the script save by relative paths within "with medoid.join(model) as swarm", in medoid.state_directory, or only if medoid.phase is "swarm".`,
+    `These files changed while the trainer ran outside the swarm, so they may not hold the swarm's results: ${listOf(p.files)}. Their earlier versions, the oldest first, are in ${p.copies}. Let the script save by relative paths within "with medoid.join(model) as swarm", in medoid.state_directory, or only if medoid.phase is "swarm". Rehearse in another folder.`,
   MODEL_TRAINER_UNGUARDED: () =>
     'The trainer left its loop early and ran on, so a run alone could overwrite the files that it saves. It runs alone only with --baseline. Put the loop into `with medoid.join(model) as swarm:`, and save after that block.',
   MODEL_TRAINER_NO_FINAL_MODEL: (p) =>
