@@ -3,29 +3,20 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { formatStatus } from '../../src/commands/swarm/status.ts'
-import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
-import { wrapLearner } from '../../src/model/learner.ts'
 import { viewSwarm } from '../../src/page/swarm-view.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { founding, simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 import { shortOrFull } from './length.ts'
 
-const play = (scenario: (swarm: VirtualSwarm) => Promise<void>) =>
-  simulateDaemons(1, scenario, { cheapCrypto: true })
+const play = (scenario: (swarm: VirtualSwarm) => Promise<void>) => simulateDaemons(1, scenario)
 
 /** Starts a member for each pair of a size and the time of its round. */
 async function gather(swarm: VirtualSwarm, sites: readonly (readonly [number, number])[], steps: number) {
-  const agreement = { protocol: 'local-steps:local=1', rule: 'lenient>clamp' }
-  const settings: SwarmInput = {
-    n: sites.length,
-    agreement,
-    training: { steps },
-    synchrony: { deadlineMs: 'auto' },
-  }
+  const settings = { n: sites.length, training: { steps } }
   for (const [i, [size, ms]] of sites.entries()) {
     const machine = await swarm.add()
     machine.gradientMs = ms
-    machine.optionsFor = (learner) => ({ learner: wrapLearner(learner, { size: () => size }) })
+    machine.size = size
     machine.start(i === 0 ? founding(settings) : swarm.at(0).invitation)
     await setTimeout(100)
   }
@@ -74,6 +65,24 @@ test('after a power cut at the largest site, the others go on within the usual d
     large.cutPower()
     await swarm.until(() => small.status?.step === 2, 10_000 + 4 * 2000)
     assert.equal(rowOf(large, small).missed, 1)
+  }))
+
+test('the length of an outage does not multiply the wait for a large site that hangs', () =>
+  play(async (swarm) => {
+    const [large, small, , away] = await gather(
+      swarm,
+      [300, 100, 100, 100].map((size) => [size, 1000]),
+      6,
+    )
+    await swarm.until(() => large.life.gradients.length === 2)
+    large.gradientMs = 3_600_000
+    await swarm.until(() => away.life.gradients.length === 3)
+    const heal = swarm.partition([away])
+    await setTimeout(60_000)
+    assert.deepEqual([small.status?.step, small.status?.stalled], [2, true])
+    heal()
+    // Its size explains eight times the others' time, which is a second and not a minute.
+    await swarm.until(() => small.status?.step === 3, 60_000)
   }))
 
 test('two votes make four members wait for a slow one, a vote survives a restart, and all name the missed steps', () =>

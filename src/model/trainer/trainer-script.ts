@@ -15,7 +15,6 @@ import { withoutCredentials } from '../../util/credentials.ts'
 import type { StoredBytes } from '../../util/stored-data.ts'
 import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
 import { allFinite } from '../../util/typed-array.ts'
-import { isRestored } from '../../util/ways-back.ts'
 import { modelError } from '../errors.ts'
 import { DiscardWatch, watchedLength } from './discard-watch.ts'
 import {
@@ -32,6 +31,7 @@ import { type ScriptExit, ScriptProcess } from './script-process.ts'
 import { isBuffer, placeTensors, type ScriptTensors } from './script-tensors.ts'
 import { SharedModel } from './shared-model.ts'
 import type { StatedFacts } from './stated-facts.ts'
+import { isRestored } from './ways-back.ts'
 
 export interface TrainerScriptOptions extends EnvironmentOptions {
   /** The command that starts the script. A shell runs it. */
@@ -401,6 +401,13 @@ export class TrainerScript {
     this.#socket = socket
     // The exit code says more than this error. It only shows that the script has closed without reading.
     socket.on('error', () => (this.#hasUnread = true))
+    // A failed write would destroy the socket, and with it the script's unread farewell.
+    const write = socket._write.bind(socket)
+    socket._write = (chunk, encoding, done) =>
+      write(chunk, encoding, (error) => {
+        this.#hasUnread ||= Boolean(error)
+        done()
+      })
     socket.on('close', () => {
       const fail = () => this.#fail(badMessage('the script closed its connection and goes on running'))
       if (!this.#isEnding) setTimeout(fail, exitMs).unref()

@@ -1,9 +1,11 @@
 /** A script's results and local tensors in every phase, and the form `with medoid.join(model) as swarm`. */
 import assert from 'node:assert/strict'
-import { existsSync } from 'node:fs'
+import { spawnSync } from 'node:child_process'
+import { existsSync, writeFileSync } from 'node:fs'
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { setTimeout } from 'node:timers/promises'
 import { checkAlone } from '../../../src/commands/doctor/trainer.ts'
 import { scriptFacts } from '../../../src/commands/shared/script-facts.ts'
 import { newSwarm } from '../../../src/commands/swarm/init.ts'
@@ -94,6 +96,31 @@ test('a break in the block is a vote, and the one start gets the final model', w
   assert.deepEqual([await hasVoted(trainer), trainer.validates, await saved()], [true, true, [7]])
 })
 
+test('a vote is heard although the next request finds the script gone', withPython, async (t) => {
+  const { command, state } = await script(
+    t,
+    `atexit.register(lambda: (os.closerange(3, 99), save(), os._exit(0)))
+swarm = medoid.join(model)
+while swarm.receive():
+    train()
+    if swarm.round == 1: break
+while not os.path.exists("go"): pass`,
+  )
+  let isLeaving = false
+  // This runs right before each request, and keeps medoid from reading meanwhile.
+  const swarms = async () => {
+    if (isLeaving) writeFileSync(join(state, 'go'), '')
+    while (isLeaving && !existsSync(join(state, 'saved')));
+    return []
+  }
+  const leaver = await TrainerScript.start({ command, swarms, timeoutMs: undefined, onOutput() {}, signal })
+  t.after(() => leaver.stop())
+  const train = (step: number) => leaver.train(new Float32Array(3), { step, round: step }, async () => {})
+  await train(1)
+  isLeaving = true
+  await assert.rejects(train(2), { code: 'MODEL_TRAINER_LEFT' })
+})
+
 test('an exception that leaves the block is no vote, also if it is caught', withPython, async (t) => {
   for (const fault of ['raise OSError', 'sys.exit()']) {
     const trainer = await (await script(t, block(fault))).inSwarm([1, 2, 3])
@@ -120,6 +147,15 @@ test('in a run alone, the block reads its files and leaves them as they are', wi
   const { alone, saved, state } = await script(t, body)
   await writeFile(join(state, 'saved'), '10')
   assert.deepEqual([await alone(), await saved()], [3, [10]])
+})
+
+test('the folder of a run alone goes although medoid is killed', async (t) => {
+  const module = new URL('../../../src/util/temporary-directory.ts', import.meta.url)
+  const program = `const { path } = await (await import('${module}')).makeConfidentialDirectory('medoid-test-')
+process.stdout.write(path, () => process.kill(process.pid, 'SIGKILL'))`
+  const { stdout, signal } = spawnSync(process.execPath, ['--input-type=module', '-e', program])
+  assert.deepEqual([signal, stdout.includes('medoid-test-')], ['SIGKILL', true])
+  while (existsSync(stdout)) await setTimeout(50, undefined, { signal: t.signal })
 })
 
 test('a script that runs on after a break asks for no run alone, also later', withPython, async (t) => {
@@ -202,7 +238,7 @@ for name in ("addaudithook", "settrace", "_getframe"): spy(sys, name)
 spy(ast, "parse"), spy(linecache, "getlines"), spy(dis, "get_instructions"), spy(gc, "get_objects")
 atexit.register(lambda: save(sorted(used)))
 `
-  const plain = 'swarm = medoid.join(model)\nwhile swarm.receive(): train()'
+  const plain = 'swarm = medoid.join(model)\ndef main():\n    while swarm.receive(): train()\nmain()'
   for (const [body, prefix, expected] of [
     [plain, '', ['_getframe', 'addaudithook', 'get_instructions']],
     [plain, 'MEDOID_WATCH=0', []],
