@@ -42,8 +42,7 @@ test('all members save the same record, which a later start keeps', async (t) =>
     await digestOfTensors([{ name: 'parameters', shape: [8], values: new Float32Array(8) }]),
   )
   for (const { observed } of members) assert.deepEqual(observed.rounds, [[1, 3]])
-  const sha256 = await digestOfFile(join(first.data, 'model.safetensors'))
-  assert.match(await subjectsOf(first), new RegExp(`"model.safetensors","digest":{"sha256":"${sha256}"`))
+  assert.doesNotMatch(await subjectsOf(first), /"sha256"/, 'it would reveal the accuracy in the file')
 
   const countersigned = text.replace('"}]', '"},{"sig":"AAAA"}]')
   await writeFile(summary.path, countersigned)

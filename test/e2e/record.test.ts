@@ -65,6 +65,8 @@ test('verify accepts the model, names the signers and proves the fault; it refus
   const { peer: restarted } = await readReport(basel)
   const own = record.envelopes.find(({ signatures }: typeof record) => signatures[0].keyid === restarted)
   const statement = JSON.parse(atob(own.payload))
+  const file = await readFile(join(basel, 'model.safetensors'))
+  assert.equal(statement.subject[0].digest.sha256, toHex(sha256(file)))
   const seen = (id: string) => statement.predicate.members.find(({ peer = '' }) => peer === id)
   assert.deepEqual([seen(liar).name, seen(restarted).rounds[0][0]], ['Eve', 1], 'a restart keeps the journal')
 
