@@ -6,6 +6,7 @@
  * are not finite.
  */
 
+import { once } from 'node:events'
 import { createServer, type Server, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -14,9 +15,8 @@ import type { CodedError } from '../../util/coded-error.ts'
 import { withoutCredentials } from '../../util/credentials.ts'
 import type { StoredBytes } from '../../util/stored-data.ts'
 import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
-import { allFinite } from '../../util/typed-array.ts'
 import { modelError } from '../errors.ts'
-import { DiscardWatch, watchedLength } from './discard-watch.ts'
+import { DiscardWatch } from './discard-watch.ts'
 import {
   maxMessageLength,
   parseScriptMessage,
@@ -26,6 +26,7 @@ import {
   type TrainerRequest,
   trainerVersion,
 } from './messages.ts'
+import { type ModelScan, modelScanner } from './scan-model.ts'
 import { type EnvironmentOptions, pythonFolder, scriptEnvironment } from './script-environment.ts'
 import { type ScriptExit, ScriptProcess } from './script-process.ts'
 import { isBuffer, placeTensors, type ScriptTensors } from './script-tensors.ts'
@@ -70,9 +71,6 @@ export interface Training extends ScriptResult {
   readonly ignoresModel: boolean
 }
 
-/** The number of coordinates that are checked at a time. */
-const checkedLength = 2 ** 18
-
 /** A script always gets at least this much time to start. */
 const minStartMs = 600_000
 
@@ -109,9 +107,9 @@ export class TrainerScript {
   readonly #process: ScriptProcess
   readonly #closed: Promise<void>
   readonly #discardWatch = new DiscardWatch()
+  readonly #scan = modelScanner((from, into) => this.#read(from, into))
   #socket: Socket | undefined
   #memory: SharedModel | undefined
-  #block: Float32Array | undefined
   /** The pending promise for the script's next message; undefined if no message is expected. */
   #waiting: PromiseWithResolvers<ScriptMessage> | undefined
   /** Keeps calls of `train` and `evaluate` from overlapping: each new call waits for this promise. Never rejects. */
@@ -155,7 +153,7 @@ export class TrainerScript {
     let script: TrainerScript | undefined
     try {
       const path = join(folder.path, 'socket')
-      await listen(server, path)
+      await once(server.listen(path), 'listening')
       script = new TrainerScript(options, path)
       await script.#greet(server)
       return script
@@ -346,29 +344,12 @@ export class TrainerScript {
     throw this.#fail(badMessage('the script has shortened the shared memory'))
   }
 
-  /** Throws unless the model in the shared memory is finite. Returns whether a parameter differs from `before`, and a sample of both. */
-  async #checkModel(before?: Float32Array) {
-    const { dimension, layout, script } = this.tensors
-    const parameters = dimension - (script?.buffers ?? 0) || dimension
-    const found = { hasMoved: false, start: [] as number[], result: [] as number[] }
-    // An even stride would stay in a few columns of most matrices.
-    const stride = Math.ceil(parameters / watchedLength) | 1
-    this.#block ??= new Float32Array(Math.min(dimension, checkedLength))
-    for (let from = 0; from < dimension; from += checkedLength) {
-      const block = await this.#read(from, this.#block.subarray(0, dimension - from))
-      if (!allFinite(block)) {
-        const at = from + block.findIndex((x) => !Number.isFinite(x))
-        const tensor = layout.find(({ end }) => at < end)?.name ?? ''
-        throw this.#fail(modelError({ code: 'MODEL_TRAINER_NOT_FINITE', tensor }))
-      }
-      const end = before === undefined ? 0 : Math.min(block.length, parameters - from)
-      for (let k = 0; k < end && !found.hasMoved; k++) found.hasMoved = block[k] !== before?.[from + k]
-      for (let k = found.start.length * stride - from; k < end; k += stride) {
-        found.start.push(before?.[from + k] as number)
-        found.result.push(block[k] as number)
-      }
-    }
-    return found
+  /** Throws unless the model in the shared memory is finite. */
+  async #checkModel(before?: Float32Array): Promise<ModelScan> {
+    const scan = await this.#scan(this.tensors, before)
+    const tensor = scan.notFinite
+    if (tensor !== undefined) throw this.#fail(modelError({ code: 'MODEL_TRAINER_NOT_FINITE', tensor }))
+    return scan
   }
 
   async #receive<K extends ScriptMessage['kind']>(
@@ -470,13 +451,6 @@ export class TrainerScript {
         : modelError({ code: 'MODEL_TRAINER_EXITED', how, lastLine, pythonFolder }),
     )
   }
-}
-
-function listen(server: Server, path: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once('error', reject)
-    server.listen(path, resolve)
-  })
 }
 
 function badMessage(reason: string): CodedError {

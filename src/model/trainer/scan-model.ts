@@ -1,0 +1,41 @@
+/** One pass over a script's model, a block at a time, so that a large one is not copied. */
+import { allFinite } from '../../util/typed-array.ts'
+import { watchedLength } from './discard-watch.ts'
+import type { ScriptTensors } from './script-tensors.ts'
+
+const blockLength = 2 ** 18
+
+export interface ModelScan {
+  /** The name of the first tensor with a value that is not finite. The pass ends there. */
+  notFinite?: string
+  /** Whether a parameter differs from the model `before`. */
+  hasMoved: boolean
+  /** A sample of the parameters of `before`, and the same of the script's model. */
+  start: number[]
+  result: number[]
+}
+
+export function modelScanner(read: (from: number, into: Float32Array) => Promise<Float32Array>) {
+  let memory: Float32Array | undefined
+  return async ({ dimension, layout, script }: ScriptTensors, before?: Float32Array): Promise<ModelScan> => {
+    const parameters = dimension - (script?.buffers ?? 0) || dimension
+    const found: ModelScan = { hasMoved: false, start: [], result: [] }
+    // An even stride would stay in a few columns of most matrices.
+    const stride = Math.ceil(parameters / watchedLength) | 1
+    memory ??= new Float32Array(Math.min(dimension, blockLength))
+    for (let from = 0; from < dimension; from += blockLength) {
+      const block = await read(from, memory.subarray(0, dimension - from))
+      if (!allFinite(block)) {
+        const at = from + block.findIndex((x) => !Number.isFinite(x))
+        return { ...found, notFinite: layout.find(({ end }) => at < end)?.name ?? '' }
+      }
+      const end = before === undefined ? 0 : Math.min(block.length, parameters - from)
+      for (let k = 0; k < end && !found.hasMoved; k++) found.hasMoved = block[k] !== before?.[from + k]
+      for (let k = found.start.length * stride - from; k < end; k += stride) {
+        found.start.push(before?.[from + k] as number)
+        found.result.push(block[k] as number)
+      }
+    }
+    return found
+  }
+}
