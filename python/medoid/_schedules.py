@@ -55,7 +55,9 @@ class Schedules:
         self._has_file = "MEDOID_STATE" in os.environ and rank_and_count()[1] == 1
         self._path = _environment.state_directory / "medoid-schedules.json"
         self._stored = _read(self._path) if self._has_file else {}
-        self._is_new_file = self._has_file and not self._path.exists()
+        has_trained = self._has_file and self._path.with_name("checkpoint.safetensors").exists()
+        #: True for a run of 0.2.0, whose scripts had to place their schedules.
+        self._predates_file = has_trained and not self._path.exists()
         self._found: WeakKeyDictionary[Optimizer, list[ref[lr_scheduler.LRScheduler]]] = WeakKeyDictionary()
         self._marks: WeakKeyDictionary[lr_scheduler.LRScheduler, Mark] = WeakKeyDictionary()
         #: The schedules of a restarted script that have not been moved yet.
@@ -133,8 +135,8 @@ class Schedules:
         if stored is not None and (stored.start or stored.plan) and stored.steps == self._steps:
             starts = {stored.start, _start_of(schedule)} - {0}
             return len(starts) > 1 or (is_late and stored.plan not in (0, _plan_of(schedule)))
-        # There is no round 1 to compare with. A run without a file may be one of 0.2.0, which moved no schedule.
-        is_expected = bool(stored.is_placed) if stored is not None else self._is_new_file
+        # There is no round 1 to compare with.
+        is_expected = bool(stored.is_placed) if stored is not None else self._predates_file
         is_midway = len(self._of(schedule.optimizer)) == 1 and _begins_midway(schedule)
         return (is_expected or is_midway) if is_late else (is_expected and is_midway)
 

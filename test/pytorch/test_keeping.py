@@ -238,6 +238,7 @@ PLACED = {
 def store_as(release, path):
     if release == "0.2.0":
         path.unlink()
+        path.with_name("checkpoint.safetensors").touch()
     elif release == "0.3.0":
         path.write_text(json.dumps({key: mark[:3] for key, mark in json.loads(path.read_text()).items()}))
 
@@ -261,6 +262,16 @@ def test_a_schedule_that_ignores_the_known_round_moves(rates, tmp_path, name, re
     whole = rates(range(1, 9), make, knows_round=True)
     store_as(release, tmp_path / "medoid-schedules.json")
     assert rates([6, 7, 8], make, knows_round=True) == whole[15:]
+
+
+@pytest.mark.parametrize("name, is_placed", [("rest", False), ("offset", False), ("offset", True)])
+def test_an_added_member_reaches_the_rates_of_the_others(rates, tmp_path, name, is_placed):
+    def make(optimizer, done):
+        return PLACED[name](optimizer, done if is_placed else 0)
+
+    whole = rates(range(1, 9), make, knows_round=True)
+    (tmp_path / "medoid-schedules.json").unlink()
+    assert rates([6, 7, 8], make, knows_round=True)[3:] == whole[18:]
 
 
 @pytest.mark.parametrize("way", ["argument", "method", "none", "unnamed"])
