@@ -127,6 +127,11 @@ export function declareInit(program: Command, { print }: CommandContext): void {
       [],
     )
     .option('--script', 'write a short file, with only the settings that count for a script of --trainer')
+    .option(
+      '--admit <peers>',
+      'admit only these other members, and set n to their number plus 1; ids from medoid key, separated by commas; repeatable',
+      (text, before: string[] = []) => [...before, ...list(text)],
+    )
     .option('--rule <file>', 'let the swarm aggregate gradients by your own rule, such as ./rule.ts')
     .option('--private', "protect each member's records from the other members, by differential privacy")
     .addOption(
@@ -138,7 +143,7 @@ export function declareInit(program: Command, { print }: CommandContext): void {
       'after',
       examples(
         'medoid init swarm.yaml',
-        'medoid init swarm.yaml --script',
+        'medoid init swarm.yaml --script --admit ID2,ID3,ID4',
         'medoid init swarm.yaml --set n=7 --set f=2',
         'medoid init swarm.yaml --private --records 2000 --facts facts.yaml',
       ),

@@ -11,7 +11,7 @@ import { checkFounder, type ResolvedSwarm, resolveUncheckedSwarm } from '../../d
 import { formatScriptSwarmFile } from '../../daemon/swarm/script-swarm-file.ts'
 import { formatSwarmDescription, formatSwarmFile, resolveOwnSwarm } from '../../daemon/swarm/swarm-file.ts'
 import { isModelFile } from '../../model/training/open-model.ts'
-import { readOrCreateIdentity } from '../../peer/identity.ts'
+import { isPeerId, readOrCreateIdentity } from '../../peer/identity.ts'
 import { defaultWireLimits } from '../../peer/limits.ts'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
 import { modelNames } from '../../settings/training.ts'
@@ -45,6 +45,8 @@ export interface InitFlags {
   readonly data?: string
   /** Settings that differ from the defaults, such as `n=7` or `training.steps=200`. */
   readonly set: readonly string[]
+  /** The peer ids of the other members. Nobody else may then join. */
+  readonly admit?: readonly string[]
   /** The file with the user's own rule for gradients. */
   readonly rule?: string
   /** Whether to write only the settings that count for a training script. */
@@ -72,6 +74,7 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   const assignments = [
     ...(flags.private ? [`privacy.epsilon=${defaultEpsilon}`] : []),
     ...(flags.facts === undefined ? [] : await readFactsFile(flags.facts)),
+    ...(flags.admit === undefined ? [] : admitOnly([...new Set(flags.admit)])),
     ...set,
     ...(ownRule === undefined ? [] : [`agreement.rule=${ownRuleSetting(ownRule)}`]),
   ]
@@ -107,6 +110,7 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   await makeStateDirectory(data)
   if (earlier !== undefined) await copyKeyAndModel(earlier, data, file)
   const { peer } = await writingDirectory(data, () => readOrCreateIdentity(keyPath(data)))
+  if (flags.admit?.includes(peer)) throw badAdmission(peer)
   checkFounder(swarm, peer)
   const stated = assignments.map((text) => text.split('=', 1)[0] ?? '')
   await writeFileAtomic(
@@ -154,6 +158,17 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
     print(
       '             with your own script, add --trainer COMMAND; init --script writes a shorter file for that',
     )
+}
+
+/** Returns the assignments of a swarm that consists of the founder and these peers. */
+function admitOnly(peers: readonly string[]): string[] {
+  for (const peer of peers) if (!isPeerId(peer)) throw badAdmission(peer)
+  return [`n=${peers.length + 1}`, 'membership.policy=listed', `membership.peers=[${peers}]`]
+}
+
+function badAdmission(value: string): Error {
+  const allowed = "the ids that medoid key prints at the other members, without the founder's"
+  return commandError({ code: 'COMMAND_BAD_OPTION', option: '--admit', value, allowed })
 }
 
 function privacyNotes(

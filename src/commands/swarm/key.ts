@@ -17,7 +17,7 @@ export async function key(flags: KeyFlags, print: (line: string) => void): Promi
   await makeStateDirectory(data)
   const { peer } = await openKey(data, silentLog)
   if (flags.json) return print(JSON.stringify({ peer, data, key: keyPath(data) }))
-  print(`peer   ${peer} (send this id to the founder, for membership.peers)`)
+  print(`peer   ${peer} (send this id to the founder, for init --admit or membership.peers)`)
   print(`key    ${keyPath(data)} (back it up, and keep it secret)`)
   const directory = flags.data === undefined ? [] : ['--data', data]
   print(`next   ${medoidCommand('up', '--join', 'INVITATION', ...directory)}`)

@@ -8,6 +8,7 @@ import { init, newSwarm } from '../../../src/commands/swarm/init.ts'
 import { requireGuarantee } from '../../../src/daemon/start/preflight.ts'
 import { resolveSwarm } from '../../../src/daemon/swarm/resolve-swarm.ts'
 import { parseSwarmFile, readSwarmFile } from '../../../src/daemon/swarm/swarm-file.ts'
+import { readOrCreateIdentity } from '../../../src/peer/identity.ts'
 
 let directory: string
 before(async () => {
@@ -189,4 +190,19 @@ test('a new file is read alike without its comments, also by a program that pars
 test('too few members, and an empty file, get the remedy that fits', async () => {
   assert.match((await run('three.yaml', ['n=3'])).printed, /--set f=0/)
   assert.throws(() => requireGuarantee(parseSwarmFile('\n'), false), /file is empty/)
+})
+
+test('--admit closes the swarm, and has one place for each named peer and for the founder', async () => {
+  const idOf = async (name: string) => (await readOrCreateIdentity(join(directory, name))).peer
+  const peers = await Promise.all(['a', 'b', 'c', 'd'].map(idOf))
+  const admitting = async (name: string, admit: string[], set: string[] = []) => {
+    const file = join(directory, name)
+    await init({ file, data: directory, script: true, admit, set }, () => {})
+    const { n, membership } = (await readSwarmFile(file)).settings
+    return [n, membership.policy, membership.peers]
+  }
+  assert.deepEqual(await admitting('five.yaml', [...peers, ...peers]), [5, 'listed', peers])
+  assert.deepEqual(await admitting('spare.yaml', peers, ['n=4']), [4, 'listed', peers])
+  for (const wrong of ['', 'ID1', await idOf('identity.key')])
+    await assert.rejects(admitting('wrong.yaml', [...peers, wrong]), { code: 'COMMAND_BAD_OPTION' })
 })
