@@ -123,8 +123,10 @@ export const stateFiles = {
   'overwritten-*': { about: "copies of a script's files that its run alone has overwritten" },
   'data-facts.json': { about: 'the [facts about the data](DATA.md#what-members-agree-on) that all share' },
   'data-facts.json.*.sent': { about: 'what this peer has sent in the agreement on them' },
-  'medoid.log*': { about: '[the log](INSTALL.md#what-to-send-for-help)' },
-  'runs.sqlite*': { about: 'the curves and the last status, for [the page](INSTALL.md#the-page-of-a-run)' },
+  'medoid.log*': { about: '[the log](MONITORING.md#what-to-send-for-help)' },
+  'runs.sqlite*': {
+    about: 'the curves and the last status, for [the page](MONITORING.md#the-page-of-a-run)',
+  },
   'page.json': { about: "the page's port and token" },
   '.in-use': {
     about:
