@@ -21,6 +21,7 @@ import { restoreScriptModel } from './learner/script-model.ts'
 import { findSwarm, type KnownSwarm, type SwarmOrigin } from './membership/find-swarm.ts'
 import { type GatheredSwarm, gatherMembers } from './membership/gather-members.ts'
 import { ownName, withNames } from './membership/member-names.ts'
+import { warnOfOpenSwarm } from './membership/open-swarm.ts'
 import { RosterService } from './membership/roster-service.ts'
 import { openEnding } from './run/open-ending.ts'
 import { openFindings } from './run/open-findings.ts'
@@ -250,6 +251,7 @@ async function admitMembers(
 ): Promise<GatheredSwarm> {
   const { options, data, identity, log, faults, cleanup, signal } = peer
   const { origin } = options
+  warnOfOpenSwarm(swarm, options, log)
   const gathered = await gatherMembers({
     swarm,
     data,

@@ -34,6 +34,7 @@ export type PeerProblem =
   // Admitting others.
   | { readonly code: 'PEER_BAD_REQUEST'; readonly peer: string; readonly reason: string }
   // The network.
+  | { readonly code: 'PEER_OPEN_SWARM'; readonly address: string }
   | { readonly code: 'PEER_CANNOT_LISTEN'; readonly addresses: string; readonly reason: string }
   | { readonly code: 'PEER_NO_PORT_MAPPING'; readonly reason: string }
   | { readonly code: 'PEER_BAD_PROXY'; readonly variable: string; readonly isIgnored: boolean }
@@ -83,6 +84,8 @@ export const peerSentences: Sentences<PeerProblem> = {
     `${peer} belongs to another swarm than the one requested. Join through a member of the right one.`,
   PEER_BAD_REQUEST: ({ peer, reason }) =>
     `${peer} sent an invalid admission request and was disconnected: ${reason}. You need not do anything.`,
+  PEER_OPEN_SWARM: ({ address }) =>
+    `This swarm admits the first peers that ask, and other machines can reach ${address}. One stranger can take all free places, read the updates and control the model. Outside a trusted network, each joiner runs medoid key, and the founder lists their ids: by medoid init --admit ID,ID,ID, or in the swarm file by policy: listed and peers.`,
   PEER_CANNOT_LISTEN: ({ addresses, reason }) =>
     `Cannot listen on ${addresses}: ${reason}. Choose another address or port, or stop the program that uses it.`,
   PEER_NO_PORT_MAPPING: ({ reason }) =>
