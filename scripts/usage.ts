@@ -51,10 +51,10 @@ function commandIn(name: string, help: string): Command {
   }
 }
 
-/** The rows of one section of a help text: a term, two spaces or more, and what it means, perhaps over several lines. */
-function termsIn(help: string, section: string): { readonly term: string; readonly about: string }[] {
-  const [, body = ''] = help.split(`\n${section}:\n`)
-  const [rows = ''] = body.split(/\n\s*\n/)
+/** The rows under all headings that have this word: a term, two spaces or more, and what it means, perhaps over several lines. */
+function termsIn(help: string, word: string): { readonly term: string; readonly about: string }[] {
+  const sections = help.matchAll(new RegExp(`^(?=\\S).*\\b${word}\\b.*:\\n((?: .*\\n)+)`, 'gim'))
+  const rows = Array.from(sections, ([, body]) => body).join('')
   const joined = rows.trimEnd().replace(/\n {4,}/g, ' ')
   return joined.split('\n').map((row) => {
     const [term = '', ...about] = row.trim().split(/ {2,}/)

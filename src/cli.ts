@@ -14,32 +14,33 @@ import * as swarm from './commands/swarm/declare.ts'
 import { declareVerify } from './commands/verify/declare.ts'
 import { withoutCredentials } from './util/credentials.ts'
 
-/** The commands, in the order of `medoid --help`. */
-const declarations = [
-  swarm.declareInit,
-  swarm.declareKey,
-  swarm.declareCheck,
-  declareDoctor,
-  swarm.declareInstall,
-  declareAudit,
-  models.declareData,
-  swarm.declareUp,
-  swarm.declareStatus,
-  swarm.declareMembers,
-  swarm.declareOpen,
-  declareSupport,
-  swarm.declareRehearse,
-  swarm.declareDemo,
-  models.declareModel,
-  models.declareEvaluate,
-  models.declarePredict,
-  declareVerify,
-  research.declareAggregate,
-  research.declareConformance,
-  research.declareSimulate,
-  research.declareCompare,
-  research.declareBreak,
-]
+/** The commands, under the headings of `medoid --help`. */
+const declarations = {
+  'First commands:': [
+    swarm.declareDemo,
+    swarm.declareInit,
+    swarm.declareRehearse,
+    swarm.declareKey,
+    swarm.declareUp,
+  ],
+  'Commands before a run:': [
+    declareDoctor,
+    swarm.declareCheck,
+    models.declareData,
+    models.declareModel,
+    declareAudit,
+    swarm.declareInstall,
+  ],
+  'Commands during a run:': [swarm.declareStatus, swarm.declareMembers, swarm.declareOpen, declareSupport],
+  'Commands for a trained model:': [declareVerify, models.declareEvaluate, models.declarePredict],
+  'Commands for research:': [
+    research.declareSimulate,
+    research.declareCompare,
+    research.declareBreak,
+    research.declareAggregate,
+    research.declareConformance,
+  ],
+}
 
 const { version } = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8')) as {
   readonly version: string
@@ -75,11 +76,16 @@ const context: CommandContext = {
 
 const program = new Command('medoid')
   .description(
-    'Peers train one model together, each on its own data, and a robust rule limits the influence of a bounded number of malicious peers.',
+    `Peer-to-peer federated learning with Byzantine-robust aggregation, over libp2p. Sites train one model without a server, and each keeps its data.
+
+Try first:
+  medoid demo
+  medoid init swarm.yaml --script
+  medoid rehearse --swarm swarm.yaml --trainer 'python train.py'`,
   )
   .version(version)
   .showHelpAfterError('(try: medoid --help)')
-  .configureHelp({ optionDescription })
+  .configureHelp({ optionDescription, subcommandTerm: (command) => command.name() })
   .configureOutput({ outputError: (text, write) => write(withoutCredentials(text)) })
   .exitOverride()
   .hook('preAction', checkWaysBack)
@@ -87,10 +93,10 @@ const program = new Command('medoid')
     'after',
     `
 Terms:
-  peer             one running medoid; the peers that train together are the members of a swarm
+  peer             one running medoid (a site, or client); the peers that train together are the members of a swarm
   swarm file       the settings of a swarm; its founder creates it with medoid init
   state directory  a peer's key, membership and model (--data); training data go to --dataset
-  rule             combines the members' vectors into one and limits the effect of attackers
+  rule             the aggregation rule: it combines the members' updates, and limits the effect of attackers
   n, f             the number of members, and how many of them may fail or attack
   proven           n is large enough for f, by a mathematical proof for these settings
 
@@ -102,7 +108,9 @@ Exit codes:
   130  stopped by Ctrl-C
   141  the program that read the output ended`,
   )
-for (const declare of declarations) declare(program, context)
+for (const [heading, group] of Object.entries(declarations))
+  for (const declare of group) declare(program.commandsGroup(heading), context)
+program.commandsGroup('Other commands:').helpCommand(true)
 
 /** Returns the help text of an option. Omits the default if it is `false` or an empty list. */
 function optionDescription(option: Option): string {

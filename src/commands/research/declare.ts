@@ -172,7 +172,11 @@ export function declareBreak(program: Command, { screen, signal }: CommandContex
     .option('--json <file>', 'write the result to this JSON file')
     .addHelpText(
       'after',
-      examples('medoid break --rule median --members 11 --f 5', 'medoid break --rule krum --attack ipm,alie'),
+      examples(
+        "medoid break --rule 'lenient>clamp'   # the rule of medoid init",
+        'medoid break --rule median --members 11 --f 5',
+        'medoid break --rule krum --attack ipm,alie',
+      ),
     )
     .action(async (flags: BreakFlags) => {
       const { breakRule } = await import('./break.ts')

@@ -3,7 +3,6 @@
  * anything that is slow to load.
  */
 import { join } from 'node:path'
-import { attackTable } from '../../attack/attack-table.ts'
 import { tableFormats } from '../../data/tables/table-formats.ts'
 import type { Kernels } from '../../gar/kernels/kernels.ts'
 import type { EngineChoice } from '../../model/engines/choose-engine.ts'
@@ -24,7 +23,6 @@ export const engineChoices: readonly string[] = ['auto', ...engineNames]
 /** The engines whose gradients `medoid conformance` can test. `engineLabels` explains the names. */
 export const gradientChoices: readonly string[] = [...engineNames, 'wasm', 'tfjs', 'check']
 export const lossChoices: readonly string[] = lossNames
-export const attackChoices: readonly string[] = Object.keys(attackTable)
 export const tableFormatNames: readonly string[] = tableFormats.map(({ name }) => name)
 
 /** The parent of the default state directories. */

@@ -2,7 +2,7 @@
 
 import { Argument, type Command, Option } from 'commander'
 import { logFormats, logLevels } from '../../util/log.ts'
-import { attackChoices, founderDirectory, modelChoices } from '../shared/choices.ts'
+import { founderDirectory, modelChoices } from '../shared/choices.ts'
 import {
   backendOption,
   type CommandContext,
@@ -24,61 +24,10 @@ import type { RehearseFlags } from './rehearse.ts'
 import type { StatusFlags } from './status.ts'
 import type { UpFlags } from './up.ts'
 
-/** The options of `up` that name a peer's addresses, card and data. */
-const peerOptions = {
-  announce: new Option(
-    '--announce <multiaddr>',
-    'public address that other peers connect to, if it differs from --listen; repeatable',
-  )
-    .argParser(collectValues)
-    .default([]),
-  dialOnly: new Option(
-    '--dial-only',
-    'make only outgoing connections; other members relay messages to this peer',
-  ),
-  upnp: new Option('--upnp', 'ask the router, by UPnP, to forward the port of --listen'),
-  certificate: new Option(
-    '--certificate <file>',
-    'PEM file with a certificate and its key, for a --listen address with /tls/ws (default: self-signed)',
-  ),
-  gpu: new Option(
-    '--gpu <n>',
-    'train on the NVIDIA card with this number in nvidia-smi (default: the first, if it is faster than the CPU)',
-  ).argParser(wholeNumber),
-  dataset: new Option(
-    '--dataset <path>',
-    "file or directory with this peer's training data; medoid data --help lists the formats",
-  ),
-}
-
-/** Adds the options with which a member limits what a private swarm may cost it. */
-function addPrivacyOptions(command: Command): void {
-  command
-    .option(
-      '--epsilon <e>',
-      "the most that this run may cost your records; refuses a swarm that is not private (default: the swarm's)",
-      decimalNumber,
-    )
-    .option(
-      '--budget <b>',
-      "the most that all runs on these data may cost; fixed by the first run (default: that run's epsilon)",
-      decimalNumber,
-    )
-    .option(
-      '--unit <column>',
-      'refuse a swarm that does not protect all rows with one value of this column together',
-    )
-    .option(
-      '--ledger <file>',
-      'file that records what these data have spent (default: found by the path of --dataset)',
-    )
-    .option('--no-ledger', 'take part in a swarm that is not private, although these data have a ledger')
-}
-
 const recordsOption = (about: string) => new Option('--records <n>', about).argParser(wholeNumber)
 
-/** The options that `up` and `rehearse` share. */
-const trainingOptions = {
+/** The options that `up` and `rehearse` share. Each needs its own copy, because an option holds its heading. */
+const trainingOptions = () => ({
   trainer: new Option('--trainer <command>', "train with your own script, such as 'python train.py'"),
   trainerTimeout: new Option(
     '--trainer-timeout <s>',
@@ -92,7 +41,7 @@ const trainingOptions = {
     '--outside-proof',
     'start even if no proof covers the swarm under f attackers',
   ).default(false),
-}
+})
 
 export const withDevices = async <Flags extends DeviceFlags>(flags: Flags) =>
   (await import('../shared/devices.ts')).applyDeviceFlags(flags)
@@ -188,43 +137,19 @@ export function declareKey(program: Command, { print }: CommandContext): void {
 }
 
 export function declareUp(program: Command, { signal, setGraceMs, outliveOutput }: CommandContext): void {
-  const command = program
+  program
     .command('up')
     .description('run a peer until the model is trained')
+    .optionsGroup('Main options:')
     .option('--swarm <file>', 'start a new swarm from this swarm file, as its founder')
-    .addOption(
-      new Option(
-        '--oldest-member <release>',
-        'with --swarm: let members of this release join (default: the release that wrote the file)',
-      ).choices(['0.1.0', '0.2.0', '0.3.0', '0.4.0', 'f7370257', 'c2db4067', 'bcc3c1fb']),
-    )
     .option(
       '--join <invitation>',
       'join a swarm by an invitation from medoid status, or by the addresses of members',
     )
+    .addOption(trainingOptions().trainer)
     .option(
-      '--mdns',
-      'use multicast DNS in the local network to find the swarm of --swarm-id, and to be found',
-    )
-    .option('--swarm-id <id>', 'join only the swarm with this id, which the founder prints')
-    .option(
-      '--name <name>',
-      "this member's name in the swarm (default: the one in the swarm file, or of the last start)",
-    )
-    .option(
-      '--rounds <n>',
-      'continue the finished run until this round; every member runs the same',
-      wholeNumber,
-    )
-    .option(
-      '--from <dir>',
-      'with --join: keep key, name and privacy choices of the earlier run in this directory',
-    )
-    .option('--add <peers>', 'with --rounds: new members; peer ids, separated by commas', list)
-    .option('--drop <peers>', 'with --rounds: members that no longer take part; names or peer ids', list)
-    .option(
-      '--data <dir>',
-      `state directory, for the peer's key, membership and model; not the training data (default: ${founderDirectory}, or .medoid/peer-1, ...)`,
+      '--dataset <path>',
+      "file or directory with this peer's training data; medoid data --help lists the formats",
     )
     .option(
       '--listen <multiaddr>',
@@ -232,11 +157,43 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
       collectValues,
       [],
     )
-    .addOption(peerOptions.announce)
-    .addOption(peerOptions.dialOnly)
-    .addOption(peerOptions.upnp)
-    .addOption(peerOptions.certificate)
-    .addOption(peerOptions.dataset)
+    .option(
+      '--name <name>',
+      "this member's name in the swarm (default: the one in the swarm file, or of the last start)",
+    )
+    .option(
+      '--data <dir>',
+      `state directory, for the peer's key, membership and model; not the training data (default: ${founderDirectory}, or .medoid/peer-1, ...)`,
+    )
+    .optionsGroup('Network options:')
+    .option(
+      '--announce <multiaddr>',
+      'public address that other peers connect to, if it differs from --listen; repeatable',
+      collectValues,
+      [],
+    )
+    .option('--dial-only', 'make only outgoing connections; other members relay messages to this peer')
+    .option('--upnp', 'ask the router, by UPnP, to forward the port of --listen')
+    .option(
+      '--certificate <file>',
+      'PEM file with a certificate and its key, for a --listen address with /tls/ws (default: self-signed)',
+    )
+    .option(
+      '--mdns',
+      'use multicast DNS in the local network to find the swarm of --swarm-id, and to be found',
+    )
+    .option('--swarm-id <id>', 'join only the swarm with this id, which the founder prints')
+    .optionsGroup('Options for results:')
+    .option(
+      '--best <metric>',
+      'also keep the best round by this metric, such as auc, loss, or max:NAME and min:NAME for a script',
+    )
+    .option(
+      '--publish-metrics',
+      "tell the other members the model's metrics on this peer's test data, and its findings",
+    )
+    .option('--no-publish-metrics', 'keep them to this peer, although its last start published them')
+    .option('--evaluate-only', 'never train: refuse a swarm whose membership.evaluators lacks this peer')
     .option('--common-test <path>', 'test data that all members have; the model is measured on them too')
     .option(
       '--no-calibration',
@@ -248,11 +205,47 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
     )
     .option('--no-baseline', 'do not train alone afterwards')
     .option('--no-own', 'make no own model, own.safetensors')
-    .addOption(trainingOptions.trainer)
-    .addOption(trainingOptions.trainerTimeout)
-    .addOption(trainingOptions.rule)
+    .option('--sign-script <file>', "add this file's SHA-256 to this member's statement in the record")
+    .optionsGroup('Options to continue a run:')
+    .option(
+      '--rounds <n>',
+      'continue the finished run until this round; every member runs the same',
+      wholeNumber,
+    )
+    .option('--add <peers>', 'with --rounds: new members; peer ids, separated by commas', list)
+    .option('--drop <peers>', 'with --rounds: members that no longer take part; names or peer ids', list)
+    .option(
+      '--from <dir>',
+      'with --join: keep key, name and privacy choices of the earlier run in this directory',
+    )
+    .optionsGroup('Options for differential privacy:')
+    .option(
+      '--epsilon <e>',
+      "the most that this run may cost your records; refuses a swarm that is not private (default: the swarm's)",
+      decimalNumber,
+    )
+    .option(
+      '--budget <b>',
+      "the most that all runs on these data may cost; fixed by the first run (default: that run's epsilon)",
+      decimalNumber,
+    )
+    .option(
+      '--unit <column>',
+      'refuse a swarm that does not protect all rows with one value of this column together',
+    )
+    .option(
+      '--ledger <file>',
+      'file that records what these data have spent (default: found by the path of --dataset)',
+    )
+    .option('--no-ledger', 'take part in a swarm that is not private, although these data have a ledger')
+    .optionsGroup('Options for this machine:')
+    .addOption(trainingOptions().trainerTimeout)
     .addOption(backendOption())
-    .addOption(peerOptions.gpu)
+    .option(
+      '--gpu <n>',
+      'train on the NVIDIA card with this number in nvidia-smi (default: the first, if it is faster than the CPU)',
+      wholeNumber,
+    )
     .option(
       '--threads <n>',
       'threads that train and aggregate (default: one for each processor)',
@@ -264,31 +257,10 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
       "keep the members' gradients and models on disk, not in memory (default: only for large models)",
     )
     .option('--no-stream', "keep the members' gradients and models in memory, even for a large model")
-    .option(
-      '--attack <attack>',
-      `attack the swarm, to test it: ${attackChoices.join(', ')}, with parameters as in ipm:tau=0.5, or a script such as ./script.ts`,
-    )
-    .option(
-      '--colluders <peers>',
-      'peers that attack together with this one: peer ids, separated by commas',
-      list,
-      [],
-    )
-    .addOption(trainingOptions.outsideProof)
-    .option('--no-page', 'do not serve the web page that shows this run')
-    .option(
-      '--publish-metrics',
-      "tell the other members the model's metrics on this peer's test data, and its findings",
-    )
-    .option('--no-publish-metrics', 'keep them to this peer, although its last start published them')
-    .option('--evaluate-only', 'never train: refuse a swarm whose membership.evaluators lacks this peer')
-    .option('--sign-script <file>', "add this file's SHA-256 to this member's statement in the record")
-    .option(
-      '--best <metric>',
-      'also keep the best round by this metric, such as auc, loss, or max:NAME and min:NAME for a script',
-    )
+    .optionsGroup('Output options:')
     .option('--report <file>', 'write a JSON report to this file at the end')
     .option('--json', 'print the status as lines of JSON', false)
+    .option('--no-page', 'do not serve the web page that shows this run')
     .addOption(
       new Option('--log-level <level>', 'the least important messages to log')
         .choices(logLevels)
@@ -299,6 +271,27 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
         .choices(logFormats)
         .default('text'),
     )
+    .optionsGroup('Options for experiments:')
+    .option(
+      '--attack <attack>',
+      'attack the swarm, to test it: sign-flip, label-flip, ipm:tau=0.5, another attack of docs/SETTINGS.md, or a script such as ./script.ts',
+    )
+    .option(
+      '--colluders <peers>',
+      'peers that attack together with this one: peer ids, separated by commas',
+      list,
+      [],
+    )
+    .addOption(trainingOptions().rule)
+    .addOption(trainingOptions().outsideProof)
+    .optionsGroup('Other options:')
+    .addOption(
+      new Option(
+        '--oldest-member <release>',
+        'with --swarm: let members of this release join (default: the release that wrote the file)',
+      ).choices(['0.1.0', '0.2.0', '0.3.0', '0.4.0', 'f7370257', 'c2db4067', 'bcc3c1fb']),
+    )
+    .helpOption(true)
     .addHelpText(
       'after',
       examples(
@@ -318,7 +311,6 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
         () => setGraceMs(30_000),
       )
     })
-  addPrivacyOptions(command)
 }
 
 export function declareStatus(program: Command, { print }: CommandContext): void {
@@ -399,15 +391,15 @@ export function declareRehearse(program: Command, { screen, signal, setGraceMs }
         collectValues,
         [],
       )
-      .addOption(trainingOptions.trainer)
-      .addOption(trainingOptions.trainerTimeout)
+      .addOption(trainingOptions().trainer)
+      .addOption(trainingOptions().trainerTimeout)
       .option(
         '--attack <attacks>',
         'an attack or a script for each attacker, separated by commas; the last members attack',
       )
       .option('--byzantine <b>', 'number of members that attack (default: one for each attack)', wholeNumber)
-      .addOption(trainingOptions.rule)
-      .addOption(trainingOptions.outsideProof)
+      .addOption(trainingOptions().rule)
+      .addOption(trainingOptions().outsideProof)
       .option('--threads <n>', 'threads of each member (default: its share of the processors)', wholeNumber)
       .option(
         '--baseline',
