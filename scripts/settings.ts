@@ -1,8 +1,8 @@
 /**
- * Writes the tables of docs/SETTINGS.md and docs/SWARMS.md from the code that they describe: `npx node scripts/settings.ts`. What stands between
+ * Writes the tables of docs/SETTINGS.md, CLI.md and FILES.md from the code that they describe: `npx node scripts/settings.ts`. What stands between
  * them is written by hand. test/docs.test.ts fails while the page differs from what this would write.
  */
-import { readFile, writeFile } from 'node:fs/promises'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { isDeepStrictEqual } from 'node:util'
 import { attackTable } from '../src/attack/attack-table.ts'
@@ -15,38 +15,37 @@ import type { ParameterSet } from '../src/util/parameter.ts'
 import type { SettingRow } from '../src/util/settings-table.ts'
 import { type Command, readUsage } from './usage.ts'
 
-const settingsPath = fileURLToPath(new URL('../docs/SETTINGS.md', import.meta.url))
-const swarmsPath = fileURLToPath(new URL('../docs/SWARMS.md', import.meta.url))
-
-/** The page with every table as the code has it now. */
-export function renewed(page: string, usage: readonly Command[]): string {
-  const tables = {
-    swarm: settingsTable(settingRows(), newSwarm([]).settings),
-    scenario: settingsTable(withoutRows(scenarioRows(), settingRows())),
-    protocols: protocolsTable(),
-    attacks: attacksTable(),
-    commands: commandsText(usage),
+/** Returns each page's path from the root, and its text with every table as the code has it now. */
+export function renewedPages(usage: readonly Command[]): [path: string, text: string][] {
+  const tablesByPage = {
+    'docs/SETTINGS.md': {
+      swarm: settingsTable(settingRows(), newSwarm([]).settings),
+      scenario: settingsTable(withoutRows(scenarioRows(), settingRows())),
+      protocols: protocolsTable(),
+      attacks: attacksTable(),
+    },
+    'docs/CLI.md': { commands: commandsText(usage) },
+    'docs/FILES.md': { files: stateFilesTable() },
   }
-  return Object.entries(tables).reduce(
-    (text, [name, table]) => between(text, `<!-- ${name}: generated -->`, `<!-- ${name}: end -->`, table),
-    page,
-  )
+  return Object.entries(tablesByPage).map(([path, tables]) => [
+    path,
+    Object.entries<string>(tables).reduce(
+      (text, [name, table]) => between(text, `<!-- ${name}: generated -->`, `<!-- ${name}: end -->`, table),
+      readFileSync(inClone(path), 'utf8'),
+    ),
+  ])
 }
 
-/** The page with the table of the state directory as the code has it now. */
-export function withStateFiles(page: string): string {
+const inClone = (path: string) => new URL(`../${path}`, import.meta.url)
+
+function stateFilesTable(): string {
   const commands = { doctor: '`doctor`', rounds: '`--rounds`', from: '`--from`', rehearse: '`rehearse`' }
   const rows = Object.entries<StateFile>(stateFiles).map(([name, { about, copiedBy = [] }]) => [
     `\`${name}\``,
     about,
     copiedBy.map((copier) => commands[copier]).join(', '),
   ])
-  return between(
-    page,
-    '<!-- files: generated -->',
-    '<!-- files: end -->',
-    table(['file', 'content', 'copied by'], rows),
-  )
+  return table(['file', 'content', 'copied by'], rows)
 }
 
 function between(text: string, start: string, end: string, content: string): string {
@@ -126,6 +125,5 @@ function table(head: readonly string[], rows: readonly (readonly string[])[]): s
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  await writeFile(settingsPath, renewed(await readFile(settingsPath, 'utf8'), await readUsage()))
-  await writeFile(swarmsPath, withStateFiles(await readFile(swarmsPath, 'utf8')))
+  for (const [path, text] of renewedPages(await readUsage())) writeFileSync(inClone(path), text)
 }

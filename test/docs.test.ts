@@ -1,9 +1,10 @@
 /** The documents say what the code does: no code, option, setting, folder or file is left out, and none is made up. */
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path'
 import { test } from 'node:test'
-import { renewed, withStateFiles } from '../scripts/settings.ts'
+import { renewedPages } from '../scripts/settings.ts'
 import { readUsage } from '../scripts/usage.ts'
 import { parseAttack, splitAttacks } from '../src/attack/parse-attack.ts'
 import { exitCodeOf, exitCodes } from '../src/commands/shared/exit-codes.ts'
@@ -23,6 +24,7 @@ import {
   shellCommands,
   tableRows,
 } from './markdown.ts'
+import { withPython } from './model/trainer/line-trainer.ts'
 
 const errors = pageOf('docs/ERRORS.md')
 const codePattern = /^[A-Z]+(?:_[A-Z]+)+$/
@@ -97,21 +99,16 @@ test('no document names a code that does not exist', () => {
         )
 })
 
-test('SWARMS.md lists the files of a state directory as the code has them', () => {
-  const { text } = pageOf('docs/SWARMS.md')
-  assert.equal(text, withStateFiles(text), 'run: npx node scripts/settings.ts')
+test('PYTHON.md has the signatures and docstrings of the package', withPython, () => {
+  const written = execFileSync('python3', ['scripts/python_reference.py'], { cwd: root, encoding: 'utf8' })
+  const advice = 'run: python3 scripts/python_reference.py > docs/PYTHON.md'
+  assert.equal(pageOf('docs/PYTHON.md').text, written, advice)
 })
 
-test('SETTINGS.md lists every setting, command, option and attack as the code has them', () => {
-  const { text } = pageOf('docs/SETTINGS.md')
-  const [have, want] = [text.split('\n'), renewed(text, usage).split('\n')]
-  const advice = 'run: npx node scripts/settings.ts'
-  assert.deepEqual(
-    want.filter((line) => !have.includes(line)),
-    [],
-    advice,
-  )
-  assert.equal(have.length, want.length, advice)
+test('the reference lists every setting, command, option, attack and state file as the code has them', () => {
+  for (const [path, text] of renewedPages(usage))
+    assert.ok(pageOf(path).text === text, `${path} is out of date. Run: npx node scripts/settings.ts`)
+  const { text } = pageOf('docs/CLI.md')
   for (const { name, options } of usage)
     for (const { flags } of options) assert.ok(text.includes(`\`${flags}\``), `${name} ${flags}`)
 })
@@ -171,7 +168,7 @@ function problemOf(command: string): string | undefined {
 
 function problemOfMedoid(words: readonly string[]): string | undefined {
   const name = words.find((word) => !word.startsWith('-')) ?? ''
-  // In a heading of SETTINGS.md, and in prose: `medoid [options] [command]`, `medoid --help`.
+  // In a heading of CLI.md, and in prose: `medoid [options] [command]`, `medoid --help`.
   const command = usage.find((one) => one.name === (name.startsWith('[') ? '' : name))
   if (command === undefined) return `there is no command ${name}`
   const options = words.filter((word) => word.startsWith('--'))

@@ -19,9 +19,9 @@ const protocolsOf = Map.groupBy(Object.keys(protocolTable), (name) => protocolTa
 const headings = ['Try it', 'Assumptions', 'Guarantee', 'Cost', 'Known weaknesses', 'Changes from', 'Source']
 
 const exampleForm = `Each example under "Try it" must consist of these three commands:
-  npx medoid init swarm.yaml --set agreement.protocol=NAME (more --set options may follow)
-  npx medoid check swarm.yaml
-  npx medoid up --swarm swarm.yaml
+  medoid init swarm.yaml --set agreement.protocol=NAME (more --set options may follow)
+  medoid check swarm.yaml
+  medoid up --swarm swarm.yaml
 If nothing is proven for the swarm, both check and up must end with --outside-proof. Otherwise neither may.`
 
 for (const [name, protocols] of protocolsOf) {

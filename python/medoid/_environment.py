@@ -12,13 +12,13 @@ from ._phase import is_outside_swarm
 
 share_environment()
 
-#: The member's number, from 1.
+#: The member's number. The founder is 1.
 member: int = int(os.environ.get("MEDOID_MEMBER") or 1)
-#: The member's name.
+#: The member's name, or else its peer id.
 name: str = os.environ.get("MEDOID_NAME") or f"member-{member}"
 #: The member's state directory. Without medoid, it is the working directory.
 state_directory: Path = Path(os.environ.get("MEDOID_STATE") or ".")
-#: The path of `--dataset`, if it was given.
+#: The path of `--dataset`, if it was given. medoid does not read it.
 dataset: Path | None = Path(os.environ["MEDOID_DATASET"]) if os.environ.get("MEDOID_DATASET") else None
 #: `swarm` in the run, `doctor`, `check` or `probe` before it, `alone` or `own` after it. Without medoid, `alone`.
 phase: str = os.environ.get("MEDOID_PHASE") or ("swarm" if "MEDOID_SOCKET" in os.environ else "alone")

@@ -15,7 +15,7 @@ function fieldsOf(checker: Checker, type: Type | undefined): string[] {
 }
 
 /**
- * The fields to which a later release gave another type, which then stands. CHANGELOG.md names each. After the dot, `+`
+ * The fields to which a later release gave another type, which then stands. UPGRADING.md names each. After the dot, `+`
  * stands for newly required fields, and `*` for all fields.
  */
 const contradicted: Readonly<Record<string, readonly RegExp[]>> = {

@@ -26,7 +26,7 @@ const result = ['rounds', 'rehearse'] as const
 export const stateFiles = {
   'format.json': {
     about:
-      'the format version of all these files. medoid refuses a newer one. [CHANGELOG.md](../CHANGELOG.md) says how to go on from an earlier release',
+      'the format version of all these files. medoid refuses a newer one. [UPGRADING.md](UPGRADING.md) says how to go on from an earlier release',
     copiedBy: ['doctor', 'rehearse'],
   },
   'identity.key': {
@@ -66,7 +66,7 @@ export const stateFiles = {
     holds: 'best.json',
   },
   'round-*': {
-    about: 'the result of a run that was [continued](#more-rounds) after this round',
+    about: 'the result of a run that was [continued](SWARMS.md#more-rounds) after this round',
     holds: 'swarm.json',
   },
   'earlier-*': { about: 'models and records that were here when a new swarm began', copiedBy: ['rehearse'] },
