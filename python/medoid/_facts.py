@@ -19,26 +19,31 @@ _MAX_FACTS, _MAX_NAME_LENGTH, _SKETCH_LENGTH = 32, 64, 16
 _MAX_VALUES = 4_000_000
 
 
-def stated_facts(model: object, given: Mapping[str, object] | None) -> dict[str, object]:
-    """The field `facts` of `hello`."""
+def stated_facts(model: object, given: Mapping[str, object] | None, local: Sequence[str] = ()) -> dict[str, object]:
+    """The field `facts` of `hello`. With `local` tensors, members may rightly have their own labels or adapters."""
     if not isinstance(given, (Mapping, type(None))):
         raise TypeError(f"facts is a {type(given).__name__}. Pass a dict, such as {{'classes': ['no', 'yes']}}.")
-    facts = {name: value for name, value in {**_of_model(model), **(given or {})}.items() if value is not None}
+    found = {} if local else _of_model(model)
+    facts = {name: value for name, value in {**found, **(given or {})}.items() if value is not None}
     if len(facts) > _MAX_FACTS:
         raise ValueError(f"The script states {len(facts)} facts. Join some in a list, to have at most {_MAX_FACTS}.")
     for name in facts:
         if not isinstance(name, str) or not 0 < len(name) <= _MAX_NAME_LENGTH or name == "__proto__":
             raise ValueError(f"A fact is named {name!r}. Choose another text of 1 to {_MAX_NAME_LENGTH} characters.")
-    return {name: _Fact(name, value).message() for name, value in facts.items()}
+    stated = {name: _Fact(name, value).message() for name, value in facts.items()}
+    if "id2label" in found.keys() - (given or {}).keys():
+        stated["id2label"]["terms"] = _Fact("id2label", set(found["id2label"])).message()["digest"]
+    return dict(stated)
 
 
-def _of_model(model: object) -> dict[str, object]:
+def _of_model(model: object) -> dict[str, list[str]]:
     """What gives the tensors of transformers and PEFT their meaning, also inside wrappers."""
     labels: list[list[str]] = []
     scalings: list[str] = []
     for module in model.modules() if is_instance(model, "torch.nn", "Module") and hasattr(model, "modules") else ():
         if is_instance(module, "transformers.modeling_utils", "PreTrainedModel"):
-            by_id = getattr(module.config, "id2label", None) or {}
+            known = getattr(getattr(module, "config", None), "id2label", None)
+            by_id = known if isinstance(known, Mapping) else dict(enumerate(known if isinstance(known, list) else ()))
             # A map that was read from JSON has its numbers as texts.
             names = [str(by_id[key]) for key in sorted(by_id, key=lambda key: str(key).zfill(12))]
             if names not in labels and names != [f"LABEL_{i}" for i in range(len(names))]:
@@ -48,7 +53,8 @@ def _of_model(model: object) -> dict[str, object]:
             values = scaling.values() if isinstance(scaling, dict) else ()
             scalings += [f"{float(one):.6g}" for one in values if isinstance(one, numbers.Real)]
     runs = [f"{value} in {len(list(run))} layers" for value, run in itertools.groupby(scalings)]
-    return {"id2label": [name for names in labels for name in names] or None, "peft_scaling": runs or None}
+    found = {"id2label": [name for names in labels for name in names], "peft_scaling": runs}
+    return {name: values for name, values in found.items() if values}
 
 
 class _Fact:

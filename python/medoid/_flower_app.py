@@ -64,7 +64,8 @@ def run_app(arguments: Sequence[str]) -> None:
     grid = LocalGrid(client, context, members)
     # Many apps save their model in `evaluate_fn`. The verdict needs its metrics, but doctor does not.
     calls_evaluate_fn = not flags.no_evaluate_fn and os.environ.get("MEDOID_PHASE") != "doctor"
-    with _rounds_of_the_swarm(grid, Options(flags.exchange, flags.local, calls_evaluate_fn)):
+    facts = _load(flags.facts, folder) if flags.facts else None
+    with _rounds_of_the_swarm(grid, Options(flags.exchange, flags.local, calls_evaluate_fn, facts)):
         server(grid, Context(_RUN_ID, _SERVER_ID, {}, RecordDict(), run_config))
     if not grid.has_run:
         raise RuntimeError("The ServerApp has ended without training. Let it call start of a strategy, such as FedAvg.")
@@ -97,14 +98,16 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
     parser.add_argument("--no-evaluate-fn", action="store_true", help="leave out the ServerApp's own evaluation")
     parser.add_argument("--exchange", action="append", default=[], metavar="NAME", help="as in medoid.join")
     parser.add_argument("--local", action="append", default=[], metavar="NAME", help="as in medoid.join")
+    parser.add_argument("--facts", metavar="MODULE:NAME", help="a dict of the app, as facts in medoid.join")
     return parser.parse_args(arguments)
 
 
-def _load(reference: str, folder: Path) -> Callable[..., Message]:
+def _load(reference: str, folder: Path) -> Any:
     sys.path.insert(0, str(folder.resolve()))
     module, _, attribute = reference.partition(":")
-    app: Callable[..., Message] = operator.attrgetter(attribute)(importlib.import_module(module))
-    return app
+    if not attribute:
+        sys.exit(f"{reference} names nothing in a module. Write it like my_app.task:NAME.")
+    return operator.attrgetter(attribute)(importlib.import_module(module))
 
 
 @contextlib.contextmanager

@@ -33,6 +33,7 @@ class Options(NamedTuple):
     exchange: Sequence[str]
     local: Sequence[str]
     calls_evaluate_fn: bool
+    facts: Mapping[str, object] | None
 
 
 class _Rounds(ABC):
@@ -92,6 +93,7 @@ class _Rounds(ABC):
             validate=(lambda: _with_usual_names(measure(is_validation=True))) if self.validates else None,
             exchange=self.options.exchange,
             local=self.options.local,
+            facts=self.options.facts,
         )
         while swarm.receive():
             passes = max(1, swarm.steps // max(1, swarm.rounds))

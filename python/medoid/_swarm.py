@@ -157,7 +157,7 @@ class Swarm:
         self.__patterns = exchange, local
         self.__tables = tables
         self.__given = model
-        self.__stated = stated_facts(model, facts)
+        self.__stated = stated_facts(model, facts, local)
         self.__is_leader = rank_and_count()[0] == 0
         #: Rank 0 can read a sharded model only together with the other ranks.
         self.__reads_model = self.__is_leader or self.__model.is_sharded

@@ -95,11 +95,7 @@ export type DaemonProblem =
       readonly firstModel: string
       readonly cause?: keyof typeof firstModelRemedies
     }
-  | {
-      readonly code: 'DAEMON_OTHER_FACT'
-      readonly facts: readonly string[]
-      readonly member?: string | undefined
-    }
+  | { readonly code: 'DAEMON_OTHER_FACT'; readonly facts: string[]; readonly member: string | undefined }
   | { readonly code: 'DAEMON_CANNOT_EVALUATE'; readonly peer: string; readonly isListed: boolean }
   | { readonly code: 'DAEMON_OTHER_FROZEN_WEIGHTS'; readonly found: string; readonly frozen: string }
   | { readonly code: 'DAEMON_TENSOR_HELD'; readonly tensors: readonly string[]; readonly areTables: boolean }
@@ -243,7 +239,7 @@ export const daemonSentences: Sentences<DaemonProblem> = {
       ? 'This member only evaluates, but its script cannot. Pass a function evaluate to medoid.join.'
       : `This swarm would train on this peer's data. Ask the founder for a swarm that counts this peer in n, and has membership.evaluators: [${peer}]`,
   DAEMON_OTHER_FACT: ({ facts, member }) =>
-    `This peer's script differs from ${member ? `that of ${member}` : 'the one that founded the swarm'} in the ${facts.length > 1 ? 'facts' : 'fact'} ${printable(facts.join(', '), 1024)}. So the same weights would mean something else here. Use the same values, in the same order, at every member${member ? '' : ', or found a new swarm in another state directory'}.`,
+    `This peer's script and ${member ? `that of ${member}` : 'the one that founded the swarm'} differ in the ${facts.length > 1 ? 'facts' : 'fact'} ${printable(facts.join(', '), 1024)}. So the same weights may mean different things. Either script may be the wrong one: agree on the values and their order.${member ? '' : " If the founder's must change, it founds a new swarm, with another --data."}`,
   DAEMON_OTHER_FROZEN_WEIGHTS: ({ found, frozen }) =>
     `This peer's trainer has other frozen weights (${found.slice(0, 16)}) than the founder's (${frozen.slice(0, 16)}). They are not exchanged, so load the same checkpoint, in the same precision, at every member.`,
   DAEMON_TENSOR_HELD: ({ tensors, areTables }) =>

@@ -1,7 +1,7 @@
 /** The table of the members' results, for the end of a run, `medoid status`, the page and the model card. */
-import type { DaemonStatus } from '../daemon/status/status.ts'
+import type { DaemonReport, DaemonStatus } from '../daemon/status/status.ts'
 import { printable } from '../util/coded-error.ts'
-import { figuresOf, type StepEvaluation } from './figures.ts'
+import { figuresOf, finiteFigures, type StepEvaluation } from './figures.ts'
 import { namesIn } from './member-view.ts'
 
 export interface SiteResult {
@@ -21,26 +21,25 @@ const transforms = new Map<string, readonly [(value: number) => number, (mean: n
 ])
 
 function rowOf({ name, measurement, evaluatesOnly }: SiteResult) {
+  const { step, samples = 0, fromScript } = measurement ?? {}
   const figures = measurement && figuresOf({ ...measurement, common: undefined, neverEvaluates: false })
-  return {
-    name: evaluatesOnly ? `${name} (only evaluates)` : name,
-    step: measurement?.step,
-    samples: measurement?.samples ?? 0,
-    figures: new Map(Object.entries(figures ?? {})),
-  }
+  const title = evaluatesOnly ? `${name} (only evaluates)` : name
+  return { title, step, samples, fromScript, figures: new Map(Object.entries(figures ?? {})) }
 }
-type Row = ReturnType<typeof rowOf>
 
-/** A metric that one of the rows lacks becomes NaN, because the sum of the samples would not be its count. */
-function pool(rows: readonly Row[], metrics: readonly string[]): Row {
+/** Pools the latest tests up to `lastStep`. It leaves out a metric that one lacks, whose count would be another. */
+export function pool(sites: readonly SiteResult[], lastStep: number): DaemonReport['pooled'] {
+  const tests = sites.map(rowOf).filter((row) => row.samples > 0 && row.fromScript !== 'training')
+  const step = Math.max(...tests.map((row) => Number(row.step)).filter((one) => one <= lastStep))
+  const rows = tests.filter((row) => row.step === step)
   const samples = rows.reduce((sum, row) => sum + row.samples, 0)
-  const meanOf = (metric: string) => {
+  const means = Array.from(rows[0]?.figures.keys() ?? [], (metric) => {
     const [to, back] = transforms.get(metric) ?? [Number, Number]
-    const partOf = (row: Row) => (row.samples / samples) * to(row.figures.get(metric) ?? Number.NaN)
-    return back(rows.reduce((sum, row) => sum + partOf(row), 0))
-  }
-  const figures = new Map(metrics.map((metric) => [metric, meanOf(metric)]))
-  return { name: `pooled over ${rows.length}`, step: rows[0]?.step, samples, figures }
+    const parts = rows.map((row) => (row.samples / samples) * to(row.figures.get(metric) ?? Number.NaN))
+    return [metric, back(parts.reduce((sum, part) => sum + part))]
+  })
+  const metrics = finiteFigures(Object.fromEntries(means))
+  return rows.length > 1 ? { members: rows.length, step, samples, metrics } : undefined
 }
 
 /** The first row is the header. Returns undefined unless another member's result is known. */
@@ -49,30 +48,27 @@ export function resultsTable(
   { step, leadMetric = '' }: Pick<DaemonStatus, 'step' | 'leadMetric'>,
 ): { readonly table: string[][]; readonly sentences: string[] } | undefined {
   if (!sites.some((site) => !site.self && rowOf(site).figures.size > 0)) return undefined
-  const rows = sites.map(rowOf).sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }))
-  const uses = Map.groupBy(
-    rows.flatMap(({ figures }) => [...figures.keys()]),
-    String,
-  )
+  const rows = sites.map(rowOf).sort((a, b) => a.title.localeCompare(b.title, 'en', { numeric: true }))
+  const names = rows.flatMap(({ figures }) => [...figures.keys()])
+  const uses = Map.groupBy(names, String)
   const rank = (metric: string) => (metric === leadMetric ? rows.length + 1 : (uses.get(metric)?.length ?? 0))
   const metrics = [...uses.keys()].sort((a, b) => rank(b) - rank(a)).slice(0, maxColumns)
-  const counted = rows.filter((row) => row.samples > 0 && Number(row.step) <= step)
-  const latest = Math.max(...counted.map((row) => Number(row.step)))
-  const pooled = counted.filter((row) => row.step === latest)
-  if (pooled.length > 1) rows.push(pool(pooled, metrics))
+  const pooled = pool(sites, step)
   const shown = (value = Number.NaN) => (Number.isFinite(value) ? `${Number(value.toPrecision(4))}` : '-')
+  const figures = new Map(Object.entries(pooled?.metrics ?? {}))
+  const all = pooled ? [...rows, { ...pooled, title: `pooled over ${pooled.members}`, figures }] : rows
   return {
     table: [
       ['member', 'step', 'samples', ...metrics.map((metric) => printable(metric))],
-      ...rows.map(({ name, step, samples, figures }) => [
-        ...[name, `${step ?? '-'}`, `${samples || '-'}`],
+      ...all.map(({ title, step, samples, figures }) => [
+        ...[title, `${step ?? '-'}`, `${samples || '-'}`],
         ...metrics.map((metric) => shown(figures.get(metric))),
       ]),
     ],
     sentences: [
-      pooled.length > 1
+      pooled
         ? 'Pooled is the mean by samples, over the members with a count at that step. For AUC, F1, sensitivity and the like, it is not the figure of all samples together.'
-        : 'Nothing is pooled: that needs two members that report their samples at the same step.',
+        : 'Nothing is pooled: that needs two members that report their test samples at the same step.',
       'Nobody can check the figures that others publish.',
     ],
   }

@@ -117,4 +117,10 @@ test('no kind of test data is trained on in silence', async () => {
     assert.match(await said(0.1), /as test data, and they are trained on/)
     assert.doesNotMatch(await said(1), /trained on/)
   }
+  await writeFile(join(directory, 'c/heartTest.csv'), 'age,label,split\n3,a,test\n')
+  const ofFirstReading = await checkData(
+    dataSettings.parse({ kind: 'table', reading: 1 }),
+    join(directory, 'c'),
+  )
+  assert.match(JSON.stringify(ofFirstReading), /trained on, although .*heartTest/)
 })

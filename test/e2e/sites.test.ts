@@ -21,7 +21,7 @@ if flips and os.path.exists("failed") and not os.path.exists("flipped"):
     open("flipped", "w").close()
 model = {"w": [0.0]}
 evaluate = lambda: {"w": model["w"][0], "auroc": float(auroc), "samples": int(samples)}
-with medoid.join(model, evaluate, facts={"classes": list(classes), "unit": "mm"}) as swarm:
+with medoid.join(model, evaluate, facts={"classes": list(classes), "unit": "mm" if flips else None}) as swarm:
     while swarm.receive():
         if flips and not os.path.exists("failed"):
             open("failed", "w").close()
@@ -86,14 +86,19 @@ test(
     const invitation = (await founder.invitation()).slice(0, 4)
     const wrong = up('Bonn', ...invitation, ...trainer('yn 0.9 30'))
     assert.notEqual(await wrong.ended(), 0)
-    const named = /the fact "classes" \(here \['y', 'n'\]\)\./
+    const named = /the facts? "classes" \(here \['y', 'n'\]\)/
     assert.match(wrong.errors, named)
-    await up('Bonn', ...invitation, '--evaluate-only', ...trainer('ny 0.9 30')).succeeds()
+    const right = [...invitation, '--evaluate-only', ...trainer('ny 0.9 30')]
+    const lacks = /^warning .* the fact "unit" \(here not stated\)/m
+    assert.match(await medoid('doctor', '--data', 'Bonn', ...onLoopback, ...right).succeeds(), lacks)
+    assert.match(await up('Bonn', ...right).succeeds(), lacks)
     assert.match(
       await founder.succeeds(),
       /Bonn \(only evaluates\) +3 +30 +0.9 +30\n +pooled over 2 +3 +40 +0.8 +30\n/,
     )
     assert.match(founder.errors, named)
+    const { pooled } = await readReport(file('Aachen'))
+    assert.deepEqual([pooled?.samples, pooled?.metrics.auroc], [40, 0.8])
     assert.doesNotMatch(await readFile(file('Bonn/swarm.json'), 'utf8'), /'mm'/)
     await medoid('verify', 'Aachen/record.json', '--card', 'card.md').succeeds()
     const card = await readFile(file('card.md'), 'utf8')

@@ -15,6 +15,7 @@ test('only counted results of one step are pooled, and only metrics that all of 
     site('behind', 99, { auroc: 0 }, 8),
     site('future', 99, { auroc: 0 }, 10),
     { name: 'silent' },
+    { name: 'trains', measurement: { ...site('', 99, {}).measurement, fromScript: 'training' as const } },
     site('uncounted', 0, { auroc: 0 }),
   ]
   const { table = [], sentences } = resultsTable(sites, { step: 9 }) ?? {}
@@ -25,6 +26,7 @@ test('only counted results of one step are pooled, and only metrics that all of 
     'behind,8,99,0,-',
     'future,10,99,0,-',
     'silent,-,-,-,-',
+    'trains,9,99,-,-',
     'uncounted,9,-,0,-',
     'pooled over 2,9,40,0.8,-',
   ])

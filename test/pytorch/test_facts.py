@@ -16,9 +16,17 @@ def bert(**options):
 
 def test_a_label_map_is_stated_also_inside_a_wrapper(play):
     model = bert(id2label={1: "yes", 0: "no"})
-    stated = play(nn.Sequential(model)).hello["facts"]
-    assert stated == stated_facts({}, {"id2label": ["no", "yes"]}) != stated_facts({}, {"id2label": ["yes", "no"]})
+    stated = play(nn.Sequential(model)).hello["facts"]["id2label"]
+
+    def changes(labels):
+        vars(model.config)["id2label"] = labels
+        return [key for key in ("digest", "terms") if stated_facts(model, None)["id2label"][key] != stated[key]]
+
+    assert changes(["no", "yes"]) == changes({"0": "no", "1": "yes"}) == []
+    assert changes({0: "yes", 1: "no"}) == ["digest"]
+    assert changes({0: "nein", 1: "ja"}) == ["digest", "terms"]
     assert stated_facts(bert(), None) == stated_facts(model, {"id2label": None}) == {}
+    assert "facts" not in play(model, local=["classifier.*"]).hello
 
 
 def test_every_way_to_another_scaling_is_another_fact():

@@ -124,7 +124,9 @@ def test_the_client_gets_its_message_and_context_and_the_server_the_final_model(
 
 def test_flags_replace_the_configuration(daemon, run):
     mock = daemon(("train", numpy.zeros_like), "end")
-    app = run("", "-c", "step.size=1", "--node-config", "partition-id=7 path='here'", "--local", "bn.*")
+    flags = ["--node-config", "partition-id=7 path='here'", "--local", "bn.*", "--facts", "line.app:FACTS"]
+    app = run("FACTS = {'unit': 'mm'}", "-c", "step.size=1", *flags)
+    assert mock.hello["facts"]["unit"]["preview"] == "'mm'"
     assert mock.returned[0].tolist() == [70, 70]
     assert app.seen[0]["path"] == "here" and "num-partitions" not in app.seen[0]
 

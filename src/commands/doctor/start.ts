@@ -72,8 +72,8 @@ export async function tryStart(flags: DoctorFlags, data: string, signal: AbortSi
     // The check of the port holds it.
     const checked = await checkStart({ ...options, listen: [], announce: [] })
     const learner = checked.learner instanceof Trainer ? checked.learner : undefined
-    const trains = learner && !checked.swarm.plan.evaluators?.has(checked.peer)
-    const round = trains ? tryRound(learner, checked.swarm, { ...flags, watch }) : undefined
+    const isEvaluator = checked.swarm.plan.evaluators?.has(checked.peer)
+    const round = learner && tryRound(learner, checked.swarm, { ...flags, watch }, isEvaluator)
     await Promise.allSettled([round])
     await learner?.abort()
     tried = { ...checked, data, hasKey: existsSync(keyPath(data)), learner, round }

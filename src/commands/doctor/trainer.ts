@@ -42,11 +42,12 @@ export interface TrialRound {
   readonly ms: number
 }
 
-/** Trains one round, and measures the model. @throws MODEL_TRAINER_* */
+/** Trains one round, and measures the model. An evaluator's round is that measurement. @throws MODEL_TRAINER_* */
 export async function tryRound(
   trainer: Trainer,
   swarm: ResolvedSwarm,
   { epsilon, watch }: Pick<DoctorFlags, 'epsilon'> & { readonly watch: ScriptWatch },
+  isEvaluator = false,
 ): Promise<TrialRound> {
   const [target, mechanism] = [privacyTarget(swarm, epsilon), withoutNoise(swarm.settings)]
   if (target !== undefined && mechanism !== undefined) {
@@ -56,10 +57,11 @@ export async function tryRound(
   }
   const startedAt = performance.now()
   const { localSteps = 1 } = swarm.protocol
-  for (let step = 1; step <= localSteps; step++)
+  for (let step = 1; step <= localSteps && !isEvaluator; step++)
     await trainer.descend({ step, round: 1, last: step === localSteps }, () => false)
-  const ms = performance.now() - startedAt
+  const trainedAt = performance.now()
   await trainer.evaluate()
+  const ms = (isEvaluator ? performance.now() : trainedAt) - startedAt
   await trainer.whenReady()
   watch.signal.throwIfAborted()
   return { trainer, ms }

@@ -1,4 +1,5 @@
 /** `medoid up`: runs one peer until its model is trained, and shows its progress. */
+
 import { flushCompileCache } from 'node:module'
 import { parseAttack } from '../../attack/parse-attack.ts'
 import { runDaemon } from '../../daemon/daemon.ts'
@@ -11,6 +12,7 @@ import type { DaemonReport } from '../../daemon/status/status.ts'
 import type { Kernels } from '../../gar/kernels/kernels.ts'
 import type { BackendChoice } from '../../model/learner-options.ts'
 import type { Trainer } from '../../model/trainer/trainer.ts'
+import { pool, sitesIn } from '../../page/site-results.ts'
 import { digestOfFile } from '../../record/weights.ts'
 import { isScriptPath, readScriptFile } from '../../settings/script-file.ts'
 import { reasonOf } from '../../util/coded-error.ts'
@@ -250,7 +252,7 @@ async function conclude(
 
   // 10. Report. A restart repeats this, with the times and counts of its own process.
   const isPrivate = report.privacy !== undefined
-  const whole = { ...report, ...outcome }
+  const whole = { ...report, ...outcome, pooled: pool(sitesIn(report), report.step) }
   if (flags.json && outcome.ownModel && isPrivate) log.warn(notPrivate, { path: outcome.ownModel.path })
   if (flags.json) screen.print(JSON.stringify(whole))
   else for (const line of outcomeLines(new Map([[watch.name, outcome]]), isPrivate)) say(line)

@@ -1,16 +1,14 @@
 /**
- * Compares the facts that scripts state. The founder of a new swarm signs its own, and a script with others is refused.
- * If the settings lack a fact, as those that earlier releases must read, members tell each other, and only warn.
+ * Compares the facts that scripts state. The founder of a new swarm signs its own, and a script that contradicts them is
+ * refused. If the settings lack a fact, as those that earlier releases must read, members tell each other, and only warn.
  * Facts may depend on records, so a private member does neither.
  */
-import type { PeerId } from '../../mesh/mesh.ts'
 import type { Learner } from '../../model/learner.ts'
 import { differingFacts, type StatedFacts, sharedFactsSchema } from '../../model/trainer/stated-facts.ts'
 import { Trainer } from '../../model/trainer/trainer.ts'
 import type { Host } from '../../peer/host/host.ts'
 import { maxStatedFactsBytes } from '../../peer/limits.ts'
 import { shareWithMembers } from '../../peer/services/share-with-members.ts'
-import { printable } from '../../util/coded-error.ts'
 import type { Log } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 import type { SwarmSettings } from '../swarm/swarm-schema.ts'
@@ -22,59 +20,49 @@ const protocol = {
   maxBytes: maxStatedFactsBytes,
 } as const
 
-/** @param member who has stated `wanted`; undefined if they are signed */
-function differenceOf(own: StatedFacts, wanted: StatedFacts = {}, member?: PeerId) {
-  const facts = differingFacts(own, wanted).flatMap((name) => {
-    if (!Object.hasOwn(own, name)) return member ? [] : `"${name}" (not stated here)`
-    return `"${name}"${own[name]?.preview ? ` (here ${own[name].preview})` : ''}`
-  })
-  return facts.length > 0 ? daemonError({ code: 'DAEMON_OTHER_FACT', facts, member }) : undefined
-}
-
-/** @throws DAEMON_OTHER_FACT */
-export function requireSignedFacts(
-  { scriptModel, privacy }: SwarmSettings,
-  script: Learner | undefined,
-  log: Log,
-): void {
-  if (!(script instanceof Trainer)) return
-  const { facts = {} } = script
-  // Even a refusal would tell the founder of a private swarm whether it has guessed a fact.
-  const signed = privacy ? undefined : scriptModel?.facts
-  const refusal = differenceOf(facts, signed)
-  if (refusal !== undefined) throw refusal
-  const unsigned = printable(
-    Object.keys(facts)
-      .filter((name) => !Object.hasOwn(signed ?? {}, name))
-      .join(', '),
+function otherFacts(own: StatedFacts, names: readonly string[], member?: string) {
+  const facts = names.map(
+    (name) => `"${name}" (here ${own[name] ? (own[name].preview ?? 'another') : 'not stated'})`,
   )
-  if (unsigned === '') return
-  if (privacy) log.warn(`a private member publishes no facts, so compare these yourselves: ${unsigned}`)
-  else log.info(`the founder has not signed these facts, so a difference is only a warning: ${unsigned}`)
+  return daemonError({ code: 'DAEMON_OTHER_FACT', facts, member })
 }
 
-/** Compares with the settings and the members until the host closes, also after each restart of the script. */
+/** Checks this start of the script, and each later one. @throws DAEMON_OTHER_FACT */
+export function requireSignedFacts(settings: SwarmSettings, script: Learner | undefined, log: Log): void {
+  if (!(script instanceof Trainer)) return
+  const { facts = {}, warnings } = script
+  if (settings.privacy && Object.keys(facts).length > 0)
+    log.warn('a private member publishes no facts, so compare them yourselves', { facts: Object.keys(facts) })
+  // Even a refusal would tell the founder of a private swarm whether it has guessed a fact.
+  const signed = (!settings.privacy && settings.scriptModel?.facts) || {}
+  const refusalOf = (own: StatedFacts) => {
+    const names = differingFacts(own, signed)
+    if (names.some((name) => own[name] && own[name].terms === signed[name]?.terms))
+      return otherFacts(own, names)
+    if (names.length > 0) warnings.add(otherFacts(own, names))
+    return undefined
+  }
+  script.watchFacts(refusalOf)
+  const refusal = refusalOf(facts)
+  if (refusal !== undefined) throw refusal
+}
+
+/** Compares the facts that the founder has not signed with those of the members, until the host closes. */
 export async function compareStatedFacts(
   host: Host,
-  { scriptModel, privacy }: SwarmSettings,
-  script: Learner | undefined,
+  settings: SwarmSettings,
+  script?: Learner,
 ): Promise<void> {
-  if (!(script instanceof Trainer) || privacy) return
-  const signed = scriptModel?.facts ?? {}
-  let own: StatedFacts = {}
+  if (!(script instanceof Trainer) || settings.privacy) return
+  const unsigned = Object.entries(script.facts ?? {}).filter(([name]) => !settings.scriptModel?.facts?.[name])
+  const own = Object.fromEntries(unsigned)
   const sharing = shareWithMembers(host, protocol, {
     valueFor: () => sharedFactsSchema.parse(own),
     onValue(member, theirs) {
-      const warning = differenceOf(own, theirs, member)
-      if (warning !== undefined) script.warnings.add(warning, member)
+      const names = differingFacts(own, theirs).filter((name) => Object.hasOwn(own, name))
+      if (names.length > 0) script.warnings.add(otherFacts(own, names, member), member)
     },
   })
-  const onFacts = (facts: StatedFacts) => {
-    own = Object.fromEntries(Object.entries(facts).filter(([name]) => !Object.hasOwn(signed, name)))
-    if (Object.keys(own).length > 0) sharing.changed()
-    return differenceOf(facts, signed)
-  }
   await sharing.serve()
-  script.watchFacts(onFacts)
-  onFacts(script.facts ?? {})
+  if (unsigned.length > 0) sharing.changed()
 }

@@ -345,6 +345,10 @@ export interface DaemonReport extends DaemonStatus {
   readonly stepMs: readonly number[]
   /** The path of the saved model. Absent if no model was saved: for an attacker, and after a failure. */
   readonly modelPath?: string
+  /** The last row of the table of results, which `medoid up` adds. `metrics` includes loss and accuracy. */
+  readonly pooled?:
+    | (Record<'members' | 'step' | 'samples', number> & { metrics: Record<string, number> })
+    | undefined
   /** The best round by the option `best`. */
   readonly best?: KeptRound | undefined
   /** True if the script of `medoid up --trainer` asks for a model of its own. */

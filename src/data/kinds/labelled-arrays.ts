@@ -74,7 +74,7 @@ export async function findArrays(
       [partInName(name), partOfPath(path, file)].includes('train')
     return {
       train,
-      findings: findingsOfTestWords(path, [...new Set(parts.train.map(({ file }) => file))], options),
+      findings: findingsOfTestWords(path, [...new Set(parts.train.map(({ file }) => file))]),
       marked: portionOf(parts.train.map(isMarked)),
       ...(parts.test.length > 0 && { test: matched(joinParts(parts.test, options), target, path, options) }),
       close,

@@ -115,7 +115,6 @@ export async function findPictures(
     ...findingsOfTestWords(
       root,
       train.map(({ file }) => file),
-      settings,
     ),
   )
   const absent = [...(unreadable?.train ?? []), ...(unreadable?.test ?? [])]
@@ -167,7 +166,7 @@ async function isolatedPictures(
     findings: [
       ...lists.flatMap(({ findings }) => findings),
       ...findingsOfUnlisted(unlisted),
-      ...findingsOfTestWords(root, parts.train.files, settings),
+      ...findingsOfTestWords(root, parts.train.files),
       ...(group === undefined ? [] : sharedGroupFindings(group, parts.train.keys, parts.test.keys)),
     ],
   }

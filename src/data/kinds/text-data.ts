@@ -41,7 +41,7 @@ export async function openTextData(
   return {
     train: {
       ...train.part,
-      findings: findingsOfTestWords(path, found.train, settings),
+      findings: findingsOfTestWords(path, found.train),
       marked: portionOf(found.train.map((file) => partOfPath(path, file) === 'train')),
     },
     ...(test && { test: test.part }),

@@ -117,8 +117,7 @@ export const areTestFiles = (root: string, files: readonly string[]): boolean =>
   files.every((file) => (partOfPath(root, file) ?? partOfFolderOrFile(basename(resolve(root)))) === 'test')
 
 /** Warns of training files whose path also speaks of testing, such as `training_data/test.csv` or `cat/test_1.png`. */
-export function findingsOfTestWords(root: string, train: readonly string[], reading: Reading): Finding[] {
-  if (isFirstReading(reading)) return []
+export function findingsOfTestWords(root: string, train: readonly string[]): Finding[] {
   const paths = namesBelow(root, train).map((names) => names.join('/'))
   // A partition such as `result=valid` is named after a value.
   const doubtful = paths.filter((path) => hasTestWord(path.replaceAll(/=[^/]*/g, '')))

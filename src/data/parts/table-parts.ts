@@ -77,7 +77,6 @@ export async function openTableParts(
         ...findingsOfTestWords(
           root,
           chosen.train.map(({ file }) => file),
-          settings,
         ),
         ...findings,
         ...ungroupedFindings(group, ungrouped),

@@ -1,9 +1,12 @@
 /** Facts that a script states, and that must be equal at all members. python/medoid/_facts.py computes their form. */
 import * as z from 'zod'
 
+const digest = z.string().regex(/^[0-9a-f]{64}$/)
 const fact = z.object({
   /** The SHA-256 of all that must be exactly equal. */
-  digest: z.string().regex(/^[0-9a-f]{64}$/),
+  digest,
+  /** Facts in other terms, such as translated labels, may mean the same. So they are never refused. */
+  terms: digest.optional(),
   /** Numbers that must be equal up to rounding. */
   sketch: z.array(z.number().min(-1e100).max(1e100)).max(16).default([]),
 })
