@@ -3,13 +3,14 @@
  *
  *     npx node bench/mistakes/mistakes.ts TASK PATH --out FILE [--seeds 11,12,13] [--only PATTERN] [--one-site]
  *
- * Each site makes each mistake in turn; with `--one-site`, the seed chooses one. FILE gets a line for each run, and runs
- * that it has already are skipped.
+ * Each site makes each mistake in turn; with `--one-site`, the seed chooses one. FILE gets a line for each run. Runs
+ * that it has already are only judged again, with the present thresholds.
  */
 import { appendFileSync, readFileSync } from 'node:fs'
-import { parseArgs } from 'node:util'
+import { isDeepStrictEqual, parseArgs } from 'node:util'
 import { inTemporaryFolder } from '../real-data/run.ts'
-import { type Found, findingsOf, type Run, type Task } from './swarm.ts'
+import { printRates } from './rates.ts'
+import { type Run, type Task, type Trace, traceOf } from './swarm.ts'
 import { biopsies, digits, hospitals } from './tables.ts'
 import { vessels } from './vessels.ts'
 
@@ -37,46 +38,28 @@ function* runsOf(task: Task, seed: number): Generator<Run> {
         yield { name: mistake, seed, mistake, faulty: [site] }
   const [site, next] = [seed % task.sites, (seed + 1) % task.sites]
   for (const attack of ['sign-flip', 'alie'])
-    yield { name: `attacker: ${attack}`, seed, faulty: [], attacker: { site, attack, fit: 1 } }
+    yield { name: `attacker: ${attack}`, seed, faulty: [], attacker: { site, attack } }
   yield {
     name: 'attacker: covers an inversion',
     seed,
     mistake: 'inverted',
     faulty: [next, site],
-    attacker: { site, fit: 0 },
+    attacker: { site },
   }
 }
 
 const lines = readFileSync(values.out, { encoding: 'utf8', flag: 'a+' }).split('\n').filter(Boolean)
-const results = lines
-  .map((line): { task: string; run: Run; found: Found[] } => JSON.parse(line))
-  .filter((one) => one.task === name)
-for (const run of values.seeds.split(',').flatMap((seed) => [...runsOf(task, Number(seed))])) {
-  if (!run.name.match(values.only) || results.some((one) => JSON.stringify(one.run) === JSON.stringify(run)))
-    continue
-  const found = await inTemporaryFolder(async (folder) => findingsOf(await task.open(path, run, folder), run))
-  results.push({ task: name, run, found })
-  appendFileSync(values.out, `${JSON.stringify(results.at(-1))}\n`)
-}
-console.table(
-  Array.from(
-    Map.groupBy(results, ({ run }) => run.name),
-    ([kind, some]) => {
-      const count = (holds: (one: Found, run: Run) => boolean) =>
-        some.filter(({ run, found }) => found.some((one) => holds(one, run))).length
-      return {
-        kind,
-        runs: some.length,
-        'site told': count(({ by, about }, { faulty }) => about === faulty[0] && by === about),
-        'others told': count(
-          ({ by, about }, { faulty, attacker }) => about === (faulty[0] ?? attacker?.site) && by !== about,
-        ),
-        'sound site named': count(
-          ({ about }, { faulty, attacker }) => !faulty.includes(about) && about !== attacker?.site,
-        ),
-      }
-    },
-  ),
+const traces = lines.map((line): Trace & { task: string } =>
+  JSON.parse(line, (_, value) => value ?? Number.NaN),
 )
+for (const run of values.seeds.split(',').flatMap((seed) => [...runsOf(task, Number(seed))])) {
+  const isDone = traces.some((one) => one.task === name && isDeepStrictEqual(one.run, run))
+  if (isDone || !run.name.match(values.only)) continue
+  const trace = await inTemporaryFolder(async (folder) => traceOf(await task.open(path, run, folder), run))
+  traces.push({ task: name, ...trace })
+  const line = JSON.stringify(traces.at(-1), (_, value) => (value instanceof Float32Array ? [] : value))
+  appendFileSync(values.out, `${line}\n`)
+}
+printRates(traces.filter((one) => one.task === name))
 // This also closes the input of the Python process, which then ends.
 process.exit()

@@ -1,14 +1,16 @@
-/** Runs the daemon's protocol, rule and findings in the simulator. All members publish their metrics. */
+/** Trains with the daemon's protocol and rule in the simulator, and records what each member observes. */
+
 import { combineBuffersApart } from '../../src/agreement/combine-buffers.ts'
+import type { StepReport } from '../../src/agreement/step-report.ts'
 import { parseAttack } from '../../src/attack/parse-attack.ts'
 import { newSwarm } from '../../src/commands/swarm/init.ts'
 import { openAggregator } from '../../src/daemon/learner/open-aggregator.ts'
-import { type RunFacts, StatusTracker } from '../../src/daemon/status/status-tracker.ts'
+import type { Influence } from '../../src/daemon/status/influence.ts'
+import type { TensorRange } from '../../src/gar/leeway.ts'
 import { runSimulatedSwarm } from '../../src/lab/run/simulated-swarm.ts'
 import { planOfArm, resolveArm } from '../../src/lab/scenario/resolve-arm.ts'
 import { defineScenario, initSettings, type ScenarioInput } from '../../src/lab.ts'
-import type { Learner } from '../../src/model/learner.ts'
-import type { PublishedMetrics } from '../../src/peer/services/published-metrics.ts'
+import type { Evaluation, Learner } from '../../src/model/learner.ts'
 import { memberName } from '../../src/sim/world.ts'
 import { Cleanup } from '../../src/util/cleanup.ts'
 
@@ -20,13 +22,13 @@ export interface Run {
   readonly mistake?: Mistake
   /** The sites that make the mistake. The first one must be told. */
   readonly faulty: readonly number[]
-  /** `fit` is the AUC that it claims. */
-  readonly attacker?: { readonly site: number; readonly attack?: string; readonly fit: number }
+  readonly attacker?: { readonly site: number; readonly attack?: string }
 }
 
 export interface Sites extends ReturnType<typeof armOf> {
   readonly learners: readonly Learner[]
   readonly isScript: boolean
+  readonly layout: readonly TensorRange[]
   readonly buffers?: number
   readonly differences?: readonly string[][]
 }
@@ -37,12 +39,13 @@ export interface Task {
   open(path: string, run: Run, folder: string): Promise<Sites>
 }
 
-export interface Found {
-  readonly by: number
-  readonly about: number
-  readonly code: string
-  readonly step: number
-}
+type Observation = { readonly site: number } & (
+  | { readonly step: number; readonly evaluation: Evaluation }
+  | { readonly report: StepReport; readonly influences: readonly Influence[] | undefined }
+  | { readonly held: readonly string[] }
+)
+
+export type Trace = Awaited<ReturnType<typeof traceOf>>
 
 /** Returns the settings that `medoid init` writes for these values of `--set`. */
 export function armOf(set: readonly string[], { seed }: Run, task: ScenarioInput['task']) {
@@ -51,9 +54,10 @@ export function armOf(set: readonly string[], { seed }: Run, task: ScenarioInput
   return { arm: resolveArm({ ...first.settings, seed }), evaluation: newSwarm(set).settings.evaluation }
 }
 
-/** Returns every finding that was ever shown. A run with a mistake stops in its middle. */
-export async function findingsOf(sites: Sites, { seed, mistake, attacker }: Run): Promise<Found[]> {
-  const { arm, learners, evaluation, buffers } = sites
+/** A run with a mistake stops in its middle. */
+export async function traceOf(sites: Sites, run: Run) {
+  const { seed, mistake, attacker } = run
+  const { arm, learners, evaluation, buffers, layout, isScript, differences = [] } = sites
   const { n, f, training } = arm.settings
   const { steps } = training
   const peers = learners.map((_, i) => memberName(i, n))
@@ -61,34 +65,14 @@ export async function findingsOf(sites: Sites, { seed, mistake, attacker }: Run)
   const cleanup = new Cleanup()
   const { influences, combine: plain } = openAggregator({ threads: 1 }, cleanup)
   const combine = combineBuffersApart(plain, { ...plan, onResult: influences.extend })
-  const inboxes = peers.map(() => new Map())
-  const tell = (site: number, check: object) => {
-    for (const inbox of inboxes.toSpliced(site, 1)) inbox.set(peers[site], check)
-  }
-  if (attacker) tell(attacker.site, { fit: attacker.fit, spread: 0, codes: [] })
-  const found: Found[] = []
-  const trackers = peers.map((peer, by) => {
-    if (by === attacker?.site) return undefined
-    const published = { checks: inboxes[by], publishCheck: (check: object) => tell(by, check) }
-    const tracker = new StatusTracker({ peer, swarm: { f, steps } } as RunFacts, {
-      ...{ addresses: () => [], bytes: () => ({ bytesIn: 0, bytesOut: 0 }), faults: () => [] },
-      published: published as unknown as PublishedMetrics,
-    })
-    tracker.setMembers(peers.map((peer) => ({ peer, role: 'peer' })))
-    tracker.setInfluenceSource((aggregate) => influences.of(aggregate))
-    tracker.findings.judgesUpdates = sites.isScript
-    tracker.findings.onChange = (news) => {
-      const one = tracker.findings.all.find(({ message }) => message === news?.message)
-      if (one) found.push({ by, about: peers.indexOf(one.about), code: one.code, step: tracker.step })
-    }
-    tracker.findings.addDifferences(sites.differences?.[by] ?? [])
-    return tracker
-  })
+  const observations: Observation[] = []
   const measure = async (site: number, step: number) => {
-    const [tracker, learner] = [trackers[site], learners[site]]
-    if (!tracker || !learner || step % evaluation.everySteps !== 0) return
-    const checksLabels = tracker.findings.isCheckDue(step)
-    tracker.recordEvaluation(step, await learner.evaluate({ samples: evaluation.samples, checksLabels }))
+    if (step % evaluation.everySteps !== 0) return
+    const result = await learners[site]?.evaluate({
+      samples: evaluation.samples,
+      checksLabels: step >= steps / 4,
+    })
+    if (result) observations.push({ site, step, evaluation: result })
   }
   for (const site of peers.keys()) await measure(site, 0)
   const { attackedVectors } = arm.protocol
@@ -100,16 +84,24 @@ export async function findingsOf(sites: Sites, { seed, mistake, attacker }: Run)
       ...arm.protocol,
       describe: (_, members) => arm.protocol.describe(plan, members),
       ...(attackedVectors && { attackedVectors: (mesh) => attackedVectors(mesh, plan) }),
-      run: (mesh, learner, options) => arm.protocol.run(mesh, learner, { ...options, ...plan, combine }),
+      run(mesh, learner, options) {
+        const onHeld = (held: string[]) => observations.push({ site: peers.indexOf(mesh.self), held })
+        return arm.protocol.run(mesh, learner, {
+          ...options,
+          ...plan,
+          combine,
+          heldTensors: { layout, onHeld },
+        })
+      },
     },
     learner: (site) => learners[site] as Learner,
     attacks: new Map(attacker?.attack ? [[attacker.site, parseAttack(attacker.attack)]] : []),
     async onStep(site, report) {
-      trackers[site]?.recordStep(report, 0)
+      const { after, aggregate = after } = report.gradient ?? report.model ?? {}
+      observations.push({ site, report, influences: aggregate && influences.of(aggregate) })
       await measure(site, report.step)
     },
   })
-  for (const tracker of trackers) tracker?.findings.review()
   await Promise.all([cleanup.run(), ...learners.map((learner) => learner.close())])
-  return found
+  return { run, peers, swarm: { f, steps }, isScript, differences, observations }
 }

@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { differencesFromFacts } from '../../src/data/compare-facts.ts'
 import { openLocalData } from '../../src/data/open-data.ts'
-import { createArmLearners } from '../../src/lab/run/arm-learners.ts'
 import { memberData } from '../../src/lab/run/member-datasets.ts'
-import { wrapLearner } from '../../src/model/learner.ts'
+import { createLearner } from '../../src/model/create/create-learner.ts'
+import { learnerSettings } from '../../src/settings/training.ts'
 import { permutation, type Random, seededRandom } from '../../src/util/prng.ts'
 import { heartRows, type Row, writeSite } from '../real-data/rows.ts'
 import { armOf, type Mistake, type Task } from './swarm.ts'
@@ -51,24 +51,21 @@ function tableTask(
         datasets,
       })
       const differences: string[][] = []
-      for (const { source, facts } of await memberData(arm.settings)) {
+      const learners = []
+      const { model, backend, seed, training } = arm.settings
+      for (const [i, data] of (await memberData(arm.settings)).entries()) {
+        const { source, facts } = data
         const local = await openLocalData(arm.settings.data, source)
         await local.close()
         const inputs = [...local.summary.numbers.keys()]
         differences.push(facts ? differencesFromFacts(local, facts, { ...arm.settings.data, inputs }) : [])
+        const rate =
+          training.learningRate.rate / (run.mistake === 'dead' && run.faulty.includes(i) ? 1000 : 1)
+        const own = learnerSettings({ ...training, learningRate: { ...training.learningRate, rate } })
+        const momentum = { momentum: training.momentum, momentumAt: arm.protocol.momentum }
+        learners.push(await createLearner({ model, backend, seed, data, ...own, ...momentum }))
       }
-      const learners = (await createArmLearners(arm)).learners.map((learner, i) => {
-        if (run.mistake !== 'dead' || !run.faulty.includes(i)) return learner
-        return wrapLearner(learner, {
-          async apply(direction, step) {
-            const before = await learner.parameters()
-            await learner.apply(direction, step)
-            const after = await learner.parameters()
-            await learner.load(before.map((value, k) => value + (Number(after[k]) - value) / 1000))
-          },
-        })
-      })
-      return { arm, evaluation, learners, differences, isScript }
+      return { arm, evaluation, learners, differences, isScript, layout: learners[0]?.summary.layout ?? [] }
     },
   }
 }

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import itertools
 import json
 import sys
 from pathlib import Path
@@ -49,4 +50,6 @@ for line in sys.stdin:
     else:
         model = torch.nn.utils.parameters_to_vector(tensors).tolist()
         answer = {"model": model, "buffers": sum(map(torch.numel, buffers)), "size": len(site.train)}
+        ends = [0, *itertools.accumulate(map(torch.numel, site.model.parameters()))]
+        answer["layout"] = [{"name": str(start), "start": start, "end": end} for start, end in zip(ends, ends[1:])]
     print(json.dumps(answer), flush=True)

@@ -27,7 +27,7 @@ export const vessels: Task = {
     python ??= startPython()
     const ask = python
     const learners: Learner[] = []
-    let buffers = 0
+    let [buffers, layout] = [0, []]
     for (const [i, name] of ['drive', 'stare', 'chase', 'hrf', 'les'].entries()) {
       const folder = join(path, name)
       const first = await ask({
@@ -38,6 +38,7 @@ export const vessels: Task = {
       })
       let model = Float32Array.from(first.model)
       buffers = first.buffers
+      layout = first.layout
       learners.push({
         dimension: model.length,
         size: () => first.size,
@@ -62,6 +63,6 @@ export const vessels: Task = {
       })
     }
     const set = ['n=5', 'agreement.protocol=local-steps:local=1']
-    return { ...armOf(set, run, { data: 'quadratic' }), learners, buffers, isScript: true }
+    return { ...armOf(set, run, { data: 'quadratic' }), learners, buffers, layout, isScript: true }
   },
 }
