@@ -8,7 +8,7 @@ import { firstLogit, type LogitLayout, labelAt } from './logit-layout.ts'
 /** Of a wider output, such as a vocabulary, the most frequent classes of the first batch are checked. */
 export const maxCheckedClasses = 100
 const keptPerClass = 200
-const minPerClass = 10
+const minPerClass = 5
 /** More records count as this many, because pixels of one picture and rows of one patient are not independent. */
 const maxTrusted = 60
 
@@ -19,7 +19,7 @@ export interface ClassPair {
   readonly auc: number
   /** The standard error of `auc` for a model that guesses. */
   readonly error: number
-  /** The interquartile range of score_a - score_b. */
+  /** The median of |score_a - score_b|, averaged over both classes so that their mix does not matter. */
   readonly spread: number
 }
 
@@ -54,14 +54,16 @@ export class LabelChecker {
   /** Adds a batch. Records with an unknown label or with a score that is not finite are skipped. */
   add(scores: ArrayLike<number>, labels: ArrayLike<number | bigint>): void {
     const { isExclusive, names, stride } = this.#layout
-    this.#columns ??= chooseColumns(names.length, isExclusive ? labels : undefined)
-    const outputs = [...this.#columns.keys()]
+    const columns: ReadonlyMap<number, number> =
+      this.#columns ?? chooseColumns(names.length, isExclusive ? labels : undefined)
+    this.#columns = columns
+    const outputs = [...columns.keys()]
     // A model may have more outputs than classes, or a single one for the second of two.
     const width = scores.length / labels.length
     const first = (i: number) => (stride > 1 ? firstLogit(this.#layout, i) : i * width)
     for (let i = 0; i < labels.length; i++) {
       const label = Number(labels[i])
-      const column: number | undefined = this.#columns.get(isExclusive ? label : labelAt(this.#layout, i))
+      const column = columns.get(isExclusive ? label : labelAt(this.#layout, i))
       if (column === undefined || !(label >= 0)) continue
       // An independent label is a pair of classes of its own: absent and present.
       const key = isExclusive ? column : 2 * column + Number(label > 0.5)
@@ -123,12 +125,13 @@ function comparePair(classes: ClassPair['classes'], ofA: number[], ofB: number[]
     wins += (below + upTo) / 2
   }
   const [m, n] = [Math.min(maxTrusted, ofA.length), Math.min(maxTrusted, ofB.length)]
-  const all = Float64Array.of(...ofA, ...ofB).sort()
+  const median = (margins: number[]) =>
+    Number(Float64Array.from(margins, Math.abs).sort()[margins.length >> 1])
   return {
     classes,
-    records: all.length,
+    records: ofA.length + ofB.length,
     auc: wins / (ofA.length * ofB.length),
     error: Math.sqrt((m + n + 1) / (12 * m * n)),
-    spread: Number(all[(3 * all.length) >> 2]) - Number(all[all.length >> 2]),
+    spread: (median(ofA) + median(ofB)) / 2,
   }
 }

@@ -18,6 +18,16 @@ test('the AUC counts pairs of records, ties half, and skips unknown labels and s
   assert.partialDeepStrictEqual(pairs?.worst, { auc: 0.875, records: 20, error: Math.sqrt(21 / 1200) })
 })
 
+test('the spread of confident probabilities does not depend on the mix of classes', () => {
+  const mixes = [5, 50].map((ill) => range(100).map((i) => Number(i < ill)))
+  const spreadOf = (labels: number[]) =>
+    check(
+      labels.flatMap((label) => [1 - label, label]),
+      labels,
+    ).pairs?.spread
+  assert.deepEqual(mixes.map(spreadOf), [1, 1])
+})
+
 test('an exchanged pair is named in masks, in a vocabulary, and among independent labels', () => {
   const truth = range(90).map((i) => i % 3)
   const labels = truth.map((label) => (3 - label) % 3)

@@ -40,12 +40,12 @@ export const findingSentences: Sentences<SiteFinding> = {
   FINDING_UNFIT: ({ records, auc, others }) =>
     `The labels do not seem to fit the inputs here: on ${records} records, the swarm's model has an AUC of ${auc.toFixed(2)}, and the others report ${others.toFixed(2)}. Check that each label belongs to its record, and compare coding and preprocessing with another member.`,
   FINDING_CHANCE: ({ records, auc }) =>
-    `The swarm's model is no better than chance here: its AUC is ${auc.toFixed(2)} on ${records} records. Ask whether it works for the others. If so, check that each label belongs to its record.`,
+    `The swarm's model is no better than chance here: its AUC is ${auc.toFixed(2)} on ${records} records. Ask whether it works for the others. If so, compare how the labels are coded, and check that each belongs to its record.`,
   FINDING_EMPTY_MASKS: () =>
     'The masks look empty here: all checked pixels or tokens have one class. If that is not intended, check how they are read, such as a threshold of 128 on values of 0 and 1.',
   FINDING_UNITS: ({ sentence }) => sentence,
   FINDING_SCALE: ({ ratio }) =>
-    `The scores of the swarm's model vary ${rounded(ratio)} times as much here as the others report. Compare the units and the scaling of the inputs with another member.`,
+    `The scores of the swarm's model are ${rounded(ratio)} times as large here as the others report. Compare the units and the scaling of the inputs with another member.`,
   FINDING_WORSE: ({ metric, value, expected }) =>
     `The swarm's model has the ${metric} ${Number(value.toPrecision(3))} here, which is worse than the ${Number(expected.toPrecision(3))} without this training. Compare labels and units with another member. If all members see this, lower the learning rate.`,
   FINDING_UPDATES: ({ member, ratio, rounds }) =>
@@ -55,7 +55,7 @@ export const findingSentences: Sentences<SiteFinding> = {
   FINDING_REPORTED: ({ member, codes }) =>
     `The member ${member} reports that ${codes.map((code) => publishedFindings.get(code)).join(', and that ')}. Ask its operator, whose medoid status has the evidence.`,
   FINDING_ATTACKER: ({ member, command }) =>
-    `The member ${member} has provably signed two different messages under one tag. This removes it, and needs no other vote unless this peer has restarted since: ${command}`,
+    `The member ${member} has provably signed two conflicting versions of one message. This command removes it, and needs no other vote unless this peer has restarted since: ${command}`,
 }
 
 export const findingError = createErrorFactory(findingSentences)

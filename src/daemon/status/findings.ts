@@ -10,7 +10,7 @@ import type { PublishedMetrics } from '../../peer/services/published-metrics.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { daemonError } from '../errors.ts'
 import { findingError, publishedFindings } from './errors.ts'
-import { bestEvidence, goodFit, judgeLabels, judgeMetrics, type Others } from './judge-model.ts'
+import { goodFit, isRefuted, judgeModel, type Others } from './judge-model.ts'
 import { extendStreak, judgedRounds, type Streak } from './judge-updates.ts'
 import type { MemberHistories } from './member-history.ts'
 
@@ -89,20 +89,23 @@ export class Findings {
     }
     if (!this.isCheckDue(step)) return
     const others = this.#others()
-    const pairs = bestEvidence(labelChecks)
-    const finding =
-      judgeLabels(labelChecks, others) ?? (pairs ? undefined : judgeMetrics(evaluation, this.state.firstLoss))
+    const finding = judgeModel(evaluation, others, this.state.firstLoss)
+    const standing = this.state.found[`${self} model`]?.code ?? ''
     const hasLearned = step >= learnedStep || Number(others.fit) > goodFit
-    if (finding && hasLearned && (this.#wasSuspect || step >= swarm().steps))
+    // The model slowly learns an exchange, which then looks like noise.
+    const isVaguer = standing === 'FINDING_EXCHANGED' && /UNFIT|CHANCE/.test(finding?.code ?? '')
+    if (finding && hasLearned && !isVaguer && (this.#wasSuspect || step >= swarm().steps))
       this.#set(self, 'model', findingError(finding))
-    if (!finding && !this.#wasSuspect && this.#isRefuted(evaluation, others))
+    if (!finding && !this.#wasSuspect && isRefuted(standing, evaluation, others, this.state.firstLoss))
       this.#set(self, 'model', undefined)
     this.#wasSuspect = finding !== undefined
     const codes = this.all.flatMap(({ about, code }) =>
       about === self && publishedFindings.has(code) ? code : [],
     )
     const coarse = (value?: number) => (Number.isFinite(value) ? Number(value?.toPrecision(2)) : undefined)
-    published?.publishCheck({ fit: coarse(pairs?.auc), spread: coarse(pairs?.spread), codes })
+    // A model may have memorised its training records, so only the test records count.
+    const { auc, spread } = labelChecks[0]?.pairs ?? {}
+    published?.publishCheck({ fit: coarse(auc), spread: coarse(spread), codes })
   }
 
   /** @param updates each `length` is a multiple of a typical one, and `size` is 0 if it is unknown */
@@ -155,14 +158,6 @@ export class Findings {
           codes.length > 0 ? findingError({ code: 'FINDING_REPORTED', member, codes }) : undefined,
         )
     }
-  }
-
-  /** A finding that rests on the others' figures stays while they are unknown, as after a restart. */
-  #isRefuted({ labelChecks = [], loss }: Evaluation, others: Others): boolean {
-    const code = this.state.found[`${this.#sources.self} model`]?.code ?? ''
-    if (others.fit === undefined && /UNFIT|SCALE/.test(code)) return false
-    const pairs = bestEvidence(labelChecks)
-    return pairs ? pairs.auc > goodFit : !(loss >= Number(this.state.firstLoss))
   }
 
   #others(): Others {

@@ -7,10 +7,8 @@ import type { SiteFinding } from './errors.ts'
 export const goodFit = 0.75
 const poorFit = 0.65
 const chanceFit = 0.55
-/** How many standard errors below chance an exchanged pair lies, if there are at most ten pairs. */
+/** A difference of this many standard errors is no accident, among at most ten pairs. */
 const clearErrors = 3
-/** About 25 records of each of two classes give this standard error. */
-const maxError = 0.08
 const maxSpreadRatio = 10
 /** Metrics of fewer records say too little. */
 const minRecords = 30
@@ -22,18 +20,23 @@ export interface Others {
   readonly mostSpread: number | undefined
 }
 
-/** Returns the figures to publish. A model may have memorised its training records, so enough test records count first. */
-export function bestEvidence(checks: readonly LabelCheck[]): LabelCheck['pairs'] {
-  const all = checks.flatMap(({ pairs }) => pairs ?? [])
-  return all.find(({ error }) => error < maxError) ?? all.at(-1)
-}
-
-export function judgeLabels(checks: readonly LabelCheck[], others: Others): SiteFinding | undefined {
+/** @param firstLoss the loss of the run's first model; undefined once a later one was clearly better, as before overfitting */
+export function judgeModel(evaluation: Evaluation, others: Others, firstLoss = 0): SiteFinding | undefined {
   // Lesions may be so rare that one set has none.
-  const used = checks.filter(({ records }) => records > 0)
+  const used = evaluation.labelChecks?.filter(({ records }) => records > 0) ?? []
   if (used.length > 0 && used.every((one) => one.hasEmptyMasks)) return { code: 'FINDING_EMPTY_MASKS' }
+  if (!used.some(({ pairs }) => pairs)) return judgeMetrics(evaluation, firstLoss)
   const found = used.flatMap((check) => judgePairs(check, others) ?? [])
   return found.find(({ code }) => code === 'FINDING_EXCHANGED') ?? found[0]
+}
+
+/** Whether a measurement without a finding is good enough to withdraw the earlier one with this code. */
+export function isRefuted(code: string, evaluation: Evaluation, others: Others, firstLoss?: number): boolean {
+  // After a restart, the others' figures are unknown at first.
+  if (code === 'FINDING_SCALE') return others.fit !== undefined
+  const all = evaluation.labelChecks?.flatMap(({ pairs }) => pairs ?? []) ?? []
+  if (code === 'FINDING_EXCHANGED' && all.some(({ worst }) => worst.auc < 0.5 - worst.error)) return false
+  return all[0] ? all[0].auc > poorFit : !(evaluation.loss >= Number(firstLoss))
 }
 
 function judgePairs({ records, pairs }: LabelCheck, others: Others): SiteFinding | undefined {
@@ -42,21 +45,18 @@ function judgePairs({ records, pairs }: LabelCheck, others: Others): SiteFinding
   const { auc, error, spread, count, worst } = pairs
   // The lowest of k normal values falls like sqrt(2 ln k).
   const errors = Math.sqrt(clearErrors ** 2 + 2 * Math.log(Math.max(1, count / 10)))
-  if (worst.auc < 0.5 - errors * worst.error) return { code: 'FINDING_EXCHANGED', ...worst }
+  // Other units come first, because they can also reverse a pair.
   if (mostSpread > 0 && spread > maxSpreadRatio * mostSpread)
     return { code: 'FINDING_SCALE', ratio: spread / mostSpread }
+  if (worst.auc < 0.5 - errors * worst.error) return { code: 'FINDING_EXCHANGED', ...worst }
   if (spread < leastSpread / maxSpreadRatio) return { code: 'FINDING_SCALE', ratio: spread / leastSpread }
-  if (auc > goodFit - 2 * error) return undefined
-  if (others.fit === undefined) return auc < chanceFit ? { code: 'FINDING_CHANCE', records, auc } : undefined
-  return fit > goodFit && auc < poorFit ? { code: 'FINDING_UNFIT', records, auc, others: fit } : undefined
+  if (auc > Math.max(goodFit, fit) - clearErrors * error) return undefined
+  if (fit > goodFit && auc < poorFit) return { code: 'FINDING_UNFIT', records, auc, others: fit }
+  return auc < chanceFit ? { code: 'FINDING_CHANCE', records, auc } : undefined
 }
 
-/**
- * The weaker test for a member without labels and scores.
- *
- * @param firstLoss the loss of the run's first model; undefined once a later one was clearly better, as before overfitting
- */
-export function judgeMetrics(evaluation: Evaluation, firstLoss = 0): SiteFinding | undefined {
+/** The weaker test for a member without labels and scores. */
+function judgeMetrics(evaluation: Evaluation, firstLoss: number): SiteFinding | undefined {
   const { loss, accuracy, samples, fromScript } = evaluation
   if (samples > 0 && samples < minRecords) return undefined
   const [, auc] =

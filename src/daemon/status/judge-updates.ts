@@ -16,7 +16,7 @@ export interface Streak {
 /** The update's length `ratio` and the member's number of records `size` are multiples of a typical member's. */
 export function extendStreak(last: Streak | undefined, ratio: number, size: number): Streak {
   // Only an update with little rounding, such as the first, shows how short it really is.
-  const isShort = ratio < (last?.kind === 'short' ? roundingRatio : Math.min(1, size) / maxRatio)
+  const isShort = ratio < (last?.kind === 'short' ? roundingRatio : Math.min(1 / maxRatio, size / 5))
   const isLong = ratio > Math.max(1, size) * maxRatio
   const kind = isShort ? 'short' : isLong ? 'long' : ratio < roundingRatio ? 'unclear' : 'usual'
   if (kind !== last?.kind) return { kind, rounds: 1, ratio }

@@ -38,8 +38,11 @@ function member(...fits: number[]) {
   return { findings, checks, sent, log, measure, train }
 }
 
-function fitting(auc: number, { spread = 1, count = 1, error = 0.053 } = {}): { labelChecks: LabelCheck[] } {
-  const worst = { classes: ['benign', 'malignant'], records: 120, auc, error, spread } as const
+function fitting(
+  auc: number,
+  { spread = 1, count = 1, error = 0.053, worstAuc = auc } = {},
+): { labelChecks: LabelCheck[] } {
+  const worst = { classes: ['benign', 'malignant'], records: 120, auc: worstAuc, error, spread } as const
   return { labelChecks: [{ records: 120, pairs: { auc, error, spread, count, worst } }] }
 }
 
@@ -49,19 +52,27 @@ test('an exchange is told in words once the model has learned, and withdrawn whe
   assert.equal(measure(fitting(0.2)), 'a EXCHANGED')
   assert.match(log.join('\n'), /^.*"benign" and "malignant" look exchanged here, on 120 records.*$/)
   assert.deepEqual(sent.at(-1), { fit: 0.2, spread: 1, codes: ['FINDING_EXCHANGED'] })
-  assert.equal(measure(fitting(0.7)), 'a EXCHANGED')
-  assert.equal(measure(fitting(0.9)), '')
+  for (const halfLearned of [fitting(0.5), fitting(0.6), fitting(0.9, { worstAuc: 0.4 })])
+    assert.equal(measure(halfLearned), 'a EXCHANGED')
+  assert.equal(measure(fitting(0.7)), '')
   assert.equal(measure(fitting(0.2), [11]), '', 'one measurement is not enough')
-  assert.equal(member(0.6, 0.6).measure(fitting(0.3, { count: 4950 })), '', 'one of many pairs')
+  assert.equal(member().measure(fitting(0.9, { worstAuc: 0.3, count: 4950 })), '', 'one of many pairs')
 })
 
 test("the others' figures count only if more than f agree", () => {
   assert.equal(member(0.9, 0.9, 0).measure(fitting(0.5)), 'a UNFIT')
-  assert.equal(member(1, 0.6, 0.6).measure(fitting(0.5)), '')
+  assert.equal(member(1, 0.6, 0.6).measure(fitting(0.58)), '')
+  assert.equal(member(0.9, 0).measure(fitting(0.5)), 'a CHANCE', 'a low claim hides nothing')
   assert.equal(member(1).measure(fitting(0.5)), 'a CHANCE')
-  assert.equal(member(0.9, 0.9).measure(fitting(0.8, { spread: 40 })), 'a SCALE')
+  assert.equal(member(0.9, 0.9).measure(fitting(0.2, { spread: 40 })), 'a SCALE')
   assert.equal(member(0.9).measure(fitting(0.8, { spread: 40 })), '')
-  assert.equal(member(0.9, 0.9).measure(fitting(0.6, { error: 0.1 })), '', 'too few records')
+  assert.equal(member(0.9, 0.9).measure(fitting(0.6, { error: 0.11 })), '', 'too few records')
+})
+
+test('no figure of the training records is published', () => {
+  const { measure, sent } = member()
+  measure({ labelChecks: [{ records: 3 }, ...fitting(0.99).labelChecks] })
+  assert.deepEqual(sent.at(-1), { fit: undefined, spread: undefined, codes: [] })
 })
 
 test('masks are empty only if they are so in all sets', () => {
@@ -96,8 +107,9 @@ test('without labels, a loss that only rises is a finding, and overfitting is no
 test('updates name a member that stands still, unless it is small or has not trained', () => {
   const dead = [0.001, 0.1, 0.1, 0.1, 0.1]
   assert.equal(member().train('b', dead), 'b UPDATES')
+  assert.equal(member().train('b', dead.with(0, 0.01), 'counted', 17), 'b UPDATES')
   assert.equal(member().train('a', Array(5).fill(100)), 'a UPDATES')
-  assert.deepEqual([member().train('b', dead, 'counted', 1), member().train('b', dead, 'left')], ['', ''])
+  assert.deepEqual([member().train('b', dead, 'counted', 0.4), member().train('b', dead, 'left')], ['', ''])
 })
 
 test('a member is named if it was ignored in more than two thirds of at least ten steps', () => {
