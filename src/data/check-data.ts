@@ -63,15 +63,12 @@ export async function reportData(
 ): Promise<DataReport> {
   const { read = [], ignored = [] } = path === 'mnist' ? {} : await sortFiles(path, settings)
   const { tables = [] } = train
+  const unread = ignored.filter((file) => !tables.includes(file))
+  const isAllTest = !test && (areTestFiles(path, read) || areTestFiles(path, tables))
   const findings = [
-    ...(await findingsOfIgnored(
-      ignored.filter((file) => !tables.includes(file)),
-      settings,
-    )),
-    ...(!test && [read, tables].some((files) => areTestFiles(path, files))
-      ? findingsOfOnlyTestData(settings)
-      : []),
-    ...findingsOfPart(train, 'training', settings),
+    ...(await findingsOfIgnored(unread, settings)),
+    ...(isAllTest ? findingsOfOnlyTestData(settings) : []),
+    ...findingsOfPart(train, settings.holdout === 1 ? 'test' : 'training', settings),
     ...(test ? findingsOfPart(test, 'test', settings) : []),
     ...findingsOfClasses(train, test, settings),
     ...[...findingsOfDuplicates(train, test), ...findingsOfHeldOut(train, settings)].map((one) =>
@@ -163,8 +160,8 @@ function* findingsOfClasses(
   settings: DataSettings,
 ): Generator<Finding> {
   if (train.classes.size === 0) return
-  const { target, classes } = settings
-  if (train.classes.size === 1)
+  const { target, classes, holdout } = settings
+  if (train.classes.size === 1 && holdout < 1)
     yield warning(
       `All training samples are of the class ${inQuotes([...train.classes.keys()].join())}, so these data cannot teach the model to tell classes apart. It learns that from the other members alone. A founder must list all classes under data.classes.`,
     )
@@ -175,7 +172,7 @@ function* findingsOfClasses(
       failure(`${none}, which has ${list([...train.classes.keys()])}. Rename yours.`),
       `${none}. Rename yours.`,
     )
-  else if (absent.length > 0)
+  else if (absent.length > 0 && holdout < 1)
     yield loggable(
       warning(
         `There are no training samples of ${list(absent)}. The model learns them from the other members alone.`,

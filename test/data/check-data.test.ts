@@ -95,7 +95,7 @@ test('no kind of test data is trained on in silence', async () => {
     Buffer.concat([encodeNpyHeader('<i4', shape), Buffer.alloc(8 * (shape[1] ?? 1))])
   const cases: [DataSettings['kind'], string, Record<string, string | Buffer>][] = [
     ['table', 'a', { 'a/test.csv': table, 'a/README.md': '' }],
-    ['table', 'b/holdout.csv', { 'b/holdout.csv': table }],
+    ['table', 'b/holdout.csv', { 'b/holdout.csv': 'age,label\n1,a\n,a\n' }],
     ['table', 'external_validation', { 'external_validation/rows.csv': table }],
     ['table', 'c', { 'c/rows.csv': 'age,label,split\n1,a,test\n2,b,test\n' }],
     ['text', 'd', { 'd/test/1.txt': 'words '.repeat(99) }],
@@ -115,7 +115,7 @@ test('no kind of test data is trained on in silence', async () => {
     const said = async (holdout: number) =>
       JSON.stringify(await checkData({ ...dataSettings.parse({ kind }), holdout }, join(directory, path)))
     assert.match(await said(0.1), /as test data, and they are trained on/)
-    assert.doesNotMatch(await said(1), /trained on/)
+    assert.doesNotMatch(await said(1), /trained on|training/)
   }
   await writeFile(join(directory, 'c/heartTest.csv'), 'age,label,split\n3,a,test\n')
   const ofFirstReading = await checkData(

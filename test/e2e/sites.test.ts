@@ -1,11 +1,12 @@
 /** Stated facts, the table of results, and a site that only evaluates. */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { readFile, writeFile } from 'node:fs/promises'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { openKey } from '../../src/daemon/state/key.ts'
 import { makeStateDirectory } from '../../src/daemon/state/state-directory.ts'
+import { encodeNpyHeader } from '../../src/data/formats/npy.ts'
 import { differingFacts } from '../../src/model/trainer/stated-facts.ts'
 import { silentLog } from '../../src/util/log.ts'
 import { onLoopback, setFlags } from '../medoid-process.ts'
@@ -144,4 +145,20 @@ test('an evaluator measures a built-in model on all its rows, which shape not ev
     ['north'],
   )
   assert.doesNotMatch(joiner.errors, /trained on/)
+})
+
+test('an evaluator needs no arrays to train on', async () => {
+  const { file, evaluator, init, up } = await sites()
+  for (const part of ['train', 'test']) {
+    await mkdir(file(part))
+    for (const [name, shape] of Object.entries({ x: [60, 2], y: [60] })) {
+      const values = Int32Array.from({ length: 60 * shape.length }, (_, i) => (name === 'x' ? i : i % 2))
+      await writeFile(file(`${part}/${name}_${part}.npy`), [encodeNpyHeader('<i4', shape), values])
+    }
+  }
+  await init(...evaluator, ...setFlags(['task.data=own', 'data.kind=arrays', 'model=table:hidden=4']))
+  const founder = up('Aachen', '--swarm', 's.yaml', '--dataset', 'train')
+  const joiner = up('Bonn', ...(await founder.invitation()).slice(0, 4), '--dataset', 'test')
+  assert.match(await joiner.succeeds(), /on 60 test samples/)
+  await founder.succeeds()
 })

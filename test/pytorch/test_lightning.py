@@ -37,9 +37,10 @@ def test_one_fit_trains_all_rounds_exactly_as_without_a_swarm(daemon, package):
     plain = copy.deepcopy(model)
     package.Trainer(max_epochs=6, **QUIET).fit(plain, DATA)
     mock = daemon("train", "evaluate", "train", "train", "end")
-    callback = SwarmCallback(lambda: {"training": model.net.training}, epochs=2)
+    callback = SwarmCallback(lambda: {"training": model.net.training}, epochs=2, facts={"unit": "mm"})
     package.Trainer(max_epochs=1, callbacks=[callback], **QUIET).fit(model, DATA)
     torch.testing.assert_close(model.state_dict(), plain.state_dict(), rtol=0, atol=0)
+    assert list(mock.hello["facts"]) == ["unit"]
     first, evaluated, _, last = mock.reports
     assert (first["samples"], first["metrics"]["dice"], evaluated["metrics"]) == (24, 0.5, {"training": 0})
     assert last["metrics"]["loss"] < first["metrics"]["loss"]

@@ -275,7 +275,8 @@ export async function receiveFirstModel(
   onDoing(swarm.settings.privacy === undefined ? 'agreeing on the data' : 'checking the data')
   let opened: Promise<LocalData> | undefined
   const summarise = async () => {
-    opened = openMemberData(swarm, samples, source)
+    const holdout = swarm.plan.evaluators?.has(mesh.self) ? 1 : samples.holdout
+    opened = openMemberData(swarm, { ...samples, holdout }, source)
     const own = await opened
     await own.close()
     return own.summary

@@ -316,12 +316,8 @@ export class RecordKeeper {
       return
     const { accuracy, loss, metrics, samples } = evaluation
     const measured = { ...(accuracy !== null && { accuracy }), ...(loss !== null && { loss }), ...metrics }
-    journal.result = {
-      peer: journal.published && this.#host.self,
-      weights: weightsOf(own),
-      samples,
-      metrics: measured,
-    }
+    const peer = journal.published && this.#host.self
+    journal.result = { peer, weights: weightsOf(own), samples, metrics: measured }
   }
 
   /** Writes the record and the journal. Never rejects, because a full disk must not cost the model. */
