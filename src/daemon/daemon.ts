@@ -140,7 +140,8 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
     votePatience: pace.vote,
     voteEnd,
   }
-  await openFindings(peer, tracker.findings, rosters, gathered.membership.signed.roster.run)
+  const runs = { run: gathered.membership.signed.roster.run, continued: swarm.settings.continues?.run }
+  await openFindings(peer, tracker.findings, rosters, runs)
   tracker.warnings = () => warningsOf(peer, tracker, pace.warnings)
   tracker.setRosterSource(() => rosters.status())
   const outcome = await trainAcrossRosters({

@@ -1,4 +1,4 @@
-/** Logs findings, and keeps them across restarts of one run. */
+/** Logs findings, and keeps them across restarts and `--rounds`. */
 import { resolve } from 'node:path'
 import * as z from 'zod'
 import { reasonOf } from '../../util/coded-error.ts'
@@ -13,12 +13,12 @@ export async function openFindings(
   peer: PeerContext,
   findings: Findings,
   rosters: RosterService,
-  run: string,
+  { run, continued }: { readonly run: string; readonly continued: string | undefined },
 ): Promise<void> {
   const { data, options, log, cleanup } = peer
   const file = jsonFile(data, 'findings.json', findingsState.extend({ run: z.string() }))
   const stored = await file.read()
-  if (stored?.run === run) findings.state = stored
+  if (stored && [run, continued].includes(stored.run)) findings.state = stored
   let writing = Promise.resolve()
   findings.judgesUpdates = options.learner !== undefined
   findings.attackers = () =>
@@ -30,5 +30,6 @@ export async function openFindings(
     if (news) log.warn(...logLineOf(news))
     writing = file.write({ ...findings.state, run }).catch((error) => log.debug(reasonOf(error)))
   }
+  if (stored && stored.run !== run) findings.onChange()
   cleanup.add(() => writing)
 }

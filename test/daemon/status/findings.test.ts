@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { openFindings } from '../../../src/daemon/run/open-findings.ts'
 import { Findings } from '../../../src/daemon/status/findings.ts'
 import { type Mark, MemberHistories } from '../../../src/daemon/status/member-history.ts'
 import type { LabelCheck } from '../../../src/data/label-check.ts'
 import type { Evaluation } from '../../../src/model/learner.ts'
+import { Cleanup } from '../../../src/util/cleanup.ts'
+import { makeTemporaryDirectory } from '../../../src/util/temporary-directory.ts'
 
 /** The member `a` of four with f = 1, to which the others have published these fits. */
 function member(...fits: number[]) {
@@ -89,6 +92,20 @@ test("a column's unit is a finding until the data are mended", () => {
   assert.equal(findings.all[0]?.code, 'FINDING_UNITS')
   findings.addDifferences([])
   assert.deepEqual(findings.all, [])
+})
+
+test('each continuation of a run keeps its findings, and another run does not', async () => {
+  await using folder = await makeTemporaryDirectory('medoid-findings-')
+  const counts: number[] = []
+  for (const [run, continued] of [['1'], ['2', '1'], ['3', '2'], ['4']] as const) {
+    const [{ findings }, cleanup] = [member(), new Cleanup()]
+    const peer = { data: folder.path, options: {}, log: { warn() {} }, cleanup }
+    await openFindings(peer as never, findings, {} as never, { run, continued })
+    if (run === '1') findings.addDifferences(['Check that all members use the same unit.'])
+    await cleanup.run()
+    counts.push(findings.all.length)
+  }
+  assert.deepEqual(counts, [1, 1, 1, 0])
 })
 
 test('without labels, a loss that only rises is a finding, and overfitting is none', () => {
