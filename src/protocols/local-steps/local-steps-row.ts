@@ -87,10 +87,8 @@ function alsoWithoutEvaluators(assess: (plan: ProtocolPlan) => Guarantee) {
     if (n === plan.n) return guarantee
     if (guarantee.standing === 'proven') return assess(plan)
     const { problem, message } = guarantee.error
-    return {
-      ...guarantee,
-      error: new CodedError(problem, `Only ${n} of the ${plan.n} members train. ${message}`),
-    }
+    const text = `Only ${n} of the ${plan.n} members train${message.slice(problem.code.length)}`
+    return { ...guarantee, error: new CodedError(problem, text) }
   }
 }
 

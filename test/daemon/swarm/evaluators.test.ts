@@ -10,7 +10,7 @@ const { peer } = await newKey()
 const swarmOf = (...settings: string[]) => newSwarm([`membership.evaluators=[${peer}]`, ...settings])
 
 test('an evaluator does not help to outvote attackers, so its removal costs no resilience', () => {
-  assert.throws(() => requireGuarantee(swarmOf('n=4', 'f=1'), false), /Only 3 of the 4 members train/)
+  assert.throws(() => requireGuarantee(swarmOf('n=4', 'f=1'), false), /3 of the 4 members train: n = 3/)
   const swarm = swarmOf('n=5', 'f=1')
   assert.equal(requireGuarantee(swarm, false).standing, 'proven')
   assert.equal(resizeSwarm(swarm, 4, [peer]).settings.f, 1)
