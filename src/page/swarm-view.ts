@@ -35,6 +35,25 @@ export interface SwarmView {
   readonly nameOf: (peer: string) => string
 }
 
+/** Rewords one of medoid's own phrases, which programs may read in the status. It must contain no user's text. */
+export const inPlainWords = (text: string): string =>
+  text
+    .replace('two different messages under one tag', 'two conflicting versions of one message')
+    .replace('under a tag', 'of a kind')
+    .replace('its tag', 'the protocol')
+    .replace(/, in its message .*/, '')
+    .replaceAll('step', 'round')
+    .replaceAll('a vector', 'an update')
+    .replaceAll('vector', 'update')
+
+/** Says what the operator can do about a member that broke the protocol. */
+export function adviceOn({ peer, name }: MemberView, { phase, roster }: DaemonStatus): string {
+  const ask = `Ask the operator of ${name} for the cause`
+  if (phase === 'done' || roster === undefined) return `${ask} before you train together again.`
+  const how = roster.equivocators.includes(peer) ? 'run here' : `${roster.needed} members run`
+  return `${ask}. To remove it, ${how}: medoid members remove ${peer}`
+}
+
 /** Computes the content of the browser page. Returns undefined until a peer has reported its status. */
 export function viewSwarm(peers: readonly WatchedPeer[]): SwarmView | undefined {
   const running = peers.flatMap(({ status, isStopped }) => (status && !isStopped ? [status] : []))
@@ -63,7 +82,13 @@ export function viewSwarm(peers: readonly WatchedPeer[]): SwarmView | undefined 
       const found = views
         .map((view) => view?.warnings?.filter(({ about }) => about === peer))
         .find((some) => some?.length)
-      return found?.map(({ code, message }) => `${nameOf(peer)}${message.slice(code.length)}`) ?? []
+      return (
+        (found ?? [])
+          // Nobody can be removed after the run.
+          .filter(({ code }) => code !== 'FINDING_ATTACKER' || observer.phase !== 'done')
+          .map(({ code, message }) => message.slice(code.length).replace(`: The member ${peer}`, ''))
+          .map((text) => nameOf(peer) + text.replace(/(?<= in \d+ of \d+) steps/, ' rounds'))
+      )
     }),
     verdicts: peers.flatMap(({ verdict }) => verdict ?? []),
     isRehearsal: peers.length > 1,
@@ -105,7 +130,7 @@ function summarise(status: DaemonStatus, members: readonly MemberView[]): string
   }
   if (phase !== 'learning' && phase !== 'done') return sentence(doing)
   const isDone = phase === 'done'
-  if (isDone && step < swarm.steps) return `Training ended early, after step ${step}. The log says why.`
+  if (isDone && step < swarm.steps) return `Training ended early, after round ${step}. The log says why.`
   const size = status.members.filter(({ evaluatesOnly }) => !evaluatesOnly).length
   return [
     size === 1
@@ -126,11 +151,11 @@ function summarise(status: DaemonStatus, members: readonly MemberView[]): string
     ),
     ...about(
       (member) => member.isMissing && !member.hasFaults && !hasLeft(member),
-      (names) => `${isDone ? 'the last step was' : 'training goes on'} without ${names}`,
+      (names) => `${isDone ? 'the last round was' : 'training goes on'} without ${names}`,
     ),
     ...members.flatMap(({ name, missed = 0, missedBy = {} }) =>
       isDone && isMany(missed, step)
-        ? sentence(`${name} missed ${missed} of ${step} steps: ${describeMisses(missedBy)}`)
+        ? sentence(`${name} missed ${missed} of ${step} rounds: ${inPlainWords(describeMisses(missedBy))}`)
         : [],
     ),
   ].join(' ')

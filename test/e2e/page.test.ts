@@ -120,8 +120,12 @@ test('a page outlasts its run, and medoid open compares and exports runs, on a p
 
   await tab.goto(await new MedoidProcess(root, 'open', '--no-browser').says(address))
   await waitForBadge(tab, 'Record of run 2')
-  for (const text of ['The rule ignored peer 6 and peer 7.', 'Seen first in step 1', 'Tesla T4'])
+  for (const text of ['The rule ignored peer 6 and peer 7.', 'Seen first in round 1', 'Tesla T4'])
     await tab.getByText(text).waitFor()
+  assert.doesNotMatch(
+    await tab.getByRole('region').filter({ hasNotText: 'Settings' }).allInnerTexts().then(String),
+    /\b(?:steps?|vectors?|tag|trmean|f = 2)\b/i,
+  )
   await tab.getByRole('row', { name: /first/ }).getByRole('button', { name: 'Compare' }).press('Enter')
   await tab.getByRole('button', { name: /^run 1 / }).waitFor()
   await tab.locator('canvas').waitFor()

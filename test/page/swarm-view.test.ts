@@ -1,12 +1,28 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { MemberStatus } from '../../src/page/member-view.ts'
-import { viewSwarm } from '../../src/page/swarm-view.ts'
+import { adviceOn, viewSwarm } from '../../src/page/swarm-view.ts'
 import { sampleSwarm, statusOf } from './sample-swarm.ts'
 
 const status = statusOf(0, 40)
 const changed = (...changes: Partial<MemberStatus>[]) =>
   status.members.map((member, i) => ({ ...member, ...changes[i] }))
+
+test('the advice on a faulty member names a removal only while one is possible, and the votes for it', () => {
+  const member = viewSwarm(sampleSwarm(40))?.members.find(({ hasFaults }) => hasFaults)
+  assert.ok(member)
+  const roster = { digest: '', needed: 5, changes: [], proposals: [], shares: {}, equivocators: [] }
+  assert.match(
+    adviceOn(member, { ...status, roster }),
+    /5 members run: medoid members remove 12D3KooWSample7$/,
+  )
+  assert.match(
+    adviceOn(member, { ...status, roster: { ...roster, equivocators: [member.peer] } }),
+    /run here/,
+  )
+  assert.doesNotMatch(adviceOn(member, { ...status, roster, phase: 'done' }), /remove/)
+  assert.doesNotMatch(adviceOn(member, status), /remove/)
+})
 
 test('names replace the labels and keep their case, and a long list shows its first three', () => {
   const names = Object.fromEntries(sampleSwarm(1).map(({ status }, i) => [status?.peer, `iSite ${i + 1}`]))
@@ -21,6 +37,10 @@ test('a finding is shown once, under the name of its member', () => {
   const finding = { code: 'X', message: 'X: It differs.', about: statusOf(2, 40).peer }
   const warnings = [{ code: 'Y', message: 'Y: No finding.' }, finding]
   assert.deepEqual(viewSwarm(sampleSwarm(40, { warnings }))?.findings, ['peer 3: It differs.'])
+  const message = `FINDING_ATTACKER: The member ${finding.about} lied in 2 of 3 steps.`
+  const proven = { warnings: [{ ...finding, code: 'FINDING_ATTACKER', message }] }
+  assert.deepEqual(viewSwarm(sampleSwarm(40, proven))?.findings, ['peer 3 lied in 2 of 3 rounds.'])
+  assert.deepEqual(viewSwarm(sampleSwarm(180, proven))?.findings, [])
 })
 
 test('a member that was voted out keeps its counts and its faults', () => {

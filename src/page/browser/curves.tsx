@@ -80,7 +80,7 @@ export function Curves({ points, names, compared, comparedName, steps = 0, lead,
         class="plot"
         ref={frame}
         role="img"
-        aria-label={`${labelOf(metric)} by step. The legend has the last values.`}
+        aria-label={`${labelOf(metric)} by round. The legend has the last values.`}
       />
       <ul class="legend">
         {all.map((curve) => {

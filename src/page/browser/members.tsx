@@ -1,7 +1,7 @@
 /** The members of a swarm: their state, what the rule did with their vectors, and their faults. */
 import { describeMisses, formatBytes } from '../../util/format.ts'
 import { countTimes, hasLeft, type MemberView } from '../member-view.ts'
-import type { SwarmView } from '../swarm-view.ts'
+import { adviceOn, inPlainWords, type SwarmView } from '../swarm-view.ts'
 import { formatFigure, labelOf, metricsOf, percent } from './format.ts'
 import { Card, type Column, Table } from './parts.tsx'
 import { InlineMark } from './target.tsx'
@@ -18,13 +18,18 @@ export function Members({ swarm }: { readonly swarm: SwarmView }) {
       cell: (member) => <Name member={member} relay={member.relay && nameOf(member.relay)} />,
     },
     {
-      title: 'Last steps',
+      title: 'Last rounds',
       kind: 'long',
       cell: (member) =>
         member.history && <Steps letters={member.history.recent.padStart(hasLeft(member) ? 0 : longest)} />,
     },
-    { title: 'State', cell: ({ state }) => <span class={`state ${state}`}>{state}</span> },
-    { title: 'Size', kind: 'number', cell: ({ size }) => size?.toLocaleString('en') },
+    {
+      title: 'State',
+      cell: ({ state, hasFaults }) => (
+        <span class={hasFaults ? 'warning' : `state ${state}`}>{hasFaults ? `${state}, faulty` : state}</span>
+      ),
+    },
+    { title: 'Samples', kind: 'number', cell: ({ size }) => size?.toLocaleString('en') },
     {
       title: 'Ignored',
       kind: 'number',
@@ -55,10 +60,10 @@ export function Members({ swarm }: { readonly swarm: SwarmView }) {
       title: 'Missed',
       kind: 'number',
       cell: ({ missed, missedBy = {} }) =>
-        missed ? <span title={describeMisses(missedBy)}>{missed}</span> : undefined,
+        missed ? <span title={inPlainWords(describeMisses(missedBy))}>{missed}</span> : undefined,
     },
     {
-      title: 'Round trip',
+      title: 'Ping',
       kind: 'number',
       cell: ({ roundTripMs }) => ifKnown(roundTripMs, (ms) => `${Math.ceil(ms)} ms`),
     },
@@ -78,10 +83,11 @@ export function Members({ swarm }: { readonly swarm: SwarmView }) {
     <Card title={`Members, as ${nameOf(status.peer)} sees them`} aside={legend}>
       <Table rows={members} keyOf={({ peer }) => peer} columns={columns} />
       <p class="note">
-        Weight is the factor of a member's last vector in the result. Distance is how far it was from the
-        result; 1 × is typical. The rule can also ignore honest members whose data are unusual.
+        Weight is how much a member's last update counted; weights need not add up to 100 %. Distance is how
+        far that update was from the combined one; 1 × is typical. The rule can also ignore honest members
+        whose data are unusual.
         {members.some(({ size }) => size) &&
-          ' Size is the number of records that a member claims. Weights follow sizes, and need not add up to 100 %.'}
+          ' Members state their own samples. More samples raise a weight only up to a limit, so that a false claim gains little.'}
         {members.some(({ published }) => published) &&
           ' Nobody can check the metrics that other members publish.'}
       </p>
@@ -126,18 +132,28 @@ const maxFaults = 20
 export function Faults({ swarm: { status, members, nameOf } }: { readonly swarm: SwarmView }) {
   const { faults } = status
   if (faults.length === 0) return null
+  const faulty = members.filter((member) => member.hasFaults && !hasLeft(member))
   return (
     <Card title="Who broke the protocol?">
       {faults.slice(0, maxFaults).map(({ peer, code, message, count, evidence }) => (
         <p key={`${peer} ${code}`} class="fault">
-          <b>{members.some((member) => member.peer === peer) ? nameOf(peer) : peer}</b> {message},{' '}
-          {countTimes(count)}.
+          <b>{members.some((member) => member.peer === peer) ? nameOf(peer) : peer}</b>{' '}
+          {inPlainWords(message)}, {countTimes(count)}.
           <span class="note">
-            {evidence !== undefined && `Seen ${evidence}. `}Code: {code}
+            {evidence !== undefined && `Seen ${inPlainWords(evidence)}. `}Code: {code}
           </span>
         </p>
       ))}
       {faults.length > maxFaults && <p class="note">medoid status lists {faults.length - maxFaults} more.</p>}
+      {faulty.map((member) => (
+        <p key={member.peer} class="fault">
+          {adviceOn(member, status)}
+        </p>
+      ))}
+      <p class="note">
+        Invalid messages are dropped. A faulty member's valid updates can still count, and the rule judges
+        them like any other.
+      </p>
     </Card>
   )
 }

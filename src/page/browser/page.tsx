@@ -25,7 +25,11 @@ function Page() {
   const badge = <Badge live={live} shownId={shownId} />
   const columns: Column<RecordedRun>[] = [
     { title: 'Run', cell: ({ id, name }) => `${id}. ${name}` },
-    { title: 'Settings', kind: 'long', cell: ({ settings }) => <span class="muted">{settings}</span> },
+    {
+      title: 'Settings',
+      kind: 'long',
+      cell: ({ settings }) => (runs.length > 1 ? <span class="muted">{settings}</span> : undefined),
+    },
     {
       title: 'Started',
       kind: 'long',

@@ -65,7 +65,7 @@ export function drawPlot(
           grid: { show: false },
           incrs: wholeSteps,
           size: 24,
-          label: 'step',
+          label: 'round',
           labelFont: font,
           labelSize: 16,
         },

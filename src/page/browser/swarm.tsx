@@ -1,11 +1,11 @@
 /** Shows a swarm's activity, the quality of its model, and the influence of each member on the rule's result. */
 import type { ComponentChildren } from 'preact'
-import { describeModel, formatBytes, formatDuration, shortStanding } from '../../util/format.ts'
+import { describeModel, formatBytes, formatDuration } from '../../util/format.ts'
 import { inTraining } from '../figures.ts'
 import { countTimes, hasLeft, listNames, vouchText } from '../member-view.ts'
 import type { PlottedPoint, ShownVerdict } from '../page-state.ts'
 import { resultsTable } from '../site-results.ts'
-import type { SwarmView } from '../swarm-view.ts'
+import { inPlainWords, type SwarmView } from '../swarm-view.ts'
 import { Curves, type CurvesProps } from './curves.tsx'
 import { formatFigure, labelOf, metricsOf, percent } from './format.ts'
 import { Faults, Members } from './members.tsx'
@@ -41,7 +41,7 @@ export function Swarm({ swarm, curves, badge, isRunning }: SwarmProps) {
           label={labelOf(metric) + (metric.endsWith(inTraining) ? '' : ' on test data')}
           value={formatFigure(metric, figures[metric])}
         />
-        <KeyFigure label="Step" value={status.step} of={steps} progress={status.step / steps} />
+        <KeyFigure label="Round" value={status.step} of={steps} progress={status.step / steps} />
         {isRunning && status.phase !== 'done' ? (
           <KeyFigure
             label="Time left"
@@ -57,10 +57,10 @@ export function Swarm({ swarm, curves, badge, isRunning }: SwarmProps) {
       <Verdicts swarm={swarm} />
       <SignedRecord swarm={swarm} />
       <Curves {...curves} steps={steps} lead={status.leadMetric} width="wide" />
-      <Target members={members} />
+      <Target members={members.filter(({ evaluatesOnly }) => !evaluatesOnly)} />
       {members.length > 0 && <Members swarm={swarm} />}
-      <Results swarm={swarm} />
       <Faults swarm={swarm} />
+      <Results swarm={swarm} />
       <Resources swarm={swarm} />
       <Proof swarm={swarm} />
     </>
@@ -73,7 +73,8 @@ function Results({ swarm: { members, status } }: Pick<SwarmProps, 'swarm'>) {
     status,
   )
   if (results === undefined) return null
-  const [titles = [], ...rows] = results.table
+  const [header = [], ...rows] = results.table
+  const titles = ['Member', 'Round', 'Measured samples', ...header.slice(3).map(labelOf)]
   return (
     <Card title="How good is the model at each site?">
       <div style={{ overflowX: 'auto' }}>
@@ -83,7 +84,7 @@ function Results({ swarm: { members, status } }: Pick<SwarmProps, 'swarm'>) {
           columns={titles.map((title, i) => ({ title, cell: (row) => row[i] }))}
         />
       </div>
-      <p class="note">{results.sentences.join(' ')}</p>
+      <p class="note">{inPlainWords(results.sentences.join(' '))}</p>
     </Card>
   )
 }
@@ -118,7 +119,7 @@ function SignedRecord({ swarm: { status, isRehearsal, nameOf } }: Pick<SwarmProp
       <dl>
         {others.length > 0 && <dt>Not by</dt>}
         {others.length > 0 && <dd>{others.join(', ')}</dd>}
-        <dt>Weights</dt>
+        <dt>Checksum</dt>
         <dd>{record.digest}</dd>
         {!isRehearsal && <dt>Record</dt>}
         {!isRehearsal && <dd>{record.path}</dd>}
@@ -138,7 +139,7 @@ function timeFor(steps: number, points: readonly PlottedPoint[]): string {
 const activities = [
   ['compute', 'computing'],
   ['network', 'network'],
-  ['rule', 'rule'],
+  ['rule', 'combining updates'],
   ['waiting', 'waiting for others'],
 ] as const
 
@@ -185,29 +186,35 @@ function Resources({ swarm: { status, nameOf } }: Pick<SwarmProps, 'swarm'>) {
 
 function Proof({ swarm: { status } }: Pick<SwarmProps, 'swarm'>) {
   const { swarm, standing, outsideProof, quorum, unprovenRounds } = status
+  const proven = swarm.protocol.startsWith('local-steps')
+    ? "Then the honest members' models provably move closer at the end. That the model learns under attack is measured, not proven."
+    : "The protocol's proof covers that."
   const gaps = outsideProof
     ? ['Nothing is proven for this swarm.']
     : [
         ...(quorum?.met === false ? ['The proof does not hold now.'] : []),
         ...(quorum?.lapses ? [`Too few members were connected ${countTimes(quorum.lapses)}.`] : []),
-        ...(unprovenRounds > 0 ? [`A round missed too many vectors ${countTimes(unprovenRounds)}.`] : []),
+        ...(unprovenRounds > 0 ? [`Too many updates were missing ${countTimes(unprovenRounds)}.`] : []),
       ]
   return (
     <Card title="What is proven?" width="narrow">
       {gaps.length > 0 && <p class="warning">{gaps.join(' ')}</p>}
-      <p>{shortStanding(standing, outsideProof)}</p>
-      <dl>
-        <dt>Attackers</dt>
-        <dd>
-          at most {swarm.f} of {swarm.n}
-        </dd>
-        <dt>Protocol</dt>
-        <dd>{swarm.protocol}</dd>
-        <dt>Rules</dt>
-        <dd>{swarm.combines.map(({ phase, rule }) => `${rule} on ${phase}s`).join(', ') || 'none'}</dd>
-        <dt>Model</dt>
-        <dd>{describeModel(swarm.model)}</dd>
-      </dl>
+      <p>
+        The swarm is set up for {swarm.f === 0 ? 'no' : `at most ${swarm.f}`} faulty or attacking{' '}
+        {swarm.f > 1 ? 'members' : 'member'} among {swarm.n}. {!outsideProof && proven}
+      </p>
+      <details>
+        <summary class="note">Technical details</summary>
+        <p>{standing}</p>
+        <dl>
+          <dt>Protocol</dt>
+          <dd>{swarm.protocol}</dd>
+          <dt>Rules</dt>
+          <dd>{swarm.combines.map(({ phase, rule }) => `${rule} on ${phase}s`).join(', ') || 'none'}</dd>
+          <dt>Model</dt>
+          <dd>{describeModel(swarm.model)}</dd>
+        </dl>
+      </details>
     </Card>
   )
 }
