@@ -60,7 +60,13 @@ def is_listening(port: int) -> bool:
         return probe.connect_ex((HOST, port)) == 0
 
 
-def fedavg(client_of: Callable[[int], Client], sites: int, rounds: int, into: list[numpy.ndarray]) -> None:
+def fedavg(
+    client_of: Callable[[int], Client],
+    sites: int,
+    rounds: int,
+    into: list[numpy.ndarray],
+    strategy_of: Callable[..., flwr.server.strategy.FedAvg] = flwr.server.strategy.FedAvg,
+) -> None:
     """Writes the final model to `into`. A process can call this once: it must fork before gRPC starts its threads."""
     with socket.socket() as free:
         free.bind((HOST, 0))
@@ -69,7 +75,7 @@ def fedavg(client_of: Callable[[int], Client], sites: int, rounds: int, into: li
         multiprocessing.get_context("fork").Process(
             target=run_client, args=(client_of, index, port), daemon=True
         ).start()
-    strategy = flwr.server.strategy.FedAvg(
+    strategy = strategy_of(
         min_fit_clients=sites,
         min_available_clients=sites,
         fraction_evaluate=0,

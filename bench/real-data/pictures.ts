@@ -2,13 +2,11 @@
  * Trains `mlp` on Fashion-MNIST with the defaults for own data, at seven sites of which two may attack. docs/RESULTS.md
  * has the figures.
  *
- *     npx node bench/real-data/pictures.ts FOLDER [--seeds 11,12,13] [--split labels|features]... [--attack ATTACK]... [--set SETTING=VALUE]...
+ *     npx node bench/real-data/pictures.ts FOLDER [--seeds 11,12,13] [--split labels|features]... [--attack ATTACK]... [--set SETTING=VALUE]... [--fedavg]
  *
  * - `labels`: each class is divided among the sites by a draw from Dirichlet(0.1). The test has all 10,000 pictures.
  * - `features`: all sites have all classes, and each changes its pictures in its own way, like another scanner. The
  *   first five sites, which are always honest, are tested on 2,000 pictures each, with their own change.
- *
- * The attack `average` stands for a plain average without attackers.
  */
 import { parseArgs } from 'node:util'
 import { inTemporaryFolder, overSamples, type RealRun, simulateSites } from './run.ts'
@@ -21,8 +19,9 @@ const { values, positionals } = parseArgs({
     attack: {
       type: 'string',
       multiple: true,
-      default: ['average', 'none', 'alie', 'ipm:tau=0.5', 'label-flip'],
+      default: ['none', 'alie', 'ipm:tau=0.5', 'label-flip'],
     },
+    fedavg: { type: 'boolean', default: false },
     set: { type: 'string', multiple: true, default: [] },
   },
   allowPositionals: true,
@@ -31,10 +30,8 @@ const [source = ''] = positionals
 const honestSites = 5
 
 async function measure(split: string, task: RealRun['task']): Promise<void> {
-  for (const name of values.attack) {
-    const plain = ['f=0', 'agreement.rule=average', 'agreement.modelRule=average']
-    const set = ['n=7', 'f=2', ...(name === 'average' ? plain : []), ...values.set]
-    const attack = name === 'average' ? 'none' : name
+  const set = ['n=7', 'f=2', ...values.set]
+  for (const attack of values.attack) {
     const accuracies: number[] = []
     for (const seed of values.seeds.split(',').map(Number)) {
       // With one test set, the honest members' models are equal, and one measurement is enough.
@@ -43,13 +40,14 @@ async function measure(split: string, task: RealRun['task']): Promise<void> {
         set,
         seed,
         attack,
+        isFedAvg: values.fedavg,
         measured: split === 'labels' ? 1 : honestSites,
       })
       accuracies.push(overSamples(results, ({ accuracy }) => accuracy))
     }
     const mean = accuracies.reduce((sum, accuracy) => sum + accuracy, 0) / accuracies.length
     console.log(
-      `${split}, ${name}: ${mean.toFixed(3)}; by seed ${accuracies.map((x) => x.toFixed(3)).join(' ')}`,
+      `${split}, ${attack}: ${mean.toFixed(3)}; by seed ${accuracies.map((x) => x.toFixed(3)).join(' ')}`,
     )
   }
 }

@@ -12,9 +12,14 @@ export interface RealRun {
   readonly set: readonly string[]
   readonly seed: number
   readonly attack: string
+  /** Replaces the rule by FedAvg's mean by size. As many members attack as before. */
+  readonly isFedAvg: boolean
   /** How many honest members to measure. @default all */
   readonly measured?: number
 }
+
+/** With f = 0, `lenient` is the mean by size. FedAvg has no closing agreement, so the median keeps attackers out of it. */
+const fedAvg = ['f=0', 'agreement.rule=lenient', 'agreement.modelRule=median']
 
 /** Returns each honest member's result on its own test samples. */
 export async function simulateSites({
@@ -22,10 +27,14 @@ export async function simulateSites({
   set,
   seed,
   attack,
+  isFedAvg,
   measured = Infinity,
 }: RealRun): Promise<Evaluation[]> {
+  const own = ['task.data=own', ...set]
   const { arms } = defineScenario({
-    ...initSettings(['task.data=own', ...set]),
+    ...initSettings(isFedAvg ? [...own, ...fedAvg] : own),
+    byzantine: initSettings(own).f,
+    outsideProof: isFedAvg,
     name: 'real data',
     attack,
     task,

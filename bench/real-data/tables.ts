@@ -1,7 +1,7 @@
 /**
  * Trains on real tables by the recipe of docs/DATA.md. docs/RESULTS.md has the figures, and says where the tables come from.
  *
- *     npx node bench/real-data/tables.ts PATH... [--seeds 11,12,13] [--set SETTING=VALUE]... [--attack ATTACK]
+ *     npx node bench/real-data/tables.ts PATH... [--seeds 11,12,13] [--set SETTING=VALUE]... [--attack ATTACK] [--fedavg]
  *
  * A PATH is the folder of Fed-Heart-Disease, or a CSV file without a header whose last column is the target. With
  * `--attack`, each site of a swarm of four attacks in turn. Figures are over the honest sites' own test rows.
@@ -17,6 +17,7 @@ import { inTemporaryFolder, overSamples, simulateSites } from './run.ts'
 const { values, positionals } = parseArgs({
   options: {
     seeds: { type: 'string', default: '11,12,13' },
+    fedavg: { type: 'boolean', default: false },
     set: { type: 'string', multiple: true, default: [] },
     attack: { type: 'string', default: 'none' },
   },
@@ -49,7 +50,7 @@ async function train(path: string, seed: number, attacker: number | undefined): 
   const set = [...recipe, ...(isNumber ? ['data.predict=number'] : []), ...values.set]
   return inTemporaryFolder(async (folder) => {
     const datasets = await Promise.all(sites.map((own, i) => writeSite(join(folder, `${i}`), own)))
-    return simulateSites({ task: { datasets }, set, seed, attack: values.attack })
+    return simulateSites({ task: { datasets }, set, seed, attack: values.attack, isFedAvg: values.fedavg })
   })
 }
 

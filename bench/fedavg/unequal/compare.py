@@ -10,6 +10,7 @@ from __future__ import annotations
 import argparse
 import json
 import os
+import re
 import shlex
 import subprocess
 import sys
@@ -49,6 +50,7 @@ def alone(task: Task, decoded: Path, run: Run) -> float:
 
 def flower(task: Task, decoded: Path, run: Run) -> float:
     command = [sys.executable, str(HERE / "flower_fedavg.py"), run.task, str(decoded), str(run.seed)]
+    command += [] if run.attack == "none" else [str(run.attacker)]
     return float(subprocess.run(command, check=True, stdout=subprocess.PIPE).stdout)
 
 
@@ -122,7 +124,8 @@ def main(options: argparse.Namespace, cache: Path) -> None:
     if not decoded.exists():
         torch.save(task.decode(options.data), decoded)
     for attack in options.attacks:
-        for method in (method for method in options.methods if method in RULES or attack == "none"):
+        attackable = [*RULES, "flower"] if re.fullmatch(r"oppose:target=all(,rush=\d+)?", attack) else RULES
+        for method in (method for method in options.methods if method in attackable or attack == "none"):
             attacker = 1 if attack == "none" else options.attacker
             settings = " ".join(options.set) if method in RULES else ""
             runs = [Run(options.task, method, seed, attack, attacker, settings) for seed in options.seeds]
