@@ -1,5 +1,5 @@
 /**
- * The runs behind the picture of accuracy over traffic in docs/RESULTS.md. In every arm, each of seven members computes
+ * The runs behind the picture of accuracy over traffic. In every arm, each of seven members computes
  * 280 gradients on uneven data. Two members attack the robust protocols; nobody attacks the averages.
  *
  *     npx node scripts/accuracy-over-traffic.ts results

@@ -1,5 +1,5 @@
 /**
- * Runs examples/accuracy-over-traffic.ts, and draws accuracy-over-traffic.svg for docs/RESULTS.md.
+ * Runs examples/accuracy-over-traffic.ts, and draws accuracy-over-traffic.svg.
  *
  *     npx node scripts/accuracy-over-traffic.ts [directory for results]
  */
@@ -13,7 +13,10 @@ import { planOfArm, resolveArm } from '../src/lab/scenario/resolve-arm.ts'
 import { readScenarioFile } from '../src/lab/scenario/scenario-file.ts'
 import type { Arm, RunResult, Scenario } from '../src/lab.ts'
 
-/** The savings that papers report against an average in every step, on other tasks. docs/RESULTS.md has the sources. */
+/**
+ * The savings that two abstracts report against an average in every step, on other tasks: DiLoCo (Douillard et al.,
+ * arXiv 2311.08105) and FedAvg (McMahan et al., AISTATS 2017).
+ */
 const reported = [
   { name: 'DiLoCo', factor: 500 },
   { name: 'FedAvg', factor: 100 },
