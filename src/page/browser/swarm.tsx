@@ -119,7 +119,7 @@ function SignedRecord({ swarm: { status, isRehearsal, nameOf } }: Pick<SwarmProp
       <dl>
         {others.length > 0 && <dt>Not by</dt>}
         {others.length > 0 && <dd>{others.join(', ')}</dd>}
-        <dt>Checksum</dt>
+        <dt>Digest of weights</dt>
         <dd>{record.digest}</dd>
         {!isRehearsal && <dt>Record</dt>}
         {!isRehearsal && <dd>{record.path}</dd>}
