@@ -4,8 +4,8 @@ import { reachOf } from '../../peer/network/address-scope.ts'
 import { parseAddresses } from '../../peer/network/invitation.ts'
 import { printable } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
-import type { CompleteOptions } from '../start/options.ts'
-import type { KnownSwarm } from './find-swarm.ts'
+import type { KnownSwarm } from '../membership/find-swarm.ts'
+import type { CompleteOptions } from './options.ts'
 
 /** A joiner's addresses count too, because it sends strangers on to the founder. */
 export function warnOfOpenSwarm(

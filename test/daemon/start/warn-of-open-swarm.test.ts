@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { KnownSwarm } from '../../../src/daemon/membership/find-swarm.ts'
-import { warnOfOpenSwarm } from '../../../src/daemon/membership/open-swarm.ts'
+import { warnOfOpenSwarm } from '../../../src/daemon/start/warn-of-open-swarm.ts'
 import { resolveSwarm } from '../../../src/daemon/swarm/resolve-swarm.ts'
 import type { SwarmInput } from '../../../src/daemon/swarm/swarm-schema.ts'
 import { createLog } from '../../../src/util/log.ts'
