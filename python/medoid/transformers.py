@@ -31,6 +31,8 @@ from ._torch import in_eval_mode
 
 #: The modules of the callbacks for `report_to`, and for a checkpoint on SIGTERM.
 _WRITERS = ("transformers.integrations", "transformers.trainer_jit_checkpoint")
+#: The label check keeps batches until it has this many scores.
+_MAX_SCORES = 2_000_000
 
 
 class SwarmCallback(TrainerCallback):
@@ -245,13 +247,14 @@ class SwarmCallback(TrainerCallback):
         control.should_evaluate, control.should_save = evaluate and is_between, save and is_between
         self._must_evaluate, self._must_save = evaluate and not is_between, save and not is_between
 
-    def _measure(self, measure: Evaluate) -> Mapping[str, SupportsFloat]:
+    def _measure(self, measure: Evaluate) -> Mapping[str, Any]:
         """Hides medoid's evaluation from the Trainer's log and callbacks, which would count it for early stopping."""
         trainer = self._trainer
         flags, lines = dict(vars(trainer.control)), len(trainer.state.log_history)
         callbacks, trainer.callback_handler.callbacks = trainer.callback_handler.callbacks, []
         try:
-            metrics = in_eval_mode(trainer.model, measure)
+            with _labels_and_scores(trainer.model if measure == trainer.evaluate else None) as labelled:
+                metrics = in_eval_mode(trainer.model, measure)
         finally:
             trainer.callback_handler.callbacks = callbacks
             vars(trainer.control).update(flags)
@@ -260,7 +263,33 @@ class SwarmCallback(TrainerCallback):
             return metrics
         times = ("_runtime", "_per_second", "_preparation_time", "epoch", "num_input_tokens_seen")
         named = {name.replace("eval_", "", 1): value for name, value in metrics.items() if not name.endswith(times)}
-        return {**named, **_totals(named, trainer.eval_dataset)} if measure == trainer.evaluate else named
+        return {**named, **_totals(named, trainer.eval_dataset), **labelled} if measure == trainer.evaluate else named
+
+
+@contextlib.contextmanager
+def _labels_and_scores(model: Any) -> Iterator[dict[str, Any]]:
+    """Collects what the label check needs, if the model gives each record or token one of its `id2label`."""
+    names = getattr(getattr(model, "config", None), "id2label", None) or {}
+    labelled: dict[str, Any] = {}
+    batches: list[tuple[torch.Tensor, torch.Tensor]] = []
+    room = _MAX_SCORES
+
+    def keep(_model: object, _arguments: object, inputs: Mapping[str, object], output: object) -> None:
+        nonlocal room
+        labels, scores = inputs.get("labels"), output.get("logits") if isinstance(output, Mapping) else None
+        if not (isinstance(labels, torch.Tensor) and isinstance(scores, torch.Tensor)) or labels.is_floating_point():
+            return
+        if room > 0 and scores.shape == (*labels.shape, len(names)):
+            labels = labels.to(scores.device)
+            is_known = (labels >= 0) & (labels < len(names))
+            batches.append((labels[is_known].cpu(), scores[is_known].cpu()))
+            room -= batches[-1][1].numel()
+
+    with model.register_forward_hook(keep, with_kwargs=True) if len(names) > 1 else contextlib.nullcontext():
+        yield labelled
+    if sum(len(labels) for labels, _ in batches) > 1:
+        labels, scores = map(torch.cat, zip(*batches))
+        labelled.update(labels=labels, scores=scores, classes=[names.get(i, i) for i in range(len(names))])
 
 
 def _totals(metrics: Mapping[str, SupportsFloat], data: Any) -> dict[str, float]:

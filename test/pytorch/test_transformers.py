@@ -10,6 +10,8 @@ from transformers import (
     EarlyStoppingCallback,
     LlamaConfig,
     LlamaForCausalLM,
+    LlamaForSequenceClassification,
+    LlamaForTokenClassification,
     Trainer,
     TrainerCallback,
 )
@@ -53,10 +55,10 @@ class Probe(TrainerCallback):
 
 @pytest.fixture
 def make(tmp_path):
-    def trainer(*callbacks, data=DATA, test=None, **options):
+    def trainer(*callbacks, data=DATA, test=None, model=None, **options):
         defaults = dict(per_device_train_batch_size=2, gradient_accumulation_steps=2, learning_rate=0.01)
         defaults.update(lr_scheduler_type="cosine", save_strategy="no", use_cpu=True, disable_tqdm=True)
-        model = llama()
+        model = model or llama()
         probe = Probe(model)
         arguments = Arguments(str(tmp_path), **{**defaults, **options})
         made = Trainer(model, arguments, train_dataset=data, eval_dataset=test, callbacks=[*callbacks, probe])
@@ -97,6 +99,7 @@ def test_one_train_runs_all_rounds_exactly_as_without_a_swarm(make, swarm, round
     assert (flat(trainer.model) == flat(plain.model)).all()
     evaluated = mock.reports.pop(1)
     assert (evaluated["samples"], list(evaluated["metrics"])) == (3, ["loss"])
+    assert "labelled" not in evaluated
     assert [report["samples"] for report in mock.reports] == samples
     losses = numpy.reshape([line["loss"] for line in plain.state.log_history if "loss" in line], (4, -1))
     assert [report["metrics"]["loss"] for report in mock.reports] == pytest.approx(losses.mean(1), abs=1e-4)
@@ -262,3 +265,18 @@ def test_a_stream_that_ends_within_a_step_and_several_test_sets_report_true_loss
     assert trained["metrics"]["loss"] == pytest.approx(loss, rel=0.02)
     assert (evaluated["samples"], list(evaluated["metrics"])) == (8, ["a_loss", "b_loss", "loss"])
     assert evaluated["metrics"]["loss"] == pytest.approx(loss)
+
+
+@pytest.mark.parametrize("kind", [LlamaForSequenceClassification, LlamaForTokenClassification])
+def test_a_classifier_gets_the_label_check(make, swarm, kind):
+    config = llama().config
+    config.id2label, config.pad_token_id = {0: "no", 1: "yes"}, 15
+    labels = [one if kind is LlamaForSequenceClassification else [-100, -100, -100, one] for one in (1, 0, 1)]
+    data = [{**row, "labels": label} for row, label in zip(DATA, labels)]
+    mock = swarm("evaluate", "end")
+    trainer = make(SwarmCallback(), data=data, test=data, model=kind(config), per_device_eval_batch_size=2)
+    trainer.train()
+    labelled = mock.reports[0]["labelled"]
+    assert (labelled["classes"], labelled["labels"]) == (["no", "yes"], [0, 1, 1])
+    logits = trainer.model.eval()(input_ids=DATA[1]["input_ids"][None]).logits
+    assert labelled["scores"][:2] == pytest.approx(logits.flatten()[-2:].tolist(), abs=1e-6)
