@@ -23,6 +23,15 @@ def train(swarm):
         swarm.send(len(x), loss=model.fit(x, x[:, 0] - 3, batch_size=8, verbose=0).history["loss"][0])
 """
 
+FINDS_TABLE = """
+from medoid._exchange import Exchange
+from medoid._keras import keras_model
+
+text = keras.Sequential([keras.Input([2]), layers.Embedding(5, 2), layers.Dense(1)])
+(table,) = Exchange(keras_model(text, False, (), ()), (), ()).tables(())
+assert table.endswith("embeddings")
+"""
+
 
 @pytest.fixture(autouse=True)
 def own_settings(monkeypatch, tmp_path):
@@ -36,7 +45,7 @@ train(medoid.join(model))
 error = float(numpy.mean((model(x)[:, 0] - model(x)[:, 0].mean() - x[:, 0] + x[:, 0].mean()) ** 2))
 print("final", json.dumps([error, [one.tolist() for one in model.get_weights()]]))
 """
-    (tmp_path / "train.py").write_text(MODEL + end)
+    (tmp_path / "train.py").write_text(MODEL + FINDS_TABLE + end)
     medoid(tmp_path, "init", "swarm.yaml", "--set=n=2", "--set=f=0", "--set=training.steps=3")
     done = medoid(tmp_path, "rehearse", "--swarm=swarm.yaml", "--no-page", f"--trainer='{sys.executable}' train.py")
     output = done.stdout + done.stderr
@@ -58,16 +67,9 @@ for socket in sys.argv[1:]:
     print("end of a run", file=sys.stderr)
     # Earlier releases took the model for a plain module.
     os.environ["MEDOID_FROZEN"] = Exchange(Module(model, False), (), ()).frozen_digest()
-
-from medoid._keras import KerasModel, keras_model
-
-text = keras.Sequential([keras.Input([2]), layers.Embedding(5, 2), layers.Dense(1)])
-for kind in KerasModel(text), keras_model(text, False, (), ()):
-    (table,) = Exchange(kind, (), ()).tables(())
-    assert table.endswith("embeddings")
 """
     new, earlier = daemon(("train", numpy.ones_like), "end"), daemon()
-    command = [sys.executable, "-c", MODEL + script, new.path, earlier.path]
+    command = [sys.executable, "-c", MODEL + script + FINDS_TABLE, new.path, earlier.path]
     done = subprocess.run(command, env={**os.environ, "KERAS_BACKEND": "torch"}, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
     assert [name.split("/")[-1] for name in new.names] == [

@@ -75,5 +75,5 @@ if __name__ == "__main__":
     parser.add_argument("--methods", nargs="+", choices=methods, default=methods[:4])
     parser.add_argument("--seeds", nargs="+", type=int, default=[1, 2, 3])
     parser.add_argument("--attacks", nargs="+", default=["none"], help="medoid's attacks, or none")
-    parser.add_argument("--no-daemons", action="store_true", help="run only medoid's rule and attacks; not for retina")
+    parser.add_argument("--no-daemons", action="store_true", help="run only medoid's rule and attacks")
     main(parser.parse_args())

@@ -16,6 +16,8 @@ class Site(ABC):
     #: Training changes these arrays in place.
     model: dict[str, numpy.ndarray]
     tables: Sequence[str] = ()
+    #: How many of the model's last numbers are statistics of BatchNorm.
+    buffers = 0
     size: int
 
     @abstractmethod

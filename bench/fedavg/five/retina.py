@@ -16,9 +16,9 @@ class Task(Site):
         self.folders = [data / name for name in ("drive", "stare", "chase", "hrf", "les")]
         self.site = vessels.Site(self.folders[index], seed)
         self.size = len(self.site.train)
-        self.model = {
-            name: one.numpy() for name, one in self.site.model.state_dict().items() if one.is_floating_point()
-        }
+        parameters = {name: one.data.numpy() for name, one in self.site.model.named_parameters()}
+        buffers = {name: one.numpy() for name, one in self.site.model.named_buffers() if one.is_floating_point()}
+        self.model, self.buffers = {**parameters, **buffers}, sum(one.size for one in buffers.values())
 
     def train(self) -> None:
         self.site.train_one_round()

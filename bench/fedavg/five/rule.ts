@@ -6,11 +6,22 @@ import { parseRule } from '../../../src/gar/pipeline.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
 import { bytesOf } from '../../../src/util/typed-array.ts'
 
-const { rule: text, f, attack, tables, sizes, dimension } = JSON.parse(process.argv[2] ?? '')
+const { rule: text, f, attack, tables, sizes, dimension, buffers } = JSON.parse(process.argv[2] ?? '')
 const n = sizes.length
 if (attack.includes('claim=huge')) sizes[n - 1] = 2 ** 31
-const rule = withLeeway(parseRule(text), { tables, n })
-const aggregate = roundingAggregate((vectors) => rule(vectors, f, { sizes }))
+const ofParameters = withLeeway(parseRule(text), { tables, n })
+const ofBuffers = parseRule('trmean')
+const count = dimension - buffers
+
+function rule(vectors: readonly Float32Array[]): Float32Array {
+  const result = new Float32Array(dimension)
+  const part = (from: number, to: number) => vectors.map((vector) => vector.subarray(from, to))
+  result.set(ofParameters(part(0, count), f, { sizes }))
+  if (buffers > 0) result.set(ofBuffers.aggregate(part(count, dimension), f), count)
+  return result
+}
+
+const aggregate = roundingAggregate(rule)
 const forge = attack === 'none' ? undefined : parseAttack(attack).forge?.()
 if (attack !== 'none' && forge === undefined) throw new Error(`${attack} needs daemons`)
 
@@ -31,5 +42,5 @@ let filled = 0
 for await (const piece of process.stdin) {
   bytesOf(all).set(piece, filled)
   filled = (filled + piece.length) % all.byteLength
-  if (filled === 0) process.stdout.write(bytesOf(rule([...honest, forge?.(view) ?? own], f, { sizes })))
+  if (filled === 0) process.stdout.write(bytesOf(rule([...honest, forge?.(view) ?? own])))
 }

@@ -38,7 +38,7 @@ def flower() -> None:
 
 
 def without_daemons() -> None:
-    """medoid's own rule and attacks, without the network and without rounding. It knows no buffers."""
+    """medoid's own rule and attacks, without the network and without rounding."""
     sites, here = [site_of(index) for index in range(SITES)], Path(__file__).resolve().parent
     ends = numpy.cumsum([one.size for one in sites[0].model.values()]).tolist()
     layout = [{"name": name, "start": a, "end": b} for name, a, b in zip(sites[0].model, [0, *ends], ends)]
@@ -49,6 +49,7 @@ def without_daemons() -> None:
         "tables": [one for one in layout if method == "default" and one["name"] in sites[0].tables],
         "sizes": [site.size for site in sites],
         "dimension": ends[-1],
+        "buffers": sites[0].buffers,
     }
     command = [str(here.parents[2] / "node_modules/.bin/node"), str(here / "rule.ts"), json.dumps(settings)]
     model = numpy.concatenate(list(sites[0].model.values()), axis=None)
