@@ -243,7 +243,7 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   DAEMON_OTHER_FROZEN_WEIGHTS: ({ found, frozen }) =>
     `This peer's trainer has other frozen weights (${found.slice(0, 16)}) than the founder's (${frozen.slice(0, 16)}). They are not exchanged, so load the same checkpoint, in the same precision, at every member.`,
   DAEMON_TENSOR_HELD: ({ tensors, areTables }) =>
-    `The clamp removed most of this member's change to ${tensors.slice(0, 8).join(', ')}${tensors.length > 8 ? ' and more' : ''} in three rounds in a row, because too few other members move the same values. ${areTables ? 'Leeway cannot help in a table that the others hardly use' : `To share such rows, found a new swarm with lookupTables: ${JSON.stringify(tensors.slice(0, 8))} in its file`}. Scripts can instead keep a tensor at each site, with local= in medoid.join.`,
+    `The clamp removed most of this member's change to ${tensors.slice(0, 8).join(', ')}${tensors.length > 8 ? ' and more' : ''} in three rounds in a row, because too few other members move the same values. ${areTables ? 'The others change this table far less, so its leeway is small, and these rows learn slowly or not at all' : `To share such rows, found a new swarm with lookupTables: ${JSON.stringify(tensors.slice(0, 8))} in its file`}. Scripts can instead keep a tensor at each site, with local= in medoid.join.`,
   DAEMON_MOSTLY_IGNORED: ({ ignored, steps }) =>
     `The rule gave this peer's vector little or no weight in ${ignored} of ${steps} steps, so its data hardly shape the model. Either they differ from the others' or they teach nothing. Compare labels and units with the other members, by medoid data.`,
   DAEMON_MISSED_STEPS: ({ member, missed, steps, missedBy }) =>
