@@ -1,6 +1,6 @@
 // Builds dist/ for users: the kernels to WebAssembly, the page to one script, TypeScript to JavaScript and declarations.
 import { spawnSync } from 'node:child_process'
-import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { copyFileSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
 import { bundleSources } from './bundle.ts'
@@ -18,7 +18,10 @@ const binaries = {
   'gar/kernels/simd/kernels.wasm': await compileKernels(),
   'protocols/published/two-server/ring/ring.wasm': await compileRing(),
 }
-rmSync(dist, { recursive: true, force: true })
+mkdirSync(dist, { recursive: true })
+for (const name of readdirSync(dist))
+  if (name === 'wheels') console.error('dist/wheels is kept. `npm run wheel` renews it from this build.')
+  else rmSync(new URL(name, dist), { recursive: true, force: true })
 for (const [name, binary] of Object.entries(binaries)) {
   mkdirSync(new URL('.', new URL(name, dist)), { recursive: true })
   writeFileSync(new URL(name, dist), binary)

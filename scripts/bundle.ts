@@ -18,7 +18,7 @@ const slashed = (path: string) => path.replaceAll('\\', '/')
  * The packages that go into the bundles, with their own dependencies. Every daemon loads them, and they need no native
  * code and no files of their own.
  */
-const bundled =
+export const bundled =
   /^(?:libp2p|@libp2p\/.+|@chainsafe\/.+|@multiformats\/.+|it-.+|protons-runtime|uint8arraylist|commander|pino|yaml|zod)$/
 
 const libraries = ['src/index.ts', 'src/lab.ts', 'src/protocol.ts']
@@ -116,14 +116,13 @@ const modulesKeepTheirUrls: Plugin = {
 /** Returns the name, the version and the license of each package in the bundles. */
 function licensesOf(inputs: readonly string[]): string {
   const folders = inputs.flatMap((file) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file) ?? [])
-  const notices = [...new Set(folders)].sort().map((folder) => {
-    const { name, version, license } = JSON.parse(read(`${folder}/package.json`)) as Record<string, string>
-    const files = readdirSync(join(root, folder)).filter((file) =>
-      /^(?:licen[cs]e|notice|copying)/i.test(file),
-    )
-    return [`== ${name} ${version} (${license}) ==`, ...files.map((file) => read(`${folder}/${file}`))].join(
-      '\n\n',
-    )
-  })
+  const notices = [...new Set(folders)].sort().map((folder) => licenseOf(join(root, folder)))
   return `The JavaScript in this folder contains these packages.\n\n${notices.join('\n\n')}\n`
+}
+
+export function licenseOf(folder: string): string {
+  const textOf = (file: string) => readFileSync(join(folder, file), 'utf8')
+  const { name, version, license } = JSON.parse(textOf('package.json')) as Record<string, string>
+  const files = readdirSync(folder).filter((file) => /^(?:licen[cs]e|notice|copying)/i.test(file))
+  return [`== ${name} ${version} (${license}) ==`, ...files.map(textOf)].join('\n\n')
 }

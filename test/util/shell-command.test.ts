@@ -9,7 +9,7 @@ test('a shell reads a quoted word as it was', () => {
   assert.equal(quoteWord('/ip4/192.0.2.1/tcp/4001'), '/ip4/192.0.2.1/tcp/4001')
 })
 
-test('a command starts with npx if medoid was started by npx', (t) => {
+test('a command names medoid as it was started', (t) => {
   const { argv, env } = process
   t.after(() => Object.assign(process, { argv, env }))
   process.env = { ...env, npm_command: 'exec' }
@@ -17,4 +17,6 @@ test('a command starts with npx if medoid was started by npx', (t) => {
   assert.equal(medoidCommand('check', 'my swarm.yaml'), "medoid check 'my swarm.yaml'")
   process.argv = ['node', '/clone/node_modules/.bin/medoid']
   assert.equal(medoidCommand('check', 'swarm.yaml'), 'npx medoid check swarm.yaml')
+  process.env.MEDOID_COMMAND = 'my venv/bin/medoid'
+  assert.equal(medoidCommand('key'), "'my venv/bin/medoid' key")
 })

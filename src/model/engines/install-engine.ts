@@ -42,15 +42,20 @@ export async function installEngine(
   } catch (cause) {
     signal.throwIfAborted()
     const reason = cause instanceof Error ? cause.message : String(cause)
-    const isDenied = /^(?:EACCES|EPERM|EROFS)/.test(reason)
-    const remedy = isDenied
-      ? 'Run the command as the user who installed medoid, or set MEDOID_ENGINES to a directory of your own'
-      : `Behind a proxy, set HTTPS_PROXY. Or run the command on another machine, and copy its directory to ${directory}`
+    const remedy = remedyFor(reason, directory)
     throw engineError(
       { code: 'MODEL_ENGINE_NOT_ADDED', engine, reason, ...(reason !== noCuda && { remedy }) },
       { cause },
     )
   }
+}
+
+function remedyFor(reason: string, directory: string): string {
+  if (/^(?:EACCES|EPERM|EROFS)/.test(reason))
+    return 'Run the command as the user who installed medoid, or set MEDOID_ENGINES to a directory of your own'
+  const here =
+    reason === 'spawn npm ENOENT' ? 'This engine needs npm on the PATH' : 'Behind a proxy, set HTTPS_PROXY'
+  return `${here}. Or run the command on another machine, and copy its directory to ${directory}`
 }
 
 /** The runtime's installer checks no digest, and deletes its download. This module makes it keep the file. */

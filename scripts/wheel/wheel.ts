@@ -1,0 +1,35 @@
+/** `npm run wheel [-- PLATFORM|all] [--out FOLDER]` builds wheels with the Python package, the daemon and Node.js. */
+import { execFileSync } from 'node:child_process'
+import { mkdirSync, mkdtempDisposableSync, renameSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { Argument, program } from 'commander'
+import { isBuildCurrent } from '../source-digest.js'
+import { wheelContents, wheelName } from './contents.ts'
+import { type Platform, platforms } from './platforms.ts'
+import { zip } from './zip.ts'
+
+const nameOf = ({ os, cpu }: Platform) => `${os}-${cpu}`
+const names = [...platforms.map(nameOf), 'all']
+
+program
+  .name('npm run wheel --')
+  .addArgument(new Argument('[platform]').choices(names).default(`${process.platform}-${process.arch}`))
+  .option('--out <folder>', 'where the wheels go', 'dist/wheels')
+  .option('--no-compression', 'build faster, at three times the size')
+  .parse()
+const [wanted] = program.processedArgs
+const { out, compression } = program.opts<{ out: string; compression: boolean }>()
+const chosen = platforms.filter((platform) => wanted === 'all' || wanted === nameOf(platform))
+if (chosen.length === 0) program.error(`There is no wheel for ${wanted}. Name one of: ${names.join(', ')}.`)
+
+if (!isBuildCurrent()) execFileSync('npm', ['run', 'build'], { stdio: 'inherit' })
+mkdirSync(out, { recursive: true })
+for (const platform of chosen) {
+  using scratch = mkdtempDisposableSync(join(tmpdir(), 'medoid-wheel-'))
+  const wheel = await zip(wheelContents(platform, scratch.path), compression ? 6 : 0)
+  const path = join(out, wheelName(platform))
+  writeFileSync(`${path}.partial`, wheel)
+  renameSync(`${path}.partial`, path)
+  console.log(`${path}  ${(wheel.length / 1e6).toFixed(1)} MB`)
+}
