@@ -4,10 +4,16 @@ from __future__ import annotations
 
 import os
 import sys
+from types import ModuleType
 from typing import cast
 
 from ._connection import Report
 from ._model import Model
+
+
+def has_mps(torch: ModuleType) -> bool:
+    """Whether PyTorch can compute on Apple's graphics processor. `torch.mps` exists since PyTorch 2.0."""
+    return hasattr(torch, "mps") and bool(torch.backends.mps.is_available())
 
 
 def with_device(report: Report, model: Model) -> Report:
@@ -19,4 +25,6 @@ def with_device(report: Report, model: Model) -> Report:
     # A Flower client hands over NumPy arrays, wherever its model is.
     if torch is not None and torch.cuda.is_initialized():
         devices |= {f"cuda:{k}" for k in range(torch.cuda.device_count()) if torch.cuda.max_memory_allocated(k) > 0}
+    if torch is not None and has_mps(torch) and torch.mps.current_allocated_memory() > 0:
+        devices.add("mps:0")
     return cast(Report, {**report, "device": " and ".join(sorted(devices))[:256]})

@@ -13,6 +13,7 @@ from typing import Iterable, Iterator
 import torch
 
 from . import _secure
+from ._device import has_mps
 
 
 class Generators:
@@ -20,7 +21,8 @@ class Generators:
 
     def __init__(self, own: Iterable[object]) -> None:
         on_cards = torch.cuda.default_generators if torch.cuda.is_initialized() else ()
-        found = [torch.default_generator, *on_cards, random._inst, *own]
+        on_apple = [torch.mps._get_default_mps_generator()] if has_mps(torch) else []
+        found = [torch.default_generator, *on_cards, *on_apple, random._inst, *own]
         if "numpy" in sys.modules:
             import numpy.random
 

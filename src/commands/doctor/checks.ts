@@ -25,6 +25,7 @@ import { findProxyProblem } from '../../peer/network/proxy.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { formatBytes, shortStanding } from '../../util/format.ts'
+import { localLocksWarning } from '../../util/local-locks.ts'
 import { commandError } from '../shared/errors.ts'
 import { type OriginFlags, readOrigin } from '../shared/options.ts'
 import { type NetworkFlags, readNetwork } from '../swarm/network-options.ts'
@@ -161,8 +162,10 @@ export function checkMemory(machine: Machine, swarm: ResolvedSwarm | undefined, 
   const { dimension, n } = swarm?.plan ?? { dimension: 0, n: 0 }
   requireMemory(machine, dimension)
   const needed = usualMemory(dimension, swarm && isStreaming(swarm, {}) ? vectorsInMemoryWhenStreaming : n)
-  const free = `${formatBytes(machine.freeMemory)} of ${formatBytes(machine.memory)} free`
-  if (machine.freeMemory >= needed) say('ok', free)
+  const { memory, freeMemory } = machine
+  const all = formatBytes(memory)
+  const free = freeMemory === undefined ? `${all} in all` : `${formatBytes(freeMemory)} of ${all} free`
+  if ((freeMemory ?? memory) >= needed) say('ok', free)
   else say('warning', `${free}, and a peer uses about ${formatBytes(needed)}. End other programs.`)
 }
 
@@ -180,6 +183,8 @@ export function checkDisk(
   const free = `${formatBytes(machine.freeDisk)} free for ${data}`
   if (machine.freeDisk >= littleDisk) say('ok', free)
   else say('warning', `${free}. Make room: if the disk is full, a peer cannot save its model.`)
+  const unguarded = localLocksWarning(data)
+  if (unguarded) say('warning', unguarded)
 }
 
 /**

@@ -10,7 +10,8 @@ import { isStreaming, type StreamingChoice, streamedBytes } from '../swarm/strea
 export interface Machine {
   /** The maximum amount of memory that this process may use. */
   readonly memory: number
-  readonly freeMemory: number
+  /** Unknown on macOS, whose figure may count the cache of files as used. */
+  readonly freeMemory: number | undefined
   /** The free space on the disk of the state directory. */
   readonly freeDisk: number
 }
@@ -19,7 +20,7 @@ export async function readMachine(stateDirectory: string): Promise<Machine> {
   const { bavail, bsize } = await statfs(stateDirectory)
   return {
     memory: memoryLimit(),
-    freeMemory: process.availableMemory(),
+    freeMemory: process.platform === 'darwin' ? undefined : process.availableMemory(),
     freeDisk: bavail * bsize,
   }
 }

@@ -1,4 +1,5 @@
 /** Opens the parts of a peer that do not depend on its swarm: state directory, key and libp2p host. */
+
 import { resolve } from 'node:path'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { type ConnectionRefusal, refusalSentences, refusalVerdicts } from '../../peer/errors.ts'
@@ -7,6 +8,7 @@ import type { Identity } from '../../peer/identity.ts'
 import { findProxyProblem } from '../../peer/network/proxy.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import { type CodedError, isCodedError } from '../../util/coded-error.ts'
+import { localLocksWarning } from '../../util/local-locks.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { keepAddresses, storedAddresses } from '../membership/member-addresses.ts'
 import { logWithNames } from '../membership/member-names.ts'
@@ -59,6 +61,8 @@ export async function openPeer(options: CompleteOptions, cleanup: Cleanup): Prom
   await makeStateDirectory(data)
   const lock = await takeLock(data)
   cleanup.add(() => lock.release())
+  const unguarded = localLocksWarning(data)
+  if (unguarded) log.warn(unguarded)
   const identity = await openKey(data, log)
   await writingDirectory(data, () => recordStateFormat(data))
   const proxy = findProxyProblem()

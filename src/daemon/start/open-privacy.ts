@@ -1,4 +1,5 @@
 /** Before a peer asks to join, makes sure that the run keeps the member's promise, and opens the ledger of its data. */
+
 import { rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { isExternal } from '../../model/learner.ts'
@@ -8,6 +9,7 @@ import { Ledger } from '../../privacy/ledger.ts'
 import { type LocatedLedger, lockLedger, peekAtLedger } from '../../privacy/open-ledger.ts'
 import { planRun } from '../../privacy/spending.ts'
 import { reasonOf } from '../../util/coded-error.ts'
+import { localLocksWarning } from '../../util/local-locks.ts'
 import type { Log } from '../../util/log.ts'
 import { makeDirectory } from '../../util/write-file.ts'
 import { type MemberPrivacy, PrivateRun } from '../learner/private-run.ts'
@@ -64,6 +66,8 @@ export async function openPrivacy(
   if (!isBound) await removeOldFiles(data, swarm, options.origin)
   const located = await (isDry ? peekAtLedger : lockLedger)(choices)
   cleanup.add(located.release)
+  const unguarded = localLocksWarning(dirname(located.path))
+  if (unguarded) log.warn(unguarded)
   // A peer creates its ledger before it asks to join.
   if (located.ledger === undefined && options.isMember)
     throw privacyError({ code: 'PRIVACY_LEDGER_MISSING', ledger: located.path, namedBy: data })

@@ -143,6 +143,8 @@ async function removeUnfinishedFiles(data: string): Promise<void> {
   for (const name of await readdir(resolve(data))) {
     const path = join(data, name)
     if (name.endsWith(`.${killed.pid}.tmp`)) await rm(path, { force: true })
+    // NFS gives such a name to a file that is deleted while open, as scratch files are. It refuses if one still is.
+    else if (/^\.nfs[\da-f]{24}$/.test(name)) await rm(path).catch(() => {})
     else if (name.startsWith(unfinishedPrefix(killed.pid))) {
       for (const file of await readdir(path)) await rm(join(path, file))
       await rmdir(path)

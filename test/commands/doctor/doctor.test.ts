@@ -3,7 +3,12 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { describeEngines, describeReach, type ReportFinding } from '../../../src/commands/doctor/checks.ts'
+import {
+  checkMemory,
+  describeEngines,
+  describeReach,
+  type ReportFinding,
+} from '../../../src/commands/doctor/checks.ts'
 import { type CheckResult, doctor } from '../../../src/commands/doctor/doctor.ts'
 import { judgeWaiting } from '../../../src/commands/doctor/trainer.ts'
 import { exitCodes } from '../../../src/commands/shared/exit-codes.ts'
@@ -60,6 +65,10 @@ test('a model that cannot fit into memory or onto the disk is refused', () => {
   requireDisk(machine, 6e7, 'state')
   assert.throws(() => requireMemory(machine, 7e7), { code: 'DAEMON_TOO_LITTLE_MEMORY' })
   assert.throws(() => requireDisk(machine, 7e7, 'state'), { code: 'DAEMON_TOO_LITTLE_DISK' })
+  const verdicts: string[] = []
+  for (const freeMemory of [1e3, undefined])
+    checkMemory({ ...machine, freeMemory }, undefined, (verdict) => verdicts.push(verdict))
+  assert.deepEqual(verdicts, ['warning', 'ok'])
 })
 
 test('the range of an address follows from its network', () => {

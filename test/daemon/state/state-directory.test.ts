@@ -163,8 +163,9 @@ test('a membership reads back unchanged, and an invalid file is refused', async 
 test('the half-written files of a killed peer are removed, even if its process id is in use again', async () => {
   const data = await directory('unfinished')
   await writeFile(join(data, 'lock'), JSON.stringify({ pid: 1, host: hostname(), socket: '' }))
-  for (const name of ['model.safetensors.1.tmp', 'notes.tmp']) await writeFile(join(data, name), '')
+  const leftovers = ['model.safetensors.1.tmp', '.nfs00000000004a01f300000007']
+  for (const name of [...leftovers, 'notes.tmp', '.nfsrc']) await writeFile(join(data, name), '')
   await (await takeLock(data)).release()
-  await assert.rejects(access(join(data, 'model.safetensors.1.tmp')))
-  await access(join(data, 'notes.tmp'))
+  for (const name of leftovers) await assert.rejects(access(join(data, name)))
+  for (const name of ['notes.tmp', '.nfsrc']) await access(join(data, name))
 })
