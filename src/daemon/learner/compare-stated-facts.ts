@@ -32,7 +32,9 @@ export function requireSignedFacts(settings: SwarmSettings, script: Learner | un
   if (!(script instanceof Trainer)) return
   const { facts = {}, warnings } = script
   if (settings.privacy && Object.keys(facts).length > 0)
-    log.warn('a private member publishes no facts, so compare them yourselves', { facts: Object.keys(facts) })
+    log.warn('a private member publishes no facts, so compare them yourselves', {
+      facts: `${Object.keys(facts)}`,
+    })
   // Even a refusal would tell the founder of a private swarm whether it has guessed a fact.
   const signed = (!settings.privacy && settings.scriptModel?.facts) || {}
   const refusalOf = (own: StatedFacts) => {
