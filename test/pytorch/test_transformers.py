@@ -94,8 +94,9 @@ def test_one_train_runs_all_rounds_exactly_as_without_a_swarm(make, swarm, round
     plain = make(**length, logging_steps=1)
     plain.train()
     mock = swarm(1, "evaluate", 2, 3, 4, "end")
-    trainer = make(SwarmCallback(**rounds), test=DATA[:3], **options)
+    trainer = make(SwarmCallback(**rounds, facts={"unit": "mm"}), test=DATA[:3], **options)
     trainer.train()
+    assert "unit" in mock.hello["facts"]
     assert (flat(trainer.model) == flat(plain.model)).all()
     evaluated = mock.reports.pop(1)
     assert (evaluated["samples"], list(evaluated["metrics"])) == (3, ["loss"])
