@@ -1,6 +1,6 @@
 /** Finds network disks that are mounted so that other machines do not see a lock. */
 import { readFileSync, realpathSync } from 'node:fs'
-import { existingParent } from './write-file.ts'
+import { existingParent } from '../../util/write-file.ts'
 
 /** The options of NFS, SMB and Lustre. SQLite takes POSIX locks, so `local_lock=flock` does no harm. */
 const localLocks = /^(?:nolock|local_lock=(?:all|posix)|nobrl|localflock)$/
