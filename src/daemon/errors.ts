@@ -215,7 +215,7 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   DAEMON_WRONG_BACKEND: ({ protocol, backend }) =>
     `Under ${protocol} members compare gradients bit by bit, and the backend ${backend} gives other bits than wasm, which all members use. Leave out --backend, or set it to wasm.`,
   DAEMON_NO_LEARNER: ({ dimension }) =>
-    `The swarm trains a model of ${dimension} parameters that medoid does not have. Start this peer with the founder's --trainer, or from a program that gives runDaemon a learner. A new swarm may name an ONNX file or a built-in model instead.`,
+    `The swarm trains a model of ${dimension} parameters that medoid does not have. Pass --trainer at every start of this peer, or start it from a program that gives runDaemon a learner. A new swarm may name an ONNX file or a built-in model instead.`,
   DAEMON_MODEL_WITHHELD: ({ founder, seconds }) =>
     `No member sent the model file within ${seconds} s. The founder ${founder} has the file, but withholds it or cannot be reached. Ask the founder, and then start this peer again with the same command.`,
   DAEMON_NO_DATASET: () =>

@@ -100,7 +100,7 @@ export const modelSentences: Sentences<ModelProblem> = {
   MODEL_WORKER_DIED: (p) => `The training thread ended unexpectedly (${p.reason}). Start the peer again.`,
   MODEL_WORKER_FAILED: (p) => `The training thread failed: ${p.reason}. Report this error, with the log.`,
   MODEL_TRAINER_EXITED: (p) =>
-    `The trainer ended unexpectedly (${p.how}). ${p.lastLine === '' ? 'It printed nothing' : `Its last line: ${printable(p.lastLine)}`}. To see more, run its command alone, with PYTHONPATH=${p.pythonFolder}.`,
+    `The trainer ended unexpectedly (${p.how}). ${p.lastLine === '' ? 'It printed nothing' : `Its last line: ${printable(p.lastLine)}`}. ${p.lastLine.includes('None') ? 'Without --dataset, medoid.dataset is None. ' : ''}To see more, run its command alone, with PYTHONPATH=${p.pythonFolder}.`,
   MODEL_TRAINER_TOO_SLOW: (p) =>
     `The trainer has not sent "${p.awaited}" within ${p.seconds} s. If it needs longer, set --trainer-timeout.`,
   MODEL_TRAINER_BAD_MESSAGE: (p) =>
