@@ -14,7 +14,12 @@ import { countDuplicates } from './formats/fingerprint.ts'
 import { medicalRemedy } from './formats/medical-formats.ts'
 import type { LocalData, LocalDataOptions, PartSurvey } from './local-data.ts'
 import { openLocalData } from './open-data.ts'
-import { areTestFiles, findingsOfOnlyTestData, sortFiles } from './parts/find-files.ts'
+import {
+  areTestFiles,
+  findingOfMostlyTestData,
+  findingsOfOnlyTestData,
+  sortFiles,
+} from './parts/find-files.ts'
 import { redactFindings } from './redact.ts'
 import { expectedColumns } from './values/table-reader.ts'
 
@@ -65,9 +70,11 @@ export async function reportData(
   const { tables = [] } = train
   const unread = ignored.filter((file) => !tables.includes(file))
   const isAllTest = !test && (areTestFiles(path, read) || areTestFiles(path, tables))
+  const isMostlyTest = test !== undefined && test.samples > train.samples && settings.holdout < 1
   const findings = [
     ...(await findingsOfIgnored(unread, settings)),
     ...(isAllTest ? findingsOfOnlyTestData(settings) : []),
+    ...(isMostlyTest ? [findingOfMostlyTestData(path, read, settings)] : []),
     ...findingsOfPart(train, settings.holdout === 1 ? 'test' : 'training', settings),
     ...(test ? findingsOfPart(test, 'test', settings) : []),
     ...findingsOfClasses(train, test, settings),

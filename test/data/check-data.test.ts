@@ -124,3 +124,11 @@ test('no kind of test data is trained on in silence', async () => {
   )
   assert.match(JSON.stringify(ofFirstReading), /trained on, although .*heartTest/)
 })
+
+test('a name that takes most samples away from training is pointed out', async () => {
+  const path = join(directory, 'ward')
+  await mkdir(path)
+  await writeFile(join(path, 'blood_tests.csv'), 'age,label\n1,a\n2,b\n3,a\n')
+  await writeFile(join(path, 'extra.csv'), 'age,label\n4,a\n5,b\n')
+  assert.match(renderDataReport(await check({}, path)), /warning: Most samples .*: blood_tests\.csv\./)
+})

@@ -111,6 +111,15 @@ export function findingsOfOnlyTestData({ holdout }: Pick<DataSettings, 'holdout'
   return holdout === 1 ? [] : [loggable(warningFinding(text))]
 }
 
+/** The warning for more test than training samples. A name such as `blood_tests.csv` may not mean test data. */
+export function findingOfMostlyTestData(root: string, files: readonly string[], reading: Reading): Finding {
+  const { test } = divideFiles(root, files, { ...reading, isolated: false })
+  const named = test.length > 0 ? `: ${listSome(test.map((file) => relative(root, file)))}` : ''
+  const text = (examples: string) =>
+    `Most samples are not trained on, because they are named or marked as test data${examples}. If that is not intended, remove words such as test from their paths or columns.`
+  return loggable(warningFinding(text(named)), text(''))
+}
+
 /** Whether all `files` are named as test data. The name of `root` counts too, unless a name below it says `train`. */
 export const areTestFiles = (root: string, files: readonly string[]): boolean =>
   files.length > 0 &&
