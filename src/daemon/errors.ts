@@ -237,7 +237,7 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   DAEMON_CANNOT_EVALUATE: ({ peer, isListed }) =>
     isListed
       ? 'This member only evaluates, but its script cannot. Pass a function evaluate to medoid.join.'
-      : `This swarm would train on this peer's data. Ask the founder for a swarm that counts this peer in n, and has membership.evaluators: [${peer}]`,
+      : `This swarm would train on this peer's data. Ask the founder for a swarm without privacy that counts this peer in n, and has membership.evaluators: [${peer}]`,
   DAEMON_OTHER_FACT: ({ facts, member }) =>
     `This peer's script and ${member ? `that of ${member}` : 'the one that founded the swarm'} differ in the ${facts.length > 1 ? 'facts' : 'fact'} ${printable(facts.join(', '), 1024)}. So the same weights may mean different things. Either script may be the wrong one: agree on the values and their order.${member ? '' : " If the founder's must change, it founds a new swarm, with another --data."}`,
   DAEMON_OTHER_FROZEN_WEIGHTS: ({ found, frozen }) =>

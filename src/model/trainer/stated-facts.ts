@@ -1,6 +1,9 @@
 /** Facts that a script states, and that must be equal at all members. python/medoid/_facts.py computes their form. */
 import * as z from 'zod'
 
+/** A shorter sketch has single values. A full one has sums, which may cancel. */
+const fullSketch = 16
+
 const digest = z.string().regex(/^[0-9a-f]{64}$/)
 const fact = z.object({
   /** The SHA-256 of all that must be exactly equal. */
@@ -8,7 +11,7 @@ const fact = z.object({
   /** Facts in other terms, such as translated labels, may mean the same. So they are never refused. */
   terms: digest.optional(),
   /** Numbers that must be equal up to rounding. */
-  sketch: z.array(z.number().min(-1e100).max(1e100)).max(16).default([]),
+  sketch: z.array(z.number().min(-1e100).max(1e100)).max(fullSketch).default([]),
 })
 type Fact = z.infer<typeof fact>
 
@@ -30,8 +33,13 @@ const absoluteTolerance = 1e-7
 
 function isSame(one: Fact, other: Fact | undefined): boolean {
   if (one.digest !== other?.digest || one.sketch.length !== other.sketch.length) return false
-  const distance = Math.hypot(...one.sketch.map((value, i) => value - (other.sketch[i] ?? 0)))
-  return distance <= relativeTolerance * Math.hypot(...one.sketch) + absoluteTolerance
+  const gaps = one.sketch.map((value, i) => Math.abs(value - (other.sketch[i] ?? 0)))
+  const length = Math.hypot(...one.sketch)
+  const isRounding = (gap: number, size: number) => gap <= relativeTolerance * size + absoluteTolerance
+  // A value near 0 may carry the rounding error of larger ones.
+  return gaps.length < fullSketch
+    ? gaps.every((gap, i) => isRounding(gap, Math.abs(one.sketch[i] ?? 0) + length / 100))
+    : isRounding(Math.hypot(...gaps), length)
 }
 
 /** Returns the names of the `wanted` facts that `own` lacks, or has with another value. */
