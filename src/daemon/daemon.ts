@@ -114,15 +114,16 @@ async function prepare(given: CompleteOptions, cleanup: Cleanup) {
     )
   const best = metric && (await openBestRound(data, metric, log))
   const facts = checkBeforeStart(swarm, opened.identity.peer, options)
-  await checkMachineBeforeStart(swarm, options, swarm.plan.evaluators?.has(opened.identity.peer))
+  const isEvaluator = swarm.plan.evaluators?.has(opened.identity.peer)
+  const dataWarnings = await checkMachineBeforeStart(swarm, options, isEvaluator)
   const unusedCard = options.learner === undefined && (await requireEngine(options.backend))
   if (unusedCard) log.warn(unusedCard)
-  return { peer: { ...opened, options }, swarm, facts, best }
+  return { peer: { ...opened, options }, swarm, facts, best, dataWarnings }
 }
 
 async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonReport> {
   const startedAt = performance.now()
-  const { peer, swarm, facts, best } = await prepare(options, cleanup)
+  const { peer, swarm, facts, best, dataWarnings } = await prepare(options, cleanup)
   let votes: RosterControl | undefined
   const { tracker, privacy } = await startStatus(peer, swarm, facts, () => votes)
   const isFounding = options.origin.kind === 'found' && swarm.membership === undefined && swarm.settings.n > 1
@@ -142,7 +143,7 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
   }
   const runs = { run: gathered.membership.signed.roster.run, continued: swarm.settings.continues?.run }
   await openFindings(peer, tracker.findings, rosters, runs)
-  tracker.warnings = () => warningsOf(peer, tracker, pace.warnings)
+  tracker.warnings = () => warningsOf(peer, tracker, [...dataWarnings, ...pace.warnings])
   tracker.setRosterSource(() => rosters.status())
   const outcome = await trainAcrossRosters({
     ...gathered,
@@ -174,11 +175,11 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
 function warningsOf(
   { options: { learner }, names }: PeerContext,
   tracker: StatusTracker,
-  ofPace: readonly CodedError[],
+  further: readonly CodedError[],
 ) {
   const ofRun = tracker.isDone ? tracker.histories.missWarnings() : []
   const ofScript = learner instanceof Trainer ? learner.warnings.all : []
-  const others = [...ofRun, ...ofPace, ...ofScript].map(({ code, message }) => ({ code, message }))
+  const others = [...ofRun, ...further, ...ofScript].map(({ code, message }) => ({ code, message }))
   return [...others, ...tracker.findings.all].map(({ message, ...rest }) => ({
     ...rest,
     message: withoutCredentials(withNames(message, names)),

@@ -76,6 +76,7 @@ export type DaemonProblem =
   | { readonly code: 'DAEMON_NO_LEARNER'; readonly dimension: number }
   | { readonly code: 'DAEMON_MODEL_WITHHELD'; readonly founder: string; readonly seconds: number }
   | { readonly code: 'DAEMON_NO_DATASET' }
+  | { readonly code: 'DAEMON_TRAINS_ON_TEST_DATA'; readonly text: string }
   | { readonly code: 'DAEMON_WRONG_RULE'; readonly setting: string; readonly given?: string | undefined }
   | { readonly code: 'DAEMON_UNFIT_DATA'; readonly path: string; readonly reason: string }
   | { readonly code: 'DAEMON_TOO_LITTLE_MEMORY'; readonly needed: string; readonly found: string }
@@ -218,6 +219,7 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `The swarm trains a model of ${dimension} parameters that medoid does not have. Pass --trainer at every start of this peer, or start it from a program that gives runDaemon a learner. A new swarm may name an ONNX file or a built-in model instead.`,
   DAEMON_MODEL_WITHHELD: ({ founder, seconds }) =>
     `No member sent the model file within ${seconds} s. The founder ${founder} has the file, but withholds it or cannot be reached. Ask the founder, and then start this peer again with the same command.`,
+  DAEMON_TRAINS_ON_TEST_DATA: ({ text }) => text,
   DAEMON_NO_DATASET: () =>
     'This swarm trains on data of the members themselves. Name the file or directory with yours: --dataset PATH.',
   DAEMON_WRONG_RULE: ({ setting, given }) =>

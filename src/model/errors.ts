@@ -138,7 +138,7 @@ export const modelSentences: Sentences<ModelProblem> = {
   MODEL_TRAINER_NAN_OUTPUT: (p) =>
     `The model's output contained NaN at round ${p.step}, so the model may be useless. Check the script's data for NaN, and lower its learning rate.`,
   MODEL_TRAINER_NAN_METRIC: (p) =>
-    `The trainer reported NaN or infinity for ${listOf(p.missing)} at round ${p.step}, so the model may be useless. Check the script's data for NaN, and lower its learning rate.`,
+    `The trainer reported NaN or infinity for ${listOf(p.missing)} ${p.step > 0 ? `at round ${p.step}` : 'before it has trained'}, so the model may be useless. Check the script's data for NaN, and lower its learning rate.`,
   MODEL_TRAINER_NO_MEMORY: (p) =>
     `Cannot share ${p.bytes} bytes with the trainer: ${printable(p.reason)}. Free space in /dev/shm or the temporary folder.`,
   MODEL_TRAINER_NEEDS_UNIX: () =>

@@ -6,11 +6,13 @@ import type { Attack } from '../../attack/parse-attack.ts'
 import { type DataReport, reportData } from '../../data/check-data.ts'
 import type { DataSettings } from '../../data/data-settings.ts'
 import { openLocalData } from '../../data/open-data.ts'
+import { trainsOnTestData } from '../../data/parts/find-files.ts'
 import { redacting } from '../../data/redact.ts'
 import type { PeerId, Step } from '../../mesh/mesh.ts'
 import { isExternal } from '../../model/learner.ts'
 import { Trainer } from '../../model/trainer/trainer.ts'
 import { attackConditionsFor } from '../../protocols/attack-conditions.ts'
+import type { CodedError } from '../../util/coded-error.ts'
 import { CodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
@@ -171,7 +173,8 @@ function requireManyRecords({ classes }: DataSettings, { train, path }: DataRepo
 }
 
 /**
- * Checks this machine and this peer's own data, and logs the findings for the peer's owner.
+ * Checks this machine and this peer's own data, and logs the findings for the peer's owner. Returns those that the end
+ * of the run repeats.
  *
  * @throws DAEMON_TOO_LITTLE_MEMORY, DAEMON_TOO_LITTLE_DISK, and the errors of `checkOwnData`
  */
@@ -186,19 +189,21 @@ export async function checkMachineBeforeStart(
     ...choice
   }: Pick<CompleteOptions, 'stream' | 'attack' | 'data' | 'learner' | 'dataset' | 'commonTest' | 'log'>,
   isEvaluator = false,
-): Promise<void> {
+): Promise<CodedError[]> {
   const machine = await readMachine(data)
   requireMemory(machine, swarm.plan.dimension)
   // A returning member already has its files. While the disk is full, it trains without saving them.
   if (swarm.membership === undefined) requireDisk(machine, swarm.plan.dimension, data)
   const warning = streamingWarning(swarm, choice, machine.freeDisk)
   if (warning !== undefined) log.warn(warning)
-  if (learner !== undefined) return
+  if (learner !== undefined) return []
   const isRedacted = swarm.settings.privacy !== undefined
   const report = await checkOwnData(swarm, dataset, { isRedacted, isTest: isEvaluator })
   if (!isEvaluator) requireOneBatch(swarm, report)
   for (const { text } of report?.findings ?? []) log.warn(text)
   if (commonTest !== undefined) await checkOwnData(swarm, commonTest, { isTest: true, isRedacted })
+  const lasting = report?.findings.filter(({ text }) => text === trainsOnTestData) ?? []
+  return lasting.map(({ text }) => daemonError({ code: 'DAEMON_TRAINS_ON_TEST_DATA', text }))
 }
 
 /**

@@ -104,12 +104,12 @@ export const onlyTestData = (root: string): Error =>
     'all its samples are marked for testing. Remove words such as test from their paths or columns',
   )
 
-/** The warning for any other member with such samples. It trains on them, unless all are held out. */
-export function findingsOfOnlyTestData({ holdout }: Pick<DataSettings, 'holdout'>): Finding[] {
-  const text =
-    'All samples are named or marked as test data, and they are trained on, because there are no others. To keep them for testing, add training data, or join with --evaluate-only. Otherwise remove words such as test from their paths or columns.'
-  return holdout === 1 ? [] : [loggable(warningFinding(text))]
-}
+export const trainsOnTestData =
+  'All samples are named or marked as test data, and they are trained on, because there are no others. To keep them for testing, add training data, or join with --evaluate-only. Otherwise remove words such as test from their paths or columns.'
+
+/** The warning for a member without privacy whose samples are all marked so. It trains on them, unless all are held out. */
+export const findingsOfOnlyTestData = ({ holdout }: Pick<DataSettings, 'holdout'>): Finding[] =>
+  holdout === 1 ? [] : [loggable(warningFinding(trainsOnTestData))]
 
 /** The warning for more test than training samples. A name such as `blood_tests.csv` may not mean test data. */
 export function findingOfMostlyTestData(root: string, files: readonly string[], reading: Reading): Finding {

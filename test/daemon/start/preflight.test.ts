@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { mkdtemp } from 'node:fs/promises'
+import { copyFile, mkdtemp } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -44,4 +44,21 @@ test('common test data may have a column of patients', async () => {
   const swarm = resolveSwarm({ model: 'table', task: { data: 'own' }, data })
   const report = await checkOwnData(swarm, folderOf('bcc3c1fb', 'stored/table.csv'), { isTest: true })
   assert.equal(report?.train?.samples, 600)
+})
+
+test('the report of a member that has trained on test data says so', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'medoid-preflight-'))
+  const dataset = join(folder, 'test.csv')
+  await copyFile(folderOf('bcc3c1fb', 'stored/table.csv'), dataset)
+  const swarm = resolveSwarm({
+    ...{ n: 1, f: 0, model: 'table', task: { data: 'own' }, training: { steps: 1 } },
+    data: { kind: 'table', target: 'outcome' },
+  })
+  const { warnings } = await runDaemon({
+    data: join(folder, 'state'),
+    origin: { kind: 'found', swarm },
+    listen: ['/ip4/127.0.0.1/tcp/0'],
+    dataset,
+  })
+  assert.ok(warnings?.some(({ code }) => code === 'DAEMON_TRAINS_ON_TEST_DATA'))
 })
