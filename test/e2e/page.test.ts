@@ -60,7 +60,9 @@ test("a daemon's page follows the run, names the liar, and survives the daemon's
   await tab.getByText(new RegExp(`The rule ignores [^.]*${liar}`)).waitFor()
   await tab.getByRole('button', { name: `${publisher}` }).waitFor()
   assert.equal(await tab.getByRole('button', { name: `${silent}` }).count(), 0)
-  assert.match(await tab.getByRole('row', { name: new RegExp(`^${liar}`) }).innerText(), /\d [kM]B/)
+  // The table of results follows that of the members.
+  const rows = tab.getByRole('row', { name: new RegExp(`^${liar}`) })
+  assert.match(await rows.first().innerText(), /\d [kM]B/)
   assert.equal(await tab.getByText('Who broke the protocol?').count(), 0)
   const step = await tab.getByText(/^\d+ of 100000$/).innerText()
   await tab.getByText(step, { exact: true }).waitFor({ state: 'detached' })
