@@ -9,6 +9,8 @@ export interface SiteResult {
   readonly measurement?: StepEvaluation | undefined
   readonly self?: boolean
   readonly evaluatesOnly?: boolean | undefined
+  /** The others lack this result. It is not pooled, so that all members show the same figure. */
+  readonly isUnpublished?: boolean | undefined
 }
 
 /** Members choose their own names for metrics, so there could be thousands of columns. */
@@ -20,16 +22,26 @@ const transforms = new Map<string, readonly [(value: number) => number, (mean: n
   ['rootMeanSquaredError', [(value) => value ** 2, Math.sqrt]],
 ])
 
-function rowOf({ name, measurement, evaluatesOnly }: SiteResult) {
+function rowOf({ name, measurement, evaluatesOnly, isUnpublished }: SiteResult) {
   const { step, samples = 0, fromScript } = measurement ?? {}
   const figures = measurement && figuresOf({ ...measurement, common: undefined, neverEvaluates: false })
   const title = evaluatesOnly ? `${name} (only evaluates)` : name
-  return { title, step, samples, fromScript, figures: new Map(Object.entries(figures ?? {})) }
+  const isTest = samples > 0 && fromScript !== 'training'
+  const lack = !measurement
+    ? 'no result'
+    : isUnpublished
+      ? 'not published'
+      : !isTest && 'no count of test samples'
+  return { name, title, step, samples, lack, figures: new Map(Object.entries(figures ?? {})) }
 }
+
+const rowsOf = (sites: readonly SiteResult[]) =>
+  sites.map(rowOf).sort((a, b) => a.title.localeCompare(b.title, 'en', { numeric: true }))
 
 /** Pools the latest tests up to `lastStep`. It leaves out a metric that one lacks, whose count would be another. */
 export function pool(sites: readonly SiteResult[], lastStep: number): DaemonReport['pooled'] {
-  const tests = sites.map(rowOf).filter((row) => row.samples > 0 && row.fromScript !== 'training')
+  const all = rowsOf(sites)
+  const tests = all.filter((row) => !row.lack)
   const step = Math.max(...tests.map((row) => Number(row.step)).filter((one) => one <= lastStep))
   const rows = tests.filter((row) => row.step === step)
   const samples = rows.reduce((sum, row) => sum + row.samples, 0)
@@ -39,7 +51,10 @@ export function pool(sites: readonly SiteResult[], lastStep: number): DaemonRepo
     return [metric, back(parts.reduce((sum, part) => sum + part))]
   })
   const metrics = finiteFigures(Object.fromEntries(means))
-  return rows.length > 1 ? { members: rows.length, step, samples, metrics } : undefined
+  const leftOut = all.flatMap((row) =>
+    rows.includes(row) ? [] : `${row.name} (${row.lack || `step ${row.step}`})`,
+  )
+  return rows.length > 1 ? { members: rows.length, step, samples, metrics, leftOut } : undefined
 }
 
 /** The first row is the header. Returns undefined unless another member's result is known. */
@@ -48,7 +63,7 @@ export function resultsTable(
   { step, leadMetric = '' }: Pick<DaemonStatus, 'step' | 'leadMetric'>,
 ): { readonly table: string[][]; readonly sentences: string[] } | undefined {
   if (!sites.some((site) => !site.self && rowOf(site).figures.size > 0)) return undefined
-  const rows = sites.map(rowOf).sort((a, b) => a.title.localeCompare(b.title, 'en', { numeric: true }))
+  const rows = rowsOf(sites)
   const names = rows.flatMap(({ figures }) => [...figures.keys()])
   const uses = Map.groupBy(names, String)
   const rank = (metric: string) => (metric === leadMetric ? rows.length + 1 : (uses.get(metric)?.length ?? 0))
@@ -56,7 +71,9 @@ export function resultsTable(
   const pooled = pool(sites, step)
   const shown = (value = Number.NaN) => (Number.isFinite(value) ? `${Number(value.toPrecision(4))}` : '-')
   const figures = new Map(Object.entries(pooled?.metrics ?? {}))
-  const all = pooled ? [...rows, { ...pooled, title: `pooled over ${pooled.members}`, figures }] : rows
+  const leftOut = pooled?.leftOut?.join(', ')
+  const title = `pooled over ${pooled?.members}${leftOut ? ` of ${rows.length}` : ''}`
+  const all = pooled ? [...rows, { ...pooled, title, figures }] : rows
   return {
     table: [
       ['member', 'step', 'samples', ...metrics.map((metric) => printable(metric))],
@@ -66,9 +83,11 @@ export function resultsTable(
       ]),
     ],
     sentences: [
+      ...(leftOut ? [`The pooled row leaves out ${leftOut}.`] : []),
+      ...(pooled && pooled.step < step ? [`The pooled row is of step ${pooled.step}, not ${step}.`] : []),
       pooled
         ? 'Pooled is the mean by samples, over the members with a count at that step. For AUC, F1, sensitivity and the like, it is not the figure of all samples together.'
-        : 'Nothing is pooled: that needs two members that report their test samples at the same step.',
+        : 'Nothing is pooled: that needs two members that publish their test samples at the same step.',
       'Nobody can check the figures that others publish.',
     ],
   }

@@ -28,8 +28,10 @@ export const journalSchema = z.object({
       metrics: z.record(z.string(), z.number()),
     })
     .optional(),
-  /** The last results that other members have published, for the model card and for later starts. */
+  /** The last results that members have published, for the model card and for later starts. */
   published: z.record(z.string(), measurementSchema).optional(),
+  /** The codes of the findings that each member has last published about itself. */
+  reported: z.record(z.string(), z.array(z.string())).optional(),
 })
 export type Journal = z.infer<typeof journalSchema>
 

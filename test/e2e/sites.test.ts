@@ -109,18 +109,25 @@ test(
 )
 
 test(
-  'in a swarm that earlier releases can read, another fact is a warning at both members',
+  'in a swarm that earlier releases can read, another fact is a warning at both members; cards have findings',
   withPython,
   async () => {
-    const { init, up } = await sites()
-    await init('--script')
-    const founder = up('Aachen', '--swarm', 's.yaml', '--oldest-member', '0.3.0', ...trainer('ny 0.5 10'))
+    const { file, medoid, init, up } = await sites()
+    await init('--script', ...setFlags(['training.steps=8']))
+    const founder = up('Aachen', '--swarm', 's.yaml', '--oldest-member', '0.3.0', ...trainer('ny 0.1 99'))
     const words = [...(await founder.invitation()).slice(0, 4), ...trainer('yn 0.9 30')]
     const unlisted = up('Bonn', ...words, '--evaluate-only')
     await unlisted.ended()
     assert.match(unlisted.errors, /DAEMON_CANNOT_EVALUATE/)
     assert.match(await up('Bonn', ...words).succeeds(), /^warning .*Aachen.* in the fact "classes"/m)
     assert.match(await founder.succeeds(), /^warning .*Bonn.* in the fact "classes"/m)
+    for (const name of ['Aachen', 'Bonn']) {
+      await medoid('verify', `${name}/record.json`, '--card', `${name}.md`).succeeds()
+      assert.match(
+        await readFile(file(`${name}.md`), 'utf8'),
+        /- Aachen: .* does worse .*\n- Bonn: no finding/,
+      )
+    }
   },
 )
 

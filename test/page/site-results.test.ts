@@ -28,8 +28,16 @@ test('only counted results of one step are pooled, and only metrics that all of 
     'silent,-,-,-,-',
     'trains,9,99,-,-',
     'uncounted,9,-,0,-',
-    'pooled over 2,9,40,0.8,-',
+    'pooled over 2 of 7,9,40,0.8,-',
   ])
+  assert.match(
+    `${sentences}`,
+    /leaves out behind \(step 8\), future .* silent \(no result\), trains \(no count/,
+  )
+  assert.match(
+    `${resultsTable(sites.slice(0, 2), { step: 12 })?.sentences}`,
+    /^The pooled row is of step 9, not 12/,
+  )
   assert.match(`${sentences}`, /AUC.*not the figure of all samples/)
 })
 

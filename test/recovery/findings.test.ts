@@ -28,4 +28,9 @@ test('with f = 0, the others hear a finding only if it is published, and restart
       sound.life.readStatus?.().warnings?.map(({ about }) => about),
       [open.id],
     )
+    // The model card takes its findings from here.
+    for (const { disk } of swarm.machines) {
+      const { reported } = JSON.parse(`${Buffer.from(disk.backUp().get('journal.json') ?? [])}`)
+      assert.deepEqual(reported, { [sound.id]: [], [open.id]: ['FINDING_WORSE'] })
+    }
   }))

@@ -1,4 +1,5 @@
 /** Puts the findings about a record into sections, for the terminal and for a model card in Markdown. */
+import { publishedFindings } from '../../daemon/status/errors.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { resultsTable } from '../../page/site-results.ts'
 import { findLookAlike } from '../../peer/membership/names.ts'
@@ -200,6 +201,7 @@ function resultsBySite(
     .map(({ peer }) => ({
       name: names([peer]),
       self: peer === own?.peer,
+      isUnpublished: !published?.[peer],
       evaluatesOnly: settings.membership.evaluators?.includes(peer),
       measurement: peer === own?.peer ? mine : published?.[peer],
     }))
@@ -207,12 +209,28 @@ function resultsBySite(
   return results && { title: "Results of each member's model on its test data, not signed", ...results }
 }
 
+/** A card is passed on, so it has only what members have published. A removed member's training stays in the model. */
+function reportedFindings(findings: RecordFindings, reported: Journal['reported'] = {}): Section {
+  const names = nameLister(findings)
+  const peers = findings.members.map(({ peer }) => peer)
+  const groups = Map.groupBy(peers, (peer) => {
+    const codes = reported[peer]
+    if (codes === undefined) return 'unknown, because no published check is at hand'
+    const texts = codes.map(
+      (code) => publishedFindings.get(code) ?? 'a finding that this medoid does not know',
+    )
+    return texts.join('; ') || 'no finding'
+  })
+  const sentences = Array.from(groups, ([text, group]) => `${names(group)}: ${text}.`).sort()
+  return { title: 'Findings that members last published about their own data, not signed', sentences }
+}
+
 /** @param result this member's measurement of the model, if there is one */
 export function modelCard(
   findings: RecordFindings,
   sections: readonly Section[],
   result: Journal['result'],
-  published?: Journal['published'],
+  { published, reported }: Pick<Journal, 'published' | 'reported'>,
 ): string {
   const { settings } = findings
   const title = "Results on one member's test data, not signed"
@@ -228,8 +246,10 @@ export function modelCard(
       : { title, table: [['metric', 'value'], ...metrics, ...samples] }
   const text = (raw: string) => safe(raw).replace(/[\\`*_[\]<>|&~$]/g, '\\$&')
   const row = (cells: readonly string[]) => `| ${cells.map(text).join(' | ')} |`
-  const bySite = (!settings.privacy && resultsBySite(findings, result, published)) || []
-  const blocks = [results, bySite, sections]
+  const bySite = settings.privacy
+    ? []
+    : [resultsBySite(findings, result, published) ?? [], reportedFindings(findings, reported)]
+  const blocks = [results, ...bySite, sections]
     .flat()
     .flatMap(({ title, sentences = [], table: [head, ...rows] = [] }) => [
       `## ${title}`,

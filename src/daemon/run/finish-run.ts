@@ -33,8 +33,8 @@ export async function finishRun(
   if (hasModel && isSaved) await record.sign(step)
 
   // 4. Deliver the published metrics, and wait for the others. A restart has no other messages that they need.
-  await tracker.published?.settle()
-  if (!isRepeated) await stayForOthers(options, step, untilOutdated)
+  if (isRepeated) await tracker.published?.settle()
+  else await stayForOthers(options, step, untilOutdated)
 
   // 5. On a full disk, make up for stages 2 and 3. The others must not wait for that.
   if (!isSaved) {
@@ -78,11 +78,9 @@ async function measure(
 async function stayForOthers(options: TrainOptions, step: Step, signal: AbortSignal): Promise<void> {
   const { mesh, swarm, tracker, log } = options
   tracker.enterPhase('done', 'staying for those who are not done')
-  const missing = await waitForFinish(
-    mesh,
-    step,
-    rendezvousOptions(options, swarm.settings.limits.lingerMs, signal),
-  )
+  const { lingerMs } = swarm.settings.limits
+  const wait = () => waitForFinish(mesh, step, rendezvousOptions(options, lingerMs, signal))
+  const missing = await (tracker.published?.finish(wait, lingerMs, signal) ?? wait())
   signal.throwIfAborted()
   logMissing(log, 'done', missing)
   tracker.setWaitingFor([])

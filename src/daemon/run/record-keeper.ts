@@ -292,8 +292,14 @@ export class RecordKeeper {
       journal.hasDiscarded = true
     for (const { peer, size } of [...members, ...formerMembers])
       Object.assign(entryOf(journal, peer), size && { size })
-    for (const { peer, published } of members)
-      if (published) journal.published = { ...journal.published, [peer]: published }
+    const { published } = tracker
+    if (published?.received.size)
+      journal.published = { ...journal.published, ...Object.fromEntries(published.received) }
+    for (const [peer, check] of [
+      ...(published?.checks ?? []),
+      [this.#host.self, published?.own.check] as const,
+    ])
+      if (check) journal.reported = { ...journal.reported, [peer]: check.codes }
     for (const entry of journal.members) entry.name = names?.[entry.peer]
     for (const [peer, proof] of rosters.proofs()) entryOf(journal, peer).equivocation ??= proof
     const growthOf = (key: string, total: number) => {

@@ -105,6 +105,7 @@ async function startHost(
   let opened: Host | undefined
   const onRefused = (refusal: ConnectionRefusal) => {
     // Some members receive the roster earlier than this peer, and use protocols for members at once.
+    if (refusal.code === 'PEER_MEMBERS_ONLY' && !opened?.gater.knowsMembers) return
     const isToBlame = opened?.gater.knowsMembers === true && refusalVerdicts[refusal.code] === 'reject'
     const counter = isToBlame && !excused.has(refusal.code) ? faults : drops
     counter.add(refusalFault(refusal))

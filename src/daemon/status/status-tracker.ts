@@ -306,7 +306,9 @@ export class StatusTracker {
         ...this.histories.of(peer),
         ...this.#patienceWith(peer),
         ...bytes?.get(peer),
-        ...(published?.has(peer) && { published: published.get(peer) }),
+        ...(peer === this.#facts.peer
+          ? Boolean(published?.size) && !published?.has(peer) && { isUnpublished: true }
+          : published?.has(peer) && { published: published.get(peer) }),
       })),
       ...(former.length > 0 && { formerMembers: former }),
       ...(record && { record }),

@@ -219,6 +219,8 @@ const currentStatus = z.object({
        */
       bytesIn: z.number().optional(),
       bytesOut: z.number().optional(),
+      /** True for this peer if only other members publish their metrics. */
+      isUnpublished: z.boolean().optional(),
       /** The member's last measurement on its own data, if it runs with `--publish-metrics`. Nobody can check it. */
       published: testResult.omit({ byClass: true }).extend({ step: z.number() }).optional(),
     }),
@@ -347,7 +349,10 @@ export interface DaemonReport extends DaemonStatus {
   readonly modelPath?: string
   /** The last row of the table of results, which `medoid up` adds. `metrics` includes loss and accuracy. */
   readonly pooled?:
-    | (Record<'members' | 'step' | 'samples', number> & { metrics: Record<string, number> })
+    | (Record<'members' | 'step' | 'samples', number> & {
+        metrics: Record<string, number>
+        leftOut?: string[]
+      })
     | undefined
   /** The best round by the option `best`. */
   readonly best?: KeptRound | undefined

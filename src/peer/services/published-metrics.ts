@@ -42,6 +42,8 @@ type PublishedCheck = z.infer<typeof checkSchema>
 export const resultsSchema = z.object({
   measurement: measurementSchema.optional(),
   check: checkSchema.optional(),
+  /** After the last step: 0 while the sender waits for others, and then how many members it knows to have finished. */
+  finished: z.int().min(0).optional(),
 })
 const protocol = {
   name: 'results',
@@ -68,14 +70,22 @@ const earlierProtocol = {
   answer: z.never(),
 } as const
 
+type Missing = readonly PeerId[]
+
 export interface PublishedMetrics {
-  /** The last measurement that each member has sent. */
+  /** The last measurement that each member has published, this one included. */
   readonly received: Map<PeerId, PublishedEvaluation>
   readonly checks: ReadonlyMap<PeerId, PublishedCheck>
+  readonly own: { readonly check?: PublishedCheck | undefined }
   publish(measurement: PublishedEvaluation): void
   publishCheck(check: PublishedCheck): void
   /** Resolves when the connected members have what was published, or after `metricsTimeoutMs`. */
   settle(): Promise<void>
+  /**
+   * Runs `wait`, and then stays until the connected members have the last results of equally many. A member that has just
+   * returned is connected only to some. Returns the members that are still missing.
+   */
+  finish(wait: () => Promise<Missing>, lingerMs: number, signal: AbortSignal): Promise<Missing>
 }
 
 interface PublishingOptions {
@@ -94,6 +104,7 @@ export async function openPublishedMetrics(
   const namesByPeer = new Map<PeerId, Set<string>>()
   /** The members that have shown that they need no earlier form. */
   const heard = new Set<PeerId>()
+  const finishedAt = new Map<PeerId, number>()
   const own: z.infer<typeof resultsSchema> = {}
   let sending: Promise<unknown> = Promise.resolve()
   let isWarned = false
@@ -110,10 +121,12 @@ export async function openPublishedMetrics(
   }
   const sharing = shareWithMembers(host, protocol, {
     valueFor: () => own,
-    onValue(peer, { measurement, check }) {
+    onValue(peer, { measurement, check, finished }) {
       heard.add(peer)
       if (measurement) received.set(peer, bounded(peer, measurement))
       if (check) checks.set(peer, check)
+      if (finished !== undefined) finishedAt.set(peer, finished)
+      if (own.finished && own.finished <= finishedAt.size) tell({ finished: finishedAt.size + 1 })
     },
   })
   const tell = (news: typeof own) => {
@@ -122,6 +135,10 @@ export async function openPublishedMetrics(
     // A member that publishes nothing never calls, and it may have missed the first call.
     for (const peer of sharing.connected().keys()) if (!heard.has(peer)) sharing.ask(peer)
   }
+  const settle = async () => {
+    const limit = timeoutSignal(metricsTimeoutMs)
+    await Promise.allSettled([sharing.settled(limit), abortable(sending, limit)])
+  }
   await sharing.serve()
   await serveRequests(host, earlierProtocol, async (one, peer) => {
     if (!heard.has(peer)) received.set(peer, bounded(peer, one))
@@ -129,6 +146,7 @@ export async function openPublishedMetrics(
   return {
     received,
     checks,
+    own,
     publish(whole) {
       const measurement = isPublishing && measurementSchema.safeParse(bounded(host.self, whole)).data
       if (!measurement) return
@@ -136,15 +154,24 @@ export async function openPublishedMetrics(
       if (left.length > 0 && !isWarned)
         warn(`only the first ${maxMetricNames} metrics are published, and not ${printable(left.join(', '))}`)
       isWarned ||= left.length > 0
+      received.set(host.self, measurement)
       tell({ measurement })
       const unheard = [...sharing.connected()].filter(([peer]) => !heard.has(peer))
       const earlier = earlierSchema.parse(measurement) as PublishedEvaluation
       sending = Promise.all(unheard.map(([, connection]) => call(connection, earlierProtocol, earlier)))
     },
     publishCheck: (check) => void (isPublishing && tell({ check })),
-    async settle() {
-      const limit = timeoutSignal(metricsTimeoutMs)
-      await Promise.allSettled([sharing.settled(limit), abortable(sending, limit)])
+    settle,
+    async finish(wait, lingerMs, signal) {
+      if (received.size === 0) return wait()
+      tell({ finished: 0 })
+      await settle()
+      const timeout = timeoutSignal(lingerMs)
+      const missing = await wait()
+      tell({ finished: finishedAt.size + 1 })
+      const isAwaited = (peer: PeerId) => finishedAt.has(peer) && finishedAt.get(peer) !== own.finished
+      await sharing.settled(AbortSignal.any([signal, timeout]), { isAwaited })
+      return missing.filter((peer) => !finishedAt.has(peer))
     },
   }
 }

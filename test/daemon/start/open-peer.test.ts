@@ -10,17 +10,17 @@ import { silentLog } from '../../../src/util/log.ts'
 import { HostilePeer } from '../../hostile-peer.ts'
 import { newKey } from '../../peer/loopback.ts'
 
-test('a peer that uses protocols for members is blamed only after the members are known', async (t) => {
+test('a peer that uses protocols for members is logged and blamed only after the members are known', async (t) => {
   const data = await mkdtemp(join(tmpdir(), 'medoid-peer-'))
   const cleanup = new Cleanup()
   t.after(async () => {
     await cleanup.run()
     await rm(data, { recursive: true, force: true })
   })
-  const [refused, blamed] = [Promise.withResolvers<unknown>(), Promise.withResolvers<unknown>()]
+  const [logged, blamed] = [[] as object[], Promise.withResolvers<unknown>()]
   const log = {
     ...silentLog,
-    info: (_: string, fields: object = {}) => 'code' in fields && refused.resolve(fields),
+    info: (_: string, fields: object = {}) => 'code' in fields && logged.push(fields),
     warn: (_: string, fields?: object) => blamed.resolve(fields),
   }
   const options = { data, origin: { kind: 'resume' }, listen: ['/ip4/127.0.0.1/tcp/0'], log } as const
@@ -38,7 +38,9 @@ test('a peer that uses protocols for members is blamed only after the members ar
   }
 
   const early = await connect()
-  assert.deepEqual(await refused.promise, { code: 'PEER_MEMBERS_ONLY', peer: early })
+  const stream = { protocol: 'results', abort: t.mock.fn() }
+  await host.gater.membersOnly(() => assert.fail())(stream as never, { remotePeer: early } as never)
+  assert.deepEqual([logged, stream.abort.mock.callCount()], [[], 1])
   assert.deepEqual(faults.counts(), [])
   host.setMembers((peer) => peer === early)
   const stranger = await connect()

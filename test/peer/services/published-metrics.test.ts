@@ -36,7 +36,7 @@ test('metrics of any name and range arrive, and a member that does not publish a
   alice.publish({ ...sent, ...{ byClass: ['stays here'] } })
   await alice.settle()
   assert.deepEqual([...bob.received], [[alice.host.self, sent]])
-  assert.equal(alice.received.size, 0)
+  assert.deepEqual(alice.received, bob.received)
   assert.deepEqual([...bob.host.meter.bytesByPeer()], [[alice.host.self, bob.host.bytes()]])
   assert.deepEqual([...alice.host.meter.bytesByPeer()], [[bob.host.self, alice.host.bytes()]])
 })
