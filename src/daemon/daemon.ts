@@ -78,7 +78,7 @@ export interface CheckedStart {
 export async function checkStart(options: DaemonOptions): Promise<CheckedStart> {
   const cleanup = new Cleanup()
   try {
-    const { peer, swarm } = await prepare(completeOptions(options), cleanup)
+    const { peer, swarm } = await prepare(completeOptions(options), cleanup, { isDry: true })
     await openPrivacy(peer, swarm, { isDry: true })
     return { swarm, peer: peer.identity.peer, learner: peer.options.learner }
   } finally {
@@ -87,7 +87,7 @@ export async function checkStart(options: DaemonOptions): Promise<CheckedStart> 
 }
 
 /** Finds the swarm, and checks that this peer can take part. */
-async function prepare(given: CompleteOptions, cleanup: Cleanup) {
+async function prepare(given: CompleteOptions, cleanup: Cleanup, { isDry = false } = {}) {
   const metric = given.best === undefined ? undefined : parseBestMetric(given.best)
   const opened = await findMembersNearby(await openPeer(given, cleanup))
   const found = await findSwarm({ ...opened, origin: await settleModel(opened) })
@@ -97,7 +97,7 @@ async function prepare(given: CompleteOptions, cleanup: Cleanup) {
   const name = await ownName(data, found.settings, opened.identity.peer, given.name)
   if (name !== undefined) names.set(opened.identity.peer, name)
   const options = { ...opened.options, name, learner: given.learner ?? (await given.learnerFor?.(found)) }
-  requireSignedFacts(found.settings, options.learner, log)
+  await requireSignedFacts(found.settings, options.learner, opened, isDry)
   const reading = await settleReadingOfRun(withOwnRule(found, given.ownRule), data, log)
   const swarm = await restoreScriptModel(reading, options.learner, {
     data,

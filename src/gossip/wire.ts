@@ -14,6 +14,7 @@ export const wireVersion = 2
 
 export type ProtocolName =
   | 'admission'
+  | 'blocks'
   | 'datagram'
   | 'dial-back'
   | 'direct'
@@ -23,6 +24,7 @@ export type ProtocolName =
   | 'metrics'
   | 'named-admission'
   | 'note'
+  | 'packed-pull'
   | 'process'
   | 'pull'
   | 'results'

@@ -98,6 +98,8 @@ test(
       /Bonn \(only evaluates\) +3 +30 +0.9 +30\n +pooled over 2 +3 +40 +0.8 +30\n/,
     )
     assert.match(founder.errors, named)
+    assert.match(founder.errors, /says that it cannot join: .* the fact "classes"/)
+    assert.match(founder.errors, /that of .* "unit" \(here .*mm.*, there not stated\)/)
     const { pooled } = await readReport(file('Aachen'))
     assert.deepEqual([pooled?.samples, pooled?.metrics.auroc], [40, 0.8])
     assert.doesNotMatch(await readFile(file('Bonn/swarm.json'), 'utf8'), /'mm'/)

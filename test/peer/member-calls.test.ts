@@ -1,13 +1,17 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { systemClock } from '../../src/peer/base/system.ts'
 import { createHost, type Host } from '../../src/peer/host/host.ts'
 import { processProtocol, watchDuplicateKeys } from '../../src/peer/membership/duplicate-key.ts'
 import { call } from '../../src/peer/membership/json-call.ts'
+import { patchFile, serveBlocks } from '../../src/peer/services/file-blocks.ts'
 import { fetchInParts, minPartBytes } from '../../src/peer/services/file-parts.ts'
 import { fileFetcher, serveFiles } from '../../src/peer/services/member-files.ts'
+import { makeTemporaryDirectory } from '../../src/util/temporary-directory.ts'
 
 async function startHost(t: TestContext): Promise<Host> {
   const host = await createHost({ key: await generateKeyPair('Ed25519'), listen: ['/ip4/127.0.0.1/tcp/0'] })
@@ -66,4 +70,30 @@ test('two members each send a part of a large file, and one without the file sen
   const received = await fetchInParts(peers, request, { fetchFile: fileFetcher(client), clock: systemClock })
   assert.ok(Buffer.from(file).equals(received.file))
   assert.deepEqual(new Set(received.parts.map(({ peer }) => peer)), new Set(peers.slice(0, 2)))
+})
+
+test('only the blocks that differ travel, also across a break, unless most differ or the sender is older', async (t) => {
+  const [server, earlier, client] = await Promise.all([startHost(t), startHost(t), startHost(t)])
+  await using directory = await makeTemporaryDirectory('blocks')
+  const [path, file] = [join(directory.path, 'model'), randomBytes(2 ** 20 + 100)]
+  await writeFile(path, file)
+  const readBlocks = await serveBlocks(server, path, file.length)
+  let sent = 0
+  await serveFiles(server, async function* (_, offset, blocks = '') {
+    for await (const piece of readBlocks(blocks, offset)) {
+      sent += piece.length
+      yield piece
+    }
+  })
+  await serveFiles(earlier, () => [])
+  await Promise.all([dial(client, server), dial(client, earlier)])
+  const own = Buffer.from(file)
+    .fill(0, 70_000, 70_100)
+    .fill(0, 2 ** 20)
+  assert.equal(await patchFile(client, [earlier.self], own, t.signal), undefined)
+  assert.equal(await patchFile(client, [server.self], randomBytes(file.length), t.signal), undefined)
+  assert.ok(file.equals((await patchFile(client, [server.self], own, t.signal)) ?? own))
+  assert.equal(sent, 65_536 + 100)
+  const resumed = Buffer.concat(await Array.fromAsync(readBlocks('01011', 65_536 + 9)))
+  assert.ok(resumed.equals(file.subarray(3 * 65_536 + 9, 5 * 65_536)))
 })

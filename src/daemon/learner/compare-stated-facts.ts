@@ -6,11 +6,15 @@
 import type { Learner } from '../../model/learner.ts'
 import { differingFacts, type StatedFacts, sharedFactsSchema } from '../../model/trainer/stated-facts.ts'
 import { Trainer } from '../../model/trainer/trainer.ts'
+import { timeoutSignal } from '../../peer/base/own-time.ts'
 import type { Host } from '../../peer/host/host.ts'
-import { maxStatedFactsBytes } from '../../peer/limits.ts'
+import { maxStatedFactsBytes, maxStrangers } from '../../peer/limits.ts'
+import { fetchDocument } from '../../peer/membership/admission-client.ts'
 import { shareWithMembers } from '../../peer/services/share-with-members.ts'
+import { printable } from '../../util/coded-error.ts'
 import type { Log } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
+import type { PeerContext } from '../start/open-peer.ts'
 import type { SwarmSettings } from '../swarm/swarm-schema.ts'
 
 const protocol = {
@@ -20,15 +24,21 @@ const protocol = {
   maxBytes: maxStatedFactsBytes,
 } as const
 
-function otherFacts(own: StatedFacts, names: readonly string[], member?: string) {
+function otherFacts(own: StatedFacts, names: readonly string[], member?: string, theirs?: StatedFacts) {
   const facts = names.map(
-    (name) => `"${name}" (here ${own[name] ? (own[name].preview ?? 'another') : 'not stated'})`,
+    (name) =>
+      `"${name}" (here ${own[name] ? (own[name].preview ?? 'another') : 'not stated'}${theirs && !theirs[name] ? ', there not stated' : ''})`,
   )
   return daemonError({ code: 'DAEMON_OTHER_FACT', facts, member })
 }
 
 /** Checks this start of the script, and each later one. @throws DAEMON_OTHER_FACT */
-export function requireSignedFacts(settings: SwarmSettings, script: Learner | undefined, log: Log): void {
+export async function requireSignedFacts(
+  settings: SwarmSettings,
+  script: Learner | undefined,
+  { log, openHost, options: { origin } }: PeerContext,
+  isDry: boolean,
+): Promise<void> {
   if (!(script instanceof Trainer)) return
   const { facts = {}, warnings } = script
   if (settings.privacy && Object.keys(facts).length > 0)
@@ -37,34 +47,56 @@ export function requireSignedFacts(settings: SwarmSettings, script: Learner | un
     })
   // Even a refusal would tell the founder of a private swarm whether it has guessed a fact.
   const signed = (!settings.privacy && settings.scriptModel?.facts) || {}
+  const contradicted = (own: StatedFacts) =>
+    differingFacts(own, signed).find((name) => own[name] && own[name].terms === signed[name]?.terms)
   const refusalOf = (own: StatedFacts) => {
     const names = differingFacts(own, signed)
-    if (names.some((name) => own[name] && own[name].terms === signed[name]?.terms))
-      return otherFacts(own, names)
+    if (contradicted(own)) return otherFacts(own, names)
     if (names.length > 0) warnings.add(otherFacts(own, names))
     return undefined
   }
   script.watchFacts(refusalOf)
   const refusal = refusalOf(facts)
+  const otherFact = contradicted(facts)
+  if (otherFact && origin.kind === 'join' && !isDry) {
+    const request = { ...origin, otherFact, signal: timeoutSignal(3_000) }
+    await fetchDocument((await openHost()).node, request).catch(() => {})
+  }
   if (refusal !== undefined) throw refusal
 }
 
-/** Compares the facts that the founder has not signed with those of the members, until the host closes. */
+/** Logs why a joiner stays away. Anybody can claim that, so the lines are bounded, and name only signed facts. */
+export function stoppedJoinerLog({ scriptModel, membership }: SwarmSettings, log: Log) {
+  const logged = new Set<string>()
+  return (peer: string, fact: string): void => {
+    const isHeard = membership.peers.includes(peer) || logged.size < maxStrangers
+    if (!isHeard || logged.has(peer + fact) || !Object.hasOwn(scriptModel?.facts ?? {}, fact)) return
+    logged.add(peer + fact)
+    log.warn(
+      `${peer} says that it cannot join: its script and the founder's differ in the fact "${printable(fact)}". Agree on the value with its operator.`,
+    )
+  }
+}
+
+/** Compares this script's facts with those of the members, until the host closes. */
 export async function compareStatedFacts(
   host: Host,
   settings: SwarmSettings,
   script?: Learner,
 ): Promise<void> {
   if (!(script instanceof Trainer) || settings.privacy) return
-  const unsigned = Object.entries(script.facts ?? {}).filter(([name]) => !settings.scriptModel?.facts?.[name])
-  const own = Object.fromEntries(unsigned)
+  const [own, signed] = [script.facts ?? {}, settings.scriptModel?.facts ?? {}]
+  const wanted = { ...own, ...signed }
+  const warned = differingFacts(own, signed)
   const sharing = shareWithMembers(host, protocol, {
     valueFor: () => sharedFactsSchema.parse(own),
     onValue(member, theirs) {
-      const names = differingFacts(own, theirs).filter((name) => Object.hasOwn(own, name))
-      if (names.length > 0) script.warnings.add(otherFacts(own, names, member), member)
+      const names = differingFacts(theirs, wanted).filter((name) =>
+        Object.hasOwn(signed, name) ? !warned.includes(name) : Object.hasOwn(theirs, name),
+      )
+      if (names.length > 0) script.warnings.add(otherFacts(own, names, member, theirs), member)
     },
   })
   await sharing.serve()
-  if (unsigned.length > 0) sharing.changed()
+  if (Object.keys(wanted).length > 0) sharing.changed()
 }

@@ -26,12 +26,16 @@ import { outputsFor } from '../../model/training/choose-loss.ts'
 import { firstGraphParts } from '../../model/training/first-graph.ts'
 import { isModelFile, openModel } from '../../model/training/open-model.ts'
 import { pictureSizeOf, warningsOfFile } from '../../model/use/export-warnings.ts'
+import { timeoutSignal } from '../../peer/base/own-time.ts'
+import type { Host } from '../../peer/host/host.ts'
+import { patchFile } from '../../peer/services/file-blocks.ts'
 import { fetchInParts, minPartBytes } from '../../peer/services/file-parts.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
 import { inSlices } from '../../util/block-pass.ts'
 import { sha256, sha256OfPieces, toHex } from '../../util/digest.ts'
 import { valueAt } from '../../util/settings-table.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'
+import { bytesOf } from '../../util/typed-array.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { daemonError } from '../errors.ts'
 import { fileTimeoutMs, startTimeoutMs } from '../recovery/handover.ts'
@@ -300,14 +304,29 @@ export async function receiveFirstModel(
 export async function receiveScriptModel(
   mesh: Mesh,
   { settings, hasFirstModel }: ResolvedSwarm,
-  { script, data, onDoing, ...options }: ReceiveFirstModelOptions & { readonly script: ExternalLearner },
+  {
+    script,
+    host,
+    data,
+    onDoing,
+    ...options
+  }: ReceiveFirstModelOptions & { script: ExternalLearner; host: Host },
 ): Promise<void> {
   if (hasFirstModel || !sendsScriptModel(settings)) return
   onDoing('receiving the model')
   // The size is that of this member's own model, whatever the founder has signed.
   const signed = { ...settings, modelFile: modelFileOf(script) }
   const verify = async (file: Uint8Array) => (await digestOfScriptModel(script, file)) === settings.firstModel
-  await keepScriptModel(data, script, await fetchFirstModel(mesh, signed, { ...options, verify }))
+  const patchOwn = async (own: Float32Array) => {
+    const others = mesh.members.flatMap(({ peer }) => (peer === mesh.self ? [] : peer))
+    const limit = AbortSignal.any([options.signal, timeoutSignal(fileTimeoutMs(own.byteLength))])
+    const file = await patchFile(host, others, bytesOf(own), limit).catch(() => undefined)
+    return file && (await verify(file)) && file
+  }
+  // A small model is not worth the round trips. Which blocks a private member has may depend on its records.
+  const patched = signed.modelFile.bytes >= 2 ** 20 && !settings.privacy && (await script.readParameters?.(patchOwn))
+  const file = patched || (await fetchFirstModel(mesh, signed, { ...options, verify }))
+  await keepScriptModel(data, script, file)
 }
 
 function isOnDisk(path: string, modelFile: SwarmSettings['modelFile']): Promise<boolean> {

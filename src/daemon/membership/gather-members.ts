@@ -14,6 +14,7 @@ import type { RosterHistory } from '../../peer/membership/roster-history.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { logLineOf } from '../../util/log.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'
+import { stoppedJoinerLog } from '../learner/compare-stated-facts.ts'
 import { keepForeignResults } from '../state/kept-results.ts'
 import {
   type ChangeRequest,
@@ -79,6 +80,7 @@ export async function gatherMembers(options: GatherMembersOptions): Promise<Gath
       .slice(0, maxAddresses),
     onPresent,
     onProblem,
+    onOtherFact: stoppedJoinerLog(swarm.settings, options.log),
   })
   host.gater.setExpected((peer) => server.isExpected(peer))
   if (swarm.membership === undefined) await server.open()

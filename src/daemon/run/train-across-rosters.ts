@@ -9,6 +9,7 @@ import { modelShape, readModel } from '../../model/files/model-file.ts'
 import { isExternal, type Learner, wrapLearner } from '../../model/learner.ts'
 import type { Libp2pMesh } from '../../peer/libp2p-mesh.ts'
 import type { ChangedRoster } from '../../peer/membership/roster-history.ts'
+import { serveBlocks } from '../../peer/services/file-blocks.ts'
 import { type FetchFile, fileFetcher, serveFiles } from '../../peer/services/member-files.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
 import { maxAttackersByRole } from '../../protocols/roles.ts'
@@ -130,12 +131,14 @@ export async function trainAcrossRosters(admitted: AdmittedPeer): Promise<Outcom
     stored: await readStoredStep(peer.data, admitted.membership),
   }
   await run.record.open()
-  const read = handoverFiles(
-    peer.data,
-    () => run.kept.latest,
-    sendsScriptModel(admitted.swarm.settings) ? scriptModelPath(peer.data) : undefined,
-  )
-  await serveFiles(host, (name, at) => (name === 'final-weights' ? run.record.weights(at) : read(name, at)))
+  const { settings } = admitted.swarm
+  const firstModel = sendsScriptModel(settings) ? scriptModelPath(peer.data) : undefined
+  const read = handoverFiles(peer.data, () => run.kept.latest, firstModel)
+  const readBlocks = firstModel && (await serveBlocks(host, firstModel, settings.modelFile.bytes))
+  await serveFiles(host, (name, at, blocks) => {
+    if (blocks && readBlocks) return readBlocks(blocks, at)
+    return name === 'final-weights' ? run.record.weights(at) : read(name, at)
+  })
   const cleanup = new Cleanup()
   peer.cleanup.add(() => cleanup.run())
   peer.cleanup.add(() => run.learnerCleanup.run())
@@ -299,7 +302,8 @@ async function loadLearner(run: Run, term: Term): Promise<OpenedLearner> {
     fetchFile,
     signal: term.lifetime.signal,
   }
-  if (own && isExternal(own)) await receiveScriptModel(mesh, swarm, { ...receiving, script: own })
+  if (own && isExternal(own))
+    await receiveScriptModel(mesh, swarm, { ...receiving, script: own, host: await run.peer.openHost() })
   const file =
     own !== undefined || swarm.modelKind !== 'file'
       ? undefined

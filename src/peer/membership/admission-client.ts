@@ -57,6 +57,8 @@ export interface FetchDocumentOptions {
   readonly swarmId?: string
   /** The id of the swarm that `swarmId` continues. A member that still answers with that one is asked again. */
   readonly earlierId?: string
+  /** Tells the member which signed fact stops this peer. Only releases that sign facts know this field. */
+  readonly otherFact?: string
   /** Called when the first attempt fails and will be retried, and again whenever the error code changes. */
   readonly onRetry?: (problem: CodedError) => void
   readonly signal: AbortSignal
@@ -81,9 +83,9 @@ async function fetchOnce(
   options: FetchDocumentOptions,
 ): Promise<SwarmDocument> {
   const signal = AbortSignal.any([options.signal, AbortSignal.timeout(answerTimeoutMs)])
-  const peer = peerOf(target)
+  const [peer, { otherFact }] = [peerOf(target), options]
   try {
-    for await (const answer of request(host, [target], { ask: 'document' }, signal)) {
+    for await (const answer of request(host, [target], { ask: 'document', otherFact }, signal)) {
       if (answer.is !== 'document')
         throw peerError({ code: 'PEER_BAD_ANSWER', peer, reason: 'it did not send the swarm document' })
       if (swarmIdOf(answer.document) === options.earlierId) {

@@ -48,7 +48,7 @@ export interface CompleteSwarm {
 const addresses = z.array(z.string().max(256)).max(maxAddresses)
 
 export const joinerRequestSchema = z.discriminatedUnion('ask', [
-  z.strictObject({ ask: z.literal('document') }),
+  z.strictObject({ ask: z.literal('document'), otherFact: z.string().max(64).optional() }),
   z.strictObject({
     ask: z.literal('admission'),
     swarmId: digestSchema,

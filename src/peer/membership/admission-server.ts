@@ -64,6 +64,8 @@ export interface AdmissionServerOptions {
   readonly onPresent?: (present: number, absent: readonly PeerId[]) => void
   /** Called when a stranger sends an invalid request. */
   readonly onProblem?: (problem: CodedError) => void
+  /** Called when a peer says that its script contradicts a fact of the settings. */
+  readonly onOtherFact?: (peer: PeerId, fact: string) => void
 }
 
 /**
@@ -185,6 +187,8 @@ export class AdmissionServer {
     try {
       const request = await receiveRequest(stream, AbortSignal.timeout(admissionRequestTimeoutMs))
       endReading(stream, () => this.#report(peer, new Error('it sent more than its request')))
+      if (request.ask === 'document' && request.otherFact)
+        this.#options.onOtherFact?.(peer, request.otherFact)
       const earlier = this.#joiners.get(peer)
       if (earlier !== undefined && request.ask === 'admission' && earlier.process !== request.process) {
         earlier.probe ??= this.#probe(peer, earlier)

@@ -23,18 +23,26 @@ import type { Host } from '../host/host.ts'
 import { callTimeoutMs, fileAllowance, fileFrameBytes, firstPauseMs, lastPauseMs } from '../limits.ts'
 import { serveRequests, withRequest } from '../membership/json-call.ts'
 
+/** The blocks in which first models are compared (file-blocks.ts). A request has one character for each. */
+export const maxFileBlocks = 1024
+
 export const fileProtocol = {
   name: 'file',
   request: z.strictObject({
     name: z.enum(['first-model', 'data-facts', 'latest-model', 'final-weights']),
     offset: z.int().min(0),
+    blocks: z.string().max(maxFileBlocks).optional(),
   }),
-  maxBytes: 128,
+  maxBytes: 128 + maxFileBlocks,
 } as const
 export type FileName = z.infer<typeof fileProtocol.request>['name']
 
 /** Returns the content of a file from `offset` on, in pieces. Throws if this member does not have the file. */
-export type ReadFile = (name: FileName, offset: number) => Iterable<Uint8Array> | AsyncIterable<Uint8Array>
+export type ReadFile = (
+  name: FileName,
+  offset: number,
+  blocks?: string,
+) => Iterable<Uint8Array> | AsyncIterable<Uint8Array>
 
 /** A range of a file that is being downloaded. */
 export interface FilePart {
@@ -51,6 +59,8 @@ export interface FileRequest {
   readonly maxBytes: number
   /** The only range to download, of a file that has exactly `maxBytes` bytes. @default the whole file */
   readonly part?: FilePart
+  /** A 1 for each block to download. Only a member that serves their digests knows this field. */
+  readonly blocks?: string
   /** Called with the size of each piece that arrives. */
   readonly onBytes?: (bytes: number) => void
   readonly signal: AbortSignal
@@ -63,13 +73,13 @@ export type FetchFile = (peer: PeerId, request: FileRequest) => Promise<Uint8Arr
 export async function serveFiles(host: Host, read: ReadFile): Promise<void> {
   const serving = new Map<PeerId, Stream>()
   const requests = new Map<PeerId, LeakyBucket>()
-  await serveRequests(host, fileProtocol, async ({ name, offset }, peer, stream) => {
+  await serveRequests(host, fileProtocol, async ({ name, offset, blocks }, peer, stream) => {
     serving.get(peer)?.abort(new Error('the member asks for another file'))
     serving.set(peer, stream)
     const usage = requests.get(peer) ?? new LeakyBucket()
     requests.set(peer, usage)
     let isNeeded: boolean | undefined
-    for await (const piece of read(name, offset)) {
+    for await (const piece of read(name, offset, blocks)) {
       isNeeded ??= usage.take(1, fileAllowance, systemClock.now())
       for (const frame of framesOf(piece)) {
         host.work.reward(peer, isNeeded ? frame.length : -frame.length)
@@ -92,7 +102,7 @@ interface Download {
 
 export function fileFetcher({ node, work }: Host): FetchFile {
   return async (peer, request) => {
-    const { name, part, signal } = request
+    const { name, part, blocks, signal } = request
     const onBytes = (bytes: number) => {
       work.reward(peer, bytes)
       request.onBytes?.(bytes)
@@ -109,7 +119,7 @@ export function fileFetcher({ node, work }: Host): FetchFile {
         )
       const file =
         connection &&
-        (await withRequest(connection, 'file', { name, offset: (part ?? download).length }, read))
+        (await withRequest(connection, 'file', { name, offset: (part ?? download).length, blocks }, read))
       signal.throwIfAborted()
       if (file !== undefined) return file
       await systemClock.sleep(pauseMs, { signal })

@@ -18,6 +18,7 @@ import { verifyDocument } from '../../../src/peer/membership/swarm-document.ts'
 import { helloSchema } from '../../../src/peer/messages/greeter.ts'
 import { dialableAddresses } from '../../../src/peer/network/addresses.ts'
 import { parseInvitation } from '../../../src/peer/network/invitation.ts'
+import { blocksProtocol } from '../../../src/peer/services/file-blocks.ts'
 import { fileProtocol } from '../../../src/peer/services/member-files.ts'
 import { noteSchema } from '../../../src/peer/services/member-notes.ts'
 import { measurementSchema, resultsSchema } from '../../../src/peer/services/published-metrics.ts'
@@ -83,4 +84,5 @@ export const fuzz = oneOf(
   frame(noteSchema),
   frame(resultsSchema),
   frame(sharedFactsSchema),
+  frame(blocksProtocol.answer),
 )
