@@ -76,6 +76,8 @@ export class PublishedPositions {
    * peer's updates.
    */
   readonly #requests = new Map<PeerId, { readonly step: Step; readonly end: AbortController }>()
+  /** The step of each peer's latest invalid update, which is not taken a second time. */
+  readonly #refused = new Map<PeerId, Step>()
   #arrival = Promise.withResolvers<void>()
   /** Settles when the latest work of the store has ended. */
   #lastWork: Promise<unknown> = Promise.resolve()
@@ -122,7 +124,8 @@ export class PublishedPositions {
   }
 
   take(peer: PeerId, step: Step, update: Update): void {
-    if (step > this.#positionOf(peer).step) this.#updates.get(peer)?.set(step, update)
+    if (step > this.#positionOf(peer).step && step !== this.#refused.get(peer))
+      this.#updates.get(peer)?.set(step, update)
     this.#wake()
   }
 
@@ -138,6 +141,15 @@ export class PublishedPositions {
     return undefined
   }
 
+  /** Applies the updates of `step` while others are still on their way, so that `after` has little left to do. */
+  async applyOnArrival(step: Step, signal: AbortSignal): Promise<never> {
+    for (;;) {
+      const arrival = this.#arrival
+      await this.#applyAll(step, signal)
+      await abortable(arrival.promise, signal)
+    }
+  }
+
   /**
    * Returns the members' positions after `step`, in the order of the member list. Waits until at least `minimum`
    * positions are known. Members whose updates are still missing are left out.
@@ -151,8 +163,7 @@ export class PublishedPositions {
     for (const request of this.#requests.values()) if (request.step < step - updateWindow) request.end.abort()
     for (;;) {
       const arrival = this.#arrival
-      // The own update comes first, because it frees a position without taking one.
-      await this.#apply(new Set([this.#mesh.self, ...this.#updates.keys()]), step, signal)
+      await this.#applyAll(step, signal)
       // An update that has arrived meanwhile would look like one after a gap.
       if (arrival !== this.#arrival) continue
       const moved = this.trainers.flatMap((peer) => {
@@ -182,6 +193,11 @@ export class PublishedPositions {
     await this.#apply([peer], step)
     const position = this.#positionOf(peer)
     return position.step >= step ? position.vector : undefined
+  }
+
+  /** The own update comes first, because it frees a position without taking one. */
+  #applyAll(step: Step, signal: AbortSignal): Promise<void> {
+    return this.#apply(new Set([this.#mesh.self, ...this.#updates.keys()]), step, signal)
   }
 
   /** Applies the updates of `peers` that are due by `step`. */
@@ -232,6 +248,7 @@ export class PublishedPositions {
     this.#updates.get(peer)?.delete(step)
     if (next?.digest !== update.after) {
       const kind = next === undefined ? fault : 'AGREEMENT_WRONG_PAYLOAD'
+      this.#refused.set(peer, step)
       this.#mesh.blame({ peer, kind, tag: { ...updateTags, step } })
       return false
     }

@@ -135,7 +135,11 @@ async function exchangeUpdates(
       ...averagingWait(wait, { expected: from.length, f, minimum: rule.minimum(f) }),
       ...{ from, codec: positions.decoder, maySkip: true, ...waitingCallback(onProgress, tag), signal },
     })
-    const result = await Promise.race([gathered, positions.waitForStep(step + 2, f + 1, signal)])
+    const result = await Promise.race([
+      gathered,
+      positions.waitForStep(step + 2, f + 1, signal),
+      positions.applyOnArrival(step, signal),
+    ])
     for (const { peer, value } of result?.received ?? []) positions.take(peer, step, value)
     return result !== undefined
   })

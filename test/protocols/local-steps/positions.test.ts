@@ -138,3 +138,31 @@ test('all answers with a position share frozen memory, which later updates leave
   await moveTo(4)
   assert.deepEqual(answers[0], new Uint8Array(Float32Array.of(3).buffer))
 })
+
+test('an update is applied before the others arrive, and an invalid one is blamed once', async () => {
+  const [mesh = assert.fail(), early = assert.fail(), liar = assert.fail()] = swarm({ n: 4, seed: 1 }).meshes
+  const [moved, blamed]: [unknown[], string[]] = [[], []]
+  const first = positionAt(Float32Array.of(0))
+  const positions = new PublishedPositions(
+    wrapMesh(mesh, {
+      offer: ({ origin }) => void moved.push(origin),
+      blame: ({ peer }) => void blamed.push(peer),
+    }),
+    first,
+    memoryStore(1, { bits: 4 }),
+  )
+  const { payload } = encodeUpdate(first, Float32Array.of(7), { bits: 4 }) ?? assert.fail()
+  const decoded = positions.decoder.decode(payload)
+  const update = 'value' in decoded ? decoded.value : assert.fail()
+  const end = new AbortController()
+  const applying = positions.applyOnArrival(1, end.signal)
+  for (const _ of ['from the listener', 'from the exchange']) {
+    positions.take(early.self, 1, update)
+    positions.take(liar.self, 1, { ...update, after: update.before })
+    positions.take(liar.self, 2, update)
+    await new Promise(setImmediate)
+    assert.deepEqual([moved, blamed], [[early.self], [liar.self]])
+  }
+  end.abort()
+  await assert.rejects(applying, { name: 'AbortError' })
+})
