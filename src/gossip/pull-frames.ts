@@ -15,7 +15,7 @@
  *              1      status: 0 here, 1 absent, 2 busy (the client has too many requests open)
  *              ...    only for status 0: a 32-byte hash for each chunk of the payload
  *     answer to a pull, further frames
- *              one chunk each, from the requested chunk to the last chunk
+ *              one chunk each, from the requested chunk to the last chunk. Under `packed-pull`, see packing.ts
  *
  *     answer to an ask, one frame
  *              1      status, as above. If the message does not exist yet, the server waits for it

@@ -189,6 +189,11 @@ export interface TagDescription {
    * @default false
    */
   readonly isOftenEqual?: boolean
+  /**
+   * True if a lossless code shortens the payload enough to be worth its time. A mesh over sockets then pulls it packed.
+   * @default false
+   */
+  readonly isPackable?: boolean
 }
 
 export type DescribeTag = (tag: Tag) => TagDescription | undefined

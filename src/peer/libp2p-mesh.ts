@@ -11,6 +11,7 @@
  */
 
 import { claimOf } from '../gossip/announcement.ts'
+import { pullProtocols } from '../gossip/packing.ts'
 import type { AskRequest, PullRequest } from '../gossip/pull-frames.ts'
 import { unsignedClaim } from '../gossip/validate.ts'
 import { protocolId } from '../gossip/wire.ts'
@@ -133,7 +134,7 @@ export class Libp2pMesh implements Mesh {
         announcements.handle(announcement, { relay, via: 'direct' }) !== 'reject',
       blame: (fault) => this.blame(fault),
     })
-    await node.handle(protocolId('pull'), gater.membersOnly(pullServer.serve), {
+    await node.handle(pullProtocols, gater.membersOnly(pullServer.serve), {
       maxInboundStreams: maxPullStreams,
       maxOutboundStreams: maxPullStreams,
     })
@@ -264,7 +265,7 @@ export class Libp2pMesh implements Mesh {
     this.#parts.presence.close()
     this.#parts.fetcher.close()
     await this.#parts.datagrams?.close()
-    await this.#options.host.node.unhandle([protocolId('pull'), protocolId('direct'), protocolId('hello')])
+    await this.#options.host.node.unhandle([...pullProtocols, protocolId('direct'), protocolId('hello')])
   }
 
   /**

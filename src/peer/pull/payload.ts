@@ -1,6 +1,6 @@
 /** Payloads that this peer pulls from other members, and the memory that holds the payloads. */
 
-import type { Uint8ArrayList } from 'uint8arraylist'
+import { Uint8ArrayList } from 'uint8arraylist'
 import type { Envelope } from '../../gossip/announcement.ts'
 import {
   type ChunkHashes,
@@ -11,6 +11,7 @@ import {
   payloadDigest,
   sameBytes,
 } from '../../gossip/chunks.ts'
+import { unpackChunk } from '../../gossip/packing.ts'
 import type { Step } from '../../mesh/mesh.ts'
 import { sha256Bytes } from '../../util/digest.ts'
 import type { BytesOrFile, ScratchFile, ScratchSpace } from '../../util/stored-data.ts'
@@ -122,6 +123,11 @@ export class Transfer {
     return this.#written
   }
 
+  /** The length of a chunk, unpacked. */
+  lengthOf(index: number): number {
+    return Math.min(chunkBytes, this.envelope.byteLength - index * chunkBytes)
+  }
+
   /**
    * Counts a chunk that arrived twice because several peers are sending the payload. Returns true if the caller should
    * drop the slower peer, which sent the duplicate.
@@ -150,14 +156,17 @@ export class Transfer {
   }
 
   /**
-   * Checks and stores chunk number `index`. Returns false if the chunk is wrong, or if an earlier chunk is still
-   * missing. A correct duplicate is accepted, but not stored again.
+   * Checks and stores chunk number `index`, which may be packed. Returns false if it is wrong, or if an earlier chunk is
+   * still missing. A correct duplicate is accepted, but not stored again.
    */
-  acceptChunk(index: number, chunk: Uint8ArrayList): boolean {
+  acceptChunk(index: number, frame: Uint8ArrayList): boolean {
     if (this.#payload === undefined || index > this.#nextChunk || index >= this.#chunkCount) return false
     const { bytes, hashes } = this.#payload
     let offset = index * chunkBytes
-    if (chunk.byteLength !== Math.min(chunkBytes, this.envelope.byteLength - offset)) return false
+    const length = this.lengthOf(index)
+    const unpacked = frame.byteLength < length && unpackChunk(frame.subarray(), length)
+    const chunk = unpacked ? new Uint8ArrayList(unpacked) : frame
+    if (chunk.byteLength !== length) return false
     if (!sameBytes(hashChunk(chunk), hashAt(hashes, index))) return false
     if (index < this.#nextChunk) return true
     if ('append' in bytes) {

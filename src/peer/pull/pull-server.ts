@@ -6,7 +6,8 @@
 import { setTimeout } from 'node:timers/promises'
 import type { Connection, Stream } from '@libp2p/interface'
 import { pipe } from 'it-pipe'
-import { chunkCount, loadChunk } from '../../gossip/chunks.ts'
+import { chunkCount, hashAt, loadChunk } from '../../gossip/chunks.ts'
+import { packChunk } from '../../gossip/packing.ts'
 import {
   type AskRequest,
   decodeRequest,
@@ -15,7 +16,9 @@ import {
   type PullRequest,
   type RequestFrame,
 } from '../../gossip/pull-frames.ts'
+import { protocolId } from '../../gossip/wire.ts'
 import type { Fault, Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import { toHex } from '../../util/digest.ts'
 import { unsentBytes } from '../base/internals.ts'
 import { IdleTimer } from '../base/own-time.ts'
 import {
@@ -62,6 +65,9 @@ export interface PullServerOptions {
 /** How long to wait before checking again whether a connection still has too many unsent bytes. */
 const backlogPauseMs: Milliseconds = 10
 
+/** Members pull a payload at about the same time, so a few packed chunks are kept for the next one. */
+const keptPackedChunks = 8
+
 export class PullServer {
   readonly #options: PullServerOptions
   /**
@@ -77,6 +83,8 @@ export class PullServer {
    * member.
    */
   readonly #sent = new WeakMap<Payload, Map<PeerId, number>>()
+  /** By hash, the oldest first. */
+  readonly #packed = new Map<string, Uint8Array>()
 
   constructor(options: PullServerOptions) {
     this.#options = options
@@ -146,31 +154,46 @@ export class PullServer {
     const payload = source.find(request, peer)
     if (payload === undefined) return this.#send(stream, [encodeAnswer('absent')])
     await pipe(
-      answerPieces(payload, request.firstChunk),
-      (pieces) => this.#paced(pieces, payload, stream, connection),
+      this.#pieces(payload, request.firstChunk, peer, stream.protocol === protocolId('packed-pull')),
+      (pieces) => paced(pieces, stream, connection),
       (pieces) => time(writeAll(stream, pieces, this.#options.frameTimeoutMs)),
     )
   }
 
   /**
-   * Yields the pieces of an answer, and pauses whenever the connection has too many unsent bytes. The stream's own flow
-   * control is not enough: a malicious client can grant a huge receive window, or reset the stream while pieces are
-   * still queued.
+   * Yields the answer to a pull: first the hashes of the payload's chunks, then the chunks. Works on one chunk at a time,
+   * so that a slow client ties up little memory. Stops early if this peer discards the payload, because the payload's
+   * memory may then be reused.
    */
-  async *#paced(pieces: AsyncIterable<Uint8Array>, payload: Payload, stream: Stream, connection: Connection) {
-    const peer: PeerId = connection.remotePeer.toString()
-    const sent = this.#sent.get(payload) ?? new Map<PeerId, number>()
-    this.#sent.set(payload, sent)
-    for await (const piece of pieces) {
-      while (stream.status === 'open' && unsentBytes(connection) > maxPayloadBacklogBytes)
-        await setTimeout(backlogPauseMs)
-      const before = sent.get(peer) ?? 0
-      sent.set(peer, before + piece.byteLength)
-      // An honest member can need a payload again after a restart. It pays for further copies.
-      const isNeeded = before < 2 * payload.bytes.byteLength
-      this.#options.work.reward(peer, isNeeded ? piece.byteLength : -piece.byteLength)
-      yield piece
+  async *#pieces(payload: Payload, firstChunk: number, peer: PeerId, isPacked: boolean) {
+    const { bytes, hashes, isForgotten = () => false } = payload
+    this.#account(payload, peer, hashes.length)
+    yield* framePieces(encodeAnswer('here', hashes), pieceBytes)
+    for (let i = firstChunk; i < chunkCount(bytes.byteLength); i++) {
+      const chunk = await loadChunk(bytes, i)
+      if (isForgotten()) return
+      this.#account(payload, peer, chunk.length)
+      const frame = isPacked ? this.#pack(chunk, toHex(hashAt(hashes, i))) : chunk
+      for (const piece of framePieces(frame, pieceBytes, isPacked || !(bytes instanceof Uint8Array))) {
+        if (isForgotten()) return
+        yield piece
+      }
     }
+  }
+
+  #pack(chunk: Uint8Array, hash: string): Uint8Array {
+    const frame = this.#packed.get(hash) ?? packChunk(chunk)
+    const [oldest = hash] = this.#packed.set(hash, frame).keys()
+    if (this.#packed.size > keptPackedChunks) this.#packed.delete(oldest)
+    return frame
+  }
+
+  /** An honest member can need a payload again after a restart. It pays for further copies. */
+  #account(payload: Payload, peer: PeerId, bytes: number): void {
+    const sent = this.#sent.get(payload) ?? new Map<PeerId, number>()
+    const before = sent.get(peer) ?? 0
+    this.#sent.set(payload, sent.set(peer, before + bytes))
+    this.#options.work.reward(peer, before < 2 * payload.bytes.byteLength ? bytes : -bytes)
   }
 
   async #answerAsk(stream: Stream, request: AskRequest, peer: PeerId): Promise<void> {
@@ -187,18 +210,14 @@ export class PullServer {
 }
 
 /**
- * Yields the answer to a pull: first the hashes of the payload's chunks, then the chunks. Copies only one small piece
- * at a time, so that a slow client ties up little memory. Stops early if this peer discards the payload, because the
- * payload's memory may then be reused.
+ * Yields the pieces of an answer, and pauses whenever the connection has too many unsent bytes. The stream's own flow
+ * control is not enough: a malicious client can grant a huge receive window, or reset the stream while pieces are
+ * still queued.
  */
-async function* answerPieces(
-  { bytes, hashes, isForgotten = () => false }: Payload,
-  firstChunk: number,
-): AsyncGenerator<Uint8Array, void> {
-  yield* framePieces(encodeAnswer('here', hashes), pieceBytes)
-  for (let i = firstChunk; i < chunkCount(bytes.byteLength); i++)
-    for (const piece of framePieces(await loadChunk(bytes, i), pieceBytes, !(bytes instanceof Uint8Array))) {
-      if (isForgotten()) return
-      yield piece
-    }
+async function* paced(pieces: AsyncIterable<Uint8Array>, stream: Stream, connection: Connection) {
+  for await (const piece of pieces) {
+    while (stream.status === 'open' && unsentBytes(connection) > maxPayloadBacklogBytes)
+      await setTimeout(backlogPauseMs)
+    yield piece
+  }
 }

@@ -133,7 +133,12 @@ function assessLocalSteps(
 function describeLocalSteps(plan: ProtocolPlan, bits: Bits, exchanges: number, every: number): DescribeTag {
   const { dimension } = plan
   const length = updateBytes(dimension, updateFormatOf(bits, plan))
-  const update: TagDescription = { maxBytes: length, codec: fixedBytes(length), audience: 'all' }
+  const update: TagDescription = {
+    maxBytes: length,
+    codec: fixedBytes(length),
+    audience: 'all',
+    isPackable: true,
+  }
   const vector = { maxBytes: 4 * dimension, codec: f32(dimension) }
   const position: TagDescription = { ...vector, audience: 'recipients', isPublic: true, maxPrefetched: 0 }
   // The closing agreement counts twice, because members repeat it in a later step after an interruption.

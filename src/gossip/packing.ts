@@ -1,0 +1,41 @@
+/**
+ * The lossless code for chunks under the protocol `packed-pull`. The levels of a quantised update crowd around 0, so
+ * Zstandard's entropy coder shortens them. A frame is packed exactly if it is shorter than its chunk. Hashes and
+ * signatures cover the unpacked bytes, so members that pack and members that do not can relay each other's payloads.
+ */
+import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
+import { chunkBytes } from './chunks.ts'
+import { protocolId } from './wire.ts'
+
+/** The preferred one first. Releases before 0.4.0 have only the second. */
+export const pullProtocols = [protocolId('packed-pull'), protocolId('pull')]
+
+/** Updates have no repeats but runs of zeros, so the search for them gets the least effort. */
+const params = {
+  [constants.ZSTD_c_compressionLevel]: 1,
+  [constants.ZSTD_c_minMatch]: 7,
+  [constants.ZSTD_c_hashLog]: 6,
+}
+
+/** Returns the frame for `chunk`, in memory of its own. */
+export function packChunk(chunk: Uint8Array): Uint8Array {
+  const packed = zstdCompressSync(chunk, { params, chunkSize: roomFor(chunk.length) })
+  return packed.length < chunk.length ? packed : new Uint8Array(chunk)
+}
+
+/** Returns the chunk of `length` bytes in a packed frame; undefined if it holds anything else. Stops at that length. */
+export function unpackChunk(frame: Uint8Array, length: number): Uint8Array | undefined {
+  try {
+    const chunk = zstdDecompressSync(frame, {
+      params: { [constants.ZSTD_d_windowLogMax]: Math.log2(chunkBytes) },
+      maxOutputLength: length,
+      chunkSize: roomFor(length),
+    })
+    return chunk.length === length ? chunk : undefined
+  } catch {
+    return undefined
+  }
+}
+
+/** zlib allocates a second buffer as soon as the first is full. */
+const roomFor = (length: number) => length + constants.Z_MIN_CHUNK
