@@ -1,8 +1,10 @@
 /**
- * What a round of four sites costs with medoid, Flower, NVFlare and hivemind. docs/BENCHMARKS.md has the method.
+ * What a round costs with medoid, Flower, NVFlare and hivemind. docs/BENCHMARKS.md has the method.
  *
  *     npm run bench:peers -- [--parameters 10e6,100e6] [--rounds 6] [--only medoid,hivemind] [--python PATH] [--verbose]
+ *       [--sites 4,8] [--lines 50@30,400@150] [--tcp bbr] [--earlier CLONE]
  *
+ * `--lines` takes Mbit/s @ milliseconds of a round trip, and `--tcp` their congestion control. Without it: loopback.
  * `--only` takes parts of the rows' names. `--python` names Python 3.11, for which the requirements are pinned.
  * Needs Linux with util-linux, iproute2, nftables and `cc`. Exits with 1 if a row is missing, and says why.
  */
@@ -10,63 +12,42 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { measureFloor } from '../large/floor.ts'
+import type { Line } from '../../test/hosts/lines.ts'
+import { earlier, onLines, onLoopback } from './contenders.ts'
 import { install } from './environment.ts'
-import { type Figures, measure, sites, type Task } from './measure.ts'
+import type { Task } from './measure.ts'
+import { measureOnLines, printLine } from './on-lines.ts'
+import { measureOnLoopback, printLoopback } from './on-loopback.ts'
+import { measurePlainTcp } from './plain-tcp.ts'
+import { short } from './table.ts'
 
-interface Contender {
-  readonly name: string
-  /** A file of requirements/. */
-  readonly requirements: string
-  readonly command: Task['command']
-  /** The encryption between sites, with these settings. */
-  readonly encryption: string
+function parseLine(text: string): Line {
+  const [mbit = 0, roundTripMs = -1] = text.split('@').map(Number)
+  if (mbit > 0 && roundTripMs >= 0) return { mbit, roundTripMs }
+  throw new Error(`--lines takes Mbit/s and the milliseconds of a round trip, such as 50@30, not "${text}".`)
 }
-
-const contenders: readonly Contender[] = [
-  {
-    name: 'medoid',
-    requirements: 'numpy',
-    command: ['run_medoid.py', process.execPath, join(import.meta.dirname, '../../bin/medoid.js')],
-    encryption: 'Noise',
-  },
-  { name: 'Flower, SuperLink', requirements: 'flwr', command: ['run_flower.py'], encryption: 'none' },
-  {
-    name: 'Flower, start_server',
-    requirements: 'flwr',
-    command: ['run_flower_legacy.py'],
-    encryption: 'none',
-  },
-  {
-    name: 'NVFlare',
-    requirements: 'nvflare',
-    command: ['run_nvflare.py', 'tcp', 'clear', 'pytorch'],
-    encryption: 'none',
-  },
-  {
-    name: 'hivemind, float32',
-    requirements: 'hivemind',
-    command: ['run_hivemind.py', 'NoCompression'],
-    encryption: 'TLS',
-  },
-  {
-    name: 'hivemind, float16',
-    requirements: 'hivemind',
-    command: ['run_hivemind.py', 'Float16Compression'],
-    encryption: 'TLS',
-  },
-]
 
 const { values } = parseArgs({
   options: {
     parameters: { type: 'string', default: '10e6,100e6' },
     rounds: { type: 'string', default: '6' },
+    sites: { type: 'string', default: '4' },
+    lines: { type: 'string' },
+    tcp: { type: 'string', default: 'cubic' },
+    earlier: { type: 'string' },
     only: { type: 'string', default: '' },
     python: { type: 'string', default: 'python3' },
     verbose: { type: 'boolean', default: false },
   },
 })
 const [sizes, rounds] = [values.parameters.split(',').map(Number), Number(values.rounds)]
+const counts = values.sites.split(',').map(Number)
+const lines = values.lines?.split(',').map(parseLine)
+const contenders = (lines ? onLines : onLoopback).toSpliced(
+  1,
+  0,
+  ...(values.earlier ? [earlier(values.earlier)] : []),
+)
 const chosen = contenders.filter(({ name }) =>
   values.only.split(',').some((part) => name.toLowerCase().includes(part.toLowerCase())),
 )
@@ -74,6 +55,10 @@ if (!sizes.every((size) => size > 0 && size % 1e6 === 0))
   throw new Error('--parameters takes whole millions, such as 10e6,100e6.')
 if (!(rounds > 0 && rounds % 2 === 0))
   throw new Error('--rounds must be even: medoid saves every second round.')
+if (!counts.every((sites) => sites > 0 && sites < 254 && sites % 2 === 0))
+  throw new Error(
+    '--sites takes even numbers up to 252, such as 4,8: half of the updates lie above the mean.',
+  )
 if (chosen.length === 0)
   throw new Error(`--only names none of: ${contenders.map(({ name }) => name).join('; ')}`)
 
@@ -81,62 +66,50 @@ const directory = mkdtempSync(join(tmpdir(), 'medoid-bench-'))
 process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }))
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
 
-type Row = Contender & Figures & { readonly version: string | undefined }
-const short = (value: number) => Number(value.toPrecision(3))
-
-function printTable(rows: readonly Row[], medoid: Figures | undefined): void {
-  const cells = (row: Row) => {
-    const cell = (key: keyof Figures, unit = 1) =>
-      `${short(row[key] / unit)}${medoid && row !== medoid ? ` (${short(row[key] / medoid[key])})` : ''}`
-    return [
-      row === medoid ? row.name : row.name.replace(/,|$/, ` ${row.version}$&`),
-      row.encryption,
-      cell('cpuSeconds'),
-      cell('seconds'),
-      cell('peakBytes', 1e6),
-      cell('trafficBytes', 1e6),
-      row.error.toFixed(3),
-    ]
-  }
-  const head = ['', 'encryption', 'CPU s', 'elapsed s', 'peak MB', 'MB between sites', 'error of the average']
-  for (const line of [head, head.map(() => '---'), ...rows.map(cells)]) console.log(`| ${line.join(' | ')} |`)
-}
-
-function printSummary(parameters: number, rows: readonly Row[], medoid: Figures): void {
-  const [cheapest] = rows.filter((row) => row !== medoid).sort((a, b) => a.cpuSeconds - b.cpuSeconds)
-  if (cheapest)
-    console.log(
-      `medoid / the cheapest peer (${cheapest.name}), CPU: ${short(medoid.cpuSeconds / cheapest.cpuSeconds)}`,
-    )
-  const floor = Object.values(measureFloor(parameters, sites, directory).parts).reduce(
-    (sum, part) => sum + part,
-  )
-  const daemon = medoid.nodeCpuSeconds / sites
-  console.log(
-    `a daemon's round / its floor, CPU: ${short(daemon)} s / ${short(floor)} s = ${short(daemon / floor)}`,
-  )
-}
-
-for (const parameters of sizes) {
+async function measureAll<Row>(sites: number, parameters: number, measure: (task: Task) => Promise<Row>) {
   const rows: Row[] = []
-  const missing: string[] = []
   for (const contender of chosen) {
-    console.error(`${parameters / 1e6} million parameters: ${contender.name}`)
+    console.error(`${Math.round(process.uptime())} s: ${contender.name}`)
     try {
       const { folder: environment, version } = install(contender.requirements, values.python)
-      const task = { ...contender, environment, parameters, rounds, directory, verbose: values.verbose }
-      rows.push({ ...contender, version, ...(await measure(task)) })
+      const name = contender.name.startsWith('medoid')
+        ? contender.name
+        : contender.name.replace(/,|$/, ` ${version}$&`)
+      rows.push(
+        await measure({
+          ...contender,
+          name,
+          environment,
+          sites,
+          parameters,
+          rounds,
+          directory,
+          verbose: values.verbose,
+        }),
+      )
     } catch (error) {
-      missing.push(`${contender.name} has no figures: ${(error as Error).message}`)
+      console.log(`${contender.name} has no figures: ${(error as Error).message}`)
       process.exitCode = 1
     }
   }
-  const medoid = rows.find(({ name }) => name === 'medoid')
-  console.log(
-    `\nA round of ${sites} sites with ${parameters / 1e6} million parameters. Brackets: over medoid.\n`,
-  )
-  printTable(rows, medoid)
-  console.log()
-  if (medoid) printSummary(parameters, rows, medoid)
-  for (const reason of missing) console.log(reason)
+  return rows
 }
+
+async function compare(sites: number, parameters: number): Promise<void> {
+  const title = `A round of ${sites} sites with ${parameters / 1e6} million parameters`
+  if (!lines) return printLoopback(title, await measureAll(sites, parameters, measureOnLoopback))
+  const rows = (await measureAll(sites, parameters, (task) => measureOnLines(task, lines, values.tcp))).flat()
+  for (const line of lines) {
+    printLine(
+      `${title}, at ${line.mbit} Mbit/s and ${line.roundTripMs} ms.`,
+      rows.filter((row) => row.line === line),
+    )
+    if (values.only) continue
+    const { mbit, busyCores } = await measurePlainTcp(line, sites, values.tcp, values.python)
+    console.log(
+      `Plain TCP between all sites at once: ${short(mbit)} Mbit/s a line, ${short(busyCores)} busy cores.`,
+    )
+  }
+}
+
+for (const sites of counts) for (const parameters of sizes) await compare(sites, parameters)

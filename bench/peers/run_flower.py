@@ -1,4 +1,4 @@
-"""Flower's deployment runtime: a SuperLink, four SuperNodes, and this file as the app. FedAvg, without evaluation."""
+"""Flower's deployment runtime: a SuperLink, SuperNodes, and this file as the app. FedAvg, without evaluation."""
 
 from __future__ import annotations
 
@@ -51,13 +51,13 @@ def deploy() -> None:
         shutil.copy(source, "app")
     os.environ["FLWR_HOME"] = os.getcwd()
     Path("config.toml").write_text(f'[superlink.bench]\naddress = "127.0.0.1:{PORT}"\ninsecure = true\n')
-    # The ServerApp reaches the SuperLink at another address than the sites. The namespace has only loopback.
-    link = workload.start("flower-superlink", "--insecure", "--host", "0.0.0.0", "--port", PORT)
+    # The ServerApp reaches the SuperLink at another address than the sites. The namespace has no way out.
+    link = workload.start(workload.SERVER, "flower-superlink", "--insecure", "--host", "0.0.0.0", "--port", PORT)
     workload.wait_for_port(PORT, link)
     for site in range(workload.SITES):
-        node = ["flower-supernode", "--insecure", "--superlink", f"{workload.ADDRESS}:{PORT}"]
-        workload.start(*node, "--port", PORT + 1 + site, "--node-config", f"site={site}")
-    workload.start("flwr", "run", "app", "bench")
+        node = ["flower-supernode", "--insecure", "--superlink", f"{workload.ADDRESSES[workload.SERVER]}:{PORT}"]
+        workload.start(site, *node, "--port", PORT + 1 + site, "--node-config", f"site={site}")
+    workload.start(workload.SERVER, "flwr", "run", "app", "bench")
     workload.supervise()
 
 

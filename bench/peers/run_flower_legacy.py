@@ -8,7 +8,7 @@ import flwr
 import workload
 
 PORT = 8000
-SERVER = f"{workload.ADDRESS}:{PORT}"
+SERVER = f"{workload.ADDRESSES[workload.SERVER]}:{PORT}"
 LARGEST_MESSAGE = 2**31 - 1
 
 
@@ -37,9 +37,9 @@ def run_server() -> None:
 
 if __name__ == "__main__":
     if not sys.argv[1:]:
-        workload.wait_for_port(PORT, workload.start(sys.executable, __file__, "server"))
+        workload.wait_for_port(PORT, workload.start(workload.SERVER, sys.executable, __file__, "server"))
         for site in range(workload.SITES):
-            workload.start(sys.executable, __file__, site)
+            workload.start(site, sys.executable, __file__, site)
         workload.supervise()
     elif sys.argv[1] == "server":
         run_server()

@@ -1,4 +1,4 @@
-"""Four peers with hivemind's DecentralizedAverager, the all-reduce behind its Optimizer. Argument: the compression."""
+"""Peers with hivemind's DecentralizedAverager, the all-reduce behind its Optimizer. Argument: the compression."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def run_site(compression: str, site: int, initial_peers: list[str]) -> None:
     dht = DHT(
         initial_peers,
         start=True,
-        host_maddrs=[f"/ip4/{workload.ADDRESS}/tcp/0"],
+        host_maddrs=[f"/ip4/{workload.ADDRESSES[site]}/tcp/0"],
         use_ipfs=False,
         use_relay=False,
         auto_nat=False,
@@ -27,7 +27,7 @@ def run_site(compression: str, site: int, initial_peers: list[str]) -> None:
     )
     if site == 0:
         for other in range(1, workload.SITES):
-            workload.start(sys.executable, __file__, compression, other, *dht.get_visible_maddrs())
+            workload.start(other, sys.executable, __file__, compression, other, *dht.get_visible_maddrs())
     averager = DecentralizedAverager(
         [torch.from_numpy(array) for array in workload.first_model()],
         dht,
@@ -46,4 +46,8 @@ def run_site(compression: str, site: int, initial_peers: list[str]) -> None:
 
 
 if __name__ == "__main__":
-    run_site(sys.argv[1], int(sys.argv[2]) if sys.argv[2:] else 0, sys.argv[3:])
+    if sys.argv[2:]:
+        run_site(sys.argv[1], int(sys.argv[2]), sys.argv[3:])
+    else:
+        workload.start(0, sys.executable, __file__, sys.argv[1], 0)
+        workload.supervise()

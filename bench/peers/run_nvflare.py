@@ -1,4 +1,4 @@
-"""A provisioned NVFlare system of a server and four clients, with its recipe for FedAvg and this file as the script."""
+"""A provisioned NVFlare system of a server and its clients, with its recipe for FedAvg and this file as the script."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from nvflare.app_opt.pt.recipes import FedAvgRecipe
 from nvflare.client.config import ExchangeFormat
 from nvflare.recipe import ProdEnv
 
-PORT = 8002
+HOST, PORT = workload.ADDRESSES[workload.SERVER], 8002
 ADMIN = "admin@example.org"
 NAMES = [f"site-{site}" for site in range(workload.SITES)]
 
@@ -38,7 +38,7 @@ def run_site() -> None:
 
 def provision(scheme: str, security: str) -> Path:
     """Returns the folder of the startup kits."""
-    server = {"name": "server", "type": "server", "fed_learn_port": PORT, "default_host": workload.ADDRESS}
+    server = {"name": "server", "type": "server", "fed_learn_port": PORT, "default_host": HOST}
     admin = {"name": ADMIN, "type": "admin", "role": "project_admin"}
     participants: list[dict] = [server, admin, *({"name": name, "type": "client"} for name in NAMES)]
     project = {
@@ -62,9 +62,9 @@ def deploy(scheme: str, security: str, format: str) -> None:
     # The server builds its first model from this file.
     os.environ["PYTHONPATH"] = str(Path(__file__).parent)
     kits = provision(scheme, security)
-    workload.wait_for_port(PORT, workload.start(kits / "server/startup/sub_start.sh", "--once"))
-    for name in NAMES:
-        workload.start(kits / name / "startup/sub_start.sh", "--once")
+    workload.wait_for_port(PORT, workload.start(workload.SERVER, kits / "server/startup/sub_start.sh", "--once"))
+    for site, name in enumerate(NAMES):
+        workload.start(site, kits / name / "startup/sub_start.sh", "--once")
     recipe = FedAvgRecipe(
         model={"class_path": "run_nvflare.Model"},
         min_clients=workload.SITES,

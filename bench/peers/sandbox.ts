@@ -1,29 +1,27 @@
-/** Runs a program with only a loopback device, and counts what it and all its descendants use. */
+/** Runs a program among hosts that reach only each other, and counts what it and all its descendants use. */
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
-import { TestNetwork } from '../../test/hosts/namespaces.ts'
-
-/** Sites listen here for each other. Only the traffic of this address counts. */
-export const address = '127.0.0.2'
+import { join } from 'node:path'
+import type { Host } from '../../test/hosts/namespaces.ts'
 
 const ticksPerSecond = Number(execFileSync('getconf', ['CLK_TCK']))
-const counter = `counter sites {}
-  chain output {
-    type filter hook output priority 0
-    ip daddr ${address} counter name sites accept
-    ip saddr ${address} counter name sites accept
-  }`
 
-export async function startSandbox(command: readonly string[], cwd: string, env: NodeJS.ProcessEnv) {
-  const network = await TestNetwork.create()
-  const host = network.hub
-  await host.setTable('ip traffic', counter)
+/** Starts `command` on the last host. Its processes enter host i through the file `$PEERS_HOSTS/i`. */
+export async function startSandbox(
+  hosts: readonly Host[],
+  command: readonly string[],
+  cwd: string,
+  env: NodeJS.ProcessEnv,
+) {
+  const [host, folder] = [hosts.at(-1) as Host, join(cwd, 'hosts')]
+  const names = hosts.map(({ pid }, i) => `touch ${i}; mount --bind /proc/${pid}/ns/net ${i}`)
+  await host.run([`mkdir '${folder}'; cd '${folder}'`, ...names].join('\n'))
   // The shell is process 1 of a new namespace. It inherits the processor time of orphans, and its end kills all.
   const first = ['sh', '-c', 'mount -t tmpfs shm /dev/shm && "$@"; exit $?', 'sh']
   const child = host.spawn('unshare', ['--pid', '--kill-child', '--mount-proc', ...first, ...command], {
     cwd,
-    env,
+    env: { ...env, PEERS_HOSTS: folder },
   })
 
   const proc = `/proc/${child.pid}/root/proc`
@@ -58,9 +56,6 @@ export async function startSandbox(command: readonly string[], cwd: string, env:
     cpuSeconds: () => sumOverProcesses(cpuOf),
     nodeCpuSeconds: () => sumOverProcesses((folder) => (isNode(folder) ? cpuOf(folder) : 0)),
     memoryBytes: () => sumOverProcesses(memoryOf),
-    trafficBytes: async () =>
-      Number(/bytes (\d+)/.exec(await host.run('nft list counter ip traffic sites'))?.[1]),
-    close: () => network.close(),
   }
 }
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import json
 import os
 import socket
@@ -12,9 +13,9 @@ import time
 import numpy
 from numpy.typing import NDArray
 
-SITES = 4
-# Only the traffic of this address counts. Processes of one site reach each other at 127.0.0.1.
-ADDRESS = os.environ["PEERS_ADDRESS"]
+# Of each site, and last of the server. Processes of one site reach each other at 127.0.0.1, which does not count.
+ADDRESSES = os.environ["PEERS_ADDRESSES"].split()
+SITES = SERVER = len(ADDRESSES) - 1
 ROUNDS = int(os.environ["PEERS_ROUNDS"])
 WIDTH = 1000
 TENSORS = int(os.environ["PEERS_PARAMETERS"]) // WIDTH**2
@@ -27,12 +28,25 @@ def first_model() -> Arrays:
     return [0.02 * random.standard_normal((WIDTH, WIDTH), numpy.float32) for _ in range(TENSORS)]
 
 
-def update(site: int, round: int) -> NDArray[numpy.float32]:
-    """One row. In each column two sites lie above the mean and two below, so a robust rule can reach the mean too."""
+@functools.lru_cache
+def noise(site: int) -> Arrays:
+    """Normal values that all sites share, and this site's offsets from them.
+
+    Half of the sites add an offset and half subtract it, so that a robust rule can reach the mean too.
+    """
+    random = numpy.random.default_rng(1)
+    common, offsets = random.standard_normal((2, WIDTH + 100, WIDTH), numpy.float32)
+    signs = random.permuted(numpy.tile(numpy.array([1, -1], numpy.float32), (WIDTH, SITES // 2)), axis=1)
+    return [5e-4 * common.ravel(), 1e-3 * (offsets * signs[:, site]).ravel()]
+
+
+def update(arrays: Arrays, site: int, round: int) -> None:
+    """Shifts the two parts of the noise against each other, so that no tensor's update repeats another."""
     random = numpy.random.default_rng(round)
-    common = random.uniform(-2, 2, WIDTH)
-    offsets = random.permuted(numpy.tile([1, 1, -1, -1], (WIDTH, 1)), axis=1)
-    return (1e-3 * (common + offsets[:, site])).astype(numpy.float32)
+    for array in arrays:
+        for part in noise(site):
+            shift = random.integers(part.size - array.size)
+            array += part[shift : shift + array.size].reshape(array.shape)
 
 
 def sample(arrays: Arrays) -> list[float]:
@@ -42,25 +56,25 @@ def sample(arrays: Arrays) -> list[float]:
 
 def train(arrays: Arrays, site: int, round: int) -> None:
     """Changes `arrays` in place. Sites count from 0, rounds from 1. The benchmark may hold the site here to measure."""
-    received = sample(arrays)
-    row = update(site, round)
-    for array in arrays:
-        array += row
+    received_at, received = time.time(), sample(arrays)
+    update(arrays, site, round)
     with socket.socket(socket.AF_UNIX) as benchmark:
         benchmark.connect(os.environ["PEERS_SOCKET"])
-        report = {"site": site, "round": round, "received": received, "trained": sample(arrays)}
+        report = {"site": site, "round": round, "at": received_at, "received": received, "trained": sample(arrays)}
         benchmark.sendall(f"{json.dumps(report)}\n".encode())
         benchmark.recv(1)
 
 
-def start(*words: object) -> subprocess.Popen[bytes]:
-    return subprocess.Popen([str(word) for word in words])
+def start(host: int, *words: object, stdout: int | None = None) -> subprocess.Popen[str]:
+    """Starts a program at a site or at the SERVER. The first process of a framework runs at the SERVER."""
+    enter = ["nsenter", f"--net={os.environ['PEERS_HOSTS']}/{host}"]
+    return subprocess.Popen([*enter, *map(str, words)], stdout=stdout, text=True)
 
 
-def wait_for_port(port: int, server: subprocess.Popen[bytes]) -> None:
+def wait_for_port(port: int, server: subprocess.Popen[str]) -> None:
     while server.poll() is None:
         with socket.socket() as probe:
-            if probe.connect_ex((ADDRESS, port)) == 0:
+            if probe.connect_ex((ADDRESSES[SERVER], port)) == 0:
                 return
         time.sleep(0.2)
     sys.exit(f"The server ended with {server.returncode}.")

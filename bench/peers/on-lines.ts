@@ -1,0 +1,86 @@
+/** How long the sites wait for a round, if each has a line of its own. */
+import { availableParallelism } from 'node:os'
+import { addressOf, type Line, Lines } from '../../test/hosts/lines.ts'
+import { TestNetwork } from '../../test/hosts/namespaces.ts'
+import { type Run, type Task, withRun } from './measure.ts'
+import { printTable } from './table.ts'
+
+/** After each change of the lines, TCP has to find their rate. */
+const warmUpRounds = 1
+
+/** The mean of the next rounds. `mbitOf` is the rate of each host's line. */
+async function timeRounds(run: Run, rounds: number, lines: Lines, mbitOf: (host: number) => number) {
+  const [before, cpuBefore] = [await lines.traffic(), run.cpuSeconds()]
+  const times: number[] = []
+  while (times.length < rounds) times.push(await run.advance())
+  const cpuSeconds = (run.cpuSeconds() - cpuBefore) / rounds
+  const loads = (await lines.traffic()).flatMap((after, host) =>
+    (['sent', 'received'] as const).map((way) => {
+      const bytes = (after[way] - (before[host]?.[way] ?? 0)) / rounds
+      return { bytes, limitSeconds: (8e-6 * bytes) / mbitOf(host) }
+    }),
+  )
+  const busiest = loads.reduce((a, b) => (a.limitSeconds > b.limitSeconds ? a : b))
+  return {
+    ...busiest,
+    cpuSeconds,
+    times,
+    seconds: times.reduce((a, b) => a + b) / rounds,
+    error: run.error(),
+  }
+}
+
+/** Starts the framework once. Returns a row for each line, and a second one with a faster line for its server. */
+export async function measureOnLines(task: Task, settings: readonly Line[], tcp: string) {
+  const stages = settings.flatMap((line) =>
+    (task.hasServer ? [1, 10] : [1]).map((factor) => ({ line, factor })),
+  )
+  const network = await TestNetwork.create()
+  const lines = await Lines.create(network, task.sites + 1, tcp)
+  await lines.set(settings[0] as Line)
+  const { hosts } = lines
+  const held = Array.from({ length: stages.length * (warmUpRounds + task.rounds) + 1 }, (_, i) => i + 1)
+  return withRun(task, { network, hosts, addresses: [...hosts.keys()].map(addressOf), held }, async (run) => {
+    const startSeconds = await run.advance()
+    const rows = []
+    for (const [index, { line, factor }] of stages.entries()) {
+      const server = { [task.sites]: factor * line.mbit }
+      await lines.set(line, server)
+      for (let round = 0; round < warmUpRounds; round++) await run.advance()
+      rows.push({
+        name: factor === 1 ? task.name : `${task.name}, server's line x ${factor}`,
+        line,
+        startSeconds: index === 0 ? startSeconds : undefined,
+        ...(await timeRounds(run, task.rounds, lines, (host) => server[host] ?? line.mbit)),
+      })
+    }
+    return rows
+  })
+}
+
+type Row = Awaited<ReturnType<typeof measureOnLines>>[number]
+
+/** The busier of the two, if it is busy for half of the round. Otherwise the sites wait for round trips or timers. */
+function boundBy({ seconds, limitSeconds, cpuSeconds }: Row): string {
+  const coreSeconds = cpuSeconds / availableParallelism()
+  if (Math.max(limitSeconds, coreSeconds) < seconds / 2) return 'waits'
+  return limitSeconds > coreSeconds ? 'line' : 'cores'
+}
+
+const columns: Record<string, (row: Row) => string | number> = {
+  '': (row) => row.name,
+  'round s': (row) => row.seconds,
+  range: ({ times }) => `${Math.min(...times).toFixed(2)} to ${Math.max(...times).toFixed(2)}`,
+  'MB on the busiest line': (row) => row.bytes / 1e6,
+  "line's limit s": (row) => row.limitSeconds,
+  'round / limit': (row) => row.seconds / row.limitSeconds,
+  'CPU s': (row) => row.cpuSeconds,
+  'bound by': boundBy,
+  'first round after s': (row) => row.startSeconds ?? '',
+  'error of the average': (row) => row.error.toFixed(3),
+}
+
+export function printLine(title: string, rows: readonly Row[]): void {
+  const cells = rows.map((row) => Object.values(columns).map((cell) => cell(row)))
+  printTable(title, Object.keys(columns), cells)
+}
