@@ -60,6 +60,12 @@ export const defaultWireLimits: WireLimits = {
   frameTimeoutMs: 10_000,
 }
 
+/**
+ * The fastest pull of a payload may take this many times `stallTimeoutMs` and `chunkTimeoutMs`. Other members are asked
+ * meanwhile. On a slow line, ending it would only discard the bytes on their way, and ask for them again.
+ */
+export const maxPullTimeouts = 15
+
 /** Throws PEER_BAD_LIMITS if the limits contradict each other. */
 export function checkLimits(limits: WireLimits): void {
   const { inlineLimit, headStartMs, stallTimeoutMs, chunkTimeoutMs, frameTimeoutMs } = limits
@@ -182,13 +188,16 @@ export const quietAddressAllowance: Allowance = { atOnce: 200, perSecond: 0.25 }
 export const maxYamuxFrameBytes = 16 << 20
 
 /**
- * The flow-control window of a stream: how many bytes may be in flight to this peer. It allows 20 MB/s at a round trip
- * of 50 ms.
- *
- * A larger window would delay the pings and announcements that queue behind these bytes. A ping that takes 24 s ends
- * the connection.
+ * The flow-control window of a stream that is no download: how many bytes may be in flight to this peer. A larger
+ * window would delay the pings that queue behind these bytes.
  */
 export const maxStreamWindowBytes = 1 << 20
+
+/**
+ * The largest window for the downloads on one connection (line.ts). It allows 670 Mbit/s at a round trip of 200 ms.
+ * A whole window can wait at the sender, so it must stay well below `maxUnsentBytes`, also that of earlier releases.
+ */
+export const maxDownloadWindowBytes = 16 << 20
 
 /**
  * The backpressure threshold for payloads. This peer pauses sending a payload while its connection has more unsent

@@ -24,7 +24,7 @@ const describe: DescribeTag = ({ phase }) => {
   return phase === 'share' ? { maxBytes: mebibyte, codec: bytes, audience: 'recipients' } : undefined
 }
 // Short, so that the tests are fast, but long enough that honest members meet them on a busy machine.
-const wire = { stallTimeoutMs: 1_000, chunkTimeoutMs: 5_000, frameTimeoutMs: 4_000 }
+const wire = { stallTimeoutMs: 250, chunkTimeoutMs: 5_000, frameTimeoutMs: 4_000 }
 
 let keys: readonly Key[]
 let nodes: readonly Node[]

@@ -13,6 +13,7 @@ import type {
   MessageStream,
   MultiaddrConnection,
   Stream,
+  StreamMuxer,
   Upgrader,
 } from '@libp2p/interface'
 import type { AddressManager, TransportManager } from '@libp2p/interface-internal'
@@ -54,6 +55,10 @@ export function transportOf(connection: Connection): MultiaddrConnection {
   return fieldOf(connection, 'maConn')
 }
 
+export function muxerOf(connection: Connection): StreamMuxer {
+  return fieldOf(connection, 'muxer')
+}
+
 /** The socket of a connection. libp2p's TCP transport keeps the socket in the field `socket`. A circuit has none. */
 export function socketOf(connection: MessageStream): Socket | undefined {
   const socket: unknown = Reflect.get(connection, 'socket')
@@ -73,13 +78,39 @@ export function unsentBytes(connection: Connection): number {
 
 /** Sends a yamux ping, which needs no stream. Resolves when the answer arrives; there is no timeout. */
 export async function ping(connection: Connection): Promise<void> {
-  const muxer: object = fieldOf(connection, 'muxer')
+  const muxer = muxerOf(connection)
   await fieldOf<() => Promise<number>>(muxer, 'ping').call(muxer)
 }
 
 /** Limits how many bytes the other side may still send after this peer has paused `stream`. */
 export function limitWindow(stream: Stream, maxBytes: number): void {
   replaceField(stream, 'maxStreamWindowSize', () => maxBytes)
+}
+
+/** Lets `windowAfter` choose the window of a stream that this peer has opened: at once, and after each frame. */
+export function controlWindow(stream: Stream, windowAfter: (frameBytes: number) => number): void {
+  const resize = (bytes: number) => {
+    limitWindow(stream, bytes)
+    replaceField(stream, 'recvWindow', () => bytes)
+  }
+  replaceField<(frame: { data: Uint8ArrayList }) => void>(stream, 'handleData', (handleData) => (frame) => {
+    resize(windowAfter(frame.data.byteLength))
+    handleData.call(stream, frame)
+  })
+  resize(windowAfter(0))
+  fieldOf<() => void>(stream, 'sendWindowUpdate').call(stream)
+}
+
+/** Keeps the first bytes of `stream` from its reader. Aborts the stream if they differ from `expected`. */
+export function skipFirstBytes(stream: Stream, expected: Buffer): void {
+  let rest = expected
+  replaceField<(data: Uint8ArrayList) => void>(stream, 'onData', (onData) => (data) => {
+    const count = Math.min(rest.length, data.byteLength)
+    if (!rest.subarray(0, count).equals(data.subarray(0, count)))
+      return stream.abort(new Error('the stream begins with other bytes'))
+    rest = rest.subarray(count)
+    if (rest.length === 0) onData.call(stream, data.sublist(count))
+  })
 }
 
 /**

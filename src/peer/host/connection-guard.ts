@@ -18,6 +18,7 @@ import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
 import { FrameCheck } from '../base/frame-check.ts'
 import { socketOf } from '../base/internals.ts'
 import { LeakyBucket } from '../base/leaky-bucket.ts'
+import { Line, lineOf, setLine } from '../base/line.ts'
 import type { Bytes } from '../base/stream-io.ts'
 import { systemClock } from '../base/system.ts'
 import type { WorkBudget } from '../base/work-budget.ts'
@@ -53,6 +54,8 @@ export class ConnectionGuard {
   readonly #options: ConnectionGuardOptions
   /** The peer at the other end of each connection. Needed because members and strangers have different rate limits. */
   readonly #peers = new WeakMap<MessageStream, PeerId>()
+  /** The socket or circuit under each encrypted connection. */
+  readonly #transports = new WeakMap<MessageStream, MessageStream>()
   /** Limits how fast all strangers together may open streams. */
   readonly #strangers = new LeakyBucket()
 
@@ -82,6 +85,7 @@ export class ConnectionGuard {
         throw new Error('the peer did not choose yamux in its handshake')
       }
       this.#peers.set(secured.connection, peer)
+      this.#transports.set(secured.connection, connection)
       return secured
     }
     return {
@@ -106,6 +110,10 @@ export class ConnectionGuard {
         // This listener runs before the muxer's own listener, so it can keep bytes from the muxer.
         this.#limit(connection)
         const muxer = inner.createStreamMuxer(connection)
+        const line = new Line()
+        setLine(muxer, line)
+        const transport = this.#transports.get(connection)
+        transport?.addEventListener('message', ({ data }) => line.onReceived(data.byteLength, muxer.getRTT()))
         checkStreams(muxer)
         abortOnFailedWrite(muxer)
         return muxer
@@ -222,6 +230,7 @@ function checkStreams(muxer: Muxer): void {
   }
   muxer.onCreateStream = () => {
     const stream = onCreateStream.call(muxer)
+    setLine(stream, lineOf(muxer))
     checkFrames(stream)
     return stream
   }

@@ -9,12 +9,14 @@
 import type { Connection, PeerId as Libp2pPeerId, Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { maxAnnouncementBytes } from '../../gossip/announcement.ts'
+import { pullProtocols } from '../../gossip/packing.ts'
 import { type ProtocolName, protocolId } from '../../gossip/wire.ts'
 import type { Fault, Member, Milliseconds, PeerId } from '../../mesh/mesh.ts'
 import { IdleTimer, timeoutSignal } from '../base/own-time.ts'
 import { endReading, isInvalidFrame, openConnection, receiveFrames, sendFrames } from '../base/stream-io.ts'
 import type { WireLimits } from '../limits.ts'
 import type { Host } from './host.ts'
+import { openForRequest } from './open-stream.ts'
 
 export class MemberStreams {
   readonly #host: Host
@@ -32,8 +34,10 @@ export class MemberStreams {
     const id = this.#ids.get(peer)
     if (id === undefined) return undefined
     const connection = openConnection(this.#host.node, id)
+    const ids = protocol === 'packed-pull' ? pullProtocols : [protocolId(protocol)]
     try {
-      return await connection?.newStream(protocolId(protocol), { signal: timeoutSignal(timeoutMs) })
+      if (connection && protocol.endsWith('pull')) return await openForRequest(connection, ids, timeoutMs)
+      return await connection?.newStream(ids, { signal: timeoutSignal(timeoutMs) })
     } catch {
       // The connection broke, or the peer has not opened its mesh yet. Callers try again later.
       return undefined

@@ -6,7 +6,8 @@ import type { Identify } from '@libp2p/identify'
 import type { Connection, IdentifyResult, Libp2p, PeerId as Libp2pPeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
-import { ping, socketOf, transportOf } from '../base/internals.ts'
+import { muxerOf, ping, socketOf, transportOf } from '../base/internals.ts'
+import { lineOf } from '../base/line.ts'
 import { IdleTimer } from '../base/own-time.ts'
 import { openConnection } from '../base/stream-io.ts'
 import { systemClock } from '../base/system.ts'
@@ -46,7 +47,7 @@ export interface MemberRoute {
 const probeIntervalMs: Milliseconds = 3_000
 const keptProbes = 20
 
-/** A connection is dead if a ping stays unanswered for this many intervals. A machine that trains may need seconds. */
+/** A connection is dead if it is silent for this many intervals. A machine that trains may need seconds. */
 const deadProbes = 7
 
 /** Pings one connection, and keeps the recent results. */
@@ -56,7 +57,7 @@ class Probes {
   aliveAt: Milliseconds = 0
   /** The last round trips, oldest first. A lost probe is undefined. */
   results: readonly (Milliseconds | undefined)[] = []
-  #pending: { lateBy: number } | undefined
+  #pending: { lateBy: number; silentFor: number; receivedBytes: number } | undefined
 
   /**
    * Pings the peer, and resolves when the peer answers.
@@ -65,11 +66,14 @@ class Probes {
    * ping that stays unanswered during three further calls counts as three losses.
    */
   async send(connection: Connection): Promise<void> {
+    const { receivedBytes } = lineOf(muxerOf(connection))
     if (this.#pending !== undefined) {
       this.#pending.lateBy += 1
+      this.#pending.silentFor = receivedBytes > this.#pending.receivedBytes ? 0 : this.#pending.silentFor + 1
+      this.#pending.receivedBytes = receivedBytes
       return this.#record(undefined)
     }
-    const [probe, sentAt] = [{ lateBy: 0 }, systemClock.now()]
+    const [probe, sentAt] = [{ lateBy: 0, silentFor: 0, receivedBytes }, systemClock.now()]
     this.#pending = probe
     await ping(connection)
     this.#pending = undefined
@@ -81,9 +85,12 @@ class Probes {
     return this.results.slice(-count).filter((result) => result === undefined).length
   }
 
-  /** True if a ping has stayed unanswered for this many ping intervals (`probeIntervalMs`). */
+  /**
+   * True if a ping is unanswered, and nothing else has arrived for this many intervals (`probeIntervalMs`). When a fast
+   * line turns slow, the answer can wait for a minute behind a window of payload.
+   */
   isSilentFor(intervals: number): boolean {
-    return (this.#pending?.lateBy ?? 0) >= intervals
+    return (this.#pending?.silentFor ?? 0) >= intervals
   }
 
   #record(result: Milliseconds | undefined): void {

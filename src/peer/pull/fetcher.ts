@@ -12,6 +12,7 @@ import type { FaultKind } from '../../mesh/fault.ts'
 import type { DescribeTag, Fault, Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
 import { permutation, type Random } from '../../util/prng.ts'
 import type { ScratchSpace } from '../../util/stored-data.ts'
+import { lineOf } from '../base/line.ts'
 import { systemClock } from '../base/system.ts'
 import type { TransferTimer } from '../base/traffic.ts'
 import type { WorkBudget } from '../base/work-budget.ts'
@@ -133,14 +134,18 @@ export class Fetcher {
     chunkTimeoutMs: Milliseconds,
     signal: AbortSignal,
   ): Promise<RequestOutcome<void>> {
-    const { streams, limits } = this.#options
-    const stream = await streams.open(server, 'pull', limits.stallTimeoutMs)
+    const { streams, limits, describe } = this.#options
+    const protocol = describe(transfer.envelope.tag)?.isPackable ? 'packed-pull' : 'pull'
+    const stream = await streams.open(server, protocol, limits.frameTimeoutMs)
     if (stream === undefined) return { end: 'nothing' }
+    const line = lineOf(stream)
+    line.addDownload(stream)
     const { stallTimeoutMs } = limits
     const onChunk = (bytes: number) => this.#options.work.reward(server, bytes)
-    const meter = this.#options.rates.start(server)
+    const meter = this.#options.rates.start(server, line)
     meters.set(server, meter)
-    return pull(stream, transfer, { stallTimeoutMs, chunkTimeoutMs, onChunk, meter, signal })
+    const isFastest = () => meters.values().every((other) => other === meter || other.rate() <= meter.rate())
+    return pull(stream, transfer, { stallTimeoutMs, chunkTimeoutMs, onChunk, meter, isFastest, signal })
   }
 
   /**

@@ -17,6 +17,7 @@ import type { FaultKind } from '../../mesh/fault.ts'
 import type { Milliseconds } from '../../mesh/mesh.ts'
 import { IdleTimer } from '../base/own-time.ts'
 import { type Bytes, isInvalidFrame, receiveFrames, sendFrame } from '../base/stream-io.ts'
+import { maxPullTimeouts } from '../limits.ts'
 import type { Transfer } from './payload.ts'
 import type { PullMeter } from './pull-rates.ts'
 
@@ -49,6 +50,8 @@ export interface PullOptions {
    * `chunkTimeoutMs`.
    */
   readonly meter?: PullMeter
+  /** Whether no other member sends this payload faster. Such a pull gets `maxPullTimeouts` times as long. */
+  readonly isFastest?: () => boolean
   readonly signal: AbortSignal
 }
 
@@ -56,16 +59,25 @@ export interface PullOptions {
 export async function pull(
   stream: Stream,
   transfer: Transfer,
-  { stallTimeoutMs, chunkTimeoutMs, onChunk, meter, signal }: PullOptions,
+  { stallTimeoutMs, chunkTimeoutMs, onChunk, meter, isFastest, signal }: PullOptions,
 ): Promise<RequestOutcome<void>> {
   const { from: origin, tag, digest } = transfer.envelope
   const firstChunk = transfer.nextChunk
   const request: RequestFrame = { kind: 'pull', origin, tag, digest, firstChunk }
-  const stallTimer = new IdleTimer(stallTimeoutMs, () => stream.abort(new GivenUp({ end: 'stalled' })))
-  const chunkTimer = new IdleTimer(chunkTimeoutMs, () => {
-    if (meter?.keepsPace()) chunkTimer.reset()
-    else stream.abort(new GivenUp({ end: 'slow' }))
-  })
+  const timerFor = (end: 'stalled' | 'slow', ms: Milliseconds) => {
+    let count = 0
+    const timer = new IdleTimer(ms, () => {
+      const mayGoOn = (++count < maxPullTimeouts && isFastest?.()) || (end === 'slow' && meter?.keepsPace())
+      if (mayGoOn) timer.reset()
+      else stream.abort(new GivenUp({ end }))
+    })
+    const reset = () => {
+      count = 0
+      timer.reset()
+    }
+    return { reset, stop: () => timer.stop() }
+  }
+  const [stallTimer, chunkTimer] = [timerFor('stalled', stallTimeoutMs), timerFor('slow', chunkTimeoutMs)]
   const onBytes = (bytes: number) => {
     meter?.add(bytes)
     stallTimer.reset()
@@ -75,9 +87,9 @@ export async function pull(
     for await (const frame of frames) {
       // After the signal has aborted, the memory of the transfer may have been reused.
       if (signal.aborted) return nothing
-      const outcome =
-        number === 0 ? takeHashes(transfer, frame) : takeChunk(transfer, firstChunk + number - 1, frame)
-      if (number > 0 && outcome?.end !== 'fault') onChunk(frame.byteLength)
+      const index = firstChunk + number - 1
+      const outcome = number === 0 ? takeHashes(transfer, frame) : takeChunk(transfer, index, frame)
+      if (number > 0 && outcome?.end !== 'fault') onChunk(transfer.lengthOf(index))
       if (outcome !== undefined) return outcome
       chunkTimer.reset()
       number += 1

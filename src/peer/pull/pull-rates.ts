@@ -4,6 +4,8 @@
  * duplicate the traffic.
  */
 import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Line } from '../base/line.ts'
+import { defaultWireLimits, pieceBytes } from '../limits.ts'
 
 /**
  * A download counts as slow if its speed is below this fraction of the median speed from other members. The fraction is
@@ -18,6 +20,8 @@ const minMeasuredBytes = 16 * 1024
 export interface PullMeter {
   add(bytes: number): void
   stop(): void
+  /** In bytes per millisecond; 0 after `stop`, and while the line is silent. */
+  rate(): number
   /**
    * Whether this pull is still running and fast enough. The reference is the median speed of this peer's pulls from
    * other members. `share` of that speed is enough, by default a third.
@@ -25,9 +29,17 @@ export interface PullMeter {
   keepsPace(share?: number): boolean
 }
 
+/** A pull that its server has begun to answer. */
+interface Answer {
+  readonly server: PeerId
+  /** The time until its first byte. */
+  readonly waitMs: Milliseconds
+  readonly rate: () => number
+}
+
 export class PullRates {
-  /** For each member, a function that returns the speed of the latest download from it, in bytes per millisecond. */
-  readonly #rates = new Map<PeerId, () => number>()
+  readonly #running = new Set<Answer>()
+  readonly #lastEnded = new Map<PeerId, Answer>()
   readonly #medianRank: number
   readonly #now: () => Milliseconds
 
@@ -37,30 +49,48 @@ export class PullRates {
     this.#now = now
   }
 
-  start(server: PeerId): PullMeter {
+  /** @param line shows the progress of a piece, which reaches `add` only as a whole and can take seconds */
+  start(server: PeerId, line: Pick<Line, 'receivedBytes' | 'receivedAt'>): PullMeter {
     const startedAt = this.#now()
-    let stoppedAt: Milliseconds | undefined
-    let received = 0
-    const rate = () => received / Math.max(1, (stoppedAt ?? this.#now()) - startedAt)
+    let [received, lineBytes] = [0, line.receivedBytes]
+    let answer: Answer | undefined
+    let finalRate: number | undefined
+    const elapsedMs = () => Math.max(1, this.#now() - startedAt)
+    const rate = () =>
+      finalRate ?? (received + Math.min(pieceBytes, line.receivedBytes - lineBytes)) / elapsedMs()
+    const isSilent = () => this.#now() - line.receivedAt > defaultWireLimits.stallTimeoutMs
+    const liveRate = () => (finalRate !== undefined || isSilent() ? 0 : rate())
     return {
       add: (bytes) => {
         received += bytes
-        if (received >= minMeasuredBytes) this.#rates.set(server, rate)
+        lineBytes = line.receivedBytes
+        answer ??= { server, waitMs: elapsedMs(), rate }
+        if (finalRate === undefined) this.#running.add(answer)
       },
       stop: () => {
-        stoppedAt = this.#now()
+        finalRate = rate()
+        if (answer === undefined) return
+        this.#running.delete(answer)
+        if (received >= minMeasuredBytes) this.#lastEnded.set(server, answer)
       },
-      keepsPace: (share = minShare) =>
-        stoppedAt === undefined && rate() >= share * this.#medianWithout(server),
+      rate: liveRate,
+      keepsPace: (share = minShare) => {
+        const usual = this.#medianWithout(server)
+        return finalRate === undefined && (elapsedMs() < 2 * usual.waitMs || liveRate() >= share * usual.rate)
+      },
     }
   }
 
   /**
-   * Returns the median transfer rate of the members other than `server`. A member that was never measured counts as
-   * infinitely fast.
+   * Returns the medians over the latest answers of the members other than `server`. A member that was never measured
+   * counts as infinitely fast.
    */
-  #medianWithout(server: PeerId): number {
-    const rates = [...this.#rates].flatMap(([peer, rate]) => (peer === server ? [] : [rate()]))
-    return rates.sort((a, b) => a - b)[this.#medianRank] ?? Number.POSITIVE_INFINITY
+  #medianWithout(server: PeerId): { rate: number; waitMs: Milliseconds } {
+    const latest = new Map(this.#lastEnded)
+    for (const answer of this.#running) latest.set(answer.server, answer)
+    latest.delete(server)
+    const rates = Array.from(latest.values(), ({ rate }) => rate()).sort((a, b) => a - b)
+    const waits = Array.from(latest.values(), ({ waitMs }) => waitMs).sort((a, b) => b - a)
+    return { rate: rates[this.#medianRank] ?? Number.POSITIVE_INFINITY, waitMs: waits[this.#medianRank] ?? 0 }
   }
 }

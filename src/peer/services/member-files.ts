@@ -16,6 +16,7 @@ import * as z from 'zod'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { abortable } from '../../util/signal.ts'
 import { LeakyBucket } from '../base/leaky-bucket.ts'
+import { lineOf } from '../base/line.ts'
 import { IdleTimer } from '../base/own-time.ts'
 import { openConnection, receiveFrames, sendFrames } from '../base/stream-io.ts'
 import { systemClock } from '../base/system.ts'
@@ -112,11 +113,13 @@ export function fileFetcher({ node, work }: Host): FetchFile {
       // The other files never change, so their transfer continues where it broke off.
       if (name === 'latest-model') download.length = 0
       const connection = openConnection(node, peerIdFromString(peer))
-      const read = (stream: Stream) =>
-        abortable(
+      const read = (stream: Stream) => {
+        lineOf(stream).addDownload(stream)
+        return abortable(
           part ? receivePart(stream, part, onBytes) : receive(stream, download, request, onBytes),
           signal,
         )
+      }
       const file =
         connection &&
         (await withRequest(connection, 'file', { name, offset: (part ?? download).length, blocks }, read))

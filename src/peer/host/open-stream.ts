@@ -1,0 +1,42 @@
+/**
+ * Opens streams without the round trip of multistream-select. Once a peer has agreed to a protocol on a connection,
+ * the request can follow the proposal at once. The bytes on the wire stay the same, so earlier releases understand them.
+ */
+import type { Connection, Stream } from '@libp2p/interface'
+import { encode } from 'it-length-prefixed'
+import type { Milliseconds } from '../../mesh/mesh.ts'
+import { muxerOf, skipFirstBytes } from '../base/internals.ts'
+import { timeoutSignal } from '../base/own-time.ts'
+
+/** For each list of protocols, the one that the other side has chosen. */
+const agreedProtocols = new WeakMap<Connection, Map<string, string>>()
+
+/**
+ * Like `connection.newStream`. A refusal may abort the stream only later, so the caller must wait for an answer.
+ *
+ * @param protocols the preferred one first
+ */
+export async function openForRequest(
+  connection: Connection,
+  protocols: string[],
+  timeoutMs: Milliseconds,
+): Promise<Stream> {
+  const agreed = agreedProtocols.get(connection) ?? new Map<string, string>()
+  agreedProtocols.set(connection, agreed)
+  const protocol = agreed.get(protocols.join())
+  if (protocol === undefined) {
+    const stream = await connection.newStream(protocols, { signal: timeoutSignal(timeoutMs) })
+    agreed.set(protocols.join(), stream.protocol)
+    return stream
+  }
+  const stream = await muxerOf(connection).createStream()
+  const frames = ['/multistream/1.0.0', protocol].map((id) =>
+    encode.single(Buffer.from(`${id}\n`)).subarray(),
+  )
+  const proposal = Buffer.concat(frames)
+  stream.protocol = protocol
+  // The other side agrees by repeating the proposal.
+  skipFirstBytes(stream, proposal)
+  stream.send(proposal)
+  return stream
+}
