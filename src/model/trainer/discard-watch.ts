@@ -18,7 +18,10 @@ const windows = [leastRounds, 10, 30]
 /** Smooth training is noticed if it turns by less than this share of the news. */
 const leastTurn = 0.25
 
-/** With news in this many coordinates, one round without a turn is no chance. */
+/**
+ * With news in this many coordinates, a second round without a turn is no chance. A later one can be: after a restart,
+ * members may keep their own models for a round. The swarm then takes that work back, and a sound script does it again.
+ */
 const manyCoordinates = 32
 
 type Vector = readonly number[]
@@ -30,7 +33,7 @@ export class DiscardWatch {
   readonly #wentStraight: boolean[] = []
 
   /** Takes the watched coordinates before and after a training. Returns whether the script ignores the swarm's model. */
-  add(start: Vector, result: Vector): boolean {
+  add(start: Vector, result: Vector, round: number): boolean {
     const last = this.#last
     const change = minus(result, last?.result ?? start)
     this.#last = { start, result, change }
@@ -44,7 +47,8 @@ export class DiscardWatch {
     const [turn, bend] = [without(last.change, change), without(last.change, all)]
     if (isNews(news) && isNews(bend) && this.#wentStraight.length < leastRounds)
       this.#wentStraight.push(dot(turn, turn) < leastTurn ** 2 * dot(bend, bend))
-    const isSure = this.#wentStraight.length === 1 && bend.filter(Boolean).length >= manyCoordinates
+    const isSure =
+      round <= 2 && this.#wentStraight.length === 1 && bend.filter(Boolean).length >= manyCoordinates
     if (this.#wentStraight.filter(Boolean).length === (isSure ? 1 : leastRounds)) return true
 
     // A script that keeps the swarm's model takes back part of its own last noise. That would look like lost news.

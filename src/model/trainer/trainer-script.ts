@@ -189,7 +189,7 @@ export class TrainerScript {
       const report = await this.#ask(model, { kind: 'train', ...request, ...facts }, 'trained')
       this.#longestTrainingMs = Math.max(this.#longestTrainingMs ?? 0, performance.now() - startedAt)
       const { hasMoved, start, result } = await this.#checkModel(model)
-      const ignoresModel = hasMoved && this.#discardWatch.add(start, result)
+      const ignoresModel = hasMoved && this.#discardWatch.add(start, result, request.round)
       const bytes = (this.#memory as SharedModel).inPlace(this.tensors.stretches)
       return take({ report, hasMoved, ignoresModel, bytes, read: (into) => this.#read(0, into) })
     })

@@ -48,7 +48,7 @@ function noticedIn(one: Case, from: 'swarm' | 'own' | 'first', rounds: number): 
       }),
     )
     models.own = results[0] ?? []
-    if (watch.add(models.swarm, models.own)) return round
+    if (watch.add(models.swarm, models.own, round)) return round
     const mean = (i: number) => results.reduce((sum, result) => sum + (result[i] ?? 0), 0) / one.members
     models.swarm = first.map((_, i) => Math.fround(mean(i)))
   }
@@ -76,5 +76,21 @@ test('a script that normalises is not accused while the swarm catches up with it
   const [unit, rest] = [vector(), vector()]
   const watch = new DiscardWatch()
   const starts = [unit.map((x) => 4 * x), unit.map((x, i) => x + 0.2 * (rest[i] ?? 0)), unit]
-  assert.ok(!starts.some((start) => watch.add(start, unit)))
+  assert.ok(!starts.some((start, i) => watch.add(start, unit, i + 1)))
+})
+
+test('a script is not accused of redoing work that the swarm has taken back', () => {
+  const random = seededRandom(1)
+  const vector = () => Array.from({ length: 200 }, random.normal)
+  // The first half are rows that only this script uses, and that it learns fast. The others move the second half.
+  const goal = vector()
+  const train = (model: number[]) =>
+    model.map((x, i) => (i < 100 ? x + (i % 4 ? 1 : 0.7) * ((goal[i] ?? 0) - x) : x))
+  const shared = () => vector().map((x, i) => (i < 100 ? 0 : 0.02 * x))
+  const first = shared()
+  const starts = [first, train(first), ...Array.from({ length: 6 }, shared)]
+  for (const skipped of [0, 1]) {
+    const watch = new DiscardWatch()
+    assert.ok(!starts.slice(skipped).some((start, i) => watch.add(start, train(start), 29 + i)))
+  }
 })
