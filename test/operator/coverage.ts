@@ -5,7 +5,7 @@ export const drawn: Record<string, string> = {
   key: '--data --json',
   check: '--json',
   doctor:
-    '--swarm --join --swarm-id --data --listen --backend --dataset --trainer --json --epsilon --budget --unit --ledger',
+    '--swarm --join --swarm-id --data --listen --backend --dataset --trainer --json --epsilon --budget --unit --ledger --line',
   up: `--swarm --join --swarm-id --name --rounds --from --add --drop --data --listen --announce --dial-only --certificate
     --dataset --common-test --no-calibration --baseline --no-baseline --no-own --trainer --rule --threads --stream
     --no-stream --outside-proof --no-page --publish-metrics --no-publish-metrics --sign-script --best --report --json

@@ -32,7 +32,9 @@ import { type NetworkFlags, readNetwork } from '../swarm/network-options.ts'
 import type { UpFlags } from '../swarm/up.ts'
 
 /** The options of `up`. Those that only shape its output may be absent. */
-export type DoctorFlags = Omit<UpFlags, 'colluders' | 'page' | 'log' | 'logLevel'>
+export type DoctorFlags = Omit<UpFlags, 'colluders' | 'page' | 'log' | 'logLevel'> & { readonly line?: Line }
+
+export type Line = Readonly<Record<'mbitPerSecond' | 'roundTripMs', number>>
 
 /** Reports a finding that is no error. */
 export type ReportFinding = (verdict: 'ok' | 'warning', text: string) => void

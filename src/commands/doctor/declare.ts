@@ -1,8 +1,8 @@
 /** The options and the help text of `medoid doctor`. */
-import { Command } from 'commander'
+import { Command, InvalidArgumentError } from 'commander'
 import { type CommandContext, examples } from '../shared/declaration.ts'
 import { declareUp, withDevices } from '../swarm/declare.ts'
-import type { DoctorFlags } from './checks.ts'
+import type { DoctorFlags, Line } from './checks.ts'
 
 /** The options of `up` that the help of `doctor` lists, each with its text if that differs. */
 const listed: Readonly<Record<string, string | true>> = {
@@ -21,11 +21,19 @@ const listed: Readonly<Record<string, string | true>> = {
   ),
 }
 
+export function parseLine(text: string): Line {
+  const [, rate, unit = '', delay] = /^([\d.]{1,9}) ?([mg])bit(?:\/s)?, ?([\d.]{1,9}) ?ms$/i.exec(text) ?? []
+  const line = { mbitPerSecond: Number(`${rate}e${/g/i.test(unit) ? 3 : 0}`), roundTripMs: Number(delay) }
+  if (line.mbitPerSecond > 0 && line.roundTripMs >= 0) return line
+  throw new InvalidArgumentError('It must be a rate in Mbit or Gbit and a round trip, such as 50Mbit,30ms.')
+}
+
 export function declareDoctor(program: Command, context: CommandContext): void {
   const { print, signal, setExitCode } = context
   const command = program
     .command('doctor')
     .description('check whether this machine can run a peer, and say what to change')
+    .option('--line <rate,round-trip>', "predict a round's transfer on this line: 50Mbit,30ms", parseLine)
     .addHelpText(
       'after',
       `${examples(

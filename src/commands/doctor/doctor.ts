@@ -4,6 +4,7 @@ import { readMachine } from '../../daemon/start/machine.ts'
 import { withReadingOfRun } from '../../daemon/state/isolated-records.ts'
 import { isInUse, writingDirectory } from '../../daemon/state/state-directory.ts'
 import { hasRoster } from '../../peer/membership/admission-client.ts'
+import { memberCount } from '../../peer/membership/roster.ts'
 import { Cleanup } from '../../util/cleanup.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
@@ -26,6 +27,7 @@ import {
   findSwarmToCheck,
   type ReportFinding,
 } from './checks.ts'
+import { checkLine } from './line.ts'
 import { checkPrivacy } from './privacy.ts'
 import { checkAdmission, findDirectory, tryStart } from './start.ts'
 import { checkAlone, reportRound } from './trainer.ts'
@@ -151,6 +153,13 @@ export async function doctor(words: DoctorFlags, { print, signal }: DoctorContex
     if (round) await examine('trainer', async (say) => reportRound(await round, started, say))
     else if (trainer !== undefined && found === undefined)
       await examine('trainer', (say) => checkAlone({ ...flags, trainer }, { say, signal }))
+    // Only the start tells the size of a founder's model.
+    const sized = started?.swarm ?? (isFounder && swarm?.modelKind !== 'own' ? undefined : swarm)
+    await examine('line', (say) => {
+      if (sized && memberCount(sized.roles) > 1) checkLine(sized, typed.line, say)
+      else if (typed.line)
+        say('warning', 'Not tried. --line needs a swarm of several members, and its model.')
+    })
   } finally {
     await cleanup.run()
   }

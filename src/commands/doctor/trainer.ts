@@ -67,8 +67,14 @@ export async function tryRound(
   return { trainer, ms }
 }
 
-const formatMs = (ms: number) =>
+export const formatMs = (ms: number) =>
   ms < 120_000 ? `${Number((ms / 1000).toPrecision(2))} s` : `${(ms / 60_000).toFixed(0)} min`
+
+/** Returns the traffic of all members in a mean step. A protocol's steps differ, but repeat. */
+export function meanCost({ protocol, plan, settings }: ResolvedSwarm, unit: 'bytes' | 'messages'): number {
+  const length = Math.min(settings.training.steps, 1000)
+  return Array.from({ length }, (_, k) => protocol.cost(plan, k + 1)[unit]).reduce((a, b) => a + b) / length
+}
 
 export function reportRound(
   { trainer, ms }: TrialRound,
@@ -87,11 +93,9 @@ export function reportRound(
   for (const { message } of warnings.all) say('warning', message)
   if (member === undefined) return
   const { swarm, peer } = member
-  const { protocol, plan, settings, roles } = swarm
+  const { plan, settings, roles } = swarm
   const steps = settings.training.steps - (settings.continues?.step ?? 0)
-  // A protocol's steps differ, but repeat.
-  const sampled = Array.from({ length: Math.min(steps, 1000) }, (_, k) => protocol.cost(plan, k + 1).bytes)
-  const bytes = sampled.reduce((sum, one) => sum + one) / sampled.length / memberCount(roles)
+  const bytes = meanCost(swarm, 'bytes') / memberCount(roles)
   say(
     'ok',
     `traffic: a member sends about ${formatBytes(bytes)} in a round and ${formatBytes(bytes * steps)} in the run, and receives as much`,

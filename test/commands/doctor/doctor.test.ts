@@ -9,7 +9,9 @@ import {
   describeReach,
   type ReportFinding,
 } from '../../../src/commands/doctor/checks.ts'
+import { parseLine } from '../../../src/commands/doctor/declare.ts'
 import { type CheckResult, doctor } from '../../../src/commands/doctor/doctor.ts'
+import { checkLine } from '../../../src/commands/doctor/line.ts'
 import { judgeWaiting } from '../../../src/commands/doctor/trainer.ts'
 import { exitCodes } from '../../../src/commands/shared/exit-codes.ts'
 import { requireDisk, requireMemory } from '../../../src/daemon/start/machine.ts'
@@ -101,6 +103,34 @@ test('a graphics card that cannot be used is a warning, and one that is only slo
     )
   assert.deepEqual(verdicts({ reason: 'cuDNN 9 is not installed' }), ['ok', 'warning'])
   assert.deepEqual(verdicts({ milliseconds: 3, reason: 'onnxruntime on cpu is faster' }), ['ok'])
+})
+
+test('a line has a rate in bits and a round trip', () => {
+  assert.deepEqual(parseLine('1.1 Gbit/s, 0ms'), { mbitPerSecond: 1100, roundTripMs: 0 })
+  for (const text of ['', '50', '50Mbit', '50MB,30ms', '0Mbit,30ms', '1.2.3Mbit,3ms', '5Mbit,.ms'])
+    assert.throws(() => parseLine(text), /such as 50Mbit,30ms/)
+})
+
+test("a round's time on a line follows from model, members and protocol", () => {
+  const predict = (protocol: string, more: object = {}, line = '50Mbit,30ms') => {
+    const swarm = resolveSwarm({ n: 4, f: 1, model: 1e7, agreement: { protocol }, ...more })
+    return said((say) => checkLine(swarm, line ? parseLine(line) : undefined, say)).join('\n')
+  }
+  // Three updates of 5.16 MB take 2.47 s, and 2.59 s with headers. Three models of 40 MB take 20 s.
+  assert.match(
+    predict('local-steps'),
+    /^ok: .* 2.6 s at .*\nok: .*first model .* 20 s .*\nok: .*closing.* 20 s .*$/,
+  )
+  assert.match(predict('local-steps:bits=8', { n: 8 }), /about 12 s/)
+  assert.match(predict('local-steps', { model: 10 }), /^ok: .* about 0.06 s .*$/)
+  assert.match(predict('ps-average'), /about 54 s .* 320 MB through a server/)
+  const hurried = { synchrony: { deadlineMs: 2000 } }
+  assert.match(predict('local-steps', hurried), /warning: .* 2.6 s .* deadline is 2 s.*synchrony.deadlineMs/)
+  assert.doesNotMatch(predict('local-steps', hurried, ''), /warning/)
+  assert.doesNotMatch(predict('local-steps', {}, '2Mbit,30ms'), /warning/)
+  assert.match(predict('allreduce', {}, '2Mbit,30ms'), /warning: .* deadline is 10 s/)
+  const file = { model: 'a.onnx', modelFile: { sha256: '0'.repeat(64), bytes: 4e7, parameters: 1e7 } }
+  assert.match(predict('local-steps', file, '2Mbit,30ms'), /warning: the first model can take 8 min .* 4 min/)
 })
 
 test('a round that outlasts the patience of the swarm is a warning', () => {

@@ -96,13 +96,17 @@ export const open = question(1, [], async (life, { site, data, elsewhere }) => {
   await life.until('open ends', () => page.hasEnded)
 })
 
-export const doctor = question(1, [['--json']], async (life, { site, data, ask }) => {
-  const origin = site.origin?.[0] === '--swarm' ? site.origin : []
-  const first = life.member(0)
-  const joining =
-    site !== first && first.isRunning ? ['--join', first.address, '--swarm-id', `${life.run.swarm}`] : []
-  await ask('doctor', '--data', data, ...origin, ...joining, ...onLoopback, ...sourceWords(life))
-})
+export const doctor = question(
+  1,
+  [['--json'], ['--line', '50Mbit,30ms']],
+  async (life, { site, data, ask }) => {
+    const origin = site.origin?.[0] === '--swarm' ? site.origin : []
+    const first = life.member(0)
+    const joining =
+      site !== first && first.isRunning ? ['--join', first.address, '--swarm-id', `${life.run.swarm}`] : []
+    await ask('doctor', '--data', data, ...origin, ...joining, ...onLoopback, ...sourceWords(life))
+  },
+)
 
 export const check = question(1, [['--json']], async (life, { site, data, ask }) => {
   const { code, text } = await ask('check', data)

@@ -1,0 +1,63 @@
+/** Predicts the time that a run spends on the network, if all members have the same line. */
+import { startTimeoutMs } from '../../daemon/recovery/handover.ts'
+import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
+import { delayBudgetMs, fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
+import { memberCount } from '../../peer/membership/roster.ts'
+import { canReturn } from '../../protocols/recovery-method.ts'
+import { formatBytes } from '../../util/format.ts'
+import type { Line, ReportFinding } from './checks.ts'
+import { formatMs, meanCost } from './trainer.ts'
+
+const typicalLines = [10, 100, 1000].map((mbitPerSecond) => ({ mbitPerSecond, roundTripMs: 50 }))
+
+/** An Ethernet frame of 1,514 bytes carries 1,448 bytes of a TCP stream. */
+const transferMs = (bytes: number, line: Line) => (8 * bytes * (1514 / 1448)) / (1000 * line.mbitPerSecond)
+
+/** Needs a swarm of several members. */
+export function checkLine(swarm: ResolvedSwarm, given: Line | undefined, say: ReportFinding): void {
+  const { settings, plan, protocol, roles } = swarm
+  const [members, servers] = [memberCount(roles), roles.servers.length]
+  const lines = given ? [given] : typicalLines
+  const times = (ms: (line: Line) => number) =>
+    lines.map((line) => `${formatMs(ms(line))} at ${line.mbitPerSecond} Mbit/s`).join(', ')
+
+  // A peer sends and receives at once. A server does one after the other, and all traffic passes a server.
+  const bytes = meanCost(swarm, 'bytes') / (servers || members)
+  const exchanges = servers ? 2 : Math.max(1, meanCost(swarm, 'messages') / (members * (members - 1)))
+  const roundMs = (line: Line) => transferMs(bytes, line) + 2 * exchanges * line.roundTripMs
+  const basis = `${members} members, ${formatBytes(bytes)} ${servers ? 'through a server' : 'from each'}, round trips of ${lines[0]?.roundTripMs} ms`
+  const hint = given ? '' : ' Name your line with --line.'
+  say(
+    'ok',
+    `a round's transfer takes about ${times(roundMs)} (${basis}). Training and the rule come on top.${hint}`,
+  )
+
+  const toAllMs = (size: number) => (line: Line) => transferMs((members - 1) * size, line)
+  const modelMs = toAllMs(4 * plan.dimension)
+  const fileMs = toAllMs(settings.continues ? 0 : settings.modelFile.bytes)
+  const firstMs = swarm.modelKind === 'own' && !settings.continues ? modelMs : fileMs
+  const matters = (ms: (line: Line) => number) => lines.some((line) => ms(line) > delayBudgetMs)
+  if (matters(firstMs)) say('ok', `the founder sends the first model in up to ${times(firstMs)}`)
+  if (protocol.updateBits && matters(modelMs))
+    say(
+      'ok',
+      `if the members' last models differ, each exchange of the closing agreement takes up to ${times(modelMs)}`,
+    )
+  if (given === undefined) return
+
+  const requireWithin = (limitMs: number, ms: number, what: string, setting: string) => {
+    const text = `${what} can take ${formatMs(ms)} on this line, and its deadline is ${formatMs(limitMs)}`
+    if (ms > limitMs) say('warning', `${text}. The founder should raise ${setting}.`)
+  }
+  requireWithin(startTimeoutMs(settings, members), fileMs(given), 'the first model', 'limits.readyTimeoutMs')
+  const { policy, deadlineMs } = settings.synchrony
+  const exchangeMs = roundMs(given) / exchanges
+  if (policy !== 'synchronous') return
+  if (deadlineMs !== 'auto' || !canReturn(swarm))
+    requireWithin(fixedDeadlineMs(deadlineMs), exchangeMs, 'an exchange', 'synchrony.deadlineMs')
+  else if (exchangeMs > delayBudgetMs)
+    say(
+      'ok',
+      "the deadline follows the swarm's pace. If the others' lines are much faster, this member can miss rounds",
+    )
+}
