@@ -1,6 +1,6 @@
 /** The content of the page: a view of the swarm, computed from the status of the peers that the page can see. */
 import type { DaemonStatus } from '../daemon/status/status.ts'
-import { describeMisses, isMany } from '../util/format.ts'
+import { asStaged, describeMisses, isMany } from '../util/format.ts'
 import { figuresOf, meanFigures } from './figures.ts'
 import {
   hasLeft,
@@ -78,6 +78,7 @@ export function viewSwarm(peers: readonly WatchedPeer[]): SwarmView | undefined 
     figures: meanFigures(honest.flatMap(({ evaluation }) => (evaluation ? [figuresOf(evaluation)] : []))),
     members,
     findings: members.flatMap(({ peer }) => {
+      const isStaged = peers.some(({ status }) => status?.peer === peer && status.attack !== undefined)
       const views = [honest.find((one) => one.peer === peer), observer]
       const found = views
         .map((view) => view?.warnings?.filter(({ about }) => about === peer))
@@ -87,6 +88,7 @@ export function viewSwarm(peers: readonly WatchedPeer[]): SwarmView | undefined 
           // Nobody can be removed after the run.
           .filter(({ code }) => code !== 'FINDING_ATTACKER' || observer.phase !== 'done')
           .map(({ code, message }) => message.slice(code.length).replace(`: The member ${peer}`, ''))
+          .map((text) => (isStaged ? asStaged(text) : text))
           .map((text) => nameOf(peer) + text.replace(/(?<= in \d+ of \d+) steps/, ' rounds'))
       )
     }),

@@ -16,6 +16,14 @@ export function formatDuration(ms: number): string {
   return seconds < 5400 ? `${Math.round(seconds / 60)} min` : `${(seconds / 3600).toFixed(1)} h`
 }
 
+/** A member that returns late closes the run in a step past the planned ones. */
+export const shownStep = ({ step, swarm }: { step: number; swarm: { steps: number } }): number =>
+  Math.min(step, swarm.steps)
+
+/** Words a finding about a rehearsal's attacker, which has no operator to ask and need not be removed. */
+export const asStaged = (finding: string): string =>
+  finding.replace(/\. (?:Ask its operator|Compare its|This command removes).*/s, '. Its attack is staged.')
+
 /** Shortens the guard's paragraph on what is proven. Outside the proof, the text gives the reason, and stays. */
 export function shortStanding(standing: string, outsideProof: boolean): string {
   return outsideProof ? standing : standing.replace(/: .*/s, ': within the proof, which medoid check states')

@@ -1,6 +1,8 @@
 /** Reads the logs of a rehearsal's members. It selects the lines for the user, and finds out why a member failed. */
+
 import * as z from 'zod'
 import { printable } from '../../util/coded-error.ts'
+import { asStaged } from '../../util/format.ts'
 import type { RehearsalMember } from './members.ts'
 
 const logLine = z.looseObject({
@@ -21,7 +23,7 @@ const maxRemembered = 10_000
 
 const maxLineLength = 4096
 
-type Named = Pick<RehearsalMember, 'peer' | 'number' | 'name'>
+type Named = Pick<RehearsalMember, 'peer' | 'number' | 'name'> & Partial<Pick<RehearsalMember, 'attack'>>
 
 interface MemberLog {
   /** The script's lines that have not been shown yet. */
@@ -56,7 +58,9 @@ export class MemberLogs {
     if (level === 'info' && msg.startsWith('trainer: ')) output.push(msg.slice('trainer: '.length))
     if (level !== 'warn' && level !== 'error') return
     const details = Object.entries(fields).map(([name, value]) => `${name}=${value}`)
-    const text = this.#readable([...(code === undefined ? [] : [`${code}:`]), msg, ...details].join(' '))
+    const isStaged = this.#members.some(({ peer, attack }) => attack && msg.includes(peer))
+    const words = [...(code === undefined ? [] : [`${code}:`]), isStaged ? asStaged(msg) : msg, ...details]
+    const text = this.#readable(words.join(' '))
     if (restartsInMs !== undefined) failures.push(text)
     // A fault of a member is one piece of news, however many members see it, and however often.
     const topic =

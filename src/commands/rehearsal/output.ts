@@ -1,7 +1,7 @@
 /** The output of a rehearsal: its first line, a live table of the members, and the result. */
 import type { DaemonStatus } from '../../daemon/status/status.ts'
 import { printable } from '../../util/coded-error.ts'
-import { formatEpsilon } from '../../util/format.ts'
+import { asStaged, formatEpsilon, shownStep } from '../../util/format.ts'
 import { describeActivity } from '../shared/progress-line.ts'
 import { alignColumns } from '../shared/terminal.ts'
 import { outcomeLines } from '../verdict/outcome.ts'
@@ -29,9 +29,9 @@ export function statusTable(
     ...members.map(({ name, attack = 'honest' }, i) => {
       const status = statuses[i]
       if (status === undefined) return row(name, attack, '', '', 'starting or ended')
-      const { step, swarm, model } = status
+      const { swarm, model } = status
       const spread = model === undefined ? '' : (model.after ?? model.before).toPrecision(3)
-      return row(name, attack, `${step}/${swarm.steps}`, spread, describeActivity(status))
+      return row(name, attack, `${shownStep(status)}/${swarm.steps}`, spread, describeActivity(status))
     }),
   ]
 }
@@ -43,7 +43,7 @@ function row(...cells: readonly string[]): string {
 /** Returns the status of all members as one line. Used where the live table cannot be redrawn, as in a log file. */
 export function statusSummary(statuses: readonly (DaemonStatus | undefined)[]): string {
   const present = statuses.filter((status) => status !== undefined)
-  const steps = present.map(({ step }) => step)
+  const steps = present.map(shownStep)
   const doing = present[0] === undefined ? 'starting' : describeActivity(present[0])
   const total = present[0]?.swarm.steps ?? 0
   const [slowest, fastest] = [Math.min(...steps, total), Math.max(...steps, 0)]
@@ -70,7 +70,8 @@ export function resultLines(report: RehearsalReport, samples?: string): string[]
       const other = report.peers.findIndex(
         ({ peer }) => peer !== member.peer && (peer === about || message.includes(`The member ${peer}`)),
       )
-      const text = message.replace(`The member ${report.peers[other]?.peer}`, `Peer ${other + 1}`)
+      const worded = report.peers[other]?.attack ? asStaged(message) : message
+      const text = worded.replace(`The member ${report.peers[other]?.peer}`, `Peer ${other + 1}`)
       const key = `${code} ${other < 0 ? i : other}`
       const line = `${other < 0 ? `peer ${i + 1}: ` : ''}warning: ${printable(text, 1024)}`
       if (!warnings.has(key)) warnings.set(key, line)

@@ -2,14 +2,14 @@
 import type { DaemonStatus, TestResult } from '../../daemon/status/status.ts'
 import { listNames, namesIn } from '../../page/member-view.ts'
 import { printable } from '../../util/coded-error.ts'
-import { formatDuration } from '../../util/format.ts'
+import { formatDuration, shownStep } from '../../util/format.ts'
 
 export function progressLine(status: DaemonStatus): string {
-  const { phase, step, swarm, members, model, evaluation, faults } = status
+  const { phase, swarm, members, model, evaluation, faults } = status
   const away = members.filter(({ connected }) => !connected).length
   const count = faults.reduce((sum, { count }) => sum + count, 0)
   return [
-    phase === 'learning' ? `step ${step}/${swarm.steps}` : phase,
+    phase === 'learning' ? `step ${shownStep(status)}/${swarm.steps}` : phase,
     describeActivity(status),
     ...(members.length === 0 ? [] : [`${members.length - away}/${members.length} connected`]),
     ...(model === undefined ? [] : [`spread ${(model.after ?? model.before).toPrecision(3)}`]),

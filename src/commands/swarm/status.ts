@@ -24,6 +24,7 @@ import {
   formatBytes,
   formatDuration,
   shortStanding,
+  shownStep,
 } from '../../util/format.ts'
 import { stateRoot } from '../shared/choices.ts'
 import { printEarlierRuns } from '../shared/earlier-runs.ts'
@@ -151,7 +152,7 @@ export function formatStatus(directory: string, status: ShownStatus): string[] {
     ...quorumText(status),
     ...(privacy ? [`privacy    ${privacyText(privacy)}`, `ledger     ${privacy.ledger}`] : []),
     ...(status.attack === undefined ? [] : [`attack     ${status.attack}`]),
-    `step       ${status.step} of ${swarm.steps}: ${ended === 'finished' || ended === 'failed' ? 'done' : `${status.phase}, ${describeActivity(status)}`}`,
+    `step       ${shownStep(status)} of ${swarm.steps}: ${ended === 'finished' || ended === 'failed' ? 'done' : `${status.phase}, ${describeActivity(status)}`}`,
     ...(status.patience === undefined ? [] : [`patience   ${patienceText(status)}`]),
     ...(status.backend === undefined ? [] : [`backend    ${status.backend}`]),
     ...(status.gpu === undefined ? [] : [`gpu        ${status.gpu}`]),

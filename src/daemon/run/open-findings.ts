@@ -30,6 +30,7 @@ export async function openFindings(
     if (news) log.warn(...logLineOf(news))
     writing = file.write({ ...findings.state, run }).catch((error) => log.debug(reasonOf(error)))
   }
+  findings.onWithdrawn = (code, peer) => log.info(`the finding ${code} is withdrawn`, { peer })
   if (stored && stored.run !== run) findings.onChange()
   cleanup.add(() => writing)
 }

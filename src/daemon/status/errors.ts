@@ -49,7 +49,7 @@ export const findingSentences: Sentences<SiteFinding> = {
   FINDING_WORSE: ({ metric, value, expected }) =>
     `The swarm's model has the ${metric} ${Number(value.toPrecision(3))} here, which is worse than the ${Number(expected.toPrecision(3))} without this training. Compare labels and units with another member. If all members see this, lower the learning rate.`,
   FINDING_UPDATES: ({ member, ratio, rounds }) =>
-    `${member === undefined ? 'This peer' : `The member ${member}`} has moved the model ${ratio < 1 ? 'at most' : 'at least'} ${rounded(ratio)} times as far as a typical member, in ${rounds} rounds in a row. Compare its learning rate, its steps in a round and the units of its inputs with the others'.`,
+    `${member === undefined ? 'This peer' : `The member ${member}`} has sent updates of about ${rounded(ratio)} times the median length or ${ratio < 1 ? 'less' : 'more'}, in ${rounds} rounds in a row. Compare its learning rate, its steps in a round and the units of its inputs with the others'.`,
   FINDING_LEFT_OUT: ({ member, ignored, steps }) =>
     `The member ${member} differs from the others: the rule gave it little or no weight in ${ignored} of ${steps} steps. Ask its operator to compare labels and units with yours.`,
   FINDING_REPORTED: ({ member, codes }) =>

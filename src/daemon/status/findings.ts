@@ -34,18 +34,22 @@ export interface FindingSources {
 const [firstStep, learnedStep] = [3, 8]
 /** The rule's weights are judged after this many steps. A member is left out if it had little in this share of them. */
 const [minWeighedSteps, mostSteps] = [10, 2 / 3]
+/** A member that keeps changing its word must not fill the log. */
+const maxLines = 5
 
 export class Findings {
   state: State = { found: {} }
   /** Whether each member brings its own training. A built-in one has the same learning rate everywhere. */
   judgesUpdates = false
-  /** Called when `state` is worth storing, and with each finding that this process makes for the first time. */
+  /** Called when `state` is worth storing, and with each finding that is news. */
   onChange: (news?: CodedError) => void = () => {}
+  onWithdrawn: (code: string, about: PeerId) => void = () => {}
   /** The members that have provably equivocated, each with the command that removes it. */
   attackers: () => { member: PeerId; command: string }[] = () => []
   readonly #sources: FindingSources
   readonly #streaks = new Map<PeerId, Streak>()
-  readonly #announced = new Set<string>()
+  /** How often each finding was made or withdrawn in the log. */
+  readonly #logged = new Map<string, number>()
   #wasSuspect = false
 
   constructor(sources: FindingSources) {
@@ -174,12 +178,16 @@ export class Findings {
     if (!this.#sources.isHonest) return
     const { found } = this.state
     const key = `${about} ${source}`
-    const isChange = found[key]?.code !== finding?.code
+    const before = found[key]?.code
+    const isChange = before !== finding?.code
     if (finding === undefined) delete found[key]
     else found[key] = { code: finding.code, message: finding.message, about }
-    // A member that keeps changing its word must not fill the log.
-    const isNews = finding !== undefined && !this.#announced.has(`${about} ${finding.code}`)
-    if (isNews) this.#announced.add(`${about} ${finding.code}`)
+    const topic = `${about} ${finding?.code ?? before}`
+    const lines = this.#logged.get(topic) ?? 0
+    // The last line is never a withdrawal, because the finding may return.
+    const isNews = finding ? lines === 0 || (isChange && lines < maxLines) : isChange && lines < maxLines - 1
+    if (isNews) this.#logged.set(topic, lines + 1)
+    if (isNews && before && !finding) this.onWithdrawn(before, about)
     if (isChange || isNews) this.onChange(isNews ? finding : undefined)
   }
 }

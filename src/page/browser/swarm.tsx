@@ -1,6 +1,6 @@
 /** Shows a swarm's activity, the quality of its model, and the influence of each member on the rule's result. */
 import type { ComponentChildren } from 'preact'
-import { describeModel, formatBytes, formatDuration } from '../../util/format.ts'
+import { describeModel, formatBytes, formatDuration, shownStep } from '../../util/format.ts'
 import { inTraining } from '../figures.ts'
 import { countTimes, hasLeft, listNames, vouchText } from '../member-view.ts'
 import type { PlottedPoint, ShownVerdict } from '../page-state.ts'
@@ -41,11 +41,11 @@ export function Swarm({ swarm, curves, badge, isRunning }: SwarmProps) {
           label={labelOf(metric) + (metric.endsWith(inTraining) ? '' : ' on test data')}
           value={formatFigure(metric, figures[metric])}
         />
-        <KeyFigure label="Round" value={status.step} of={steps} progress={status.step / steps} />
+        <KeyFigure label="Round" value={shownStep(status)} of={steps} progress={shownStep(status) / steps} />
         {isRunning && status.phase !== 'done' ? (
           <KeyFigure
             label="Time left"
-            value={status.stalled ? '–' : timeFor(steps - status.step, own.slice(-20))}
+            value={status.stalled ? '–' : timeFor(steps - shownStep(status), own.slice(-20))}
           />
         ) : (
           <KeyFigure label="Training took about" value={timeFor(status.step, own)} />

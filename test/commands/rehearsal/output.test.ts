@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { MemberLogs } from '../../../src/commands/rehearsal/member-logs.ts'
 import {
   resultLines,
   resultSentence,
@@ -8,6 +9,10 @@ import {
   statusTable,
 } from '../../../src/commands/rehearsal/output.ts'
 import type { RehearsalReport } from '../../../src/commands/rehearsal/report.ts'
+import { progressLine } from '../../../src/commands/shared/progress-line.ts'
+import { findingError } from '../../../src/daemon/status/errors.ts'
+import { viewSwarm } from '../../../src/page/swarm-view.ts'
+import { sampleSwarm, statusOf } from '../../page/sample-swarm.ts'
 
 const peer = {
   pid: 1,
@@ -108,6 +113,34 @@ test("a member's own finding stands for the others' lines about it", () => {
   }))
   const lines = resultLines({ ...report, peers }).filter((line) => line.includes('FINDING'))
   assert.deepEqual(lines, ['peer 2: warning: FINDING of 1'])
+})
+
+test('a finding about a staged attacker gives no advice', () => {
+  const member = statusOf(1, 40).peer
+  const evidence = { member, ratio: 34.5, rounds: 5, ignored: 9, steps: 10, command: 'remove' }
+  for (const code of ['FINDING_UPDATES', 'FINDING_LEFT_OUT', 'FINDING_ATTACKER'] as const)
+    for (const attack of ['alie', undefined]) {
+      const { message } = findingError({ code, ...evidence })
+      const warnings = [{ code, message, about: member }]
+      const peers = report.peers.map((one, i) =>
+        i === 1 ? { ...one, peer: member, attack: attack ?? null } : { ...one, warnings },
+      )
+      const named = { peer: member, number: 2, name: 'peer 2', attack }
+      const logs = new MemberLogs([named])
+      logs.add(named, JSON.stringify({ level: 'warn', time: '', msg: message }))
+      const view = viewSwarm([
+        ...sampleSwarm(40, { warnings }).slice(0, 1),
+        { name: 'peer 2', status: { ...statusOf(1, 40), ...(attack && { attack }) } },
+      ])
+      for (const lines of [resultLines({ ...report, peers }), logs.takeLines(), view?.findings])
+        assert.match(`${lines?.join('\n')}`, attack ? /\. Its attack is staged\.$/m : /Ask|Compare|remove/)
+    }
+})
+
+test('a late return shows no step past the last one', () => {
+  const status = { ...statusOf(0, 40), step: 183 }
+  assert.match(progressLine(status), /^step 180\/180 /)
+  assert.match(statusSummary([status]), /step 180 of 180/)
 })
 
 test('a member that missed steps is named once, although the others count differently', () => {

@@ -143,7 +143,8 @@ test('a member is named if it was ignored in more than two thirds of at least te
 
 test("a member's word is never quoted, and cannot fill the log", () => {
   const { findings, checks, log } = member()
-  for (const i of [0, 1, 2, 3]) {
+  findings.onWithdrawn = (code, about) => log.push(`no ${code} ${about}`)
+  for (let i = 0; i < 20; i++) {
     checks.set('b', {
       fit: 1,
       spread: 1,
@@ -151,6 +152,8 @@ test("a member's word is never quoted, and cannot fill the log", () => {
     })
     findings.review()
   }
-  assert.match(log.join('\n'), /^FINDING_REPORTED: The member b reports that its masks look empty\. Ask.*$/)
+  const [made = '', withdrawn] = [log[0], 'no FINDING_REPORTED b']
+  assert.deepEqual(log, [made, withdrawn, made, withdrawn, made])
+  assert.match(made, /^FINDING_REPORTED: The member b reports that its masks look empty\. Ask.*$/)
   assert.deepEqual(findings.all, [])
 })
