@@ -68,11 +68,7 @@ async function trainFirstAlone({ settings, figure, writeData }: Example): Promis
 async function train({ settings, figure, writeData }: Example, rule: string, attack: string, seed: number) {
   const folder = await makeFolder()
   await writeData(folder)
-  const changes = [
-    `seed=${seed}`,
-    'lookupTables=none',
-    ...(rule === 'default' ? [] : [`agreement.rule=${rule}`]),
-  ]
+  const changes = [`seed=${seed}`, ...(rule === 'default' ? [] : [`agreement.rule=${rule}`])]
   await rehearse(
     folder,
     'together',
