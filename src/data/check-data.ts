@@ -198,6 +198,11 @@ function* findingsOfClasses(
     yield warning(
       `There are no test samples of ${list(untested)}. Add some, to know how well they are recognised.`,
     )
+  const stray = [...(test?.classes.keys() ?? [])].filter(
+    (one) => !train.classes.has(one) && !classes.includes(one),
+  )
+  if (stray.length > 0)
+    yield warning(`Only test samples have the classes ${list(stray)}. Check their spelling.`)
   const most = Math.max(...train.classes.values())
   if (train.classes.size > 1 && most > 0.9 * train.samples)
     yield loggable(

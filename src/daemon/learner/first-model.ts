@@ -324,7 +324,8 @@ export async function receiveScriptModel(
     return file && (await verify(file)) && file
   }
   // A small model is not worth the round trips. Which blocks a private member has may depend on its records.
-  const patched = signed.modelFile.bytes >= 2 ** 20 && !settings.privacy && (await script.readParameters?.(patchOwn))
+  const patched =
+    signed.modelFile.bytes >= 2 ** 20 && !settings.privacy && (await script.readParameters?.(patchOwn))
   const file = patched || (await fetchFirstModel(mesh, signed, { ...options, verify }))
   await keepScriptModel(data, script, file)
 }

@@ -128,8 +128,9 @@ export const areTestFiles = (root: string, files: readonly string[]): boolean =>
 /** Warns of training files whose path also speaks of testing, such as `training_data/test.csv` or `cat/test_1.png`. */
 export function findingsOfTestWords(root: string, train: readonly string[]): Finding[] {
   const paths = namesBelow(root, train).map((names) => names.join('/'))
-  // A partition such as `result=valid` is named after a value.
-  const doubtful = paths.filter((path) => hasTestWord(path.replaceAll(/=[^/]*/g, '')))
+  // A partition such as `result=valid` is named after a value. `ICUTest` and `Xtest` are two words each.
+  const gaps = /=[^/]*|(?=\p{Lu}\p{Ll})|(?<=(?<!\p{L})[XYxy])/gu
+  const doubtful = paths.filter((path) => hasTestWord(path.replaceAll(gaps, ' ')))
   if (doubtful.length === 0 || doubtful.length === paths.length) return []
   return [
     warningFinding(

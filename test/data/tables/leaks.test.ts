@@ -200,11 +200,19 @@ test('a training file whose path speaks of testing is named', async () => {
   for (const [one, other] of [
     ['training_data/train.csv', 'training_data/test.csv'],
     ['train_test_split_train_1.csv', 'rows.csv'],
+    ['ICUTest.csv', 'latest.csv'],
+    ['Xtest.csv', 'LATEST.csv'],
   ] as const) {
     const { said } = await readSaved({ [one]: table(0, 2), [other]: table(2, 4), 'codes.csv': 'a,b\nc,d\n' })
     assert.match(
       said,
-      /trained on, although their paths speak of testing: (?:test|train_test_split_train_1)\.csv\./,
+      /trained on, although their paths speak of testing: (?:X?test|ICUTest|train_test_split_train_1)\.csv\./,
     )
   }
+})
+
+test('a class that only test samples have is named', async () => {
+  const rows = 'x,outcome\n1,ill\n2,well\n'
+  const { said } = await readSaved({ 'train.csv': rows, 'test.csv': `${rows}3,<b>ill</b>\n` })
+  assert.match(said, /Only test samples have the classes <b>ill<\/b>\./)
 })
