@@ -13,6 +13,8 @@ const still = 1 / 16
 /** A look at all tensors reads all inputs once more. Between two such rounds, only the suspects are read. */
 const surveyEvery = 8
 const roundsInRow = 3
+/** A sample of a large tensor tells its share. The stride is a prime, so that it meets all columns. */
+const strideOf = ({ start, end }: TensorRange) => (end - start > 2 ** 16 ? 13 : 1)
 
 /**
  * Returns for each tensor the share of the input `own`, by squares, in coordinates that are held: at most f members move
@@ -28,13 +30,15 @@ export const heldSharesPass: BlockPass<
     for (const tensor of tensors) {
       let [held, all] = [0, 0]
       for (const { from, rows, combined } of combineRange(round, tensor)) {
-        rows[own]?.forEach((x, k) => {
+        const [mine, stride] = [rows[own] as Float32Array, strideOf(tensor)]
+        for (let k = 0; k < mine.length; k += stride) {
+          const x = mine[k] as number
           all += x * x
-          if (2 * Math.abs(result[from + k] as number) >= Math.abs(combined[k] as number)) return
+          if (2 * Math.abs(result[from + k] as number) >= Math.abs(combined[k] as number)) continue
           let movers = 0
           for (const row of rows) if (Math.abs(row[k] as number) > still * Math.abs(x)) movers++
           if (movers <= f) held += x * x
-        })
+        }
         yield
       }
       shares.push(held / (all || 1))
