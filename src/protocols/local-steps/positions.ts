@@ -58,7 +58,7 @@ const requestPauseSteps = 16
  * steps. A false digest does not change what an update adds. At worst a member that fetches the position gets another
  * one, which the sender could also achieve with different updates.
  */
-const stepsPerCheck = (dimension: number) => Math.min(8, Math.ceil(dimension / 2 ** 20))
+const stepsPerCheck = (dimension: number) => Math.min(8, Math.ceil(dimension / 2 ** 17))
 
 type UsedMesh = Pick<Mesh, 'self' | 'members' | 'clock' | 'listen' | 'blame' | 'offer' | 'ask'>
 

@@ -36,7 +36,7 @@ test('a model may have more parameters than a function takes arguments', async (
 
 test('the digests of a large model are checked in turns, and a false one changes no position', async () => {
   const [mesh = assert.fail(), { self: liar } = assert.fail()] = swarm({ n: 2, seed: 1 }).meshes
-  const model = new Float32Array(3 * 2 ** 20)
+  const model = new Float32Array(3 * 2 ** 17)
   const blamed: (number | undefined)[] = []
   const blaming = wrapMesh(mesh, { blame: ({ tag }) => void blamed.push(tag?.step) })
   let position = positionAt(model.slice())
