@@ -37,6 +37,8 @@ export const claimsSizes = ({ rule, sizes }: ProtocolPlan): boolean =>
 export type RunOptions = ProtocolPlan &
   LearnOptions &
   ReturnOptions & {
+    /** Whether local steps work block by block also without `Mesh.scratch`. That is faster for large models. @default false */
+    readonly worksInBlocks?: boolean | undefined
     /** Under local steps, `onHeld` gets the tensors in which the clamp keeps removing most of this member's change. */
     readonly heldTensors?:
       | { readonly layout: readonly TensorRange[]; onHeld(names: string[]): void }

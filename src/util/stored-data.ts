@@ -81,10 +81,10 @@ export function isInMemory(vector: Vector): vector is Float32Array {
 }
 
 /** The vector whose float32 coordinates are `bytes`. */
-export function storedVector(bytes: StoredBytes): StoredVector {
+export function storedVector(bytes: BytesOrFile): StoredVector {
   return {
     length: bytes.byteLength / 4,
-    read: (from, into) => bytes.read(4 * from, bytesOf(into)),
+    read: (from, into) => readInto(bytes, 4 * from, bytesOf(into)),
     origin: { bytes },
   }
 }

@@ -57,6 +57,7 @@ export interface ProtocolSwarm {
   readonly honestLearner?: (learner: Learner) => Learner
   /** Options of the run beside the plan. */
   readonly options?: Partial<RunOptions>
+  readonly honestOptions?: Partial<RunOptions>
   /** Also receives the trace, so that a failing test can show its last lines. */
   readonly onTrace?: TraceSink
   /** A member stops after the first report for which this returns true. @default after the last step */
@@ -117,6 +118,7 @@ export async function runProtocol(swarm: ProtocolSwarm): Promise<ProtocolRun> {
       wait: policy === 'synchronous' ? { policy, deadlineMs, attendance: new Attendance(2) } : { policy },
       signal: over.signal,
       ...swarm.options,
+      ...(attacker === undefined && swarm.honestOptions),
     }
     const reports: StepReport[] = []
     for await (const report of protocol.run(seen, learners[position] as Learner, options)) {

@@ -17,6 +17,9 @@ import type { SwarmSettings } from '../swarm/swarm-schema.ts'
 import type { Recovery } from './open-recovery.ts'
 import type { TrainOptions } from './train-options.ts'
 
+/** From about here on, allocating and copying whole vectors costs more than the rule. */
+const leastBlockwiseDimension = 2 ** 18
+
 export function startProtocol(options: TrainOptions, signal: AbortSignal): AsyncIterable<StepReport> {
   const { mesh, learner, swarm, recovery } = options
   const { protocol, settings, window } = swarm
@@ -47,7 +50,7 @@ export function startProtocol(options: TrainOptions, signal: AbortSignal): Async
 
 /** Returns a function that runs the protocol from a given step. Recovery calls it again after each interruption. */
 function protocolRunner(
-  { learner, swarm, tracker, log, combine, recovery, pace, unreached }: TrainOptions,
+  { learner, swarm, tracker, log, combine, recovery, pace, unreached, isHonest }: TrainOptions,
   wait: AgreementWait,
   heldTensors: RunOptions['heldTensors'],
 ): RecoveryOptions['run'] {
@@ -67,6 +70,7 @@ function protocolRunner(
       wait,
       combine,
       heldTensors,
+      worksInBlocks: isHonest && plan.dimension >= leastBlockwiseDimension,
       onProgress(progress) {
         if (adaptive !== undefined) recovery?.rules.setRoundMs(adaptive.stallMs)
         // A step that waits for working members is not stuck, so recovery must not give it up.

@@ -30,8 +30,8 @@ import { StepTimer } from '../../agreement/step-timer.ts'
 import type { Mesh } from '../../mesh/mesh.ts'
 import type { Learner } from '../../model/learner.ts'
 import type { RunOptions } from '../protocol.ts'
+import { diskStore, pausingStore } from './block-store.ts'
 import { catchUp } from './catch-up.ts'
-import { diskStore } from './disk-store.ts'
 import { watchHeldTensors } from './held-tensors.ts'
 import { PublishedPositions } from './positions.ts'
 import {
@@ -59,7 +59,11 @@ export async function* localSteps(
   const timer = new StepTimer(mesh.clock)
   let w = options.streamed?.model ?? (await timer.compute(() => learner.parameters()))
   const format = updateFormatOf(bits, options)
-  const store = mesh.scratch ? diskStore(mesh.scratch, w, format) : memoryStore(w.length, format)
+  const store = mesh.scratch
+    ? diskStore(mesh.scratch, w, format)
+    : options.worksInBlocks
+      ? pausingStore(mesh.clock, w.length, format)
+      : memoryStore(w.length, format)
   const first = await store.adopt(options.streamed?.firstModel ?? options.firstModel ?? w)
   const positions = new PublishedPositions(mesh, first, store, options.evaluators)
   const memory = {

@@ -1,6 +1,6 @@
 /**
  * Where the vectors of a round lie. The round itself does not know: it asks its store for room, and to run its passes.
- * A store computes nothing of its own, so both give the same bits. disk-store.ts has the store of a member that streams.
+ * A store computes nothing of its own, so all give the same bits. block-store.ts has the stores for large models.
  */
 import type { Learner } from '../../model/learner.ts'
 import { type BlockPass, finishPass } from '../../util/block-pass.ts'

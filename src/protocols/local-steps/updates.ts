@@ -10,7 +10,7 @@
  * Buffers are the last coordinates of a model (agreement/combine-buffers.ts). They travel as their float32 values,
  * because rounding could make a small variance negative.
  *
- * update-passes.ts does the arithmetic. The positions of this file are in memory; disk-store.ts has those in files.
+ * update-passes.ts does the arithmetic. The positions of this file are in memory; block-store.ts has those in files.
  */
 
 import type { Decoded, Decoder } from '../../mesh/codec.ts'

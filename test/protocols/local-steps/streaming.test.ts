@@ -10,7 +10,7 @@ import type { Mesh } from '../../../src/mesh/mesh.ts'
 import { wrapMesh } from '../../../src/mesh/wrap-mesh.ts'
 import { type Learner, wrapLearner } from '../../../src/model/learner.ts'
 import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
-import { diskStore } from '../../../src/protocols/local-steps/disk-store.ts'
+import { diskStore } from '../../../src/protocols/local-steps/block-store.ts'
 import { localStepsRow } from '../../../src/protocols/local-steps/local-steps-row.ts'
 import { ModelBuffers } from '../../../src/protocols/local-steps/model-buffers.ts'
 import { PublishedPositions } from '../../../src/protocols/local-steps/positions.ts'
@@ -126,6 +126,7 @@ for (const [name, settings] of Object.entries(cases))
       return { models, rounds: rounds.sort() }
     }
     const inMemory = await run({})
+    assert.deepEqual(await run({ honestOptions: { worksInBlocks: true } }), inMemory)
     assert.deepEqual(await run({ honestMesh: streaming }), inMemory)
     assert.deepEqual(await run({ honestMesh: streaming, honestLearner: borrowing }), inMemory)
   })
