@@ -29,7 +29,7 @@ export function checkLine(swarm: ResolvedSwarm, given: Line | undefined, say: Re
   const hint = given ? '' : ' Name your line with --line.'
   say(
     'ok',
-    `a round's transfer takes about ${times(roundMs)} (${basis}). Training and the rule come on top.${hint}`,
+    `a round's transfer takes about ${times(roundMs)} (${basis}). Training, the rule and congestion come on top.${hint}`,
   )
 
   const toAllMs = (size: number) => (line: Line) => transferMs((members - 1) * size, line)
