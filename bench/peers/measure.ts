@@ -101,6 +101,7 @@ export async function withRun<T>(
       FLWR_DISABLE_UPDATE_CHECK: '1',
       FLWR_DISABLE_RUNTIME_DEPENDENCY_INSTALLATION: '1',
       ORT_DISABLE_TELEMETRY: '1',
+      PEERS_DTYPE: task.dtype,
       PEERS_ADDRESSES: addresses.join(' '),
       PEERS_PARAMETERS: `${parameters}`,
       PEERS_ROUNDS: `${held.at(-1)}`,

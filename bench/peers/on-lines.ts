@@ -3,23 +3,28 @@ import { availableParallelism } from 'node:os'
 import { addressOf, type Line, Lines } from '../../test/hosts/lines.ts'
 import { TestNetwork } from '../../test/hosts/namespaces.ts'
 import { type Run, type Task, withRun } from './measure.ts'
-import { printTable } from './table.ts'
+import { printTable, short } from './table.ts'
 
-/** After each change of the lines, TCP has to find their rate. */
-const warmUpRounds = 1
+/** A round that keeps a server's line busy for this long is timed once: TCP's search for the rate hardly counts. */
+const longSeconds = 5
 
 /** The mean of the next rounds. `mbitOf` is the rate of each host's line. */
-async function timeRounds(run: Run, rounds: number, lines: Lines, mbitOf: (host: number) => number) {
+async function timeRounds(
+  run: Run,
+  { rounds, hasServer }: Task,
+  lines: Lines,
+  mbitOf: (host: number) => number,
+) {
   const [before, cpuBefore] = [await lines.traffic(), run.cpuSeconds()]
   const times: number[] = []
   while (times.length < rounds) times.push(await run.advance())
   const cpuSeconds = (run.cpuSeconds() - cpuBefore) / rounds
-  const loads = (await lines.traffic()).flatMap((after, host) =>
-    (['sent', 'received'] as const).map((way) => {
-      const bytes = (after[way] - (before[host]?.[way] ?? 0)) / rounds
-      return { bytes, limitSeconds: (8e-6 * bytes) / mbitOf(host) }
-    }),
-  )
+  const loads = (await lines.traffic()).map((after, host) => {
+    const each = (way: keyof typeof after) => (after[way] - (before[host]?.[way] ?? 0)) / rounds
+    // A server answers only when it has all models, so the two directions take turns.
+    const bytes = hasServer ? each('sent') + each('received') : Math.max(each('sent'), each('received'))
+    return { bytes, limitSeconds: (8e-6 * bytes) / mbitOf(host) }
+  })
   const busiest = loads.reduce((a, b) => (a.limitSeconds > b.limitSeconds ? a : b))
   return {
     ...busiest,
@@ -39,19 +44,21 @@ export async function measureOnLines(task: Task, settings: readonly Line[], tcp:
   const lines = await Lines.create(network, task.sites + 1, tcp)
   await lines.set(settings[0] as Line)
   const { hosts } = lines
-  const held = Array.from({ length: stages.length * (warmUpRounds + task.rounds) + 1 }, (_, i) => i + 1)
+  const held = Array.from({ length: stages.length * (1 + task.rounds) + 1 }, (_, i) => i + 1)
   return withRun(task, { network, hosts, addresses: [...hosts.keys()].map(addressOf), held }, async (run) => {
     const startSeconds = await run.advance()
     const rows = []
     for (const [index, { line, factor }] of stages.entries()) {
       const server = { [task.sites]: factor * line.mbit }
       await lines.set(line, server)
-      for (let round = 0; round < warmUpRounds; round++) await run.advance()
+      const time = (rounds: number) =>
+        timeRounds(run, { ...task, rounds }, lines, (host) => server[host] ?? line.mbit)
+      const warmUp = await time(1)
       rows.push({
         name: factor === 1 ? task.name : `${task.name}, server's line x ${factor}`,
         line,
         startSeconds: index === 0 ? startSeconds : undefined,
-        ...(await timeRounds(run, task.rounds, lines, (host) => server[host] ?? line.mbit)),
+        ...(task.hasServer && warmUp.limitSeconds > longSeconds ? warmUp : await time(task.rounds)),
       })
     }
     return rows
@@ -70,7 +77,7 @@ function boundBy({ seconds, limitSeconds, cpuSeconds }: Row): string {
 const columns: Record<string, (row: Row) => string | number> = {
   '': (row) => row.name,
   'round s': (row) => row.seconds,
-  range: ({ times }) => `${Math.min(...times).toFixed(2)} to ${Math.max(...times).toFixed(2)}`,
+  'single rounds': ({ times }) => times.map(short).join(', '),
   'MB on the busiest line': (row) => row.bytes / 1e6,
   "line's limit s": (row) => row.limitSeconds,
   'round / limit': (row) => row.seconds / row.limitSeconds,

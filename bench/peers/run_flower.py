@@ -12,6 +12,7 @@ from flwr.clientapp import ClientApp
 from flwr.serverapp import Grid, ServerApp
 
 PORT = 8000
+DTYPE = os.environ.get("PEERS_DTYPE", "float32")
 PROJECT = """
 [project]
 name = "peers"
@@ -29,8 +30,9 @@ server = ServerApp()
 
 @client.train()
 def train(message: Message, context: Context) -> Message:
-    arrays = message.content["arrays"].to_numpy_ndarrays(keep_input=False)
+    arrays = workload.cast(message.content["arrays"].to_numpy_ndarrays(keep_input=False), "float32")
     workload.train(arrays, context.node_config["site"], message.content["config"]["server-round"])
+    arrays = workload.cast(arrays, DTYPE)
     content = {"arrays": ArrayRecord(arrays, keep_input=False), "metrics": MetricRecord({"num-examples": 1})}
     return Message(RecordDict(content), reply_to=message)
 
@@ -41,7 +43,8 @@ def average(grid: Grid, context: Context) -> None:
     from flwr.serverapp.strategy import FedAvg
 
     strategy = FedAvg(fraction_evaluate=0, min_train_nodes=workload.SITES, min_available_nodes=workload.SITES)
-    strategy.start(grid, ArrayRecord(workload.first_model(), keep_input=False), num_rounds=workload.ROUNDS)
+    first = ArrayRecord(workload.cast(workload.first_model(), DTYPE), keep_input=False)
+    strategy.start(grid, first, num_rounds=workload.ROUNDS)
 
 
 def deploy() -> None:

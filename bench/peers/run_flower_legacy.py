@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 
 import flwr
@@ -9,6 +10,8 @@ import workload
 
 PORT = 8000
 SERVER = f"{workload.ADDRESSES[workload.SERVER]}:{PORT}"
+# Flower has no compression, but it sends arrays of any type.
+DTYPE = os.environ.get("PEERS_DTYPE", "float32")
 LARGEST_MESSAGE = 2**31 - 1
 
 
@@ -17,8 +20,9 @@ class Client(flwr.client.NumPyClient):
         self.site = site
 
     def fit(self, parameters: workload.Arrays, config: dict[str, int]) -> tuple[workload.Arrays, int, dict[str, int]]:
-        workload.train(parameters, self.site, config["round"])
-        return parameters, 1, {}
+        arrays = workload.cast(parameters, "float32")
+        workload.train(arrays, self.site, config["round"])
+        return workload.cast(arrays, DTYPE), 1, {}
 
 
 def run_server() -> None:
@@ -27,7 +31,7 @@ def run_server() -> None:
         min_fit_clients=workload.SITES,
         min_available_clients=workload.SITES,
         on_fit_config_fn=lambda round: {"round": round},
-        initial_parameters=flwr.common.ndarrays_to_parameters(workload.first_model()),
+        initial_parameters=flwr.common.ndarrays_to_parameters(workload.cast(workload.first_model(), DTYPE)),
     )
     config = flwr.server.ServerConfig(num_rounds=workload.ROUNDS)
     flwr.server.start_server(

@@ -4,13 +4,35 @@ from __future__ import annotations
 
 import os
 import sys
+import time
 
 import hivemind.compression
 import torch
 import workload
 from hivemind.averaging import DecentralizedAverager
+from hivemind.averaging.control import AveragingStage, StepControl
 from hivemind.dht import DHT
 from hivemind.p2p import P2P
+
+
+def wait_for_group(step: StepControl) -> None:
+    while step.stage != AveragingStage.AWAITING_TRIGGER and not step.done():
+        time.sleep(0.02)
+
+
+def average(averager: DecentralizedAverager, site: int, round: int, as_updates: bool) -> None:
+    # hivemind's Optimizer, too, looks for its group while it trains.
+    step = averager.step(wait=False, require_trigger=True)
+    with averager.get_tensors() as tensors:
+        arrays = [tensor.numpy() for tensor in tensors]
+    previous = [array.copy() for array in arrays] if as_updates else []
+    workload.train(arrays, site, round, meanwhile=lambda: wait_for_group(step))
+    for array, before in zip(arrays, previous):
+        array -= before
+    step.allow_allreduce()
+    step.result()
+    for array, before in zip(arrays, previous):
+        array += before
 
 
 def run_site(compression: str, site: int, initial_peers: list[str]) -> None:
@@ -40,9 +62,8 @@ def run_site(compression: str, site: int, initial_peers: list[str]) -> None:
         allow_state_sharing=False,
     )
     for round in range(1, workload.ROUNDS + 1):
-        with averager.get_tensors() as tensors:
-            workload.train([tensor.numpy() for tensor in tensors], site, round)
-        averager.step()
+        # 8 bits of a weight would round much of its update away.
+        average(averager, site, round, as_updates="8Bit" in compression)
 
 
 if __name__ == "__main__":

@@ -12,7 +12,7 @@ import nvflare.client as flare
 import torch
 import workload
 from nvflare.app_opt.pt.recipes import FedAvgRecipe
-from nvflare.client.config import ExchangeFormat
+from nvflare.client.config import ExchangeFormat, TransferType
 from nvflare.recipe import ProdEnv
 
 HOST, PORT = workload.ADDRESSES[workload.SERVER], 8002
@@ -25,15 +25,17 @@ class Model(torch.nn.ParameterList):
         super().__init__([torch.from_numpy(array) for array in workload.first_model()])
 
 
-def run_site() -> None:
+def run_site(sends_updates: bool) -> None:
     flare.init()
     site = NAMES.index(flare.get_site_name())
     while flare.is_running():
         model = flare.receive()
-        arrays = [model.params[str(index)].numpy() for index in range(workload.TENSORS)]
+        # NVFlare computes a difference from the tensors that it has handed over.
+        params = {name: tensor.clone() for name, tensor in model.params.items()} if sends_updates else model.params
+        arrays = [params[str(index)].numpy() for index in range(workload.TENSORS)]
         workload.train(arrays, site, model.current_round + 1)
-        flare.send(flare.FLModel(params=model.params, meta={"NUM_STEPS_CURRENT_ROUND": 1}))
-        del model, arrays
+        flare.send(flare.FLModel(params=params, meta={"NUM_STEPS_CURRENT_ROUND": 1}))
+        del model, params, arrays
 
 
 def provision(scheme: str, security: str) -> Path:
@@ -58,27 +60,44 @@ def provision(scheme: str, security: str) -> Path:
     return Path("kits/peers/prod_00").resolve()
 
 
-def deploy(scheme: str, security: str, format: str) -> None:
+def tune(recipe: FedAvgRecipe, down: str, up: str) -> None:
+    """Quantises what the server sends and what it receives, and lets the clients ask for work ten times as often."""
+    from nvflare.app_opt.pt.quantization.dequantizer import ModelDequantizer
+    from nvflare.app_opt.pt.quantization.quantizer import ModelQuantizer
+
+    recipe.add_server_output_filter(ModelQuantizer(down), ["train"])
+    recipe.add_client_input_filter(ModelDequantizer(), ["train"])
+    recipe.add_client_output_filter(ModelQuantizer(up), ["train"])
+    recipe.add_server_input_filter(ModelDequantizer(), ["train"])
+    recipe.add_server_config({"server": {"task_request_interval": 0.2}})
+
+
+def deploy(scheme: str, security: str, format: str, *quantisations: str) -> None:
     # The server builds its first model from this file.
     os.environ["PYTHONPATH"] = str(Path(__file__).parent)
     kits = provision(scheme, security)
     workload.wait_for_port(PORT, workload.start(workload.SERVER, kits / "server/startup/sub_start.sh", "--once"))
     for site, name in enumerate(NAMES):
         workload.start(site, kits / name / "startup/sub_start.sh", "--once")
+    # adaquant of the trained weights would round the update away.
+    transfer = TransferType.DIFF if "adaquant" in quantisations else TransferType.FULL
     recipe = FedAvgRecipe(
         model={"class_path": "run_nvflare.Model"},
         min_clients=workload.SITES,
         num_rounds=workload.ROUNDS,
         train_script=__file__,
-        train_args="site",
+        train_args=f"site {transfer.value}",
         server_expected_format=ExchangeFormat(format),
+        params_transfer_type=transfer,
     )
+    if quantisations:
+        tune(recipe, *quantisations)
     recipe.execute(ProdEnv(str(kits / ADMIN), login_timeout=120, username=ADMIN))
     workload.supervise()
 
 
 if __name__ == "__main__":
     if sys.argv[1] == "site":
-        run_site()
+        run_site(sends_updates=sys.argv[2] == "DIFF")
     else:
         deploy(*sys.argv[1:])

@@ -9,6 +9,7 @@ import socket
 import subprocess
 import sys
 import time
+from collections.abc import Callable
 
 import numpy
 from numpy.typing import NDArray
@@ -54,13 +55,21 @@ def sample(arrays: Arrays) -> list[float]:
     return [float(arrays[column % TENSORS][7 * column % WIDTH, column]) for column in range(WIDTH)]
 
 
-def train(arrays: Arrays, site: int, round: int) -> None:
-    """Changes `arrays` in place. Sites count from 0, rounds from 1. The benchmark may hold the site here to measure."""
-    received_at, received = time.time(), sample(arrays)
+def cast(arrays: Arrays, dtype: str) -> Arrays:
+    return [array.astype(dtype, copy=False) for array in arrays]
+
+
+def train(arrays: Arrays, site: int, round: int, meanwhile: Callable[[], None] = lambda: None) -> None:
+    """Changes `arrays` in place. Sites count from 0, rounds from 1. The benchmark may hold the site here to measure.
+
+    `meanwhile` is work that a framework hides behind the training.
+    """
+    report = {"site": site, "round": round, "at": time.time(), "received": sample(arrays)}
     update(arrays, site, round)
+    report["trained"] = sample(arrays)
+    meanwhile()
     with socket.socket(socket.AF_UNIX) as benchmark:
         benchmark.connect(os.environ["PEERS_SOCKET"])
-        report = {"site": site, "round": round, "at": received_at, "received": received, "trained": sample(arrays)}
         benchmark.sendall(f"{json.dumps(report)}\n".encode())
         benchmark.recv(1)
 

@@ -72,7 +72,7 @@ export class Lines {
       await host.run(`ip address add ${addressOf(index)} dev eth0
         ip link set eth0 up
         ip route add 10.0.0.0/24 via ${gateway} dev eth0 onlink congctl ${congestionControl}
-        sysctl net.ipv4.tcp_tso_rtt_log=31
+        sysctl net.ipv4.tcp_tso_rtt_log=31 net.ipv4.tcp_slow_start_after_idle=0
         sysctl net.ipv4.tcp_wmem='4096 16384 ${tcpBufferBytes}' net.ipv4.tcp_rmem='4096 131072 ${tcpBufferBytes}'`)
       lines.hosts.push(host)
     }
