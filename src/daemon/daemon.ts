@@ -22,6 +22,7 @@ import { findSwarm, type KnownSwarm, type SwarmOrigin } from './membership/find-
 import { type GatheredSwarm, gatherMembers } from './membership/gather-members.ts'
 import { ownName, withNames } from './membership/member-names.ts'
 import { RosterService } from './membership/roster-service.ts'
+import { tellOfOtherFact } from './membership/stopped-joiner.ts'
 import { openEnding } from './run/open-ending.ts'
 import { openFindings } from './run/open-findings.ts'
 import { openNotes } from './run/open-notes.ts'
@@ -97,7 +98,10 @@ async function prepare(given: CompleteOptions, cleanup: Cleanup, { isDry = false
   const name = await ownName(data, found.settings, opened.identity.peer, given.name)
   if (name !== undefined) names.set(opened.identity.peer, name)
   const options = { ...opened.options, name, learner: given.learner ?? (await given.learnerFor?.(found)) }
-  await requireSignedFacts(found.settings, options.learner, opened, isDry)
+  await requireSignedFacts(found.settings, options.learner, log, async (fact) => {
+    const { origin } = options
+    if (origin.kind === 'join' && !isDry) await tellOfOtherFact(await opened.openHost(), origin.address, fact)
+  })
   const reading = await settleReadingOfRun(withOwnRule(found, given.ownRule), data, log)
   const swarm = await restoreScriptModel(reading, options.learner, {
     data,

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { buffer } from 'node:stream/consumers'
 import { type TestContext, test } from 'node:test'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { systemClock } from '../../src/peer/base/system.ts'
@@ -94,6 +95,6 @@ test('only the blocks that differ travel, also across a break, unless most diffe
   assert.equal(await patchFile(client, [server.self], randomBytes(file.length), t.signal), undefined)
   assert.ok(file.equals((await patchFile(client, [server.self], own, t.signal)) ?? own))
   assert.equal(sent, 65_536 + 100)
-  const resumed = Buffer.concat(await Array.fromAsync(readBlocks('01011', 65_536 + 9)))
+  const resumed = await buffer(readBlocks('01011', 65_536 + 9))
   assert.ok(resumed.equals(file.subarray(3 * 65_536 + 9, 5 * 65_536)))
 })

@@ -6,15 +6,11 @@
 import type { Learner } from '../../model/learner.ts'
 import { differingFacts, type StatedFacts, sharedFactsSchema } from '../../model/trainer/stated-facts.ts'
 import { Trainer } from '../../model/trainer/trainer.ts'
-import { timeoutSignal } from '../../peer/base/own-time.ts'
 import type { Host } from '../../peer/host/host.ts'
-import { maxStatedFactsBytes, maxStrangers } from '../../peer/limits.ts'
-import { fetchDocument } from '../../peer/membership/admission-client.ts'
+import { maxStatedFactsBytes } from '../../peer/limits.ts'
 import { shareWithMembers } from '../../peer/services/share-with-members.ts'
-import { printable } from '../../util/coded-error.ts'
 import type { Log } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
-import type { PeerContext } from '../start/open-peer.ts'
 import type { SwarmSettings } from '../swarm/swarm-schema.ts'
 
 const protocol = {
@@ -36,8 +32,8 @@ function otherFacts(own: StatedFacts, names: readonly string[], member?: string,
 export async function requireSignedFacts(
   settings: SwarmSettings,
   script: Learner | undefined,
-  { log, openHost, options: { origin } }: PeerContext,
-  isDry: boolean,
+  log: Log,
+  onRefusal: (fact: string) => Promise<void>,
 ): Promise<void> {
   if (!(script instanceof Trainer)) return
   const { facts = {}, warnings } = script
@@ -58,24 +54,8 @@ export async function requireSignedFacts(
   script.watchFacts(refusalOf)
   const refusal = refusalOf(facts)
   const otherFact = contradicted(facts)
-  if (otherFact && origin.kind === 'join' && !isDry) {
-    const request = { ...origin, otherFact, signal: timeoutSignal(3_000) }
-    await fetchDocument((await openHost()).node, request).catch(() => {})
-  }
+  if (otherFact) await onRefusal(otherFact)
   if (refusal !== undefined) throw refusal
-}
-
-/** Logs why a joiner stays away. Anybody can claim that, so the lines are bounded, and name only signed facts. */
-export function stoppedJoinerLog({ scriptModel, membership }: SwarmSettings, log: Log) {
-  const logged = new Set<string>()
-  return (peer: string, fact: string): void => {
-    const isHeard = membership.peers.includes(peer) || logged.size < maxStrangers
-    if (!isHeard || logged.has(peer + fact) || !Object.hasOwn(scriptModel?.facts ?? {}, fact)) return
-    logged.add(peer + fact)
-    log.warn(
-      `${peer} says that it cannot join: its script and the founder's differ in the fact "${printable(fact)}". Agree on the value with its operator.`,
-    )
-  }
 }
 
 /** Compares this script's facts with those of the members, until the host closes. */

@@ -14,7 +14,6 @@ import type { RosterHistory } from '../../peer/membership/roster-history.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { logLineOf } from '../../util/log.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'
-import { stoppedJoinerLog } from '../learner/compare-stated-facts.ts'
 import { keepForeignResults } from '../state/kept-results.ts'
 import {
   type ChangeRequest,
@@ -31,6 +30,7 @@ import {
   openMemberNames,
   readSignedNames,
 } from './member-names.ts'
+import { stoppedJoinerLog } from './stopped-joiner.ts'
 
 export interface GatherMembersOptions extends MemberNamesOptions {
   readonly swarm: KnownSwarm

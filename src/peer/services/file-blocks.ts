@@ -32,7 +32,7 @@ export async function serveBlocks(host: Host, path: string, fileBytes: number) {
   await serveRequests(host, blocksProtocol, async (_request, _peer, stream) => {
     // A failure for want of the file must not be kept.
     await access(path)
-    digests ??= Array.fromAsync(createReadStream(path, { highWaterMark: size }), digestOf)
+    digests ??= createReadStream(path, { highWaterMark: size }).map(digestOf).toArray()
     sendFrame(stream, Buffer.from(JSON.stringify(await digests)))
   })
   return async function* (blocks: string, offset: number): AsyncGenerator<Uint8Array> {

@@ -32,6 +32,8 @@ const protocols: Readonly<Record<ProtocolName, string | null>> = {
   direct: carrier,
   pull: carrier,
   file: carrier,
+  'packed-pull': carrier,
+  blocks: null,
   facts: null,
   datagram: null,
   metrics: null,
