@@ -32,9 +32,11 @@ import { type NetworkFlags, readNetwork } from '../swarm/network-options.ts'
 import type { UpFlags } from '../swarm/up.ts'
 
 /** The options of `up`. Those that only shape its output may be absent. */
-export type DoctorFlags = Omit<UpFlags, 'colluders' | 'page' | 'log' | 'logLevel'> & { readonly line?: Line }
+export type DoctorFlags = Omit<UpFlags, 'colluders' | 'page' | 'log' | 'logLevel'> & {
+  readonly line?: LineSpeed
+}
 
-export type Line = Readonly<Record<'mbitPerSecond' | 'roundTripMs', number>>
+export type LineSpeed = Readonly<Record<'mbitPerSecond' | 'roundTripMs', number>>
 
 /** Reports a finding that is no error. */
 export type ReportFinding = (verdict: 'ok' | 'warning', text: string) => void

@@ -2,7 +2,7 @@
 import { Command, InvalidArgumentError } from 'commander'
 import { type CommandContext, examples } from '../shared/declaration.ts'
 import { declareUp, withDevices } from '../swarm/declare.ts'
-import type { DoctorFlags, Line } from './checks.ts'
+import type { DoctorFlags, LineSpeed } from './checks.ts'
 
 /** The options of `up` that the help of `doctor` lists, each with its text if that differs. */
 const listed: Readonly<Record<string, string | true>> = {
@@ -21,7 +21,7 @@ const listed: Readonly<Record<string, string | true>> = {
   ),
 }
 
-export function parseLine(text: string): Line {
+export function parseLine(text: string): LineSpeed {
   const [, rate, unit = '', delay] = /^([\d.]{1,9}) ?([mg])bit(?:\/s)?, ?([\d.]{1,9}) ?ms$/i.exec(text) ?? []
   const line = { mbitPerSecond: Number(`${rate}e${/g/i.test(unit) ? 3 : 0}`), roundTripMs: Number(delay) }
   if (line.mbitPerSecond > 0 && line.roundTripMs >= 0) return line

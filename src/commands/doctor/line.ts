@@ -5,26 +5,27 @@ import { delayBudgetMs, fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
 import { memberCount } from '../../peer/membership/roster.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
 import { formatBytes } from '../../util/format.ts'
-import type { Line, ReportFinding } from './checks.ts'
+import type { LineSpeed, ReportFinding } from './checks.ts'
 import { formatMs, meanCost } from './trainer.ts'
 
 const typicalLines = [10, 100, 1000].map((mbitPerSecond) => ({ mbitPerSecond, roundTripMs: 50 }))
 
 /** An Ethernet frame of 1,514 bytes carries 1,448 bytes of a TCP stream. */
-const transferMs = (bytes: number, line: Line) => (8 * bytes * (1514 / 1448)) / (1000 * line.mbitPerSecond)
+const transferMs = (bytes: number, line: LineSpeed) =>
+  (8 * bytes * (1514 / 1448)) / (1000 * line.mbitPerSecond)
 
 /** Needs a swarm of several members. */
-export function checkLine(swarm: ResolvedSwarm, given: Line | undefined, say: ReportFinding): void {
+export function checkLine(swarm: ResolvedSwarm, given: LineSpeed | undefined, say: ReportFinding): void {
   const { settings, plan, protocol, roles } = swarm
   const [members, servers] = [memberCount(roles), roles.servers.length]
   const lines = given ? [given] : typicalLines
-  const times = (ms: (line: Line) => number) =>
+  const times = (ms: (line: LineSpeed) => number) =>
     lines.map((line) => `${formatMs(ms(line))} at ${line.mbitPerSecond} Mbit/s`).join(', ')
 
   // A peer sends and receives at once. A server does one after the other, and all traffic passes a server.
   const bytes = meanCost(swarm, 'bytes') / (servers || members)
   const exchanges = servers ? 2 : Math.max(1, meanCost(swarm, 'messages') / (members * (members - 1)))
-  const roundMs = (line: Line) => transferMs(bytes, line) + 2 * exchanges * line.roundTripMs
+  const roundMs = (line: LineSpeed) => transferMs(bytes, line) + 2 * exchanges * line.roundTripMs
   const basis = `${members} members, ${formatBytes(bytes)} ${servers ? 'through a server' : 'from each'}, round trips of ${lines[0]?.roundTripMs} ms`
   const hint = given ? '' : ' Name your line with --line.'
   say(
@@ -32,11 +33,11 @@ export function checkLine(swarm: ResolvedSwarm, given: Line | undefined, say: Re
     `a round's transfer takes about ${times(roundMs)} (${basis}). Training, the rule and congestion come on top.${hint}`,
   )
 
-  const toAllMs = (size: number) => (line: Line) => transferMs((members - 1) * size, line)
+  const toAllMs = (size: number) => (line: LineSpeed) => transferMs((members - 1) * size, line)
   const modelMs = toAllMs(4 * plan.dimension)
   const fileMs = toAllMs(settings.continues ? 0 : settings.modelFile.bytes)
   const firstMs = swarm.modelKind === 'own' && !settings.continues ? modelMs : fileMs
-  const matters = (ms: (line: Line) => number) => lines.some((line) => ms(line) > delayBudgetMs)
+  const matters = (ms: (line: LineSpeed) => number) => lines.some((line) => ms(line) > delayBudgetMs)
   if (matters(firstMs)) say('ok', `the founder sends the first model in up to ${times(firstMs)}`)
   if (protocol.updateBits && matters(modelMs))
     say(
