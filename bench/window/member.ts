@@ -5,7 +5,7 @@
 import { randomBytes } from 'node:crypto'
 import { createInterface } from 'node:readline'
 import { multiaddr } from '@multiformats/multiaddr'
-import type { Codec } from '../../src/mesh/mesh.ts'
+import type { Codec } from '../../src/mesh/codec.ts'
 import type { Key } from '../../test/peer/loopback.ts'
 
 export interface Round {
@@ -14,6 +14,7 @@ export interface Round {
   readonly bytes: number
   readonly publishAt: number
   readonly expected: number
+  readonly by: string
 }
 
 export interface Report {
@@ -25,6 +26,9 @@ export interface Report {
 const [checkout, ip] = process.argv.slice(2)
 const helpers: typeof import('../../test/peer/loopback.ts') = await import(
   `${checkout}/test/peer/loopback.ts`
+)
+const files: typeof import('../../src/peer/services/member-files.ts') = await import(
+  `${checkout}/src/peer/services/member-files.ts`
 )
 const input = createInterface({ input: process.stdin })[Symbol.asyncIterator]()
 async function answer<Next>(value: unknown): Promise<Next> {
@@ -38,6 +42,9 @@ const { host, mesh } = await helpers.startNode(key, roster, {
   listen: `/ip4/${ip}/tcp/0`,
   describe: () => ({ maxBytes: 2 ** 30, audience: 'all', codec: {} as Codec<unknown> }),
 })
+const peers = roster.members.map(({ peer }) => peer)
+let payload = Buffer.of()
+await files.serveFiles(host, (_, offset) => [payload.subarray(offset)])
 const addresses = await answer<string[]>(host.addresses()[0])
 const dial = () => Promise.allSettled(addresses.map((address) => host.node.dial(multiaddr(address))))
 await dial()
@@ -51,17 +58,20 @@ host.node.addEventListener('connection:close', () => {
 })
 
 for (;;) {
-  const { step, bytes, publishAt, expected } = await answer<Round>(report)
+  const { step, bytes, publishAt, expected, by } = await answer<Round>(report)
   report.samples = []
   sample()
   const tag = { step, phase: 'update', kind: 'value', round: 0 }
-  const payload = randomBytes(bytes)
+  payload = randomBytes(bytes)
   mesh.advance(step)
   await mesh.clock.sleep(Math.max(0, publishAt - Date.now()))
-  if (bytes > 0) await mesh.publish(tag, payload)
-  let received = 0
-  for await (const _ of mesh.listen(tag, { signal: AbortSignal.timeout(600_000) }))
-    if (++received === expected) break
+  const signal = AbortSignal.timeout(600_000)
+  if (by !== 'file') {
+    if (bytes > 0) await mesh.publish(tag, payload, by === 'direct' ? { to: peers } : {})
+    let received = 0
+    for await (const _ of mesh.listen(tag, { signal })) if (++received === expected) break
+  } else if (bytes === 0)
+    await files.fileFetcher(host)(peers[0] ?? '', { name: 'first-model', maxBytes: 2 ** 30, signal })
   await answer(Date.now())
   sample()
 }

@@ -8,10 +8,12 @@
  * --first-mbit RATE    another rate for the first member
  * --spread MS          the time from the first member's `publish` to the last one's
  * --sysctl NAME=VALUE  a setting of each member's kernel
+ * --by direct          addresses each member alone, as attackers do. `file` sends as a founder sends the first model
  * --plain              measures plain TCP first
  *
  * Fails if a connection is lost. Needs what test/hosts/lines.ts needs.
  */
+import assert from 'node:assert/strict'
 import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
 import { setTimeout } from 'node:timers/promises'
@@ -33,6 +35,7 @@ const { values } = parseArgs({
     spread: text('0'),
     checkouts: text('.'),
     'first-mbit': { type: 'string' },
+    by: text('gossip'),
     tcp: text('cubic'),
     sysctl: { type: 'string', multiple: true, default: [] },
     plain: { type: 'boolean' },
@@ -63,7 +66,7 @@ function describeRound(reports: readonly Report[], bytes: number, start: number,
   return [
     `${((end - start) / 1000).toFixed(2)} s`,
     `first bytes after ${firstByteAt - start} ms`,
-    `then ${((8e-3 * bytes * (count - 1)) / (end - firstByteAt)).toFixed(1)} Mbit/s`,
+    `then ${((8e-3 * bytes * (count - 1)) / Math.max(10, end - firstByteAt)).toFixed(1)} Mbit/s`,
     `at most ${(Math.max(...onTheirWay) / pulls / 1e6).toFixed(2)} MB on their way`,
     `received / payload ${(counted(reports, 'bytesIn', Date.now()) / bytes / pulls).toFixed(3)}`,
     `${sum(reports.map(({ lostConnections }) => lostConnections))} closed sockets`,
@@ -93,7 +96,7 @@ try {
     Promise.all(
       members.map(async ({ input, output }, i): Promise<Answer> => {
         if (question) input.write(`${JSON.stringify(question(i))}\n`)
-        return JSON.parse((await output.next()).value)
+        return JSON.parse((await output.next()).value ?? assert.fail(`Member ${i} has ended.`))
       }),
     )
   const keys = await askAll()
@@ -109,6 +112,7 @@ try {
         step,
         bytes: i < senders ? bytes : 0,
         publishAt: start + (Number(values.spread) * i) / (count - 1),
+        by: values.by,
         expected: senders,
       }),
     )

@@ -62,7 +62,8 @@ export const defaultWireLimits: WireLimits = {
 
 /**
  * The fastest pull of a payload may take this many times `stallTimeoutMs` and `chunkTimeoutMs`. Other members are asked
- * meanwhile. On a slow line, ending it would only discard the bytes on their way, and ask for them again.
+ * meanwhile. On a slow line, ending it would only discard the bytes on their way, and ask for them again. For the
+ * same reason, a server waits this many times `frameTimeoutMs` for room for its next piece.
  */
 export const maxPullTimeouts = 15
 

@@ -31,7 +31,7 @@ import {
   writeAll,
 } from '../base/stream-io.ts'
 import type { WorkBudget } from '../base/work-budget.ts'
-import { maxPayloadBacklogBytes, maxServedRequests, pieceBytes } from '../limits.ts'
+import { maxPayloadBacklogBytes, maxPullTimeouts, maxServedRequests, pieceBytes } from '../limits.ts'
 import type { Payload } from './payload.ts'
 
 /** Where `PullServer` looks up the payloads and announcements that other members request. */
@@ -104,7 +104,7 @@ export class PullServer {
         onBusy({ peer, kind: 'PULL_TOO_MANY', tag: request.tag })
         return this.#send(stream, [encodeAnswer('busy')])
       })
-      await closeWithin(stream, frameTimeoutMs, frameTimeoutMs)
+      await closeWithin(stream, maxPullTimeouts * frameTimeoutMs, frameTimeoutMs)
     } catch (error) {
       // The client left or its connection broke. The client will ask again, or ask another member.
       stream.abort(error instanceof Error ? error : new Error('the stream broke'))
@@ -156,7 +156,7 @@ export class PullServer {
     await pipe(
       this.#pieces(payload, request.firstChunk, peer, stream.protocol === protocolId('packed-pull')),
       (pieces) => paced(pieces, stream, connection),
-      (pieces) => time(writeAll(stream, pieces, this.#options.frameTimeoutMs)),
+      (pieces) => time(writeAll(stream, pieces, maxPullTimeouts * this.#options.frameTimeoutMs)),
     )
   }
 
