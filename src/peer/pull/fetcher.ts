@@ -8,6 +8,7 @@
 
 import { setMaxListeners } from 'node:events'
 import type { Envelope } from '../../gossip/announcement.ts'
+import { chunkBytes } from '../../gossip/chunks.ts'
 import type { FaultKind } from '../../mesh/fault.ts'
 import type { DescribeTag, Fault, Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
 import { permutation, type Random } from '../../util/prng.ts'
@@ -142,7 +143,8 @@ export class Fetcher {
     line.addDownload(stream)
     const { stallTimeoutMs } = limits
     const onChunk = (bytes: number) => this.#options.work.reward(server, bytes)
-    const meter = this.#options.rates.start(server, line)
+    const missingBytes = transfer.envelope.byteLength - transfer.nextChunk * chunkBytes
+    const meter = this.#options.rates.start(server, line, missingBytes)
     meters.set(server, meter)
     const isFastest = () => meters.values().every((other) => other === meter || other.rate() <= meter.rate())
     return pull(stream, transfer, { stallTimeoutMs, chunkTimeoutMs, onChunk, meter, isFastest, signal })

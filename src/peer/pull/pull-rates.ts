@@ -50,14 +50,16 @@ export class PullRates {
   }
 
   /** @param line shows the progress of a piece, which reaches `add` only as a whole and can take seconds */
-  start(server: PeerId, line: Pick<Line, 'receivedBytes' | 'receivedAt'>): PullMeter {
+  start(server: PeerId, line: Pick<Line, 'receivedBytes' | 'receivedAt'>, missingBytes: number): PullMeter {
     const startedAt = this.#now()
     let [received, lineBytes] = [0, line.receivedBytes]
     let answer: Answer | undefined
     let finalRate: number | undefined
     const elapsedMs = () => Math.max(1, this.#now() - startedAt)
+    // The line also carries other traffic, which must not count for more than the piece that is due.
+    const dueBytes = () => (answer ? Math.min(pieceBytes, Math.max(0, missingBytes - received)) : 0)
     const rate = () =>
-      finalRate ?? (received + Math.min(pieceBytes, line.receivedBytes - lineBytes)) / elapsedMs()
+      finalRate ?? (received + Math.min(dueBytes(), line.receivedBytes - lineBytes)) / elapsedMs()
     const isSilent = () => this.#now() - line.receivedAt > defaultWireLimits.stallTimeoutMs
     const liveRate = () => (finalRate !== undefined || isSilent() ? 0 : rate())
     return {

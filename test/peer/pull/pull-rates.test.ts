@@ -6,9 +6,9 @@ import { PullRates } from '../../../src/peer/pull/pull-rates.ts'
 function pullBeside(others: readonly number[], own: number, waitMs = 0) {
   const clock = { now: 0 }
   const rates = new PullRates(7, () => clock.now)
-  const meters = others.map((_, i) => rates.start(`other-${i}`, { receivedBytes: 0, receivedAt: 1000 }))
+  const meters = others.map((_, i) => rates.start(`other-${i}`, { receivedBytes: 0, receivedAt: 1000 }, 1e9))
   const line = { receivedBytes: 0, receivedAt: 1000 }
-  const meter = rates.start('server', line)
+  const meter = rates.start('server', line, 1e9)
   clock.now = waitMs
   for (const other of meters) other.add(0)
   clock.now = 1000
@@ -51,6 +51,17 @@ test('an unfinished piece counts, but other traffic cannot stand in for more tha
   assert.equal(meter.rate(), 262.144)
 })
 
+test('other traffic counts for nothing before the answer, and never for more than is missing', () => {
+  const { clock, line, rates } = pullBeside([], 0)
+  const meter = rates.start('withholder', line, 30_000)
+  clock.now += 1_000
+  line.receivedBytes += 1e6
+  assert.equal(meter.rate(), 0)
+  meter.add(34)
+  line.receivedBytes += 1e6
+  assert.equal(meter.rate(), 30)
+})
+
 test('a pull on a silent line does not keep pace, however fast it began', () => {
   const { meter, clock } = pullBeside([300, 300, 300], 90_000)
   clock.now = 3_100
@@ -65,7 +76,7 @@ test('the first byte may take twice as long as from most members, which colluder
 
 test('when the line turns slow, the running pulls set the pace', () => {
   const { meter, clock, line, rates } = pullBeside([9000, 9000, 9000], 10)
-  for (const i of [0, 1, 2]) rates.start(`other-${i}`, line).add(10_000)
+  for (const i of [0, 1, 2]) rates.start(`other-${i}`, line, 1e9).add(10_000)
   clock.now = 2_000
   assert.equal(meter.keepsPace(), true)
 })
