@@ -10,9 +10,7 @@ import { allowedError, errorOfAverage, type Report } from './average.ts'
 import type { Contender } from './contenders.ts'
 import { type Sandbox, startSandbox } from './sandbox.ts'
 
-/** A framework fails if no site begins a round for this long. */
-const silenceMs = 600_000
-/** It also fails if it leaves the machine less memory than this. */
+/** A framework fails if it leaves the machine less memory than this. */
 const spareBytes = 2e9
 
 export interface Task extends Contender {
@@ -22,6 +20,8 @@ export interface Task extends Contender {
   readonly parameters: number
   /** The number of timed rounds. */
   readonly rounds: number
+  /** The framework fails if no site begins a round for this long. */
+  readonly silenceMs: number
   readonly directory: string
   /** Print the output of the framework's processes. */
   readonly verbose: boolean
@@ -39,13 +39,13 @@ export interface Setup {
 
 export interface Run extends Sandbox {
   /** Lets the sites go on to the next held round. Returns the seconds until the last one had its model. */
-  advance(): Promise<number>
+  advance(): Promise<{ seconds: number; cpuSeconds: number }>
   /** The largest `errorOfAverage` so far. Throws if a round has not given every site the average. */
   error(): number
 }
 
 /** Collects the sites' reports. A site waits in the `held` rounds until `release`. */
-function listenToSites(path: string, sites: number, held: readonly number[]) {
+function listenToSites(path: string, { sites, silenceMs }: Task, held: readonly number[]) {
   const reports: (Report & { readonly at: number })[] = []
   const waiting: Socket[] = []
   const server = createServer((socket) => {
@@ -70,6 +70,16 @@ function listenToSites(path: string, sites: number, held: readonly number[]) {
         await Promise.race([next, failure])
       }
     },
+    /** Lets the waiting sites do what their framework hides behind training. */
+    prepare: () =>
+      Promise.all(
+        waiting.map((socket) => {
+          socket.write('\n')
+          return once(socket, 'data', { signal: AbortSignal.timeout(silenceMs) }).catch(() => {
+            throw new Error('a site has not become ready to send')
+          })
+        }),
+      ),
     release: () => waiting.splice(0).map((socket) => socket.end()),
     close: () => server.close(),
   }
@@ -114,7 +124,7 @@ export async function withRun<T>(
       output = `${output}${text}`.slice(-2000)
       if (task.verbose) process.stderr.write(text)
     })
-  const reports = listenToSites(socket, sites, held)
+  const reports = listenToSites(socket, task, held)
   const { promise: failure, reject: fail } = Promise.withResolvers<never>()
   void sandbox.exit.then(([code]) => fail(new Error(`it ended with ${code}`)))
   failure.catch(() => {})
@@ -124,11 +134,15 @@ export async function withRun<T>(
   }, 100)
   let round = 0
   const advance = async () => {
-    const start = Date.now() / 1e3
+    await Promise.race([reports.prepare(), failure])
+    const [cpuBefore, start] = [round && sandbox.cpuSeconds(), Date.now() / 1e3]
     round = Math.min(...held.filter((later) => later > round))
     reports.release()
     await reports.reach(round, failure)
-    return Math.max(...reports.of(round).map(({ at }) => at)) - start
+    const seconds = Math.max(...reports.of(round).map(({ at }) => at)) - start
+    if (task.verbose)
+      console.error(`${Math.round(process.uptime())} s: round ${round} after ${seconds.toFixed(2)} s`)
+    return { seconds, cpuSeconds: sandbox.cpuSeconds() - cpuBefore }
   }
   const error = () => {
     const errors = Array.from({ length: round - 1 }, (_, i) => {

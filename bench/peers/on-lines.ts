@@ -15,10 +15,14 @@ async function timeRounds(
   lines: Lines,
   mbitOf: (host: number) => number,
 ) {
-  const [before, cpuBefore] = [await lines.traffic(), run.cpuSeconds()]
+  const before = await lines.traffic()
   const times: number[] = []
-  while (times.length < rounds) times.push(await run.advance())
-  const cpuSeconds = (run.cpuSeconds() - cpuBefore) / rounds
+  let cpuSeconds = 0
+  while (times.length < rounds) {
+    const round = await run.advance()
+    times.push(round.seconds)
+    cpuSeconds += round.cpuSeconds / rounds
+  }
   const loads = (await lines.traffic()).map((after, host) => {
     const each = (way: keyof typeof after) => (after[way] - (before[host]?.[way] ?? 0)) / rounds
     // A server answers only when it has all models, so the two directions take turns.
@@ -46,7 +50,7 @@ export async function measureOnLines(task: Task, settings: readonly Line[], tcp:
   const { hosts } = lines
   const held = Array.from({ length: stages.length * (1 + task.rounds) + 1 }, (_, i) => i + 1)
   return withRun(task, { network, hosts, addresses: [...hosts.keys()].map(addressOf), held }, async (run) => {
-    const startSeconds = await run.advance()
+    const { seconds: startSeconds } = await run.advance()
     const rows = []
     for (const [index, { line, factor }] of stages.entries()) {
       const server = { [task.sites]: factor * line.mbit }

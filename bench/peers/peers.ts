@@ -27,17 +27,17 @@ import { short } from './table.ts'
 const tables = [
   {
     sites: '4',
-    parameters: '3e6',
+    parameters: '2e6',
     lines: '50@30,200@150,10@30',
-    only: 'medoid,uniform,hivemind float16,start_server,NVFlare float16',
+    only: 'medoid,uniform,hivemind float16,start_server,NVFlare float16,adaquant up',
   },
   {
     sites: '8',
-    parameters: '3e6',
+    parameters: '2e6',
     lines: '50@30,200@150,10@30',
-    only: 'medoid 4,earlier,uniform,start_server,NVFlare float16',
+    only: 'medoid 4,earlier,uniform,start_server,adaquant up',
   },
-  { sites: '16', parameters: '1e6', lines: '50@30,200@150', only: 'medoid 4,uniform,start_server' },
+  { sites: '16', parameters: '1e6', lines: '50@30', only: 'medoid 4,uniform,start_server' },
 ].map((table) => ({ ...table, rounds: '2' }))
 
 function parseLine(text: string): Line {
@@ -91,6 +91,7 @@ function comparisonsOf(options: typeof values): Comparison[] {
   return counts.flatMap((sites) => sizes.map((parameters) => ({ chosen, lines, sites, parameters, rounds })))
 }
 
+const silenceMs = values.tables ? 180_000 : 600_000
 const directory = mkdtempSync(join(tmpdir(), 'medoid-bench-'))
 process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }))
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
@@ -104,7 +105,7 @@ async function measureAll<Row>({ chosen, ...size }: Comparison, measure: (task: 
       const name = contender.name.startsWith('medoid')
         ? contender.name
         : contender.name.replace(/,|$/, ` ${version}$&`)
-      const task = { ...contender, ...size, name, environment, directory, verbose: values.verbose }
+      const task = { ...contender, ...size, name, environment, silenceMs, directory, verbose: values.verbose }
       rows.push(await measure(task))
     } catch (error) {
       console.log(`${contender.name} has no figures: ${(error as Error).message}`)

@@ -15,18 +15,19 @@ from hivemind.dht import DHT
 from hivemind.p2p import P2P
 
 
-def wait_for_group(step: StepControl) -> None:
+def find_group(averager: DecentralizedAverager) -> StepControl:
+    """hivemind's Optimizer, too, does this while it trains."""
+    step = averager.step(wait=False, require_trigger=True)
     while step.stage != AveragingStage.AWAITING_TRIGGER and not step.done():
         time.sleep(0.02)
+    return step
 
 
 def average(averager: DecentralizedAverager, site: int, round: int, as_updates: bool) -> None:
-    # hivemind's Optimizer, too, looks for its group while it trains.
-    step = averager.step(wait=False, require_trigger=True)
     with averager.get_tensors() as tensors:
         arrays = [tensor.numpy() for tensor in tensors]
     previous = [array.copy() for array in arrays] if as_updates else []
-    workload.train(arrays, site, round, meanwhile=lambda: wait_for_group(step))
+    step = workload.train(arrays, site, round, meanwhile=lambda: find_group(averager))
     for array, before in zip(arrays, previous):
         array -= before
     step.allow_allreduce()
@@ -58,6 +59,11 @@ def run_site(compression: str, site: int, initial_peers: list[str]) -> None:
         # A full group starts at once, without the wait for matchmaking.
         target_group_size=workload.SITES,
         min_group_size=workload.SITES,
+        # The Optimizer's default. The averager's 5 s are short for many distant sites.
+        min_matchmaking_time=15,
+        request_timeout=10,
+        # With the default of 2**19, a small model has too few parts to share the work evenly.
+        part_size_bytes=min(2**19, workload.TENSORS * workload.WIDTH**2 // workload.SITES // 2),
         compression=getattr(hivemind.compression, compression)(),
         allow_state_sharing=False,
     )

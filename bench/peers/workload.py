@@ -10,6 +10,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable
+from typing import Any
 
 import numpy
 from numpy.typing import NDArray
@@ -59,19 +60,23 @@ def cast(arrays: Arrays, dtype: str) -> Arrays:
     return [array.astype(dtype, copy=False) for array in arrays]
 
 
-def train(arrays: Arrays, site: int, round: int, meanwhile: Callable[[], None] = lambda: None) -> None:
+def train(arrays: Arrays, site: int, round: int, meanwhile: Callable[[], Any] = lambda: None) -> Any:
     """Changes `arrays` in place. Sites count from 0, rounds from 1. The benchmark may hold the site here to measure.
 
-    `meanwhile` is work that a framework hides behind the training.
+    `meanwhile` is work that a framework hides behind the training. Returns its result.
     """
     report = {"site": site, "round": round, "at": time.time(), "received": sample(arrays)}
     update(arrays, site, round)
     report["trained"] = sample(arrays)
-    meanwhile()
     with socket.socket(socket.AF_UNIX) as benchmark:
         benchmark.connect(os.environ["PEERS_SOCKET"])
         benchmark.sendall(f"{json.dumps(report)}\n".encode())
-        benchmark.recv(1)
+        is_held = benchmark.recv(1)
+        result = meanwhile()
+        if is_held:
+            benchmark.sendall(b"\n")
+            benchmark.recv(1)
+    return result
 
 
 def start(host: int, *words: object, stdout: int | None = None) -> subprocess.Popen[str]:
