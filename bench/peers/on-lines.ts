@@ -39,8 +39,8 @@ async function timeRounds(
   }
 }
 
-/** Starts the framework once. Returns a row for each line, and a second one with a faster line for its server. */
-export async function measureOnLines(task: Task, settings: readonly Line[], tcp: string) {
+/** Starts the framework once. Adds a row for each line, and a second one with a faster line for its server. */
+export async function measureOnLines(task: Task, settings: readonly Line[], tcp: string, rows: Row[]) {
   const stages = settings.flatMap((line) =>
     (task.hasServer ? [1, 10] : [1]).map((factor) => ({ line, factor })),
   )
@@ -51,7 +51,6 @@ export async function measureOnLines(task: Task, settings: readonly Line[], tcp:
   const held = Array.from({ length: stages.length * (1 + task.rounds) + 1 }, (_, i) => i + 1)
   return withRun(task, { network, hosts, addresses: [...hosts.keys()].map(addressOf), held }, async (run) => {
     const { seconds: startSeconds } = await run.advance()
-    const rows = []
     for (const [index, { line, factor }] of stages.entries()) {
       const server = { [task.sites]: factor * line.mbit }
       await lines.set(line, server)
@@ -65,11 +64,14 @@ export async function measureOnLines(task: Task, settings: readonly Line[], tcp:
         ...(task.hasServer && warmUp.limitSeconds > longSeconds ? warmUp : await time(task.rounds)),
       })
     }
-    return rows
   })
 }
 
-type Row = Awaited<ReturnType<typeof measureOnLines>>[number]
+export interface Row extends Awaited<ReturnType<typeof timeRounds>> {
+  readonly name: string
+  readonly line: Line
+  readonly startSeconds: number | undefined
+}
 
 /** The busier of the two, if it is busy for half of the round. Otherwise the sites wait for round trips or timers. */
 function boundBy({ seconds, limitSeconds, cpuSeconds }: Row): string {

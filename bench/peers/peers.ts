@@ -18,7 +18,7 @@ import type { Line } from '../../test/hosts/lines.ts'
 import { type Contender, earlier, onLines, onLoopback } from './contenders.ts'
 import { install } from './environment.ts'
 import type { Task } from './measure.ts'
-import { measureOnLines, printLine } from './on-lines.ts'
+import { type Row as LineRow, measureOnLines, printLine } from './on-lines.ts'
 import { measureOnLoopback, printLoopback } from './on-loopback.ts'
 import { measurePlainTcp } from './plain-tcp.ts'
 import { short } from './table.ts'
@@ -108,7 +108,7 @@ async function measureAll<Row>({ chosen, ...size }: Comparison, measure: (task: 
       const task = { ...contender, ...size, name, environment, silenceMs, directory, verbose: values.verbose }
       rows.push(await measure(task))
     } catch (error) {
-      console.log(`${contender.name} has no figures: ${(error as Error).message}`)
+      console.log(`${contender.name} lacks figures: ${(error as Error).message}`)
       process.exitCode = 1
     }
   }
@@ -124,7 +124,9 @@ async function compare(comparison: Comparison): Promise<void> {
   const { sites, parameters, lines } = comparison
   const title = `A round of ${sites} sites with ${parameters / 1e6} million parameters`
   if (!lines) return printLoopback(title, await measureAll(comparison, measureOnLoopback))
-  const rows = (await measureAll(comparison, (task) => measureOnLines(task, lines, values.tcp))).flat()
+  // A framework that fails on one line keeps its rows of the lines before.
+  const rows: LineRow[] = []
+  await measureAll(comparison, (task) => measureOnLines(task, lines, values.tcp, rows))
   for (const line of lines) {
     printLine(
       `${title}, at ${line.mbit} Mbit/s and ${line.roundTripMs} ms.`,
