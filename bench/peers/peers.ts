@@ -96,7 +96,10 @@ const directory = mkdtempSync(join(tmpdir(), 'medoid-bench-'))
 process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }))
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
 
-async function measureAll<Row>({ chosen, ...size }: Comparison, measure: (task: Task) => Promise<Row>) {
+async function measureAll<Row>(
+  { chosen, ...size }: Comparison,
+  measure: (task: Task) => Promise<Row>,
+): Promise<Row[]> {
   const rows: Row[] = []
   for (const contender of chosen) {
     console.error(`${Math.round(process.uptime())} s: ${contender.name}`)
@@ -126,7 +129,7 @@ async function compare(comparison: Comparison): Promise<void> {
   if (!lines) return printLoopback(title, await measureAll(comparison, measureOnLoopback))
   // A framework that fails on one line keeps its rows of the lines before.
   const rows: LineRow[] = []
-  await measureAll(comparison, (task) => measureOnLines(task, lines, values.tcp, rows))
+  await measureAll<void>(comparison, (task) => measureOnLines(task, lines, values.tcp, rows))
   for (const line of lines) {
     printLine(
       `${title}, at ${line.mbit} Mbit/s and ${line.roundTripMs} ms.`,
