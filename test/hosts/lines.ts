@@ -25,9 +25,12 @@ const gateway = '10.0.0.254'
 /** Linux's 4 MB for sending would hold a stream below 160 Mbit/s at 200 ms. */
 const tcpBufferBytes = 64 * 2 ** 20
 
-/** The queue holds one round trip, and at least 50 ms. A burst of 8 ms makes up for late timers. */
-function shape(device: string, { mbit, roundTripMs }: Line): string {
-  const [burstBytes, queueMs] = [Math.max(2 ** 14, Math.round(mbit * 1000)), Math.max(50, roundTripMs)]
+/** TCP keeps a host's own queue short. Drops in it would starve single connections. */
+const ownQueueMs = 2_000
+
+/** By default the queue holds one round trip, and at least 50 ms. A burst of 8 ms makes up for late timers. */
+function shape(device: string, { mbit, roundTripMs }: Line, queueMs = Math.max(50, roundTripMs)): string {
+  const burstBytes = Math.max(2 ** 14, Math.round(mbit * 1000))
   return `tc qdisc replace dev ${device} root tbf rate ${mbit}mbit burst ${burstBytes} latency ${queueMs}ms`
 }
 
@@ -92,7 +95,7 @@ export class Lines {
       const own = { ...line, mbit: mbitOf[index] ?? line.mbit }
       await Promise.all([
         host.run(batch(line)),
-        host.run(shape('eth0', own)),
+        host.run(shape('eth0', own, ownQueueMs)),
         this.#router.run(shape(`line${index}`, own)),
       ])
     }
