@@ -100,6 +100,7 @@ export const table: readonly Row[] = [
     'test/peer/network/{local-discovery,upnp,websocket}.test.ts': 4,
     'test/peer/network/{addresses,relay}.test.ts': 15,
     'test/peer/pull/equal-payloads.test.ts': 15,
+    'test/peer/pull/packed-pull.test.ts': 4,
     'test/peer/services/{published-metrics,share-with-members}.test.ts': 4,
     'test/privacy/promise.test.ts': 15,
     'test/protocols/local-steps/updates.test.ts': 4,
