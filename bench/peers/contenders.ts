@@ -60,7 +60,8 @@ export const onLoopback: readonly Contender[] = [
 export const onLines: readonly Contender[] = [
   medoid('medoid, 4 bits', here),
   { ...medoid('medoid, 1 bit', here, '--set=agreement.protocol=local-steps:bits=1'), allowedError: 2 },
-  hivemind('hivemind, uniform 8 bits', 'Uniform8BitQuantization'),
+  // Among many sites, a round can end without one part of the average. The column of errors shows that.
+  { ...hivemind('hivemind, uniform 8 bits', 'Uniform8BitQuantization'), allowedError: 0.5 },
   hivemind('hivemind, quantile 8 bits', 'Quantile8BitQuantization'),
   hivemind('hivemind, float16', 'Float16Compression'),
   { ...flower('Flower, start_server, float16', 'run_flower_legacy.py'), dtype: 'float16' },

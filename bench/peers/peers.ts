@@ -29,7 +29,7 @@ const tables = [
     sites: '4',
     parameters: '2e6',
     lines: '50@30,200@150,10@30',
-    only: 'medoid,uniform,hivemind float16,start_server,NVFlare float16,adaquant up',
+    only: 'medoid,uniform,hivemind float16,start_server,adaquant up',
   },
   {
     sites: '8',
@@ -127,9 +127,12 @@ async function compare(comparison: Comparison): Promise<void> {
   const { sites, parameters, lines } = comparison
   const title = `A round of ${sites} sites with ${parameters / 1e6} million parameters`
   if (!lines) return printLoopback(title, await measureAll(comparison, measureOnLoopback))
+  // A server's rounds would take minutes on the slow line of the tables.
+  const linesOf = ({ hasServer }: Task) =>
+    lines.filter(({ mbit }) => !(values.tables && hasServer && mbit < 50))
   // A framework that fails on one line keeps its rows of the lines before.
   const rows: LineRow[] = []
-  await measureAll<void>(comparison, (task) => measureOnLines(task, lines, values.tcp, rows))
+  await measureAll<void>(comparison, (task) => measureOnLines(task, linesOf(task), values.tcp, rows))
   for (const line of lines) {
     printLine(
       `${title}, at ${line.mbit} Mbit/s and ${line.roundTripMs} ms.`,

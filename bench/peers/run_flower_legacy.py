@@ -33,9 +33,12 @@ def run_server() -> None:
         on_fit_config_fn=lambda round: {"round": round},
         initial_parameters=flwr.common.ndarrays_to_parameters(workload.cast(workload.first_model(), DTYPE)),
     )
+    server = flwr.server.Server(client_manager=flwr.server.SimpleClientManager(), strategy=strategy)
+    # By default, a server on two cores lets only six sites train at once.
+    server.set_max_workers(workload.SITES)
     config = flwr.server.ServerConfig(num_rounds=workload.ROUNDS)
     flwr.server.start_server(
-        server_address=SERVER, config=config, strategy=strategy, grpc_max_message_length=LARGEST_MESSAGE
+        server_address=SERVER, config=config, server=server, grpc_max_message_length=LARGEST_MESSAGE
     )
 
 

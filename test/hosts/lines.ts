@@ -25,7 +25,7 @@ const gateway = '10.0.0.254'
 /** Linux's 4 MB for sending would hold a stream below 160 Mbit/s at 200 ms. */
 const tcpBufferBytes = 64 * 2 ** 20
 
-/** TCP keeps a host's own queue short. Drops in it would starve single connections. */
+/** A host's own queue drops nothing: TCP keeps it short, as before a real network card. */
 const ownQueueMs = 2_000
 
 /** By default the queue holds one round trip, and at least 50 ms. A burst of 8 ms makes up for late timers. */
