@@ -8,6 +8,7 @@ import { isFirstReading } from '../../data/reading.ts'
 import { redacting, withRedactedErrors } from '../../data/redact.ts'
 import type { Dataset, Samples } from '../../data/samples.ts'
 import { combineSummaries, encodeSampleFormat } from '../../data/shared-facts.ts'
+import { canonicalJson, type Json } from '../../util/digest.ts'
 import type { EngineResult } from '../engines/choose-engine.ts'
 import { onnxruntimeEngine } from '../engines/onnxruntime.ts'
 import { withWeights } from '../files/state-dict.ts'
@@ -72,7 +73,10 @@ export async function openSamples(
     return { train: withRedactedErrors(parts.train, source), test: withRedactedErrors(parts.test, source) }
   })
   const classes = [...(train.target?.classes ?? (train.target?.range ? settings.classes : []))]
-  const format = encodeSampleFormat({ settings: { ...settings, classes }, facts })
+  // Members sign this text. A joiner gets the mappings with sorted keys, and a founder in the order of its file.
+  const { merge, scales, levels } = settings
+  const sorted = JSON.parse(canonicalJson({ merge, scales, levels } as Json))
+  const format = encodeSampleFormat({ settings: { ...settings, ...sorted, classes }, facts })
   const commonData =
     commonTest === undefined
       ? undefined
