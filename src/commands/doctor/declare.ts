@@ -22,9 +22,11 @@ const listed: Readonly<Record<string, string | true>> = {
 }
 
 export function parseLine(text: string): LineSpeed {
-  const [, rate, unit = '', delay] = /^([\d.]{1,9}) ?([mg])bit(?:\/s)?, ?([\d.]{1,9}) ?ms$/i.exec(text) ?? []
+  const [, rate, unit = '', delay] =
+    /^([\d.]{1,9}) ?([mg])(?:bit(?:\/s)?|bps), ?([\d.]{1,9}) ?ms$/i.exec(text) ?? []
   const line = { mbitPerSecond: Number(`${rate}e${/g/i.test(unit) ? 3 : 0}`), roundTripMs: Number(delay) }
-  if (line.mbitPerSecond > 0 && line.roundTripMs >= 0) return line
+  // MBps would be bytes.
+  if (!text.includes('Bps') && line.mbitPerSecond > 0 && line.roundTripMs >= 0) return line
   throw new InvalidArgumentError('It must be a rate in Mbit or Gbit and a round trip, such as 50Mbit,30ms.')
 }
 

@@ -26,7 +26,7 @@ export function checkLine(swarm: ResolvedSwarm, given: LineSpeed | undefined, sa
   const bytes = meanCost(swarm, 'bytes') / (servers || members)
   const exchanges = servers ? 2 : Math.max(1, meanCost(swarm, 'messages') / (members * (members - 1)))
   const roundMs = (line: LineSpeed) => transferMs(bytes, line) + 2 * exchanges * line.roundTripMs
-  const basis = `${members} members, ${formatBytes(bytes)} ${servers ? 'through a server' : 'from each'}, round trips of ${lines[0]?.roundTripMs} ms`
+  const basis = `${members} members, ${formatBytes(bytes)} ${servers ? 'through a server' : 'on each line'}, round trips of ${lines[0]?.roundTripMs} ms`
   const hint = given ? '' : ' Name your line with --line.'
   say(
     'ok',

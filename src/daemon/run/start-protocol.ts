@@ -159,7 +159,8 @@ function recoveryReports(
     },
     onMissing(waitingFor: readonly PeerId[], stalled: boolean) {
       tracker.setWaitingFor(waitingFor, stalled)
-      logStall({ step: Math.max(from, tracker.step + 1), waitingFor, stalled })
+      const step = Math.min(Math.max(from, tracker.step + 1), swarm.settings.training.steps)
+      logStall({ step, waitingFor, stalled })
       if (!stalled || from === first || hasExplained) return
       hasExplained = true
       // Members that have finished are gone, so none of them can say so.

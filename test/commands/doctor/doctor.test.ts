@@ -107,7 +107,17 @@ test('a graphics card that cannot be used is a warning, and one that is only slo
 
 test('a line has a rate in bits and a round trip', () => {
   assert.deepEqual(parseLine('1.1 Gbit/s, 0ms'), { mbitPerSecond: 1100, roundTripMs: 0 })
-  for (const text of ['', '50', '50Mbit', '50MB,30ms', '0Mbit,30ms', '1.2.3Mbit,3ms', '5Mbit,.ms'])
+  assert.deepEqual(parseLine('50Mbps,30ms'), parseLine('50Mbit,30ms'))
+  for (const text of [
+    '',
+    '50',
+    '50MBps,30ms',
+    '50Mbit',
+    '50MB,30ms',
+    '0Mbit,30ms',
+    '1.2.3Mbit,3ms',
+    '5Mbit,.ms',
+  ])
     assert.throws(() => parseLine(text), /such as 50Mbit,30ms/)
 })
 
