@@ -91,7 +91,7 @@ export const table: readonly Row[] = [
     'test/peer/{disk-share,failed-writes,floods}.test.ts': 4,
     'test/peer/{datagrams-hostile,member-calls,no-blame,streamed-exchange}.test.ts': 15,
     'test/peer/{admission,hostile,libp2p-mesh}.test.ts': 40,
-    'test/peer/base/{internals,work-budget}.test.ts': 4,
+    'test/peer/base/{internals,line,work-budget}.test.ts': 4,
     'test/peer/datagrams/datagrams.test.ts': 4,
     'test/peer/host/connections.test.ts': 4,
     'test/peer/host/host.test.ts': 15,
