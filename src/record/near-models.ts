@@ -44,5 +44,7 @@ export async function findNearModels(
   await Promise.all(Array.from({ length: f + 1 }, compare))
   const ofMembers = [...others.values()].flatMap((weights) => distances.get(weights) ?? [])
   const limit = ofMembers.sort((a, b) => b - a)[f] ?? -1
-  return [...distances].flatMap(([weights, distance]) => (distance <= limit ? { weights, distance } : []))
+  return [...distances]
+    .flatMap(([weights, distance]) => (distance <= limit ? { weights, distance } : []))
+    .sort((a, b) => a.distance - b.distance)
 }

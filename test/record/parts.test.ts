@@ -130,3 +130,15 @@ test('the digest of a script is that of its bytes, and a device has none', async
   assert.equal(await digestOfFile(path), createHash('sha256').update(bytes).digest('hex'))
   await assert.rejects(digestOfFile('/dev/null'), /no regular file/)
 })
+
+test('near models are listed by distance, whichever arrives first', async () => {
+  const own = await fileOf([tensor('x', 8)])
+  const dataOf = (peer: string) => bytesOf(Float32Array.of(Number(peer)))
+  const others = new Map<string, string>()
+  for (const peer of ['10', '9']) others.set(peer, await own.digest(dataOf(peer)))
+  const near = await findNearModels(own, others, 0, async (peer) => dataOf(peer))
+  assert.deepEqual(
+    near.map(({ distance }) => distance),
+    [1 / 8, 2 / 8],
+  )
+})
