@@ -1,0 +1,27 @@
+"""Trains a network with BatchNorm on digits, with DistributedDataParallel. Every rank runs the same lines."""
+
+import digits
+import medoid
+import torch
+from torch import distributed, nn
+from torch.utils.data import DataLoader, DistributedSampler
+
+distributed.init_process_group("gloo")
+torch.manual_seed(0)
+network = digits.network()
+model = nn.parallel.DistributedDataParallel(network)
+optimizer = torch.optim.AdamW(model.parameters(), lr=3e-3)
+train, test = digits.load(medoid.member)
+sampler: DistributedSampler = DistributedSampler(train)
+
+with medoid.join(model, evaluate=lambda: digits.measure(network, test)) as swarm:
+    while swarm.receive():
+        sampler.set_epoch(swarm.round)
+        model.train()
+        for images, labels in DataLoader(train, batch_size=16, sampler=sampler):
+            optimizer.zero_grad()
+            loss = nn.functional.cross_entropy(model(images), labels)
+            loss.backward()
+            optimizer.step()
+        swarm.send(samples=len(train), loss=loss)
+distributed.destroy_process_group()
