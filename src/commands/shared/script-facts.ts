@@ -8,6 +8,7 @@ import type { ScriptPhase, ScriptRunFacts } from '../../model/trainer/messages.t
 import { chosenIdentity } from '../../model/trainer/script-environment.ts'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
 import { parseProtocol, withTrainerDefaults } from '../../protocols/protocol-table.ts'
+import { editionOf } from '../../settings/edition.ts'
 import { valueAt } from '../../util/settings-table.ts'
 import { makeConfidentialDirectory } from '../../util/temporary-directory.ts'
 
@@ -32,6 +33,7 @@ export function scriptFacts(
     member,
     name,
     ...chosenIdentity(),
+    edition: editionOf(settings),
     members: settings.n,
     shares: sharesVariable(settings, membership).MEDOID_SHARES,
     steps: settings.training.steps,

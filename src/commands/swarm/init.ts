@@ -14,6 +14,7 @@ import { isModelFile } from '../../model/training/open-model.ts'
 import { isPeerId, readOrCreateIdentity } from '../../peer/identity.ts'
 import { defaultWireLimits } from '../../peer/limits.ts'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
+import { newestEdition } from '../../settings/edition.ts'
 import { modelNames } from '../../settings/training.ts'
 import { shortStanding } from '../../util/format.ts'
 import { splitName } from '../../util/parameter.ts'
@@ -203,6 +204,7 @@ export function newSwarm(set: readonly string[], records?: number): ResolvedSwar
   // The default swarm has 4 members and 1 attacker. It is the smallest swarm that withstands an attack, and does so
   // only with `late` = 0.
   const assignments = [
+    `edition=${newestEdition}`,
     'synchrony.late=0',
     `limits.inlineBytes=${defaultWireLimits.inlineLimit}`,
     ...defaultsFor(stated),

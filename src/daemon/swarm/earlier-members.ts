@@ -5,6 +5,7 @@
  * of an ONNX file. Members of f7370257 cannot follow these additions, and a swarm without them reads data and treats
  * buffers in the earlier, worse way. So the founder leaves them out only if `ResolvedSwarm.oldestMember` asks for it.
  */
+import { inFirstEdition } from '../../settings/edition.ts'
 import { withoutTableKeyword } from '../../settings/lookup-tables.ts'
 import { canonicalJson } from '../../util/digest.ts'
 import { type Release, releases } from '../../util/settings-table.ts'
@@ -12,14 +13,21 @@ import { daemonError } from '../errors.ts'
 import { releaseOfCommit, unknownTo } from './features.ts'
 import type { ResolvedSwarm } from './resolve-swarm.ts'
 import { withReadingOf, withSignedReading } from './signed-reading.ts'
+import type { SwarmSettings } from './swarm-schema.ts'
 
 /** A release, by its version or by its commit. */
 export type EarlierRelease = Release | keyof typeof releaseOfCommit
 
+/** Removes the settings that `medoid init` writes unasked, if `release` does not know them. */
+function withoutLaterDefaults(release: Release, settings: SwarmSettings): SwarmSettings {
+  if (release === '0.5.0') return settings
+  return inFirstEdition(release === '0.4.0' ? settings : withoutTableKeyword(settings))
+}
+
 /** Returns the swarm as a founder signs it for members of the release `name`. @throws SWARM_BAD_VALUE */
 export function forMembersOf(name: EarlierRelease, given: ResolvedSwarm): ResolvedSwarm {
   const release: Release = Reflect.get(releaseOfCommit, name) ?? name
-  const swarm = release === '0.4.0' ? given : { ...given, settings: withoutTableKeyword(given.settings) }
+  const swarm = { ...given, settings: withoutLaterDefaults(release, given.settings) }
   const later = unknownTo(release, swarm.settings)
   if (later !== undefined) {
     const allowed = `a later release, because ${name} does not know ${later}`

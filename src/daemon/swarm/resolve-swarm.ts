@@ -1,4 +1,5 @@
 /** Checks a swarm's settings, and derives what a peer needs to run: the protocol, its parameters and the roles. */
+
 import { fitsBuiltInModels, predictsClass } from '../../data/data-settings.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { parseBuiltInModel } from '../../model/built-in/built-in-models.ts'
@@ -10,6 +11,7 @@ import { listRosterRoles, memberCount, type SwarmRoles } from '../../peer/member
 import type { Protocol, ProtocolPlan } from '../../protocols/protocol.ts'
 import { parseProtocol } from '../../protocols/protocol-table.ts'
 import { resolvePlan } from '../../settings/agreement.ts'
+import { inFirstEdition } from '../../settings/edition.ts'
 import { type ModelName, modelNames } from '../../settings/training.ts'
 import { firstProblem } from '../../util/settings-table.ts'
 import { daemonError } from '../errors.ts'
@@ -74,7 +76,8 @@ export function resolveSwarm(input: SwarmInput): ResolvedSwarm {
 
 /** Like `resolveSwarm`, but for an unchecked value from a file, a command line or another peer. */
 export function resolveUncheckedSwarm(value: unknown): ResolvedSwarm {
-  const settings = completeSettings(value)
+  const complete = completeSettings(value)
+  const settings = complete.edition === 1 ? inFirstEdition(complete) : complete
   const modelKind = modelKindOf(settings)
   const { agreement } = settings
   const rule = isOwnRuleSetting(agreement.rule) ? standInFor(agreement.rule) : agreement.rule

@@ -7,6 +7,7 @@ export const scriptFileTitle = '# A swarm for a training script.'
 
 /** The settings that are always written, if only as a comment. */
 const comments: Readonly<Record<string, string>> = {
+  edition: 'which checks and defaults apply; with 2, members need medoid 0.5.0',
   name: 'shown on the page',
   n: 'members, the founder included',
   f: 'how many of them may fail or attack',

@@ -11,6 +11,7 @@ import { nameRule, nameSchema } from '../../peer/membership/names.ts'
 import { rolePattern } from '../../peer/membership/roster.ts'
 import { peerIdSchema } from '../../peer/membership/swarm-document.ts'
 import { agreementSchema, synchronySchema } from '../../settings/agreement.ts'
+import { editionSetting } from '../../settings/edition.ts'
 import { lookupTablesSchema } from '../../settings/lookup-tables.ts'
 import { aboutPrivacy, privacySettings } from '../../settings/privacy.ts'
 import { alphaSetting, evaluationSchema, modelSetting } from '../../settings/task.ts'
@@ -173,6 +174,7 @@ const training = trainingSettings
   .prefault({})
 
 export const swarmSchema = z.strictObject({
+  edition: editionSetting,
   name: setting(
     'A name for people.',
     textSetting('1 to 64 letters, digits, dots and dashes', /^[A-Za-z0-9][A-Za-z0-9.-]{0,63}$/).default(

@@ -104,6 +104,8 @@ export interface ScriptRunFacts {
   readonly local: number
   /** The digests of the frozen weights of the stored runs that the script may belong to. */
   readonly frozen: readonly string[]
+  /** The edition of the swarm. @default 1 */
+  readonly edition?: number
   /** The oldest release that a founder wants to admit. */
   readonly oldestMember: string | undefined
   /** The absolute path of the state directory. */

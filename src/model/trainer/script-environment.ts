@@ -37,6 +37,7 @@ export function scriptEnvironment(
     MEDOID_MEMBERS: run && `${run.members}`,
     MEDOID_SHARES: run?.shares,
     MEDOID_OLDEST_MEMBER: run?.oldestMember ?? process.env.MEDOID_OLDEST_MEMBER,
+    MEDOID_EDITION: run?.edition?.toString(),
     MEDOID_NAME: run?.name,
     MEDOID_STEPS: run && `${run.steps * run.local}`,
     MEDOID_FROZEN: run?.frozen.join(' '),

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { parse } from 'yaml'
+import { newSwarm } from '../../../src/commands/swarm/init.ts'
 import {
   describeEarlierMembers,
   needsUpgradeNotice,
@@ -19,7 +20,7 @@ import {
   withStoredReading,
 } from '../../../src/daemon/swarm/swarm-file.ts'
 import { settingRows } from '../../../src/daemon/swarm/swarm-schema.ts'
-import { releases, valueAt } from '../../../src/util/settings-table.ts'
+import { type releases, valueAt } from '../../../src/util/settings-table.ts'
 import { folderOf } from '../../releases/releases.ts'
 
 const firstFile = readFileSync(folderOf('f7370257', 'stored/swarm.yaml'), 'utf8')
@@ -115,7 +116,7 @@ test('no earlier release is promised a swarm that it cannot read', () => {
 })
 
 test('each setting names the first release whose swarm file had it', () => {
-  const files = { '0.1.0': 'f7370257', '0.2.0': 'c2db4067', '0.3.0': 'bcc3c1fb' }
+  const files = { '0.1.0': 'f7370257', '0.2.0': 'c2db4067', '0.3.0': 'bcc3c1fb', '0.4.0': 'b1114abd' }
   const known = Object.entries(files).map(([release, commit]) => {
     const text = readFileSync(folderOf(commit, 'stored/swarm.yaml'), 'utf8')
     // An absent setting is a comment at the end of its paragraph.
@@ -125,7 +126,7 @@ test('each setting names the first release whose swarm file had it', () => {
   for (const { path } of rows) {
     const first = known.find(({ settings }) => valueAt(settings, path.split('.')) !== undefined)
     const stated = rows.findLast((row) => row.since && `${path}.`.startsWith(`${row.path}.`))
-    assert.equal(stated?.since ?? '0.1.0', first?.release ?? '0.4.0', path)
+    assert.equal(stated?.since ?? '0.1.0', first?.release ?? '0.5.0', path)
   }
 })
 
@@ -138,7 +139,8 @@ test('a version names the oldest member as its commit does, whatever the format 
     ['0.3.0', '0.4.0'],
   )
   for (const file of files)
-    for (const release of releases) assert.equal(oldestAdmitted(parseSwarmFile(file, release)), release)
+    for (const release of ['0.1.0', '0.2.0', '0.3.0', '0.4.0'] as const)
+      assert.equal(oldestAdmitted(parseSwarmFile(file, release)), release)
 })
 
 test('comments mean nothing in a file that names its format', () => {
@@ -163,4 +165,16 @@ test('a member has the features that it lists, or that its note or the settings 
   }
   assert.deepEqual(membersWithEnd('arc>caf'), ['self', 'later', '0.3.0'])
   assert.deepEqual(membersWithEnd('lenient'), ['self', 'later', '0.3.0', 'denies', 'silent'])
+})
+
+test('a new swarm signs its edition, unless it is the first or the founder admits an earlier release', () => {
+  const signedEdition = (set: string[], release?: (typeof releases)[number]) => {
+    const file = withFormat(formatSwarmFile(newSwarm(set).settings), 'swarm-1')
+    return JSON.parse(formatSwarmDescription(parseSwarmFile(file, release).settings)).edition
+  }
+  assert.equal(signedEdition([]), 2)
+  assert.equal(signedEdition([], '0.5.0'), 2)
+  assert.equal(signedEdition([], '0.4.0'), undefined)
+  assert.equal(signedEdition([], '0.3.0'), undefined)
+  assert.equal(signedEdition(['edition=1']), undefined)
 })

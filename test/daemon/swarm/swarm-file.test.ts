@@ -64,7 +64,7 @@ test('an error names the field, its value and the allowed values', () => {
       /training\.learningRate\.rate is 0 .* above 0/,
     ],
     ['membership: {peers: [me]}', 'SWARM_BAD_VALUE', /membership\.peers\.0 is "me" and must be a peer id/],
-    ['speed: 3', 'SWARM_UNKNOWN_FIELD', /no setting speed\. Settings here: name, n, f, /],
+    ['speed: 3', 'SWARM_UNKNOWN_FIELD', /no setting speed\. Settings here: edition, name, n, f, /],
     ['task: {dat: mnist}', 'SWARM_UNKNOWN_FIELD', /no setting task\.dat\. Settings here: data, split, alpha/],
     ['agreement: {rule: krumm}', 'GAR_UNKNOWN_RULE', /krumm/],
     ['agreement: {protocol: teach}', 'AGREEMENT_UNKNOWN_PROTOCOL', /teach.*learn/],
