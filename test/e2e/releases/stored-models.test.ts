@@ -36,6 +36,7 @@ for (const [release, dataset] of [
   ['f7370257', wages],
   ['c2db4067', table],
   ['bcc3c1fb', table],
+  ['b1114abd', table],
 ] as const)
   test(`a finished run of ${release} keeps its bytes: with other flags, another swarm file, or no checkpoint`, async () => {
     const data = await restored(release, 'finished')

@@ -817,6 +817,107 @@ rehearsal:
         bytesOut: number
         rssBytes: number
         stepMs: number
+block-with-local-tensors:
+  key --data a --json:
+    exit: 0
+    output: { peer: string, data: string, key: string }
+  up --swarm s.yaml --data a --oldest-member 0.4.0 --publish-metrics --report a.json --trainer "./python block.py": { exit: 0 }
+  a.json:
+    peer: string
+    swarm:
+      id: string
+      name: string
+      n: 1
+      f: 0
+      servers: { each: [] }
+      steps: 3
+      model: string
+      protocol: string
+      profile: string
+      rule: string
+      modelRule: string
+      combines:
+        each: { phase: string, rule: string }
+    standing: string
+    outsideProof: false
+    role: peer
+    pid: number
+    addresses: { each: string }
+    phase: done
+    step: 3
+    doing: string
+    stalled: boolean
+    members:
+      each:
+        peer: string
+        self: boolean
+        connected: boolean
+        role: string
+        lastHeardStep: number
+        size: number
+        influence: { distance: number, length: number, weight: number }
+        missed: number
+        history: { recent: string, counted: number, ignored: number, returns: number, returnStep: number }
+        waitedMs: number
+    record:
+      path: string
+      digest: string
+      signers: { each: string }
+      needed: 1
+    gradient:
+      before: number
+      rounds: number
+      exchanges:
+        each: { late: number, factor: number }
+      unproven: number
+    model:
+      before: number
+      rounds: number
+      exchanges:
+        each: { late: number, factor: number }
+      unproven: number
+    roster:
+      digest: string
+      needed: 1
+      changes: { each: [] }
+      proposals: { each: [] }
+      shares: { PEER: number }
+      equivocators: { each: [] }
+    times: { compute: number, network: number, rule: number, waiting: number }
+    quorum: { met: boolean, lapses: number }
+    unprovenRounds: number
+    fallbackRounds: number
+    refusedSteps: number
+    measuredAgreements: number
+    unshrunkAgreements: number
+    faults: { each: [] }
+    evaluation:
+      step: 3
+      accuracy: "null"
+      loss: number
+      samples: number
+      metrics: { dice: number }
+      fromScript: string
+    bytesIn: number
+    bytesOut: number
+    rssBytes: number
+    stepMs: { each: number }
+    modelPath: string
+    seconds: number
+  a/: [ addresses.json, checkpoint.safetensors, findings.json, first-model.bin, floor.json, format.json, identity.key, journal.json, local.safetensors, medoid.log, model.safetensors, options.json, page.json, record.json, runs.sqlite, swarm.json ]
+  a/local.safetensors: { metadata: [ swarm ], tensors: [ head F64 1 ] }
+  a/record.json:
+    swarm: string
+    roster: string
+    envelopes:
+      each:
+        payloadType: string
+        payload: string
+        signatures:
+          each: { keyid: string, sig: string }
+  up --data a --rounds 5 --trainer "./python block.py": { exit: 0 }
+  the script block: { events: "train 0.0 0.0, train 1.0 2.0, train 2.0 4.0, end 3.0 6.0, train 3.0 6.0, train 4.0 8.0, end 5.0 10.0" }
+  verify --signer --strict: { exit: 0 }
 verdict-and-more-rounds:
   key --data b --json:
     exit: 0

@@ -143,6 +143,24 @@ export const scriptProbes: Record<string, Probe> = {
     },
   },
 
+  'block-with-local-tensors': {
+    needs: 'verify --signer',
+    async run(site) {
+      const { peer } = JSON.parse(await site.see('key --data a --json'))
+      await site.start(`init s.yaml --script --data a ${swarmOf(1, 3)}`).succeeds()
+      await site.see(
+        `up --swarm s.yaml --data a --oldest-member 0.4.0 --publish-metrics --report a.json ${trainer('block.py')}`,
+      )
+      site.seeFiles('a.json', 'a/', 'a/local.safetensors', 'a/record.json')
+      await site.see(`up --data a --rounds 5 ${trainer('block.py')}`)
+      seeScript(site, 'block')
+      await site.seeEnd(
+        'verify --signer --strict',
+        site.start(`verify a/record.json a/model.safetensors --signer ${peer} --strict`),
+      )
+    },
+  },
+
   'verdict-and-more-rounds': {
     needs: 'up --rounds',
     async run(site) {
