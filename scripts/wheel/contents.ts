@@ -6,6 +6,7 @@ import { hash } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { licenseOf } from '../bundle.ts'
+import { withoutDeadLinks } from './manual.ts'
 import { download, packagesFor } from './packages.ts'
 import type { Platform } from './platforms.ts'
 import type { Entry } from './zip.ts'
@@ -43,15 +44,25 @@ export function wheelContents(platform: Platform, scratch: string): Entry[] {
     ...within(daemon, [
       file('__init__.py', join(import.meta.dirname, 'launcher.py')),
       { ...file('node', join(node, 'bin/node')), isExecutable: true },
-      ...['package.json', 'bin/medoid.js', 'README.md', 'CHANGELOG.md'].map((path) =>
-        file(path, join(root, path)),
-      ),
-      ...['docs', 'deploy'].flatMap((path) => within(path, tree(join(root, path)))),
+      ...['package.json', 'bin/medoid.js'].map((path) => file(path, join(root, path))),
+      ...manual(),
       ...within('python', python),
       ...within('dist', built),
       ...packages.flatMap(({ path, folder }) => within(path, packageFiles(folder, platform))),
     ]),
     ...within(info, [...within('licenses', licenses), ...metadata(platform, licenses)]),
+  ])
+}
+
+/** The pages, and the recipes and examples to which they link. */
+export function manual(): Entry[] {
+  const pages = ['README.md', 'CHANGELOG.md', 'SECURITY.md', 'LICENSE']
+  // An example may have left data or models in its folder. Those in TypeScript need the npm package.
+  const isExample = (path: string) => /(?:\/|\.(?:md|py|sh|toml|yaml))$/.test(path)
+  return withoutDeadLinks([
+    ...pages.map((path) => file(path, join(root, path))),
+    ...['docs', 'deploy'].flatMap((path) => within(path, tree(join(root, path)))),
+    ...within('examples', tree(join(root, 'examples'), isExample)),
   ])
 }
 

@@ -78,6 +78,11 @@ test('the commands of the tutorial end with a verified model that has learned', 
   assert.doesNotMatch(printed, /npx|\.venv\/bin\/medoid/)
 })
 
+test('python -m medoid runs the command, and its hints name a program', async () => {
+  const printed = await bash('.venv/bin/python -m medoid init module.yaml --data module')
+  assert.match(printed, /^next +\S+\/\.venv\/bin\/medoid /m)
+})
+
 test('the wheel has a true RECORD', () => {
   // pip copies the wheel's rows unchecked.
   const [record = ''] = globSync(join(home, '.venv/lib/*/site-packages/medoid-*/RECORD'))
