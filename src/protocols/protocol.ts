@@ -27,6 +27,8 @@ export interface ProtocolPlan extends AgreementPlan {
   readonly sizes?: ReadonlyMap<string, number> | undefined
   /** Under local steps: those of the n members that only follow the model. The rule never sees their updates. */
   readonly evaluators?: ReadonlySet<string> | undefined
+  /** The edition of the swarm (settings/edition.ts). @default 1 */
+  readonly edition?: 1 | 2 | undefined
 }
 
 /** Whether members tell each other how many records they have, under a protocol that can weigh them. */

@@ -4,6 +4,7 @@ import { profiles } from '../agreement/profile.ts'
 import { type AgreementRule, parseAgreementRule } from '../agreement/rule.ts'
 import type { ProtocolPlan } from '../protocols/protocol.ts'
 import { choiceSetting, describeAllowed, setting, textSetting, wholeSetting } from '../util/settings-table.ts'
+import type { Edition } from './edition.ts'
 import { signedTables } from './lookup-tables.ts'
 
 const day = 24 * 60 * 60 * 1000
@@ -105,6 +106,7 @@ export interface PlanSettings {
     readonly sizes?: Readonly<Record<string, number>> | undefined
     readonly evaluators?: readonly string[] | undefined
   }
+  readonly edition?: Edition | undefined
   readonly lookupTables?: unknown
   readonly scriptModel?: { readonly buffers: number } | undefined
 }
@@ -117,7 +119,7 @@ export interface PlanSettings {
  * @throws GAR_* if a rule is invalid
  */
 export function resolvePlan(
-  { n, f, agreement, synchrony, membership, scriptModel, lookupTables = 'none' }: PlanSettings,
+  { n, f, edition, agreement, synchrony, membership, scriptModel, lookupTables = 'none' }: PlanSettings,
   dimension: number,
 ): ProtocolPlan {
   const { profile, halvings, rounds, modelRounds, rule, modelRule } = agreement
@@ -125,6 +127,7 @@ export function resolvePlan(
     n,
     f,
     dimension,
+    ...(edition && { edition }),
     ...(scriptModel && { buffers: scriptModel.buffers }),
     ...(lookupTables !== 'none' && { tables: signedTables(lookupTables) ?? [] }),
     ...(membership?.sizes && { sizes: new Map(Object.entries(membership.sizes)) }),

@@ -3,7 +3,7 @@ import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
 import { newSwarm } from './init.ts'
 
 /** The settings that decide what a swarm learns. A scenario has the same fields. */
-export interface InitSettings extends Pick<SwarmSettings, 'n' | 'f' | 'data' | 'agreement'> {
+export interface InitSettings extends Pick<SwarmSettings, 'edition' | 'n' | 'f' | 'data' | 'agreement'> {
   readonly model: string
   readonly training: Omit<SwarmSettings['training'], 'scriptMomentum'>
   readonly privacy?: NonNullable<SwarmSettings['privacy']>
@@ -19,7 +19,16 @@ export interface InitSettings extends Pick<SwarmSettings, 'n' | 'f' | 'data' | '
  * @throws SWARM_*
  */
 export function initSettings(set: readonly string[] = [], records?: number): InitSettings {
-  const { n, f, model, data, agreement, privacy, training: all } = newSwarm(set, records).settings
+  const { edition, n, f, model, data, agreement, privacy, training: all } = newSwarm(set, records).settings
   const { scriptMomentum: _, ...training } = all
-  return { n, f, model: `${model}`, data, training, agreement, ...(privacy && { privacy }) }
+  return {
+    ...(edition && { edition }),
+    n,
+    f,
+    model: `${model}`,
+    data,
+    training,
+    agreement,
+    ...(privacy && { privacy }),
+  }
 }

@@ -46,6 +46,8 @@ export interface SimulatedSwarmOptions extends WorldOptions, Partial<ProfileOpti
   /** Declared bound on attackers among the members that train. The real number may differ. */
   readonly f: number
   readonly late?: number
+  /** @default 1 */
+  readonly edition?: ProtocolPlan['edition']
   readonly steps: Step
   readonly rule: AgreementRule
   readonly modelRule: AgreementRule
@@ -233,8 +235,8 @@ function windowOf(protocol: Protocol, plan: ProtocolPlan): Step {
 
 function planOf(options: SimulatedSwarmOptions, dimension: number): ProtocolPlan {
   const { n, f, late = 0, rule, modelRule, profile = 'practical' } = options
-  const { halvings, rounds, modelRounds, policy = 'synchronous' } = options
-  return { n, f, late, policy, rule, modelRule, dimension, profile, halvings, rounds, modelRounds }
+  const { halvings, rounds, modelRounds, edition, policy = 'synchronous' } = options
+  return { n, f, late, policy, rule, modelRule, dimension, profile, halvings, rounds, modelRounds, edition }
 }
 
 function withoutPacemaker(wait: AgreementWait): AgreementWait {

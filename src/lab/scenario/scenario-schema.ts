@@ -8,6 +8,7 @@ import type { Attack } from '../../attack/parse-attack.ts'
 import { dataSettings } from '../../data/data-settings.ts'
 import { backendNames } from '../../model/learner-options.ts'
 import { agreementSchema, synchronySchema } from '../../settings/agreement.ts'
+import { editionSetting } from '../../settings/edition.ts'
 import { aboutPrivacy, privacySettings } from '../../settings/privacy.ts'
 import { alphaSetting, evaluationSchema, modelSetting } from '../../settings/task.ts'
 import { trainingSettings } from '../../settings/training.ts'
@@ -190,6 +191,7 @@ export const armSchema = z.strictObject({
     'The name of the arm in tables and charts. If it is empty, the arm is named after the settings in which arms differ.',
     textSetting('up to 80 characters', /^.{0,80}$/).default(''),
   ),
+  edition: editionSetting,
   n: setting(
     'The number of members that train. Servers, if the protocol has any, are additional.',
     wholeSetting(1, maxMembers).default(7),
