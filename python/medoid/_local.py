@@ -6,6 +6,7 @@ import json
 import math
 import os
 import secrets
+from pathlib import Path
 from typing import Mapping, NamedTuple, Sequence
 
 from . import _environment
@@ -13,6 +14,11 @@ from ._environment import some_of, warn
 from ._machines import from_rank_0
 from ._model import Model, Use
 from ._tensors import Tensor
+
+#: A script may have a file of its own under the usual name. medoid then takes the spare name, and stays with it.
+_USUAL_NAME, _SPARE_NAME = "local.safetensors", "medoid-local.safetensors"
+#: Every header of `_header` begins like this. The safetensors library writes no such spaces.
+_SIGNATURE = b'{"__metadata__": {"swarm": '
 
 
 class Values(NamedTuple):
@@ -31,7 +37,8 @@ class LocalTensors:
     def __init__(self, model: Model, uses: Mapping[str, Use], is_leader: bool) -> None:
         """`uses` says for each local tensor what it would be without `local=`."""
         self._model, self._names, self._is_leader = model, list(uses), is_leader
-        self._path = _environment.state_directory / "local.safetensors"
+        spare = _environment.state_directory / _SPARE_NAME
+        self._path = spare if spare.exists() else spare.with_name(_USUAL_NAME)
         # A frozen base may be huge, so it is stored only once it changes. Shards would not agree on that.
         fixed = [name for name, use in uses.items() if use in (Use.FROZEN, Use.CONSTANT) and not model.is_sharded]
         tensors = model.tensors() if fixed else {}
@@ -96,17 +103,29 @@ class LocalTensors:
             # A script that has diverged must restart from the last sound values. A mask may be infinite.
             if name not in self._may_be_infinite and not math.isfinite(sum(one.numbers)):
                 raise FloatingPointError(f"{name} is not finite")
-        draft = self._path.with_suffix(".safetensors.tmp")
+        draft = self._path.with_name(f"{_SPARE_NAME}.tmp")
         with open(os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb") as file:
             file.write(_header(values, swarm))
             file.writelines(one.data for one in values.values())
             file.flush()
             os.fsync(file.fileno())
+        if self._path.name == _USUAL_NAME and _is_foreign(self._path):
+            _environment.say(f"medoid has not written {self._path}, so it keeps the local tensors in {_SPARE_NAME}.")
+            self._path = self._path.with_name(_SPARE_NAME)
         if self._has_unused and self._path.exists():
             aside = self._path.rename(self._path.with_name(f"local-{secrets.token_hex(4)}.safetensors"))
             _environment.say(f"The stored local tensors did not fit this swarm or model. They are now in {aside}.")
         self._has_unused = False
         draft.replace(self._path)
+
+
+def _is_foreign(path: Path) -> bool:
+    if not path.is_file():
+        return os.path.lexists(path)
+    with path.open("rb") as file:
+        # The length of the header comes first.
+        file.seek(8)
+        return file.read(len(_SIGNATURE)) != _SIGNATURE
 
 
 def _header(values: Mapping[str, Values], swarm: str) -> bytes:

@@ -50,6 +50,10 @@ export const stateFiles = {
     about: "a script's tensors under `local=`. Only their own swarm and its continuations use them",
     copiedBy: ['from', ...result],
   },
+  'medoid-local.safetensors': {
+    about: 'takes its place if the script has a `local.safetensors` of its own',
+    copiedBy: ['from', ...result],
+  },
   'local-*.safetensors': {
     about: 'earlier ones that did not fit the script or the swarm',
     copiedBy: ['rehearse'],

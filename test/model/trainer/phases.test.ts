@@ -227,6 +227,15 @@ test('missing, foreign and damaged local tensors are named, and set aside', with
   assert.equal((await readdir(state)).filter((name) => /^local-\w{8}\.safetensors$/.test(name)).length, 2)
 })
 
+test("a script's own local.safetensors stays, and the local tensors are kept too", withPython, async (t) => {
+  const { inSwarm, saved, state } = await script(t, withHead)
+  const own = ['local.safetensors', 'local.safetensors.tmp'].map((name) => join(state, name))
+  for (const path of own) await writeFile(path, 'mine')
+  for (const step of [1, 2]) await (await inSwarm([step])).finish()
+  for (const path of own) assert.equal(await readFile(path, 'utf8'), 'mine')
+  assert.deepEqual((await saved()).at(-1), [0.2, '2'])
+})
+
 test('neither the block nor a script with MEDOID_WATCH=0 is inspected', withPython, async (t) => {
   const spies = `
 import ast, dis, gc, linecache
