@@ -30,6 +30,7 @@ import {
   openMemberNames,
   readSignedNames,
 } from './member-names.ts'
+import { describeOthers } from './show-members.ts'
 import { stoppedJoinerLog } from './stopped-joiner.ts'
 
 export interface GatherMembersOptions extends MemberNamesOptions {
@@ -68,13 +69,19 @@ export async function gatherMembers(options: GatherMembersOptions): Promise<Gath
   // Members keep their names in a run that continues theirs.
   if (swarm.isContinuing)
     for (const { peer, name } of await readSignedNames(options.data)) options.names.set(peer, name)
+  const isJoining = swarm.membership === undefined && identity.peer !== swarm.document.founder
+  const show = (heading: string, shown: readonly PeerId[]) => {
+    for (const line of describeOthers(swarm, shown, identity.peer)) options.log.info(`${heading}: ${line}`)
+  }
+  if (isJoining && policy === 'listed')
+    show('the swarm lists these other peers', [swarm.document.founder, ...peers])
   const server = new AdmissionServer({
     names: options.names,
     host: host.node,
     identity,
     document: swarm.document,
     roles: swarm.roles,
-    ...(policy === 'listed' ? { listed: new Set<PeerId>(peers) } : {}),
+    ...(swarm.roles.listed && { listed: swarm.roles.listed }),
     founderAddresses: (address?.split(',') ?? [])
       .filter((text) => text.endsWith(`/p2p/${swarm.document.founder}`))
       .slice(0, maxAddresses),
@@ -102,6 +109,8 @@ export async function gatherMembers(options: GatherMembersOptions): Promise<Gath
     )
   if (canChangeRoster(swarm)) server.follow({ history, addresses })
   const names = await openMemberNames(options, swarm.settings, membership, history, received ?? [])
+  const members = history.current.members.map(({ peer }) => peer)
+  if (isJoining) show('the other members are', members)
   server.settle({ ...membership, names: names.signed })
   await (swarm.membership === undefined ? server.announce() : server.open())
   const features = new MemberFeatures(identity.peer, swarm.settings)

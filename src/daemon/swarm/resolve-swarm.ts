@@ -91,6 +91,7 @@ export function resolveUncheckedSwarm(value: unknown): ResolvedSwarm {
     trainer: protocol.trainer,
     trainers: settings.n,
     named: reservedRoles(settings, protocol),
+    ...(settings.membership.policy === 'listed' && { listed: new Set(settings.membership.peers) }),
   }
   checkBatches(settings)
   checkBuffers(settings)

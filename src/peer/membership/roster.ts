@@ -79,6 +79,7 @@ export async function signRoster(founder: Identity, roster: Roster): Promise<Sig
  * - The founder has signed the roster, and the roster belongs to the swarm of `document`.
  * - Each role has exactly as many members as `roles` requires.
  * - Each peer with a role fixed in advance has that role.
+ * - If the settings list the peers that may join, every member but the founder is listed.
  * - The members are sorted by peer id, and include the founder and `self`.
  */
 export async function verifyRoster(
@@ -94,6 +95,9 @@ export async function verifyRoster(
     throw error('its members are not sorted, or one is listed twice')
   if (!peers.includes(document.founder)) throw error('it does not contain the founder')
   if (self !== undefined && !peers.includes(self)) throw error('it does not contain this peer')
+  const unlisted = peers.find((peer) => peer !== document.founder && roles.listed?.has(peer) === false)
+  if (unlisted !== undefined)
+    throw error(`it contains ${unlisted}, which is not in membership.peers. Warn the other sites`)
   const bytes = rosterBytes(roster)
   if (!(await isSignedBy(document.founder, 'roster', bytes, Buffer.from(signature, 'base64'))))
     throw error('the founder did not sign it')
@@ -119,6 +123,8 @@ export interface SwarmRoles {
   readonly trainers: number
   /** The peers whose role is fixed in advance, each with its role. */
   readonly named: ReadonlyMap<PeerId, string>
+  /** The only peers that the founder may admit. @default everybody */
+  readonly listed?: ReadonlySet<PeerId>
 }
 
 /** The number of members, the founder included. */
