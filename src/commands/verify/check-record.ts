@@ -102,6 +102,9 @@ export async function checkRecord(content: unknown, file: string) {
   })
   const maxAttackers = maxAttackersByRole(swarm.protocol, f - swarm.protocol.serverF)
   const backing = (vouchers: readonly PeerId[]) => backingOf(vouchers, current.members, maxAttackers)
+  // Evaluators can confirm what trainers have saved. With f = 0, one could otherwise pass off any file as the result.
+  const backingOfResult = (vouchers: readonly PeerId[]) =>
+    backing(vouchers.every((peer) => swarm.plan.evaluators?.has(peer)) ? [] : vouchers)
   const signersBy = (digestOf: (one: Statement) => string | undefined) =>
     Map.groupBy(statements.keys(), (peer) => digestOf(statements.get(peer) as Statement))
   const models = Array.from(signersBy(weightsOf), ([weights = '', savedBy]) => {
@@ -109,11 +112,11 @@ export async function checkRecord(content: unknown, file: string) {
     const distanceOf = (peer: PeerId) => distanceTo(weights, statements.get(peer) as Statement) ?? 0
     const nearVouchers = vouchers.filter((peer) => distanceOf(peer) <= maxNearDistance)
     const distance = Math.max(...vouchers.map(distanceOf))
-    return { weights, vouchers, nearVouchers, savedBy, distance, ...backing(vouchers) }
+    return { weights, vouchers, nearVouchers, savedBy, distance, ...backingOfResult(vouchers) }
   })
   const tally = (digestOf: (one: Statement) => string | undefined) =>
     [...signersBy(digestOf)].flatMap(([digest, vouchers]) =>
-      digest === undefined ? [] : { digest, vouchers, ...backing(vouchers) },
+      digest === undefined ? [] : { digest, vouchers, ...backingOfResult(vouchers) },
     )
   const previousRecords = said.flatMap(({ previousRecord }) => previousRecord ?? [])
   const previousRecord = agreed(previousRecords, f)
@@ -195,9 +198,6 @@ async function findOrigin(statements: readonly Statement[]) {
     if (!(await passes(verifyDocument(document)))) continue
     const { founder } = document
     const swarm = parseSwarmDescription(document.description)
-    const { policy, peers } = swarm.settings.membership
-    const isAdmitted = (peer: PeerId) => policy === 'open' || peer === founder || peers.includes(peer)
-    if (!signed.roster.members.every(({ peer }) => isAdmitted(peer))) continue
     if (await passes(verifyRoster(signed, { document, roles: swarm.roles, self: undefined })))
       return { swarm, roster: signed.roster, founder }
   }
