@@ -253,7 +253,7 @@ class SwarmCallback(TrainerCallback):
         flags, lines = dict(vars(trainer.control)), len(trainer.state.log_history)
         callbacks, trainer.callback_handler.callbacks = trainer.callback_handler.callbacks, []
         try:
-            with _labels_and_scores(trainer.model if measure == trainer.evaluate else None) as labelled:
+            with _labels_and_scores(trainer) as labelled:
                 metrics = in_eval_mode(trainer.model, measure)
         finally:
             trainer.callback_handler.callbacks = callbacks
@@ -263,20 +263,38 @@ class SwarmCallback(TrainerCallback):
             return metrics
         times = ("_runtime", "_per_second", "_preparation_time", "epoch", "num_input_tokens_seen")
         named = {name.replace("eval_", "", 1): value for name, value in metrics.items() if not name.endswith(times)}
-        return {**named, **_totals(named, trainer.eval_dataset), **labelled} if measure == trainer.evaluate else named
+        if measure == trainer.evaluate:
+            return {**named, **_totals(named, trainer.eval_dataset), **labelled}
+        # A function that wraps the Trainer's evaluation gets the label check too, unless it uses these keys itself.
+        return {**named, **labelled} if measure is self._evaluate and named.keys().isdisjoint(labelled) else named
 
 
 @contextlib.contextmanager
-def _labels_and_scores(model: Any) -> Iterator[dict[str, Any]]:
-    """Collects what the label check needs, if the model gives each record or token one of its `id2label`."""
+def _labels_and_scores(trainer: Trainer) -> Iterator[dict[str, Any]]:
+    """Collects what the label check needs from the Trainer's evaluation, if each sample or token has one class."""
+    model, predict = trainer.model, trainer.prediction_step
     names = getattr(getattr(model, "config", None), "id2label", None) or {}
     labelled: dict[str, Any] = {}
     batches: list[tuple[torch.Tensor, torch.Tensor]] = []
     room = _MAX_SCORES
+    batch_labels: object = None
+
+    def prediction_step(model: object, inputs: Mapping[str, object], *rest: object, **options: object) -> object:
+        nonlocal batch_labels
+        # Label smoothing and custom losses remove the labels before the model gets its inputs.
+        batch_labels = inputs.get(trainer.label_names[0] if len(trainer.label_names) == 1 else "labels")
+        try:
+            return predict(model, inputs, *rest, **options)
+        finally:
+            batch_labels = None
 
     def keep(_model: object, _arguments: object, inputs: Mapping[str, object], output: object) -> None:
         nonlocal room
-        labels, scores = inputs.get("labels"), output.get("logits") if isinstance(output, Mapping) else None
+        if batch_labels is None:
+            return
+        # Under DataParallel, the inputs hold this GPU's part of the batch.
+        labels = inputs.get("labels", batch_labels)
+        scores = output.get("logits") if isinstance(output, Mapping) else None
         if not (isinstance(labels, torch.Tensor) and isinstance(scores, torch.Tensor)) or labels.is_floating_point():
             return
         if room > 0 and scores.shape == (*labels.shape, len(names)):
@@ -285,7 +303,11 @@ def _labels_and_scores(model: Any) -> Iterator[dict[str, Any]]:
             batches.append((labels[is_known].cpu(), scores[is_known].cpu()))
             room -= batches[-1][1].numel()
 
-    with model.register_forward_hook(keep, with_kwargs=True) if len(names) > 1 else contextlib.nullcontext():
+    with contextlib.ExitStack() as hooks:
+        if len(names) > 1:
+            hooks.enter_context(model.register_forward_hook(keep, with_kwargs=True))
+            hooks.callback(setattr, trainer, "prediction_step", predict)
+            trainer.prediction_step = prediction_step
         yield labelled
     if sum(len(labels) for labels, _ in batches) > 1:
         labels, scores = map(torch.cat, zip(*batches))

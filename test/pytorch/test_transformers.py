@@ -269,13 +269,18 @@ def test_a_stream_that_ends_within_a_step_and_several_test_sets_report_true_loss
 
 
 @pytest.mark.parametrize("kind", [LlamaForSequenceClassification, LlamaForTokenClassification])
-def test_a_classifier_gets_the_label_check(make, swarm, kind):
+@pytest.mark.parametrize("way", ["plain", "smoothing", "own loss", "own evaluate"])
+def test_a_classifier_gets_the_label_check(make, swarm, kind, way):
     config = llama().config
     config.id2label, config.pad_token_id = {0: "no", 1: "yes"}, 15
     labels = [one if kind is LlamaForSequenceClassification else [-100, -100, -100, one] for one in (1, 0, 1)]
     data = [{**row, "labels": label} for row, label in zip(DATA, labels)]
     mock = swarm("evaluate", "end")
-    trainer = make(SwarmCallback(), data=data, test=data, model=kind(config), per_device_eval_batch_size=2)
+    callback = SwarmCallback((lambda: trainer.evaluate()) if way == "own evaluate" else None)
+    options = dict(per_device_eval_batch_size=2, label_smoothing_factor=0.1 if way == "smoothing" else 0)
+    trainer = make(callback, data=data, test=data, model=kind(config), **options)
+    if way == "own loss":
+        trainer.compute_loss_func = lambda output, labels, **_: output.logits.mean()
     trainer.train()
     labelled = mock.reports[0]["labelled"]
     assert (labelled["classes"], labelled["labels"]) == (["no", "yes"], [0, 1, 1])
