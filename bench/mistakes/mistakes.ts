@@ -1,17 +1,18 @@
 /**
  * Counts how often a site's mistake is found, and how often a sound site is warned. docs/FINDINGS.md names the data.
  *
- *     npx node bench/mistakes/mistakes.ts TASK PATH --out FILE [--seeds 11,12,13] [--only PATTERN] [--one-site]
+ *     npx node bench/mistakes/mistakes.ts TASK PATH... --out FILE [--seeds 11,12,13] [--only PATTERN] [--one-site]
  *
  * Each site makes each mistake in turn; with `--one-site`, the seed chooses one. FILE gets a line for each run. Runs
  * that it has already are only judged again, with the present thresholds.
  */
 import { appendFileSync, readFileSync } from 'node:fs'
+import { basename } from 'node:path'
 import { isDeepStrictEqual, parseArgs } from 'node:util'
 import { inTemporaryFolder } from '../real-data/run.ts'
 import { printRates } from './rates.ts'
 import { type Run, type Task, type Trace, traceOf } from './swarm.ts'
-import { biopsies, digits, hospitals } from './tables.ts'
+import { biopsies, digits, hospitals, specialist, strata } from './tables.ts'
 import { vessels } from './vessels.ts'
 
 const { values, positionals } = parseArgs({
@@ -23,10 +24,10 @@ const { values, positionals } = parseArgs({
   },
   allowPositionals: true,
 })
-const tasks: Record<string, Task> = { hospitals, vessels, digits, biopsies }
-const [name = '', path] = positionals
+const tasks: Record<string, Task> = { hospitals, vessels, digits, biopsies, specialist, strata }
+const [name = '', ...paths] = positionals
 const task = tasks[name]
-if (!task || !path || !values.out)
+if (!task || paths.length === 0 || !values.out)
   throw new Error(`Pass one of ${Object.keys(tasks)}, its path, and --out FILE.`)
 
 function* runsOf(task: Task, seed: number): Generator<Run> {
@@ -49,17 +50,20 @@ function* runsOf(task: Task, seed: number): Generator<Run> {
 }
 
 const lines = readFileSync(values.out, { encoding: 'utf8', flag: 'a+' }).split('\n').filter(Boolean)
-const traces = lines.map((line): Trace & { task: string } =>
+const traces = lines.map((line): Trace & { task: string; data: string } =>
   JSON.parse(line, (_, value) => value ?? Number.NaN),
 )
-for (const run of values.seeds.split(',').flatMap((seed) => [...runsOf(task, Number(seed))])) {
-  const isDone = traces.some((one) => one.task === name && isDeepStrictEqual(one.run, run))
-  if (isDone || !run.name.match(values.only)) continue
-  const trace = await inTemporaryFolder(async (folder) => traceOf(await task.open(path, run, folder), run))
-  traces.push({ task: name, ...trace })
-  const line = JSON.stringify(traces.at(-1), (_, value) => (value instanceof Float32Array ? [] : value))
-  appendFileSync(values.out, `${line}\n`)
+const runs = values.seeds.split(',').flatMap((seed) => [...runsOf(task, Number(seed))])
+const tracesOf = (path: string) => traces.filter((one) => one.task === name && one.data === basename(path))
+for (const run of runs.filter((one) => one.name.match(values.only))) {
+  for (const path of paths) {
+    if (tracesOf(path).some((one) => isDeepStrictEqual(one.run, run))) continue
+    const trace = await inTemporaryFolder(async (folder) => traceOf(await task.open(path, run, folder), run))
+    traces.push({ task: name, data: basename(path), ...trace })
+    const line = JSON.stringify(traces.at(-1), (_, value) => (value instanceof Float32Array ? [] : value))
+    appendFileSync(values.out, `${line}\n`)
+  }
 }
-printRates(traces.filter((one) => one.task === name))
+printRates(paths.flatMap(tracesOf))
 // This also closes the input of the Python process, which then ends.
 process.exit()

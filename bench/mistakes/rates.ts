@@ -27,6 +27,7 @@ export function printRates(traces: readonly Trace[]): void {
   const cases: Record<string, (trace: Trace) => Conditions[]> = {
     'All honest members publish': () => [{}],
     'Nobody publishes': () => [{ isSilent: true }],
+    'Only test labels are seen, as with a script': () => [{ isScript: true }],
     'One member tells the worst lie for each run': liesIn,
   }
   for (const [title, conditionsOf] of Object.entries(cases)) {

@@ -1,11 +1,14 @@
 /** Gives the observations of one run to the daemon's findings. Training never reads a finding, so one run serves many. */
 import { type RunFacts, StatusTracker } from '../../src/daemon/status/status-tracker.ts'
+import { differenceOfMeans } from '../../src/data/compare-facts.ts'
 import type { PublishedMetrics } from '../../src/peer/services/published-metrics.ts'
 import type { Trace } from './swarm.ts'
 
 export interface Conditions {
   /** Nobody publishes. */
   readonly isSilent?: boolean
+  /** The daemon sees what a script shows it: no columns, and only the labels of the test samples. */
+  readonly isScript?: boolean
   /** This site publishes these figures in place of its own. */
   readonly liar?: { readonly site: number; readonly fit?: number; readonly spread?: number }
 }
@@ -18,7 +21,7 @@ export interface Found {
 }
 
 /** Returns every finding that an honest member ever shows. */
-export function findingsOf(trace: Trace, { isSilent, liar }: Conditions = {}): Found[] {
+export function findingsOf(trace: Trace, { isSilent, isScript, liar }: Conditions = {}): Found[] {
   const { peers, swarm } = trace
   const inboxes = peers.map(() => new Map())
   const tell = (site: number, check: object) => {
@@ -39,14 +42,19 @@ export function findingsOf(trace: Trace, { isSilent, liar }: Conditions = {}): F
       const one = tracker.findings.all.find(({ message }) => message === news?.message)
       if (one) found.push({ by, about: peers.indexOf(one.about), code: one.code, step: tracker.step })
     }
-    tracker.findings.addDifferences(trace.differences[by] ?? [])
+    const columns = isScript ? [] : (trace.columns[by] ?? [])
+    tracker.findings.addDifferences(
+      columns.flatMap(({ name, own, agreed }) => differenceOfMeans(name, own, agreed) ?? []),
+    )
     return tracker
   })
   for (const one of trace.observations) {
     const tracker = trackers[one.site]
     if (tracker === undefined) continue
-    if ('evaluation' in one) tracker.recordEvaluation(one.step, one.evaluation)
-    else if ('held' in one)
+    if ('evaluation' in one) {
+      const labelChecks = one.evaluation.labelChecks?.slice(0, isScript ? 1 : undefined) ?? []
+      tracker.recordEvaluation(one.step, { ...one.evaluation, labelChecks })
+    } else if ('held' in one)
       found.push({ by: one.site, about: one.site, code: 'DAEMON_TENSOR_HELD', step: tracker.step })
     else {
       tracker.setInfluenceSource(() => one.influences)

@@ -6,6 +6,7 @@ import { parseAttack } from '../../src/attack/parse-attack.ts'
 import { newSwarm } from '../../src/commands/swarm/init.ts'
 import { openAggregator } from '../../src/daemon/learner/open-aggregator.ts'
 import type { Influence } from '../../src/daemon/status/influence.ts'
+import type { Moments } from '../../src/data/shared-facts.ts'
 import type { TensorRange } from '../../src/gar/leeway.ts'
 import { runSimulatedSwarm } from '../../src/lab/run/simulated-swarm.ts'
 import { planOfArm, resolveArm } from '../../src/lab/scenario/resolve-arm.ts'
@@ -25,12 +26,19 @@ export interface Run {
   readonly attacker?: { readonly site: number; readonly attack?: string }
 }
 
+/** A numeric column at one site, and the statistics on which the sites have agreed. */
+export interface Column {
+  readonly name: string
+  readonly own: Moments
+  readonly agreed: Moments
+}
+
 export interface Sites extends ReturnType<typeof armOf> {
   readonly learners: readonly Learner[]
   readonly isScript: boolean
   readonly layout: readonly TensorRange[]
   readonly buffers?: number
-  readonly differences?: readonly string[][]
+  readonly columns?: readonly Column[][]
 }
 
 export interface Task {
@@ -57,7 +65,7 @@ export function armOf(set: readonly string[], { seed }: Run, task: ScenarioInput
 /** A run with a mistake stops in its middle. */
 export async function traceOf(sites: Sites, run: Run) {
   const { seed, mistake, attacker } = run
-  const { arm, learners, evaluation, buffers, layout, isScript, differences = [] } = sites
+  const { arm, learners, evaluation, buffers, layout, isScript, columns = [] } = sites
   const { n, f, training } = arm.settings
   const { steps } = training
   const peers = learners.map((_, i) => memberName(i, n))
@@ -103,5 +111,5 @@ export async function traceOf(sites: Sites, run: Run) {
     },
   })
   await Promise.all([cleanup.run(), ...learners.map((learner) => learner.close())])
-  return { run, peers, swarm: { f, steps }, isScript, differences, observations }
+  return { run, peers, swarm: { f, steps }, isScript, columns, observations }
 }

@@ -2,20 +2,23 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
-import { differencesFromFacts } from '../../src/data/compare-facts.ts'
 import { openLocalData } from '../../src/data/open-data.ts'
 import { memberData } from '../../src/lab/run/member-datasets.ts'
 import { createLearner } from '../../src/model/create/create-learner.ts'
 import { learnerSettings } from '../../src/settings/training.ts'
 import { permutation, type Random, seededRandom } from '../../src/util/prng.ts'
-import { heartRows, type Row, writeSite } from '../real-data/rows.ts'
-import { armOf, type Mistake, type Task } from './swarm.ts'
+import { heartRows, type Row, readCells, writeSite } from '../real-data/rows.ts'
+import { armOf, type Column, type Mistake, type Task } from './swarm.ts'
 
-/** @param units the factor by which a wrong unit multiplies a column */
+/**
+ * @param units the factor by which a wrong unit multiplies a column
+ * @param settings further values of `--set`
+ */
 function tableTask(
   mistakes: readonly Mistake[],
   read: (path: string, random: Random) => Promise<Row[]>,
   units: (column: number) => number,
+  settings: readonly string[] = [],
 ): Task {
   return {
     sites: 4,
@@ -46,26 +49,31 @@ function tableTask(
       }
       // Only a script has a learning rate of its own. Such runs draw their batches as scripts do.
       const isScript = run.mistake === 'dead' || run.name === 'honest, as scripts'
-      const set = ['task.data=own', 'model=table', 'data.target=outcome']
+      const set = ['task.data=own', 'model=table', 'data.target=outcome', ...settings]
       const { arm, evaluation } = armOf([...set, ...(isScript ? ['training.batches=uniform'] : [])], run, {
         datasets,
       })
-      const differences: string[][] = []
+      const columns: Column[][] = []
       const learners = []
       const { model, backend, seed, training } = arm.settings
       for (const [i, data] of (await memberData(arm.settings)).entries()) {
         const { source, facts } = data
         const local = await openLocalData(arm.settings.data, source)
         await local.close()
-        const inputs = [...local.summary.numbers.keys()]
-        differences.push(facts ? differencesFromFacts(local, facts, { ...arm.settings.data, inputs }) : [])
+        columns.push(
+          Array.from(local.summary.numbers, ([name, own]) => ({
+            name,
+            own,
+            agreed: facts?.numbers.get(name) ?? own,
+          })),
+        )
         const rate =
           training.learningRate.rate / (run.mistake === 'dead' && run.faulty.includes(i) ? 1000 : 1)
         const own = learnerSettings({ ...training, learningRate: { ...training.learningRate, rate } })
         const momentum = { momentum: training.momentum, momentumAt: arm.protocol.momentum }
         learners.push(await createLearner({ model, backend, seed, data, ...own, ...momentum }))
       }
-      return { arm, evaluation, learners, differences, isScript, layout: learners[0]?.summary.layout ?? [] }
+      return { arm, evaluation, learners, columns, isScript, layout: learners[0]?.summary.layout ?? [] }
     },
   }
 }
@@ -105,3 +113,46 @@ export const biopsies = tableTask(
   (file, random) => dealt(file, random, 0.03),
   (column) => (column === 0 ? 10 : 1),
 )
+
+/** A consortium trains for few rounds, and measures the model in each. */
+const shortRun = ['training.steps=20', 'evaluation.everySteps=1']
+/** More rows would only cost time. */
+const maxRows = 1500
+const smallSiteRows = 60
+
+/** Reads a CSV file of numbers without a header, whose last column is the class. Three rows in ten are for testing. */
+async function shuffledRows(file: string, random: Random): Promise<Row[]> {
+  const lines = await readCells(file)
+  return Array.from(permutation(lines.length, random).slice(0, maxRows), (i) => {
+    const cells = lines[i] ?? []
+    return { site: '', isTest: random.below(10) < 3, cells: cells.with(-1, `class ${cells.at(-1)}`) }
+  })
+}
+
+/** Site 3 is a small specialist clinic: the rarer a class is overall, the more frequent it is there. */
+async function withSpecialist(file: string, random: Random): Promise<Row[]> {
+  const rows = await shuffledRows(file, random)
+  const rarestFirst = [...Map.groupBy(rows, labelOf).values()].sort((a, b) => a.length - b.length)
+  let room = Math.min(smallSiteRows, rows.length / 6)
+  return rarestFirst.flatMap((some) => {
+    const share = some === rarestFirst.at(-1) ? 1 : 0.7
+    const taken = Math.floor(share * Math.min(room, some.length))
+    room -= taken
+    return some.map((row, i) => ({ ...row, site: `${i < taken ? 3 : random.below(3)}` }))
+  })
+}
+
+/** Cuts the rows along a random column, as age separates a children's hospital from others. Site 3 is the smallest. */
+async function cutAlongColumn(file: string, random: Random): Promise<Row[]> {
+  const rows = await shuffledRows(file, random)
+  const column = random.below(Number(rows[0]?.cells.length) - 1)
+  const ends = [0.4, 0.7, 0.9, 1].map((share) => share * rows.length)
+  return rows
+    .sort((a, b) => Number(a.cells[column]) - Number(b.cells[column]))
+    .map((row, i) => ({ ...row, site: `${ends.findIndex((end) => i < end)}` }))
+}
+
+/** The wrong unit: the second column is divided by 18, like glucose in mmol/L instead of mg/dL. */
+const inMillimoles = (column: number) => (column === 1 ? 1 / 18 : 1)
+export const specialist = tableTask(ofTwoClasses, withSpecialist, inMillimoles, shortRun)
+export const strata = tableTask(ofTwoClasses, cutAlongColumn, inMillimoles, shortRun)

@@ -2,11 +2,16 @@
 import type { DataSettings } from './data-settings.ts'
 import { inQuotes, listSome } from './findings.ts'
 import type { LocalData } from './local-data.ts'
-import type { DataSummary } from './shared-facts.ts'
+import type { DataSummary, Moments } from './shared-facts.ts'
 import { nameMatcher, spellingOf } from './values/spelling.ts'
 
-/** A member whose mean lies further than this many deviations from the agreed mean probably has another unit. */
+/** A member is told if its mean lies further than this many deviations from the agreed mean. */
 const maxDeviations = 3
+/** Common units differ by at least this factor, such as pounds and kilograms. */
+const minUnitFactor = 2
+/** Populations hardly differ by this many deviations in their means, or by this factor in their deviations. */
+const implausible = 10
+const populationAdvice = 'A different population can explain that. If you expect none, compare the units.'
 const unitAdvice = 'Check that all members use the same unit.'
 
 export const isAboutUnits = (difference: string): boolean => difference.endsWith(unitAdvice)
@@ -69,6 +74,16 @@ function differenceOfColumn(
   if (moments === undefined) return undefined
   if (mine === undefined)
     return `The swarm has numbers in ${name}, but these data have mostly texts there, which are replaced by the mean. Write them as numbers.`
+  return differenceOfMeans(column, mine, moments, isRedacted)
+}
+
+/** Returns a sentence if this member's mean of a column is far from the swarm's. */
+export function differenceOfMeans(
+  column: string,
+  mine: Moments,
+  moments: Moments,
+  isRedacted = false,
+): string | undefined {
   const isEmpty = mine.mean === 0 && mine.deviation === 0
   if (
     isEmpty ||
@@ -77,5 +92,21 @@ function differenceOfColumn(
   )
     return undefined
   const [here, there] = [mine, moments].map(({ mean }) => Number(mean.toPrecision(3)))
-  return `${name} has ${isRedacted ? 'a very different mean' : `the mean ${here}`} here, and ${there} in the swarm. ${unitAdvice}`
+  const advice = suggestsOtherUnit(mine, moments) ? unitAdvice : populationAdvice
+  return `${inQuotes(column)} has ${isRedacted ? 'a very different mean' : `the mean ${here}`} here, and ${there} in the swarm. ${advice}`
+}
+
+/** Another unit multiplies mean and deviation by one factor. Another population, such as a younger one, seldom does. */
+function suggestsOtherUnit(mine: Moments, agreed: Moments): boolean {
+  const logOfMeans = Math.log(mine.mean / agreed.mean)
+  const logOfDeviations = Math.log(mine.deviation / agreed.deviation)
+  // For a factor k between the means, that between the deviations may range from k^0.5 to k^1.5.
+  const isRescaled =
+    Number.isFinite(logOfMeans) &&
+    Math.abs(logOfMeans) >= Math.log(minUnitFactor) &&
+    Math.abs(logOfDeviations - logOfMeans) <= Math.abs(logOfMeans) / 2
+  // These two catch units with another zero, such as kelvins or standardised values.
+  const isFar = Math.abs(mine.mean - agreed.mean) > implausible * Math.max(mine.deviation, agreed.deviation)
+  const hasOtherSpread = mine.deviation > 0 && Math.abs(logOfDeviations) > Math.log(implausible)
+  return isRescaled || isFar || hasOtherSpread
 }

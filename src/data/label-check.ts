@@ -30,6 +30,8 @@ export interface LabelCheck {
   readonly records: number
   /** Means over the pairs of classes with enough records, and the pair that is most clearly reversed. */
   readonly pairs?: Figures & { readonly count: number; readonly worst: ClassPair }
+  /** Present if the records are no pixels, and all have one class. */
+  readonly hasOneClass?: true
   /** Present if the records are pixels, and all have one class. */
   readonly hasEmptyMasks?: true
 }
@@ -104,7 +106,8 @@ export class LabelChecker {
       }
     }
     const isUniform = large.length > 0 && this.#kept.size === (isExclusive ? 1 : checked.length)
-    return { records, ...(isUniform && mask.length > 0 && { hasEmptyMasks: true }) }
+    if (!isUniform) return { records }
+    return mask.length > 0 ? { records, hasEmptyMasks: true } : { records, hasOneClass: true }
   }
 }
 

@@ -54,7 +54,7 @@ test('a single pixel makes a mask not empty, and records of one class are no emp
   const layout = { isExclusive: false, names: ['vessel'], mask: [50, 100] }
   assert.equal(check(zeros, zeros, layout).hasEmptyMasks, true)
   assert.equal(check(zeros, zeros.with(4000, 1), layout).hasEmptyMasks, undefined)
-  assert.deepEqual(check(zeros, zeros), { records: 200 })
+  assert.deepEqual(check(zeros, zeros), { records: 200, hasOneClass: true })
 })
 
 test("a script's labels and scores go no further than the parser, also in a broken message", () => {

@@ -13,6 +13,8 @@ const still = 1 / 16
 /** A look at all tensors reads all inputs once more. Between two such rounds, only the suspects are read. */
 const surveyEvery = 8
 const roundsInRow = 3
+/** A dense layer often has a share above 1/2 at a site with unusual classes, which alone activates some units. */
+const minHeldShare = 3 / 4
 /** A sample of a large tensor tells its share. The stride is a prime, so that it meets all columns. */
 const strideOf = ({ start, end }: TensorRange) => (end - start > 2 ** 16 ? 13 : 1)
 
@@ -57,7 +59,7 @@ export function watchHeldTensors({ layout, onHeld }: NonNullable<RunOptions['hel
     if (step % surveyEvery === 1) tensors = all
     if (tensors.length === 0) return
     const shares = await store.run(heldSharesPass, { ...round, tensors, own })
-    tensors = tensors.filter((_, i) => (shares[i] as number) > 1 / 2)
+    tensors = tensors.filter((_, i) => (shares[i] as number) > minHeldShare)
     rounds = tensors.length > 0 ? rounds + 1 : 0
     if (rounds === roundsInRow) onHeld(tensors.map(({ name }) => name))
   }

@@ -51,6 +51,11 @@ test('members of a dense model are told nothing, however unlike their data and t
     }
 })
 
+test('a member that alone activates two thirds of a layer is told nothing', async () => {
+  const unusual = (member: number, k: number) => Number(k >= rows.end || member === 0 || k % 3 === 0)
+  assert.deepEqual((await run([], unusual, { rate: 0.01, steps: 4 })).held, [])
+})
+
 test('an attacker that tells each member something else does not keep the honest rows from learning', async () => {
   const attackers = createAttackers('equivocate', [3], { protocol })
   const { mean } = await run([rows], ownRows, { attackers })
