@@ -90,6 +90,10 @@ export type ModelProblem =
       readonly found: string
     }
 
+const afterNanLoss =
+  ", so the model may be useless. Check the script's data for NaN, and lower its learning rate."
+const afterNanMetric =
+  ". An AUC, a sensitivity or a similar metric is undefined if a class has no samples, so count the labels of each class. Otherwise check the data and the model's output for NaN."
 const afterStop = 'The run is not finished. Start the member again to continue it.'
 const afterBadEnd =
   'Its own files may be missing, but model.safetensors in the state directory is complete. Start the member again to hand it to the script.'
@@ -112,7 +116,7 @@ export const modelSentences: Sentences<ModelProblem> = {
   MODEL_TRAINER_WASTES_BUDGET: (p) =>
     `The trainer has failed in ${p.steps} steps that the ledger paid for, so this member stops and keeps the rest of its budget. Repair the script, try it with medoid rehearse, and start the member again. The last failure: ${printable(p.reason, 1024)}`,
   MODEL_TRAINER_UNCHANGED: (p) =>
-    `The trainer returned the parameters unchanged in ${(p.steps ?? 0) > p.rounds ? `${p.unchangedSteps} of ${p.steps} steps, in ` : ''}${p.unchanged} of ${p.rounds} rounds. Check that it trains the object that it passed to medoid.join, in every round. A Lightning Trainer, for example, fits only once.`,
+    `The trainer returned the parameters unchanged in ${(p.steps ?? 0) > p.rounds ? `${p.unchangedSteps} of ${p.steps} steps, in ` : ''}${p.unchanged} of ${p.rounds} rounds. Check that it trains the object that it passed to medoid.join, in every round. A Lightning Trainer, for example, fits only once. List a site that only evaluates in membership.evaluators.`,
   MODEL_TRAINER_WARNING: (p) => `The trainer warns: ${printable(p.text, 1024)}`,
   MODEL_TRAINER_REPLACED: (p) => printable(p.text, 1024),
   MODEL_TRAINER_IGNORES_MODEL: (p) =>
@@ -138,7 +142,7 @@ export const modelSentences: Sentences<ModelProblem> = {
   MODEL_TRAINER_NAN_OUTPUT: (p) =>
     `The model's output contained NaN at round ${p.step}, so the model may be useless. Check the script's data for NaN, and lower its learning rate.`,
   MODEL_TRAINER_NAN_METRIC: (p) =>
-    `The trainer reported NaN or infinity for ${listOf(p.missing)} ${p.step > 0 ? `at round ${p.step}` : 'before it has trained'}, so the model may be useless. Check the script's data for NaN, and lower its learning rate.`,
+    `The trainer reported NaN or infinity for ${listOf(p.missing)} ${p.step > 0 ? `at round ${p.step}` : 'before it has trained'}${p.missing.some((name) => /loss/i.test(name)) ? afterNanLoss : afterNanMetric}`,
   MODEL_TRAINER_NO_MEMORY: (p) =>
     `Cannot share ${p.bytes} bytes with the trainer: ${printable(p.reason)}. Free space in /dev/shm or the temporary folder.`,
   MODEL_TRAINER_NEEDS_UNIX: () =>
