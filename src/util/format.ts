@@ -42,7 +42,7 @@ const missTexts = {
   late: 'its vector did not come in time',
   slow: 'its script was still training',
   failed: 'its script had failed',
-  left: 'its script had left its loop or its epsilon was spent',
+  left: 'its script did not train or its epsilon was spent',
   behind: 'it skipped its training to catch up',
 }
 

@@ -91,6 +91,7 @@ export class Trainer implements ExternalLearner {
   #lastStep = 0
   /** Whether the latest request to train has had a result. */
   #hasTrained = false
+  #hasSkipped = false
   /** Whether the script was away for the latest evaluation. */
   #owesEvaluation = false
   #privacy: ScriptPrivacy | undefined
@@ -239,6 +240,7 @@ export class Trainer implements ExternalLearner {
   #record({ report, hasMoved, ignoresModel }: Training, step: number, round: number): void {
     if (++this.#answersInRow >= steadySteps) this.#lostSteps = 0
     this.#hasTrained = true
+    this.#hasSkipped = !hasMoved && report.samples === 0
     this.#lastReport = report
     this.#lastStep = round
     const { samples, metrics } = report
@@ -264,6 +266,11 @@ export class Trainer implements ExternalLearner {
     }
     await this.#model.change(write, this.#late.delete(direction) ? direction : undefined)
     if (trained !== undefined) freeArray(trained)
+  }
+
+  /** Whether the script's last answer had no samples and no change. With samples, it may have converged instead. */
+  get hasSkipped(): boolean {
+    return this.#hasSkipped
   }
 
   /** Where the model was in the last training, if the script has said so. */
