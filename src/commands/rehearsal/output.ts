@@ -72,7 +72,8 @@ export function resultLines(report: RehearsalReport, samples?: string): string[]
       )
       const worded = report.peers[other]?.attack ? asStaged(message) : message
       const text = worded.replace(`The member ${report.peers[other]?.peer}`, `Peer ${other + 1}`)
-      const key = `${code} ${other < 0 ? i : other}`
+      // A member's own warnings may share a code, as those of its script do.
+      const key = other < 0 ? `${i} ${message}` : `${code} ${other}`
       const line = `${other < 0 ? `peer ${i + 1}: ` : ''}warning: ${printable(text, 1024)}`
       if (!warnings.has(key)) warnings.set(key, line)
     }

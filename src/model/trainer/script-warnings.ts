@@ -4,6 +4,9 @@ import { type Log, logLineOf } from '../../util/log.ts'
 import { modelError } from '../errors.ts'
 import type { TrainerReport } from './messages.ts'
 
+/** A script can print any number of warnings. Beyond this many kinds, only the last one is kept. */
+const maxKinds = 32
+
 export class ScriptWarnings {
   readonly #log: Log
   readonly #latest = new Map<string, CodedError>()
@@ -52,10 +55,14 @@ export class ScriptWarnings {
       text,
     })
     // These differ in kind, so each is logged. A replacement in a round does not hide one after the last.
-    const kind = isReplaced ? `${text.includes('after the last round')}` : warning.code
+    const kind = isReplaced ? `${text.includes('after the last round')}` : this.#kindOf(text)
     this.#latest.delete(kind)
     this.add(warning, kind)
     return true
+  }
+
+  #kindOf(text: string): string {
+    return this.#latest.has(text) || this.#latest.size < maxKinds ? text : 'further'
   }
 
   /** Logs only the first warning of each kind. */

@@ -11,7 +11,9 @@ import {
 import type { RehearsalReport } from '../../../src/commands/rehearsal/report.ts'
 import { progressLine } from '../../../src/commands/shared/progress-line.ts'
 import { findingError } from '../../../src/daemon/status/errors.ts'
+import { ScriptWarnings } from '../../../src/model/trainer/script-warnings.ts'
 import { viewSwarm } from '../../../src/page/swarm-view.ts'
+import { silentLog } from '../../../src/util/log.ts'
 import { sampleSwarm, statusOf } from '../../page/sample-swarm.ts'
 
 const peer = {
@@ -155,4 +157,14 @@ test('a member that missed steps is named once, although the others count differ
   }))
   const lines = resultLines({ ...report, peers }).filter((line) => line.includes('MISSED'))
   assert.deepEqual(lines, [`warning: MISSED: Peer ${absent + 1} missed 9 steps`])
+})
+
+test('a later warning of a script does not replace an earlier one in the summary', () => {
+  const script = new ScriptWarnings(silentLog)
+  for (const text of ['First.', 'Second.', 'Second.']) script.addOutput(`medoid: warning: ${text}`)
+  const peers = report.peers.map((one, i) => ({ ...one, warnings: i === 0 ? script.all : [] }))
+  const summary = resultLines({ ...report, peers }).join()
+  assert.deepEqual(summary.match(/First|Second/g), ['First', 'Second'])
+  for (let i = 0; i < 100; i++) script.addOutput(`medoid: warning: ${i}`)
+  assert.equal(script.all.length, 33)
 })
