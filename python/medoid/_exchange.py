@@ -3,13 +3,18 @@
 from __future__ import annotations
 
 import math
+import os
 from fnmatch import fnmatchcase
 from typing import Hashable, Iterator, Sequence
 
+from ._edition import refuse_or_warn
 from ._environment import some_of, warn
 from ._frozen import frozen_digest
 from ._model import Model, Use
 from ._tensors import Tensor
+
+#: A warning proposes at most this many patterns.
+_MAX_PATTERNS = 3
 
 
 class Exchange:
@@ -36,6 +41,7 @@ class Exchange:
 
         #: The tensors of `local`, with the use that each would have otherwise.
         self.local = {name: use for name, use in kept.items() if name not in self._ties}
+        self._tied_local = [name for name in kept if name in self._ties]
         self._shapes = {name: tensor.shape for name, tensor in tensors.items() if roles[name].use is Use.EXCHANGED}
         self._places: dict[str, slice] = {}
         #: The size of the shared memory, in bytes.
@@ -45,7 +51,7 @@ class Exchange:
             if self.size > start:
                 self._places[name] = slice(start, self.size)
         if self.size == 0:
-            raise ValueError("The model has nothing to train. Unfreeze some parameters before medoid.join.")
+            raise ValueError(self._nothing_to_train())
         self._fixed = [name for name in tensors if roles[name].use in (Use.FROZEN, Use.CONSTANT)]
         self._checksums = {name: tensors[name].checksum() for name in self._fixed}
 
@@ -53,6 +59,39 @@ class Exchange:
     def names(self) -> set[str]:
         """The exchanged tensors."""
         return set(self._shapes)
+
+    @property
+    def parameters(self) -> set[str]:
+        """The exchanged tensors that are no buffers."""
+        return {name for name in self._shapes if not self._roles[name].is_buffer}
+
+    @property
+    def trains_local(self) -> bool:
+        """Whether a tensor of `local` gets its values from training."""
+        return Use.EXCHANGED in self.local.values()
+
+    def check(self) -> None:
+        """Refuses a choice of tensors that would run, but would not do what the script asks for."""
+        if self.parameters.isdisjoint(self._places):
+            refuse_or_warn(self._nothing_to_train())
+        if self._tied_local:
+            name = self._tied_local[0]
+            refuse_or_warn(
+                f"local= cannot keep {name} at this member: it is tied to {self._ties[name]}, which is exchanged. "
+                "Name both in local=, or untie them before medoid.join."
+            )
+
+    def _nothing_to_train(self) -> str:
+        parameters = {name: role.use for name, role in self._roles.items() if not role.is_buffer}
+        if any(self.local.get(name) is Use.EXCHANGED for name in parameters):
+            remedy = "local= keeps all trainable parameters at this member. Leave some of them out of it."
+        elif parameters:
+            remedy = (
+                'Unfreeze some parameters before medoid.join. If a library unfreezes them later, pass exchange=["*"].'
+            )
+        else:
+            remedy = "Make the tensors that the script trains parameters, and not buffers."
+        return f"The model has nothing to train together, because no parameter is exchanged. {remedy}"
 
     def listing(self) -> list[dict[str, object]]:
         """The field `tensors` of `hello`."""
@@ -123,10 +162,16 @@ class Exchange:
                     changed.append(name)
                     del self._checksums[name]
         if changed:
+            parameters = {name for name, role in self._roles.items() if not role.is_buffer}
+            patterns = _patterns_for(changed, parameters.difference(changed))
+            keep = f"pass local={patterns}"
+            if len(patterns) > _MAX_PATTERNS:
+                # A wider pattern costs only traffic in exchange=. In local=, it would end the sharing of other tensors.
+                patterns, keep = [os.path.commonprefix(changed) + "*"], "name these tensors in local="
             warn(
                 f"The script changes {some_of(changed)}, which medoid took as frozen or constant. The other members "
-                f"do not get the change. To share it, start a new swarm with exchange=[{changed[0]!r}] in "
-                f"medoid.join. To keep it at this member, pass local=[{changed[0]!r}]. A * matches any text."
+                f"do not get the change. To share it, start a new swarm with exchange={patterns} in "
+                f"medoid.join. To keep it at this member, {keep}. A * matches any text."
             )
 
 
@@ -137,6 +182,20 @@ def exchange_of(model: Model, exchange: Sequence[str], local: Sequence[str]) -> 
 
     assert isinstance(model, ShardedModule)
     return ShardedExchange(model, exchange, local)
+
+
+def _patterns_for(names: list[str], others: set[str]) -> list[str]:
+    """Few patterns that match all `names`, and none of the `others`."""
+    if len(names) <= _MAX_PATTERNS:
+        return names
+    taken = {pattern for name in others for pattern in _enclosing(name)}
+    widest = (next((one for one in _enclosing(name) if one not in taken), name) for name in names)
+    return list(dict.fromkeys(widest))
+
+
+def _enclosing(name: str) -> list[str]:
+    """For `a.b.c`, the patterns `a.*` and `a.b.*`."""
+    return [name[: i + 1] + "*" for i, letter in enumerate(name) if letter == "."]
 
 
 def _matching(names: Sequence[str], patterns: Sequence[str]) -> Iterator[str]:

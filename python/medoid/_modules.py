@@ -15,6 +15,7 @@ from ._model import Model, Role, Use, is_instance, plain_role, tensor_of
 from ._nan import NanWatch
 from ._offloaded import OffloadedTensor, identities_of, sources_in
 from ._quantised import digest_of_scales
+from ._tables import wrapped_tables
 from ._tensors import Tensor
 from ._torch import TorchTensor, is_dtensor
 
@@ -140,11 +141,14 @@ class Module(Model):
         state = unwrapped(self._module).state_dict()
         listed = {TorchTensor(value).identity() for value in state.values() if isinstance(value, torch.Tensor)}
         roles, tensors = {}, self.tensors()
+        tables = set(wrapped_tables(self._module))
         for name, entry in entries_of(self._module):
             tensor = tensors[name]
             if isinstance(tensor, OffloadedTensor) and entry.key in entry.owner._buffers:
                 entry = entry._replace(value=tensor.read())
             role = entry.role(name, self._module)
+            if entry.value in tables:
+                role = role._replace(is_table=True)
             is_private = name not in state and TorchTensor(entry.value).identity() not in listed
             roles[name] = role._replace(use=Use.LOCAL) if is_private and role.use is Use.EXCHANGED else role
         return roles

@@ -10,6 +10,7 @@ from types import SimpleNamespace, TracebackType
 from typing import TYPE_CHECKING, Any, Callable, Mapping, Sequence, SupportsFloat, TypeVar
 
 from . import _environment
+from ._checkpoints import checkpoint_watch
 from ._connection import Report, Request, map_memory, planned_steps, say_alone
 from ._device import with_device
 from ._ending import watch_final
@@ -62,8 +63,8 @@ def join(
     Write `with medoid.join(model) as swarm:`, and save the model after the block. It is then the final one, also after
     a `break`, which is a vote to end the run. An exception that leaves the block is a failure, and no vote.
 
-    model: a PyTorch module, a Keras model, a scikit-learn estimator, or a dict from names to tensors, arrays of NumPy
-        or JAX, lists of numbers, or trees of these. It is changed in place.
+    model: a PyTorch module, a Keras model, a scikit-learn estimator or Pipeline, or a dict from names to tensors,
+        arrays of NumPy or JAX, lists of numbers, or trees of these. It is changed in place.
     evaluate: a function without arguments that measures `model` and returns a dict, such as
         `{"loss": 0.3, "accuracy": 0.9, "samples": 1000}`. medoid calls it now and then within `receive`. With the
         arrays `labels` and `scores`, and the names `classes`, medoid checks your labels. They stay on this machine.
@@ -200,10 +201,13 @@ class Swarm:
 
     def __connect(self) -> None:
         self.__exchange = exchange_of(self.__model, *self.__patterns)
+        self.__exchange.check()
         hello: dict[str, object] = {"tensors": self.__exchange.listing()}
         hello["evaluates"] = self.__measures["evaluate"] is not None
         if self.__measures["validate"] is not None:
             hello["validates"] = True
+        if self.__exchange.local:
+            hello["local"] = "trained" if self.__exchange.trains_local else "fixed"
         if self.__stated:
             hello["facts"] = self.__stated
         if tables := self.__exchange.tables(self.__tables):
@@ -221,13 +225,14 @@ class Swarm:
         if self.__reads_model:
             self.__exchange.store_first(self.__memory)
         self.__watch = self.__round_watch()
+        self.__checkpoints = checkpoint_watch(self.__model, self.__exchange.parameters) if self.__is_leader else None
         self.__connection.ready()
         if _environment.is_disposable and _environment.phase in ("check", "probe"):
             # medoid has seen all that it needs, and kills the script while it waits here.
             Swarm.receive(self)
 
     def __round_watch(self) -> StepWatch | FileWatch | None:
-        parameters = {str(one["name"]) for one in self.__exchange.listing() if "buffer" not in one}
+        parameters = self.__exchange.parameters
         if self.__schedules is not None:
             from ._steps import StepWatch
 
@@ -265,6 +270,8 @@ class Swarm:
             raise
 
     def __await_round(self) -> bool:
+        if self.__checkpoints is not None:
+            self.__checkpoints.end_pass()
         while not self.__has_ended:
             if self.__may_inspect and "MEDOID_SOCKET" in os.environ:
                 self.__farewell.enter_loop()
@@ -297,6 +304,8 @@ class Swarm:
             self.__private.allow(request["privacy"])
         if self.__watch is not None:
             self.__watch.begin(self.__facts.round)
+        if self.__checkpoints is not None:
+            self.__checkpoints.begin_pass()
         self.__is_training, self.__is_last = True, request.get("last", False)
 
     def add_schedule(self, schedule: LRScheduler) -> None:
@@ -357,6 +366,8 @@ class Swarm:
     def __end(self) -> None:
         self.__has_ended = True
         self.__farewell.end_loop()
+        if self.__checkpoints is not None:
+            self.__checkpoints.end_loop()
         self.__local.warn_of_missing(is_first_round=False)
         self.__local.save(has_trained=self.__facts.round > 0)
         self.__connection.close()

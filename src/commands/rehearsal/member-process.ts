@@ -72,6 +72,7 @@ export async function startMember(
         ...(await sharedEnvironment(threads)),
         MEDOID_MEMBER: `${number}`,
         MEDOID_NAME: name,
+        MEDOID_REHEARSAL: '1',
         // Nothing leaves this machine, so the real ledgers are neither read nor charged.
         MEDOID_LEDGERS: `${data}-ledgers`,
       },
