@@ -1,4 +1,4 @@
-"""scikit-learn's linear models and multi-layer perceptrons as models."""
+"""scikit-learn's linear models and multi-layer perceptrons as models, also at the end of a Pipeline."""
 
 from __future__ import annotations
 
@@ -7,8 +7,9 @@ from typing import TYPE_CHECKING
 
 import numpy
 
-from ._environment import say, warn
+from ._environment import say, some_of, warn
 from ._model import Model, tensor_of
+from ._preprocessing import pipeline_facts, steps_of
 from ._tensors import Tensor
 
 if TYPE_CHECKING:
@@ -21,7 +22,9 @@ _LEAST_INFLUENCE = 0.05
 
 
 class Estimator(Model):
-    def __init__(self, estimator: object) -> None:
+    def __init__(self, model: object) -> None:
+        self._model, self._preprocessing = model, pipeline_facts(model)
+        estimator = (steps_of(model) or [model])[-1]
         self._name = type(estimator).__name__
         self._fields = vars(estimator)
         if self._fields.get("average"):
@@ -45,8 +48,16 @@ class Estimator(Model):
     def _require_weights(self) -> None:
         if not {"coef_", "coefs_"} & set(self._fields):
             raise TypeError(
-                f"{self._name} has no coef_ or coefs_ that members could combine. Use a linear model or an MLP. "
-                "Of a Pipeline, pass the last step to medoid.join."
+                f"{self._name} has no coef_ or coefs_ that members could combine. Use a linear model or an MLP."
+            )
+
+    def _require_same_preprocessing(self) -> None:
+        changed = [name for name, fact in pipeline_facts(self._model).items() if fact != self._preprocessing.get(name)]
+        if changed:
+            raise ValueError(
+                f"The loop has fitted or changed {some_of(changed)}, but this preprocessing must be equal at all "
+                "members. Fit the earlier steps once before medoid.join, on data that all members have. In the loop, "
+                "train only the last step: model[-1].fit(model[:-1].transform(X), y)."
             )
 
     def tensors(self) -> dict[str, Tensor]:
@@ -65,6 +76,7 @@ class Estimator(Model):
 
     def make_first(self) -> None:
         self._require_weights()
+        self._require_same_preprocessing()
         random = numpy.random.RandomState(0)
         for name, tensor in self.tensors().items():
             # The layers of an MLP get Glorot's initialisation, as in scikit-learn. Linear models start at 0.
@@ -81,6 +93,7 @@ class Estimator(Model):
 
     def finish(self, has_trained: bool) -> bool:
         if has_trained:
+            self._require_same_preprocessing()
             result = self._vector()
             if self._previous is not None and result.shape == self._start.shape:
                 start_moved = numpy.linalg.norm(self._start - self._previous[0])

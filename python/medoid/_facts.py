@@ -9,14 +9,18 @@ import math
 import numbers
 import random
 import reprlib
-from typing import ItemsView, KeysView, Mapping, Sequence, ValuesView
+from typing import Any, ItemsView, KeysView, Mapping, Sequence, ValuesView
 
+from ._edition import edition
 from ._model import is_instance
+from ._preprocessing import keras_preprocessing, pipeline_facts
 
 #: medoid refuses more facts, longer names and longer sketches.
 _MAX_FACTS, _MAX_NAME_LENGTH, _SKETCH_LENGTH = 32, 64, 16
 #: A fact is read value by value at every start. This many take some seconds.
 _MAX_VALUES = 4_000_000
+#: Enough for the class of a Pipeline's step, and the beginning of its digest.
+_STEP_PREVIEW_LENGTH = 32
 
 
 def stated_facts(model: object, given: Mapping[str, object] | None, local: Sequence[str] = ()) -> dict[str, object]:
@@ -24,23 +28,58 @@ def stated_facts(model: object, given: Mapping[str, object] | None, local: Seque
     if not isinstance(given, (Mapping, type(None))):
         raise TypeError(f"facts is a {type(given).__name__}. Pass a dict, such as {{'classes': ['no', 'yes']}}.")
     found = {} if local else _of_model(model)
-    facts = {name: value for name, value in {**found, **(given or {})}.items() if value is not None}
+    given, steps = given or {}, pipeline_facts(model)
+    facts = {name: value for name, value in {**found, **steps, **given}.items() if value is not None}
     if len(facts) > _MAX_FACTS:
         raise ValueError(f"The script states {len(facts)} facts. Join some in a list, to have at most {_MAX_FACTS}.")
     for name in facts:
         if not isinstance(name, str) or not 0 < len(name) <= _MAX_NAME_LENGTH or name == "__proto__":
             raise ValueError(f"A fact is named {name!r}. Choose another text of 1 to {_MAX_NAME_LENGTH} characters.")
     stated = {name: _Fact(name, value).message() for name, value in facts.items()}
-    if "id2label" in found.keys() - (given or {}).keys():
-        stated["id2label"]["terms"] = _Fact("id2label", set(found["id2label"])).message()["digest"]
+    if "id2label" in found.keys() - given.keys():
+        stated["id2label"]["terms"] = _terms(found["id2label"])
+    for name in steps.keys() - given.keys():
+        stated[name]["preview"] = steps[name][:_STEP_PREVIEW_LENGTH]
+    for name, values in ({} if local else _of_edition_2(model)).items():
+        # A script that has used up its facts must keep working.
+        if values and name not in given and len(stated) < _MAX_FACTS:
+            stated[name] = _Fact(name, values).message()
+            if name == "label2id":
+                stated[name]["terms"] = _terms([label for labels in values for label in labels])
+            if edition() < 2:
+                stated[name]["advisory"] = True
     return dict(stated)
+
+
+def _terms(labels: Sequence[str]) -> object:
+    return _Fact("terms", set(labels)).message()["digest"]
+
+
+def _modules_of(model: Any) -> list[Any]:
+    return list(model.modules()) if is_instance(model, "torch.nn", "Module") else []
+
+
+def _of_edition_2(model: object) -> dict[str, list[Any]]:
+    """The facts that 0.4.0 does not state. In edition 1 no founder signs them, so a difference only gets a warning."""
+    labels: list[dict[str, str]] = []
+    tokens: list[object] = []
+    has_id2label = "id2label" in _of_model(model)
+    for module in _modules_of(model):
+        if is_instance(module, "transformers.modeling_utils", "PreTrainedModel") and not has_id2label:
+            known = getattr(module.config, "label2id", None)
+            ids = {str(label): str(i) for label, i in known.items()} if isinstance(known, Mapping) else {}
+            if ids not in labels and any(label != f"LABEL_{i}" for label, i in ids.items()):
+                labels.append(ids)
+        if is_instance(module, "peft.tuners.trainable_tokens.layer", "TrainableTokensLayer"):
+            tokens += module.token_indices.values()
+    return {"label2id": labels, "trainable_token_indices": tokens, "keras_preprocessing": keras_preprocessing(model)}
 
 
 def _of_model(model: object) -> dict[str, list[str]]:
     """What gives the tensors of transformers and PEFT their meaning, also inside wrappers."""
     labels: list[list[str]] = []
     scalings: list[str] = []
-    for module in model.modules() if is_instance(model, "torch.nn", "Module") and hasattr(model, "modules") else ():
+    for module in _modules_of(model):
         if is_instance(module, "transformers.modeling_utils", "PreTrainedModel"):
             known = getattr(getattr(module, "config", None), "id2label", None)
             by_id = known if isinstance(known, Mapping) else dict(enumerate(known if isinstance(known, list) else ()))

@@ -59,7 +59,7 @@ def test_a_fit_that_forgets_the_swarms_model_gets_one_warning(play, capsys, mode
 
 
 def test_an_estimator_without_weights_is_refused(play):
-    for model in (DecisionTreeClassifier().fit(X, y), make_pipeline(LogisticRegression())):
+    for model in (DecisionTreeClassifier().fit(X, y), make_pipeline(DecisionTreeClassifier()).fit(X, y)):
         with pytest.raises(TypeError, match="has no coef_"):
             medoid.join(model)
     tree = DecisionTreeClassifier()

@@ -49,3 +49,20 @@ def test_the_library_of_an_array_does_not_matter():
 def test_a_bad_fact_is_refused(facts):
     with pytest.raises((TypeError, ValueError), match="fact"):
         stated_facts({}, facts)
+
+
+def test_label2id_and_trainable_tokens_are_facts_that_edition_1_does_not_sign(monkeypatch):
+    def stated(no, yes, given=None):
+        config = peft.LoraConfig(trainable_token_indices=[no, yes])
+        model = peft.get_peft_model(bert(), config)
+        model.config.label2id = {"no": no, "yes": yes}
+        return stated_facts(model, given)
+
+    one, other = stated(0, 1), stated(1, 0)
+    differing = [name for name in one if one[name]["digest"] != other[name]["digest"]]
+    assert differing == [name for name in one if "advisory" in one[name]] == ["label2id", "trainable_token_indices"]
+    assert one["label2id"]["terms"] == other["label2id"]["terms"]
+    assert "label2id" not in stated(0, 1, {"label2id": None})
+    assert len(stated(0, 1, {str(i): i for i in range(31)})) == 32
+    monkeypatch.setenv("MEDOID_EDITION", "2")
+    assert not any("advisory" in fact for fact in stated(0, 1).values())

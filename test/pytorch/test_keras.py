@@ -83,3 +83,29 @@ for socket in sys.argv[1:]:
     assert new.buffers == new.names[2:4] and new.returned[0][4] > 1
     assert "medoid: warning" not in done.stderr.split("end of a run")[0]
     assert earlier.names == [name for name in new.names if name not in new.buffers]
+
+
+def test_constants_are_facts_and_local_weights_are_restored(daemon, tmp_path):
+    script = """
+import pytest
+from medoid._facts import stated_facts
+
+for make in (lambda x: layers.Normalization(mean=[x, 1], variance=[1, 1]), layers.Rescaling):
+    facts = [stated_facts(keras.Sequential([keras.Input([2]), make(x)]), None) for x in (50, 50.0, 70)]
+    assert facts[0] == facts[1] != facts[2]
+
+with pytest.raises(ValueError, match="no parameter is exchanged"):
+    medoid.join(model, local=["*kernel", "*bias", "*gamma", "*beta"])
+
+heads = []
+for socket in sys.argv[1:]:
+    os.environ["MEDOID_SOCKET"] = socket
+    model.weights[7].assign([0.0])
+    train(medoid.join(model, local=["7.bias"]))
+    heads.append(model.get_weights()[7].item())
+assert heads[0] == heads[1] != 0
+"""
+    first = daemon({"kind": "train", "step": 1, "swarms": ["id"]}, "end")
+    restarted = daemon({"kind": "end", "swarms": ["id"]})
+    environment = {**os.environ, "KERAS_BACKEND": "jax", "MEDOID_EDITION": "2", "MEDOID_STATE": str(tmp_path)}
+    subprocess.run([sys.executable, "-c", MODEL + script, first.path, restarted.path], env=environment, check=True)

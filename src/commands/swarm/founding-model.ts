@@ -29,7 +29,8 @@ export async function foundingModel(
   { stored, log }: { readonly stored?: SwarmSettings | undefined; readonly log?: Log },
 ): Promise<FoundingModel> {
   const { weights, privacy } = swarm.settings
-  const { dimension, layout, facts: stated = {} } = learner
+  const { dimension, layout } = learner
+  const stated = Object.fromEntries(Object.entries(learner.facts ?? {}).filter(([, one]) => !one.advisory))
   const maySign = privacy === undefined && oldestAdmitted(swarm) === '0.4.0' && Object.keys(stated).length > 0
   const facts = stored ? stored.scriptModel?.facts : maySign && sharedFactsSchema.parse(stated)
   const script = learner.script && { ...learner.script, ...(facts && { facts }) }

@@ -22,8 +22,14 @@ const byName = <Schema extends z.ZodType>(schema: Schema) =>
 
 /** What leaves a site. */
 export const sharedFactsSchema = byName(fact)
-/** `preview` is the beginning of the value, for this member's own messages. */
-export const statedFactsSchema = byName(fact.extend({ preview: z.string().max(256).optional() }))
+export const statedFactsSchema = byName(
+  fact.extend({
+    /** The beginning of the value, for this member's own messages. */
+    preview: z.string().max(256).optional(),
+    /** A founder does not sign such a fact. So a difference only gets a warning, and a member may lack the fact. */
+    advisory: z.boolean().optional(),
+  }),
+)
 export type StatedFacts = z.infer<typeof statedFactsSchema>
 
 /** Rounding to float16 changes a value by at most half of this share. */
