@@ -40,6 +40,7 @@ import { type RosterControl, serveControl } from './status/control-socket.ts'
 import type { DaemonReport } from './status/status.ts'
 import { type RunFacts, StatusTracker } from './status/status-tracker.ts'
 import { describeEarlierMembers } from './swarm/earlier-members.ts'
+import { howToPause } from './swarm/pausing.ts'
 import { canChangeRoster } from './swarm/resize-swarm.ts'
 import { withOwnRule } from './swarm/resolve-swarm.ts'
 import { withStoredReading } from './swarm/swarm-file.ts'
@@ -147,7 +148,7 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
   }
   const runs = { run: gathered.membership.signed.roster.run, continued: swarm.settings.continues?.run }
   await openFindings(peer, tracker.findings, rosters, runs)
-  tracker.warnings = () => warningsOf(peer, tracker, [...dataWarnings, ...pace.warnings])
+  tracker.warnings = () => warningsOf(peer, swarm, tracker, [...dataWarnings, ...pace.warnings])
   tracker.setRosterSource(() => rosters.status())
   const outcome = await trainAcrossRosters({
     ...gathered,
@@ -178,10 +179,13 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
 /** Attendance is judged over the whole run, and so only at its end. */
 function warningsOf(
   { options: { learner }, names }: PeerContext,
+  swarm: KnownSwarm,
   tracker: StatusTracker,
   further: readonly CodedError[],
 ) {
-  const ofRun = tracker.isDone ? tracker.histories.missWarnings() : []
+  const { training, continues } = swarm.settings
+  const steps = Math.min(tracker.step, training.steps) - (continues?.step ?? 0)
+  const ofRun = tracker.isDone ? tracker.histories.missWarnings({ steps, howToPause: howToPause(swarm) }) : []
   const ofScript = learner instanceof Trainer ? learner.warnings.all : []
   const others = [...ofRun, ...further, ...ofScript].map(({ code, message }) => ({ code, message }))
   return [...others, ...tracker.findings.all].map(({ message, ...rest }) => ({

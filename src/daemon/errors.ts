@@ -108,6 +108,7 @@ export type DaemonProblem =
       readonly missed: number
       readonly steps: number
       readonly missedBy: Readonly<Partial<Record<MissCause, number>>>
+      readonly advice?: string | undefined
     }
   | { readonly code: 'DAEMON_SCRIPT_MOMENTUM'; readonly momentum: number }
   | { readonly code: 'DAEMON_OVERTAKEN'; readonly step: number }
@@ -131,6 +132,7 @@ export type DaemonProblem =
       readonly away: number
       /** How many members with this role may be disconnected before the proven guarantee is lost. */
       readonly tolerated: number
+      readonly advice?: string | undefined
       readonly standing: string
     }
   | {
@@ -248,8 +250,8 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `The clamp removed most of this member's change to ${tensors.slice(0, 8).join(', ')}${tensors.length > 8 ? ' and more' : ''} in three rounds in a row, because too few other members move the same values. ${areTables ? 'The others change this table far less, so its leeway is small, and these rows learn slowly or not at all' : `To share such rows, found a new swarm with lookupTables: ${JSON.stringify(tensors.slice(0, 8))} in its file`}. Scripts can instead keep a tensor at each site, with local= in medoid.join.`,
   DAEMON_MOSTLY_IGNORED: ({ ignored, steps }) =>
     `The rule gave this peer's vector little or no weight in ${ignored} of ${steps} steps, so its data hardly shape the model. Either they differ from the others' or they teach nothing. Compare labels and units with the other members, by medoid data.`,
-  DAEMON_MISSED_STEPS: ({ member, missed, steps, missedBy }) =>
-    `${member === undefined ? 'This peer' : `The member ${member}`} missed ${missed} of ${steps} steps: ${describeMisses(missedBy)}.${missedBy.slow || missedBy.late || missedBy.behind ? ` Members can wait longer by a vote during a run: ${medoidCommand('members', 'patience', '1h')}` : ''}`,
+  DAEMON_MISSED_STEPS: ({ member, missed, steps, missedBy, advice }) =>
+    `${member === undefined ? 'This peer' : `The member ${member}`} missed ${missed} of ${steps} steps: ${describeMisses(missedBy)}.${advice ? ` ${advice}` : ''}`,
   DAEMON_SCRIPT_MOMENTUM: ({ momentum }) =>
     `The swarm adds a momentum of ${momentum} to the optimiser of a training script, which can ruin the model. Set training.scriptMomentum to 0 in the swarm file and start a new run, or set it to ${momentum} if that is intended.`,
   DAEMON_OVERTAKEN: ({ step }) =>
@@ -263,8 +265,8 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `This peer is at step ${step} and the others are at step ${theirStep}. Members keep messages for ${window} steps, so it cannot catch up. The swarm goes on without it.`,
   DAEMON_STALLED: ({ step, missing, least }) =>
     `Step ${step} is stalled: fewer than ${least} members answer. ${missing.length === 0 ? '' : `Missing: ${missing.join(', ')}. `}Training resumes when they return.`,
-  DAEMON_TOO_FEW_PRESENT: ({ role, members, away, tolerated }) =>
-    `${away} of ${members} members with the role ${role} are disconnected, and at most ${tolerated} may be. Until ${away - tolerated} of them return, the proven guarantee does not hold.`,
+  DAEMON_TOO_FEW_PRESENT: ({ role, members, away, tolerated, advice }) =>
+    `${away} of ${members} members with the role ${role} are disconnected, and at most ${tolerated} may be. Until ${away - tolerated} of them return, the proven guarantee does not hold.${advice ? ` ${advice}` : ''}`,
   DAEMON_UNPROVEN_ROUND: ({ step, phase, late }) =>
     `Step ${step}: a round of ${phase}s missed ${late} vectors that may be honest, too many for the proof. It is counted as unproven.`,
 }

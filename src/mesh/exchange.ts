@@ -43,6 +43,8 @@ export interface SynchronousPolicy {
   readonly pacemaker?: Pacemaker
   /** Extends the deadline for members that are still working. */
   readonly patience?: Patience
+  /** Whether a protocol that could average fewer values waits for all but f, also after the deadline. @default false */
+  readonly pauses?: boolean
 }
 
 /**
@@ -73,6 +75,12 @@ export interface CollectOptions<T> {
   readonly wait: WaitPolicy
   /** The minimum number of values needed to end the exchange: n - f, or more if the aggregation rule requires it. */
   readonly quorum: number
+  /**
+   * The senders whose values count towards the quorum. If too few of them are connected, the stall is reported early,
+   * because the deadline of a long round can be hours away.
+   * @default all senders count, and only the deadline shows a stall
+   */
+  readonly quorumAmong?: readonly PeerId[]
   /**
    * Whether the protocol lets members skip steps. Ignored unless `wait` has an adaptive deadline (`wait.adaptive`).
    *
@@ -117,8 +125,18 @@ export async function exchange<T>(
 export async function collect<T>(
   mesh: Mesh,
   tag: Tag,
-  { from: senders, codec, wait, quorum, maySkip = false, onWaiting, signal: parent }: CollectOptions<T>,
+  options: CollectOptions<T>,
 ): Promise<ExchangeResult<T>> {
+  const {
+    from: senders,
+    codec,
+    wait,
+    quorum,
+    quorumAmong,
+    maySkip = false,
+    onWaiting,
+    signal: parent,
+  } = options
   const received = new Map<PeerId, T>()
   const invalid = new Set<PeerId>()
   const ahead = new Set<PeerId>()
@@ -128,6 +146,10 @@ export async function collect<T>(
   /** The senders that were disconnected at any time during this exchange. */
   const wasAway = new Set<PeerId>()
   let isLate = false
+  /** Whether a member that lost its connection for a moment has had time to reconnect. */
+  let isHalfTime = false
+  /** The number of received values that count towards the quorum. */
+  let counted = 0
   const adaptive = wait.policy === 'synchronous' ? wait.adaptive : undefined
   const beganAt = mesh.clock.now()
   let quorumAt: Milliseconds | undefined
@@ -141,6 +163,13 @@ export async function collect<T>(
   const hasMovingEnd = adaptive !== undefined || paced !== undefined || patient !== undefined
 
   const isSender = membership(mesh, senders)
+  const counts = quorumAmong === undefined ? isSender : membership(mesh, quorumAmong)
+  /** Returns the disconnected members if there can be no quorum without them, and otherwise none. */
+  const neededButAway = () => {
+    if (quorumAmong === undefined || !isHalfTime) return []
+    const away = quorumAmong.filter((peer) => !received.has(peer) && present?.has(peer) === false)
+    return quorumAmong.length - away.length < quorum ? away : []
+  }
   const isAwaited = (peer: PeerId) => {
     if (received.has(peer) || invalid.has(peer) || ahead.has(peer)) return false
     if (wait.policy !== 'synchronous') return true
@@ -153,7 +182,7 @@ export async function collect<T>(
    */
   let settled = 0
   const isEnough = () => {
-    if (received.size < quorum) return false
+    if (counted < quorum) return false
     if (wait.policy === 'quorum' || (isLate && !hasMovingEnd)) return true
     while (settled < senders.length && !isAwaited(senders[settled] ?? '')) settled += 1
     return settled === senders.length
@@ -165,6 +194,7 @@ export async function collect<T>(
     paced?.arrived(from)
     const decoded = decodeDelivery(codec, delivery)
     if ('value' in decoded) {
+      if (counts(from) && !received.has(from)) counted += 1
       received.set(from, decoded.value)
       patient?.arrived(wasAway.has(from))
     } else {
@@ -184,7 +214,7 @@ export async function collect<T>(
       isOver ||= isEnough()
       /** The members that are expected to complete the quorum, although it is late. */
       let working = 0
-      if (hasMovingEnd && 'deadlineMs' in wait && received.size >= quorum) {
+      if (hasMovingEnd && 'deadlineMs' in wait && counted >= quorum) {
         const [missing, now] = [awaited(), mesh.clock.now()]
         if (quorumAt === undefined && !isOver) watchOvertaking().catch(reject)
         quorumAt ??= now
@@ -196,11 +226,13 @@ export async function collect<T>(
         if (!isOver) endAt(Math.min(deadline, paced?.endsAt(missing) ?? deadline)).catch(reject)
       } else if (patient !== undefined && 'deadlineMs' in wait)
         working = patient.extend(awaited(), beganAt + (adaptive?.stallMs ?? wait.deadlineMs)).length
+      const away = neededButAway()
       if (isOver) resolve()
-      else if (isLate && received.size + working < quorum)
+      else if (away.length > 0) onWaiting?.(away, true, quorum)
+      else if (isLate && counted + working < quorum)
         // Include disconnected members: a value from any missing member can end the stall.
         onWaiting?.(
-          senders.filter((peer) => !received.has(peer)),
+          senders.filter((peer) => counts(peer) && !received.has(peer)),
           true,
           quorum,
         )
@@ -241,6 +273,8 @@ export async function collect<T>(
     const watchDeadline = async (ms: Milliseconds) => {
       await mesh.clock.sleep(ms / 2, { signal })
       if (!signal.aborted) askDirectly(mesh, tag, awaited(), signal)
+      isHalfTime = true
+      if (!signal.aborted && neededButAway().length > 0) check()
       await mesh.clock.sleep((adaptive?.stallMs ?? ms) - ms / 2, { signal })
       if (signal.aborted) return
       isLate = true
@@ -260,6 +294,7 @@ export async function collect<T>(
 
   adaptive?.end(mesh.clock.now())
   paced?.end()
+  patient?.end(senders.filter((peer) => !received.has(peer) && !wasAway.has(peer)))
   if (wait.policy === 'synchronous')
     for (const peer of senders) {
       if (received.has(peer)) wait.attendance.recordReceived(peer)

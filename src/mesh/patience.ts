@@ -36,7 +36,9 @@ export interface PatienceOptions {
   readonly sizeOf?: (peer: PeerId, claimed: number | null) => number | null
   /** Asks a member for its claim. The answer must be passed to `hear`. */
   readonly ask: (peer: PeerId) => void
-  /** Called once for a member that is waited for past the usual deadline: for a huge size, or twice for an unknown one. */
+  /** Called once for a member whose huge size makes this peer wait past the usual deadline, as an honest site may. */
+  readonly onLargeMember?: (peer: PeerId, size: number) => void
+  /** Called once for a member that sends nothing despite such a wait, or is waited for twice with an unknown size. */
   readonly onLongWait?: (peer: PeerId, size: number | null) => void
 }
 
@@ -52,6 +54,8 @@ export interface PatientExchange {
   extend(awaited: readonly PeerId[], usualEnd: Milliseconds): readonly Milliseconds[]
   /** Calls `onChange` whenever `extend` may have another result. Resolves when `signal` aborts. */
   watch(onChange: () => void, signal: AbortSignal): Promise<void>
+  /** Records that the exchange has ended without the values of `silent`, although they were connected. */
+  end(silent: readonly PeerId[]): void
 }
 
 export class Patience {
@@ -63,6 +67,7 @@ export class Patience {
   readonly #waitedMs = new Map<PeerId, Milliseconds>()
   /** The members that have used an extension in an earlier exchange. */
   readonly #extended = new Set<PeerId>()
+  readonly #large = new Set<PeerId>()
   readonly #reported = new Set<PeerId>()
   #onChange = () => {}
   #computesSince: Milliseconds
@@ -164,6 +169,9 @@ export class Patience {
           return Math.min(limit, claim.heardAt + silenceMs)
         })
       },
+      end: (silent) => {
+        for (const peer of silent) if (extended.has(peer) && this.#large.has(peer)) this.#reportLongWait(peer)
+      },
       watch: async (onChange, signal) => {
         this.#onChange = onChange
         const end = () => {
@@ -184,10 +192,18 @@ export class Patience {
 
   #reportSize(peer: PeerId): void {
     const size = this.#sizeOf(peer)
-    const isOdd = size === null ? this.#extended.has(peer) : size >= hugeRatio * this.#smallSize()
-    if (!isOdd || this.#reported.has(peer)) return
+    if (size === null) {
+      if (this.#extended.has(peer)) this.#reportLongWait(peer)
+    } else if (size >= hugeRatio * this.#smallSize() && !this.#large.has(peer)) {
+      this.#large.add(peer)
+      this.#options.onLargeMember?.(peer, size)
+    }
+  }
+
+  #reportLongWait(peer: PeerId): void {
+    if (this.#reported.has(peer)) return
     this.#reported.add(peer)
-    this.#options.onLongWait?.(peer, size)
+    this.#options.onLongWait?.(peer, this.#sizeOf(peer))
   }
 
   /** @param othersMs how long the other members have needed for the step */

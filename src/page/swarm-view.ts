@@ -128,7 +128,9 @@ function summarise(status: DaemonStatus, members: readonly MemberView[]): string
       ({ peer }) => waitingFor.includes(peer),
       (names) => `the swarm waits for ${names}`,
     )
-    return [...awaited, 'Training goes on as soon as enough members answer.'].join(' ')
+    return [...awaited, 'Training goes on as soon as enough members answer.', status.stallAdvice ?? []]
+      .flat()
+      .join(' ')
   }
   if (phase !== 'learning' && phase !== 'done') return sentence(doing)
   const isDone = phase === 'done'

@@ -38,6 +38,6 @@ export function averagingWait(
   { expected, f, minimum }: { readonly expected: number; readonly f: number; readonly minimum: number },
 ): AveragingWait {
   const wait = requireNotReliable(policy)
-  const quorum = wait.policy === 'synchronous' ? minimum : Math.max(minimum, expected - f)
+  const quorum = wait.policy === 'synchronous' && !wait.pauses ? minimum : Math.max(minimum, expected - f)
   return { wait, quorum: Math.min(quorum, expected) }
 }

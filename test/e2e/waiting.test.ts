@@ -36,8 +36,7 @@ test('a script with most of the data is waited for, also in the round before its
   for (const directory of data) {
     const { members, warnings = [], waitingFor } = await readReport(directory)
     const counts = members.map(({ missed, history }) => [missed, history?.recent.length])
-    const unexpected = warnings.filter(({ code }) => code !== 'PEER_LONG_WAIT')
-    assert.deepEqual([counts, unexpected, waitingFor], [Array(4).fill([0, 2]), [], []])
+    assert.deepEqual([counts, warnings, waitingFor], [Array(4).fill([0, 2]), [], []])
     assert.equal(await readFile(join(directory, 'rounds'), 'utf8'), '1 2')
   }
 })

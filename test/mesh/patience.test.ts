@@ -105,6 +105,11 @@ test('a huge size that makes all wait is reported once, and the wait is counted 
   }
 })
 
+test('a huge site that makes all wait and then sends its update is not reported', async () => {
+  const { reported, missed } = await play({ sizes: [9000, 100, 100, 100], msPerRecord: 10 })
+  assert.deepEqual([reported, missed], [[], 0])
+})
+
 test('a first training, a moderate size, and a huge size that delays nobody are not reported', async () => {
   assert.deepEqual((await play({ sizes: [900, 100, 100, 100], msPerRecord: 720 })).reported, [])
   assert.deepEqual(

@@ -125,7 +125,7 @@ test('members that lose power between the decision and the closing still close',
 
 test('where earlier releases can join, a member that has not shown its release keeps the run going', () =>
   play(async (swarm) => {
-    const [a, b, c, d] = await gather(swarm, returningSwarms.learn)
+    const [a, b, c, d] = await gather(swarm, { ...returningSwarms.learn, edition: 1 })
     d.kill()
     a.kill()
     a.start()

@@ -43,7 +43,7 @@ test('all wait for the largest site, say so, and count every step of every membe
     for (const { status, life } of swarm.machines) {
       const counts = status?.members.map(({ missed, history }) => [missed, history?.recent])
       assert.deepEqual(counts, Array(4).fill([0, 'c'.repeat(steps)]))
-      assert.doesNotMatch(life.log, / warn +(?! |PEER_LONG_WAIT)/)
+      assert.doesNotMatch(life.log, / warn /)
     }
   }))
 

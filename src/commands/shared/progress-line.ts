@@ -11,6 +11,7 @@ export function progressLine(status: DaemonStatus): string {
   return [
     phase === 'learning' ? `step ${shownStep(status)}/${swarm.steps}` : phase,
     describeActivity(status),
+    ...(status.stallAdvice === undefined ? [] : ['medoid status says how to go on']),
     ...(members.length === 0 ? [] : [`${members.length - away}/${members.length} connected`]),
     ...(model === undefined ? [] : [`spread ${(model.after ?? model.before).toPrecision(3)}`]),
     ...(evaluation === undefined ? [] : [`${evaluationText(evaluation, 1)} at step ${evaluation.step}`]),

@@ -77,7 +77,10 @@ export async function members(
   } else if (patienceMs !== undefined) {
     await askPatience(data, patienceMs)
     const status = await askStatus(data)
-    show({ voteMs: patienceMs, ...status.patience }, formatPatience(status, patienceMs))
+    show({ voteMs: patienceMs, ...status.patience }, [
+      ...formatPatience(status, patienceMs),
+      ...(status.stallAdvice ? [`Patience ends no pause. ${status.stallAdvice}`] : []),
+    ])
   } else {
     const status = await askStatus(data)
     show({ f: status.swarm.f, members: status.members, ...status.roster, ending: status.ending }, [

@@ -153,6 +153,7 @@ export function formatStatus(directory: string, status: ShownStatus): string[] {
     ...(privacy ? [`privacy    ${privacyText(privacy)}`, `ledger     ${privacy.ledger}`] : []),
     ...(status.attack === undefined ? [] : [`attack     ${status.attack}`]),
     `step       ${shownStep(status)} of ${swarm.steps}: ${ended === 'finished' || ended === 'failed' ? 'done' : `${status.phase}, ${describeActivity(status)}`}`,
+    ...(status.stallAdvice === undefined ? [] : [`pause      ${status.stallAdvice}`]),
     ...(status.patience === undefined ? [] : [`patience   ${patienceText(status)}`]),
     ...(status.backend === undefined ? [] : [`backend    ${status.backend}`]),
     ...(status.gpu === undefined ? [] : [`gpu        ${status.gpu}`]),

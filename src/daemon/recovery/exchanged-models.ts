@@ -4,6 +4,7 @@ import type { AgreementRule, Combine } from '../../agreement/rule.ts'
 import { type Decoder, decodeDelivery, streamedF32 } from '../../mesh/codec.ts'
 import { collect } from '../../mesh/exchange.ts'
 import type { Mesh, PeerId, Step, Tag } from '../../mesh/mesh.ts'
+import type { RoundQuorum } from '../../protocols/local-steps/round-quorum.ts'
 import type { CatchUp } from '../../protocols/protocol.ts'
 import type { ModelSource, StepModel } from './model-source.ts'
 
@@ -23,6 +24,8 @@ export interface ExchangedModelsOptions {
   readonly f: number
   /** The number of models that this peer needs before it adopts their aggregate: n - f. */
   readonly quorum: number
+  /** Under `catchUp`: the updates that complete a step. @default any 2f + 1 */
+  readonly updates?: RoundQuorum
   readonly combine: Combine | undefined
 }
 
@@ -46,11 +49,12 @@ export class ExchangedModels implements ModelSource {
   }
 
   async watch(onNews: () => void, signal: AbortSignal): Promise<void> {
-    const { mesh, models, catchUp, dimension } = this.#options
+    const { mesh, models, catchUp, dimension, updates } = this.#options
     const record = async (tagOf: (step: Step) => Tag, arrivals: Arrivals, codec?: Decoder<unknown>) => {
       const { step: first, phase, kind, round } = tagOf(1)
       for await (const message of mesh.listen({ phase, kind, round }, { signal })) {
         const { from, tag } = message
+        if (arrivals === this.#updates && updates?.quorumAmong?.includes(from) === false) continue
         if (codec !== undefined && !('value' in decodeDelivery(codec, message))) continue
         const step = tag.step - first + 1
         const peers = arrivals.get(step) ?? new Set<PeerId>()
@@ -85,15 +89,10 @@ export class ExchangedModels implements ModelSource {
     return { step, parameters: vector }
   }
 
-  /**
-   * Returns how many members must have sent their message so that a step counts as complete.
-   *
-   * - For models, the number is `quorum`.
-   * - For the updates of robust local steps, the number is 2f + 1, but at most `quorum`.
-   */
+  /** Returns how many members must have sent their message so that a step counts as complete. */
   #quorumOf(arrivals: Arrivals): number {
-    const { f, quorum } = this.#options
-    return arrivals === this.#updates ? Math.min(quorum, 2 * f + 1) : quorum
+    const { f, updates, quorum } = this.#options
+    return arrivals === this.#updates ? Math.min(quorum, updates?.quorum ?? 2 * f + 1) : quorum
   }
 
   /** Returns the latest step for which messages from a quorum of members have arrived; 0 if there is none. */

@@ -26,6 +26,8 @@ export interface Ending {
   readonly vote: (isWanted: boolean) => Promise<void>
   /** Signs and waits as needed. `signal` must abort when the roster changes. */
   readonly afterStep: (step: Step, signal: AbortSignal) => Promise<void>
+  /** Signs the last completed step as the end, if a majority wants one. The stalled step after it may never end. */
+  readonly duringPause: (completed: Step) => void
   readonly status: () => DaemonStatus['ending']
 }
 
@@ -48,6 +50,11 @@ export async function openEnding(
   const voters = () => members().filter(wants)
   const unable = () => members().filter((peer) => !features.has(peer, 'end'))
   let isWarned = false
+  let signed: Step | undefined
+  const sign = (step: Step | undefined) => {
+    signed = step
+    rosters.voteForEnd(step)
+  }
   let stored = Promise.resolve()
   return {
     isWanted,
@@ -59,7 +66,7 @@ export async function openEnding(
       const { end } = rosters.current
       if (end !== undefined && !wish) throw refuse(`the members have ended it already, after step ${end}`)
       wishes.set(identity.peer, wish)
-      if (!wish) rosters.voteForEnd(undefined)
+      if (!wish) sign(undefined)
       stored = stored.catch(() => {}).then(() => writeEndVote(data, { run, isWanted: wish }))
       await stored
     },
@@ -69,13 +76,19 @@ export async function openEnding(
       const isAgreed = voters().length >= majority
       const silent = unable()
       if (silent.length === 0) {
-        if (isWanted()) rosters.voteForEnd(step)
+        if (isWanted()) sign(step)
         if (isAgreed) await systemClock.sleep(signaturesMs, { signal })
         signal.throwIfAborted()
       } else if (isWanted() && !isWarned) {
         isWarned = true
         log.warn(...logLineOf(cannotEndWith(silent)))
       }
+    },
+    duringPause(completed) {
+      const { end, majority } = rosters.current
+      const isMidway = completed > (swarm.settings.continues?.step ?? 0) && completed < steps
+      if (end !== undefined || !isMidway || completed === signed) return
+      if (isWanted() && voters().length >= majority) sign(completed)
     },
     status() {
       const { end: step, majority: needed } = rosters.current

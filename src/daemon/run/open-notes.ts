@@ -1,4 +1,5 @@
 /** Exchanges notes with the other members. A note carries this member's pace, its name, its features and its vote for an early end. */
+import type { PeerId } from '../../mesh/mesh.ts'
 import { notePauseMs } from '../../peer/limits.ts'
 import { type Note, noteProtocol } from '../../peer/services/member-notes.ts'
 import { shareWithMembers } from '../../peer/services/share-with-members.ts'
@@ -8,6 +9,7 @@ import type { GatheredSwarm } from '../membership/gather-members.ts'
 import type { PeerContext } from '../start/open-peer.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import { ownFeatures } from '../swarm/features.ts'
+import { pausesInOutage } from '../swarm/pausing.ts'
 import type { Ending } from './open-ending.ts'
 import { openPace, type Pace } from './open-pace.ts'
 
@@ -26,11 +28,13 @@ export async function openNotes(
 ): Promise<Notes> {
   const { identity, options, cleanup, log } = peer
   const { names, features } = gathered
+  const stalled = new Set<PeerId>()
   const notes = shareWithMembers(await peer.openHost(), noteProtocol, {
     valueFor: (member): Note => ({
       ...pace.noteFor(member),
       name: names.signed.findLast((one) => one.peer === identity.peer),
       wantsEnd: ending.isWanted(),
+      ...(tracker.isStalled && { isStalled: true }),
       features: ownFeatures,
     }),
     onValue(member, note) {
@@ -38,11 +42,18 @@ export async function openNotes(
       pace.hear(member, note)
       if (note.name !== undefined) names.hear(note.name)
       ending.hear(member, note.wantsEnd === true)
+      if (note.isStalled) stalled.add(member)
+      else stalled.delete(member)
     },
   })
   const pace = await openPace(peer, swarm, gathered, tracker, notes)
   await notes.serve()
-  const timer = setInterval(notes.changed, notePauseMs).unref()
+  const isPaused = () =>
+    tracker.isStalled || gathered.history.current.members.some((member) => stalled.has(member.peer))
+  const timer = setInterval(() => {
+    notes.changed()
+    if (pausesInOutage(swarm.settings) && isPaused()) ending.duringPause(tracker.step)
+  }, notePauseMs).unref()
   let isClosed = false
   cleanup.add(() => {
     isClosed = true

@@ -18,7 +18,7 @@ import type { StatusTracker } from '../status/status-tracker.ts'
 
 export interface Pace {
   readonly patience: Patience
-  /** The members whose claimed size has made this peer wait long. */
+  /** The members whose claimed size has made this peer wait in vain. */
   readonly warnings: readonly CodedError[]
   /** Records that the script has answered in `step`, or that this peer goes on without its answer. */
   readonly onScriptStep: (step: Step, hasAnswered: boolean) => void
@@ -75,6 +75,11 @@ export async function openPace(
     ownClaim,
     sizeOf: (member, claimed) => (followsSizes ? (plan.sizes?.get(member) ?? claimed) : 0),
     ask: (member) => notes.ask(member),
+    onLargeMember: (member, records) =>
+      log.info('rounds wait for a member that claims far more records than others', {
+        peer: member,
+        records,
+      }),
     onLongWait(member, size) {
       const votes = history.current.members.length - history.current.f - protocol.serverF
       const warning = peerError({ code: 'PEER_LONG_WAIT', peer: member, size, votes })

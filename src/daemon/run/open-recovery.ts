@@ -8,6 +8,7 @@ import { modelShape, writeModel } from '../../model/files/model-file.ts'
 import type { Learner } from '../../model/learner.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
+import { roundQuorum } from '../../protocols/local-steps/round-quorum.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
 import { maxAttackersByRole, peersWithRole } from '../../protocols/roles.ts'
 import type { Lifetime } from '../../util/cleanup.ts'
@@ -33,6 +34,7 @@ import {
   writeReservation,
 } from '../state/state-directory.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
+import { pausesInOutage } from '../swarm/pausing.ts'
 
 /** Lets a peer save its progress while it trains, and rejoin the run after an interruption. */
 export interface Recovery {
@@ -237,7 +239,10 @@ function createSource(
       onFewFinalModels: (received) =>
         log.warn(...logLineOf(daemonError({ code: 'DAEMON_FEW_FINAL_MODELS', received }))),
     })
+  const members = mesh.members.map(({ peer }) => peer)
+  const wait = { policy: settings.synchrony.policy, pauses: pausesInOutage(settings) }
   return new ExchangedModels({
+    updates: roundQuorum(members, plan, wait, 2 * plan.f + 1),
     ...{ ...common, models, catchUp, combine, dimension: plan.dimension, quorum: minVectors(settings) },
     // The guard has checked the setting only if the protocol uses it.
     rule: protocol.rules.includes('modelRule') ? plan.modelRule : fallbackRule,

@@ -13,6 +13,7 @@ import { daemonError } from '../errors.ts'
 import { learnWithRecovery, type RecoveryOptions } from '../recovery/recover.ts'
 import type { WaitReason } from '../recovery/recovery-rules.ts'
 import { stallLogger } from '../status/stall-log.ts'
+import { pausesInOutage } from '../swarm/pausing.ts'
 import type { SwarmSettings } from '../swarm/swarm-schema.ts'
 import type { Recovery } from './open-recovery.ts'
 import type { TrainOptions } from './train-options.ts'
@@ -55,7 +56,7 @@ function protocolRunner(
   heldTensors: RunOptions['heldTensors'],
 ): RecoveryOptions['run'] {
   const { protocol, settings, plan, window } = swarm
-  const logStall = stallLogger(log, settings.n - settings.f, unreached)
+  const logStall = stallLogger(log, settings.n - settings.f, unreached, () => tracker.status().stallAdvice)
   const adaptive = wait.policy === 'synchronous' ? wait.adaptive : undefined
   let trainedStep: Step = 0
   return (mesh, { firstStep, lastStep, isBehind, onProgress, signal }) =>
@@ -135,6 +136,7 @@ function recoveryReports(
     log,
     memberCount(swarm.roles) - swarm.settings.f - swarm.protocol.serverF,
     unreached,
+    () => tracker.status().stallAdvice,
   )
   const first = (swarm.settings.continues?.step ?? 0) + 1
   let from: Step = first
@@ -182,11 +184,12 @@ function growingBatch({ agreement, training }: SwarmSettings): ((step: Step) => 
   return agreement.growingBatch ? (step) => Math.min(step, training.batch) : undefined
 }
 
-function waitOptions({ synchrony, f }: SwarmSettings, canAdapt: boolean, patience: Patience): AgreementWait {
+function waitOptions(settings: SwarmSettings, canAdapt: boolean, patience: Patience): AgreementWait {
+  const { synchrony, f } = settings
   const { policy } = synchrony
   if (policy !== 'synchronous') return { policy }
   const wait = synchronousWait(synchrony, { f, canAdapt })
   patience.onFreshStart = (peer) => wait.attendance.forgive(peer)
   patience.resume()
-  return { ...wait, patience }
+  return { ...wait, patience, pauses: pausesInOutage(settings) }
 }

@@ -57,6 +57,7 @@ import {
 import { QuorumMonitor } from '../status/quorum.ts'
 import { type DaemonReport, StepDurations } from '../status/status.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
+import { howToPause } from '../swarm/pausing.ts'
 import { swarmUnder } from '../swarm/resize-swarm.ts'
 import { isStreaming } from '../swarm/streaming.ts'
 import type { Ending } from './open-ending.ts'
@@ -220,7 +221,7 @@ function recordStart({ data, fail }: PeerContext, membership: StoredMembership, 
 /** Tells the status tracker which members are connected, until the roster changes or the run ends. */
 function watchPresence(
   log: Log,
-  { protocol, settings }: KnownSwarm,
+  swarm: KnownSwarm,
   tracker: StatusTracker,
   mesh: Mesh,
   cleanup: Cleanup,
@@ -229,7 +230,8 @@ function watchPresence(
   tracker.setQuorumMonitor(
     new QuorumMonitor({
       members: mesh.members,
-      maxAbsent: maxAttackersByRole(protocol, settings.f),
+      maxAbsent: maxAttackersByRole(swarm.protocol, swarm.settings.f),
+      advice: howToPause(swarm),
       standing,
       lapses: quorum?.lapses,
       // Outside the proof there is no guarantee to lose, so do not log a lost quorum.

@@ -10,6 +10,7 @@ import { maxNotedSteps } from '../../peer/limits.ts'
 import type { Note } from '../../peer/services/member-notes.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { isMany, type MissCause, missCauses } from '../../util/format.ts'
+import { medoidCommand } from '../../util/shell-command.ts'
 import { daemonError } from '../errors.ts'
 import type { DaemonStatus } from './status.ts'
 
@@ -37,6 +38,21 @@ const isMiss = (mark: Mark | undefined): mark is MissCause => missCauses.include
 const explains = (cause: MissCause, mark: Mark | undefined) =>
   mark !== 'away' && mark !== 'invalid' && !(mark === 'silent' && cause === 'behind')
 const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0)
+
+interface FinishedRun {
+  /** The number of its steps, without those of a run that it continues. */
+  readonly steps?: number
+  /** The advice for a member that was mostly away. */
+  readonly howToPause?: string | undefined
+}
+
+function adviceOn(missedBy: Partial<Record<MissCause, number>>, { howToPause }: FinishedRun) {
+  const { slow = 0, late = 0, behind = 0, away = 0, silent = 0, failed = 0 } = missedBy
+  // An outage also costs a late step or two, but patience does not wait for a member that is out.
+  if (away + silent + failed > slow + late + behind) return howToPause
+  if (slow + late + behind === 0) return undefined
+  return `Members can wait longer by a vote during a run: ${medoidCommand('members', 'patience', '1h')}`
+}
 
 export class MemberHistories {
   /** Called with each mark, and the one that it corrects. Another member's word corrects no `ignored` here. */
@@ -103,13 +119,22 @@ export class MemberHistories {
   }
 
   /** Returns a warning for each member, present or former, that has missed many steps. */
-  missWarnings(): CodedError[] {
+  missWarnings(run: FinishedRun = {}): CodedError[] {
     return [...this.#histories].flatMap(([peer, { totals }]) => {
       const { missed, missedBy = {} } = this.of(peer)
-      const steps = missed + sum([totals.counted ?? 0, totals.ignored ?? 0, totals.heard ?? 0])
+      const seen = missed + sum([totals.counted ?? 0, totals.ignored ?? 0, totals.heard ?? 0])
+      // A restarted peer has seen only the last steps, but the others have told it its misses of the whole run.
+      const steps = peer === this.#self ? Math.max(seen, run.steps ?? 0) : seen
       if (!isMany(missed, steps)) return []
       const member = peer === this.#self ? undefined : peer
-      return daemonError({ code: 'DAEMON_MISSED_STEPS', member, missed, steps, missedBy })
+      return daemonError({
+        code: 'DAEMON_MISSED_STEPS',
+        member,
+        missed,
+        steps,
+        missedBy,
+        advice: adviceOn(missedBy, run),
+      })
     })
   }
 

@@ -17,11 +17,13 @@ interface Waiting {
  *
  * @param usual the number of members that must answer before a step can end, unless the exchange names its quorum
  * @param unreached returns the addresses at which this peer dials the members that are not connected
+ * @param advice returns how to go on without the missing members
  */
 export function stallLogger(
   log: Log,
   usual: number,
   unreached: () => AddressBook = () => ({}),
+  advice: () => string | undefined = () => undefined,
 ): (waiting: Waiting) => void {
   let wasStalled = false
   return ({ step, waitingFor, stalled, quorum: least = usual }) => {
@@ -30,6 +32,8 @@ export function stallLogger(
         daemonError({ code: 'DAEMON_STALLED', step, missing: waitingFor, least }),
       )
       log.warn(text + adviceOn(unreached()), fields)
+      const wayOn = advice()
+      if (wayOn !== undefined) log.warn(wayOn)
     }
     if (wasStalled && !stalled) log.info('the swarm goes on', { step })
     wasStalled = stalled

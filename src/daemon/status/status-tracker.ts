@@ -10,6 +10,7 @@ import { Findings } from './findings.ts'
 import { findIgnored, type Influence, type InfluenceObserver } from './influence.ts'
 import { type Mark, MemberHistories } from './member-history.ts'
 import type { QuorumMonitor } from './quorum.ts'
+import { stallAdvice } from './stall-advice.ts'
 import { type DaemonStatus, maxListedClasses, type TestResult } from './status.ts'
 import type { FaultSummary } from './throttled-warnings.ts'
 
@@ -115,6 +116,10 @@ export class StatusTracker {
   /** What members tell each other under `--publish-metrics`. */
   get published(): PublishedMetrics | undefined {
     return this.#sources.published
+  }
+
+  get isStalled(): boolean {
+    return this.#stalled
   }
 
   get isDone(): boolean {
@@ -279,7 +284,7 @@ export class StatusTracker {
     const privacy = this.#sources.privacy?.()
     const { names, leadMetric } = this.#sources
     const published = this.published?.received
-    return {
+    const status: DaemonStatus = {
       ...this.#facts,
       ...(this.#members.size === 0 ? {} : { role: this.role }),
       ...(names?.size ? { names: Object.fromEntries(names) } : {}),
@@ -331,6 +336,8 @@ export class StatusTracker {
       ...this.#sources.bytes(),
       rssBytes: process.memoryUsage.rss(),
     }
+    const advice = stallAdvice(status)
+    return advice === undefined ? status : { ...status, stallAdvice: advice }
   }
 
   /**

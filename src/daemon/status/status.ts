@@ -150,6 +150,8 @@ const currentStatus = z.object({
   waitingFor: z.array(z.string()),
   /** Whether the step cannot end because too few members answer. */
   stalled: z.boolean(),
+  /** During a stall: how to go on without the members of `waitingFor`. */
+  stallAdvice: z.string().optional(),
   members: z.array(
     z.object({
       peer: z.string(),

@@ -22,6 +22,8 @@ export const noteSchema = z.object({
   voteMs: voteSchema,
   /** Whether the sender wants to end the run early. */
   wantsEnd: z.boolean().optional(),
+  /** Whether the sender's step is stalled. A member whose own script causes that would not notice. */
+  isStalled: z.boolean().optional(),
   /** The last steps in which the sender did not train. */
   untrained: steps,
   /** The last steps in which the sender missed the receiver, and the number of all such steps. */

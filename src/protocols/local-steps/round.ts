@@ -11,7 +11,7 @@ import type { Mesh, Milliseconds, Step } from '../../mesh/mesh.ts'
 import type { Learner } from '../../model/learner.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import type { StoredBytes } from '../../util/stored-data.ts'
-import { averagingWait } from '../averaging-guard.ts'
+import { requireNotReliable } from '../guard.ts'
 import { learnerSize } from '../learner-size.ts'
 import type { RunOptions } from '../protocol.ts'
 import { difference } from '../vectors.ts'
@@ -20,6 +20,7 @@ import type { watchHeldTensors } from './held-tensors.ts'
 import { type PublishedPositions, updateTags } from './positions.ts'
 import type { Bits } from './quantisation.ts'
 import { omitRepeatedModels } from './repeated-models.ts'
+import { roundQuorum } from './round-quorum.ts'
 import type { RoundStore } from './round-store.ts'
 import type { RuleMemory } from './rule-memory.ts'
 import type { Position } from './updates.ts'
@@ -117,8 +118,8 @@ export async function exchangePositions(
 }
 
 /**
- * Publishes this member's `update`, and collects the other members' updates. After the deadline, waits only for as many
- * updates as the rule needs.
+ * Publishes this member's `update`, and collects the other members' updates. After the deadline, waits only for the
+ * quorum of the round.
  * Returns true on success, and false if this member is left behind: more than f members have reached `step + 2`.
  */
 async function exchangeUpdates(
@@ -132,7 +133,8 @@ async function exchangeUpdates(
   await mesh.publish(tag, update)
   return withChildSignal(signal, async (signal) => {
     const gathered = collect(mesh, tag, {
-      ...averagingWait(wait, { expected: from.length, f, minimum: rule.minimum(f) }),
+      wait: requireNotReliable(wait),
+      ...roundQuorum(from, options, wait, rule.minimum(f)),
       ...{ from, codec: positions.decoder, maySkip: true, ...waitingCallback(onProgress, tag), signal },
     })
     const result = await Promise.race([

@@ -1,0 +1,47 @@
+/** Tells the operator of a stalled peer how to go on without the members that it waits for. */
+import { medoidCommand } from '../../util/shell-command.ts'
+import type { DaemonStatus } from './status.ts'
+
+type Stall = Pick<
+  DaemonStatus,
+  'stalled' | 'waitingFor' | 'members' | 'roster' | 'swarm' | 'step' | 'privacy'
+>
+type Members = Stall['members']
+
+/** Returns undefined if nothing is stalled, or if no command can help. */
+export function stallAdvice(stall: Stall): string | undefined {
+  const { stalled, waitingFor, members, roster, swarm } = stall
+  if (!stalled || roster === undefined || swarm.servers.length > 0) return undefined
+  const missing = members.filter(({ peer }) => waitingFor.includes(peer))
+  const staying = members.filter((member) => member.connected && !missing.includes(member))
+  const [first] = missing
+  if (first === undefined || staying.every(({ evaluatesOnly }) => evaluatesOnly)) return undefined
+  const goal = `Training is paused. To go on without the missing ${missing.length === 1 ? 'member' : 'members'}`
+  if (staying.length < roster.needed) return `${goal}, ${foundNewSwarm(stall, staying)}`
+  const each = missing.length === 1 ? '' : ', and likewise for the other missing ones'
+  return `${goal} for good, run at ${roster.needed} members${each}: ${medoidCommand('members', 'remove', first.peer)}`
+}
+
+/** A minority must not change the roster, or both sides of a partition could finish the same run. */
+function foundNewSwarm({ swarm, step, privacy }: Stall, staying: Members): string {
+  if (step === 0) return `found a new swarm with n = ${staying.length}. Too few members are left for a vote.`
+  const evaluators = staying.filter(({ evaluatesOnly }) => evaluatesOnly).map(({ peer }) => peer)
+  // Outvoting f attackers takes 3f + 1 members that train.
+  const f = Math.min(swarm.f, Math.floor((staying.length - evaluators.length - 1) / 3))
+  const settings = [
+    `n=${staying.length}`,
+    ...(f < swarm.f ? [`f=${f}`] : []),
+    `training.steps=${Math.max(1, swarm.steps - step)}`,
+    ...(swarm.evaluators?.length ? [`membership.evaluators=[${evaluators}]`] : []),
+  ]
+  const command = medoidCommand(
+    'init',
+    'next.yaml',
+    '--from',
+    'DIR',
+    ...settings.flatMap((one) => ['--set', one]),
+  )
+  const cost = privacy === undefined ? '' : ' It spends its epsilon again.'
+  const stop = staying.length === 1 ? 'Stop this peer, and run' : 'Stop the peers, and run at one that trains'
+  return `continue in a new swarm, because too few are left for a vote.${cost} ${stop}, with its state directory as DIR: ${command}`
+}
