@@ -7,6 +7,9 @@
 import { defineScenario, runScenario } from 'medoid/lab'
 import { ownAdversary, type Script } from 'medoid/protocol'
 
+/** Asks for float32 vectors also under the default protocol, whose messages are quantised. */
+export const decoded = true
+
 /** The attackers follow the protocol for this many steps. */
 const honestSteps = 3
 
@@ -34,7 +37,7 @@ export const scenario = defineScenario({
   name: 'Own adversary',
   about: 'Attackers follow the protocol for three steps, then equivocate or send nothing.',
   seed: [1, 2, 3],
-  attack: ['none', ownAdversary('two-faced', script)],
+  attack: ['none', ownAdversary('two-faced', script, { decoded })],
   task: { data: 'quadratic', dimension: 50, apart: 0.5 },
   training: { steps: 30, momentum: 0, learningRate: { kind: 'inverse', rate: 0.2, decay: 0.05 } },
   evaluation: { everySteps: 1 },

@@ -32,12 +32,13 @@ export type {
 } from './agreement/step-report.ts'
 export { witnessedExchange } from './agreement/witnessed-exchange.ts'
 export type { AttackContext } from './attack/attack-context.ts'
-export { type ForgingOptions, forgingScript } from './attack/forging-script.ts'
-export { ownAdversary, ownAttack } from './attack/own-attack.ts'
+export { forgingScript } from './attack/forging-script.ts'
+export { type OwnAttack, ownAdversary, ownAttack } from './attack/own-attack.ts'
 export { type Attack, parseAttack } from './attack/parse-attack.ts'
 export {
   type AdversaryWorld,
   type Attacker,
+  type ForgingOptions,
   type IntendedMessage,
   type OverheardMessage,
   overhearAll,
@@ -46,7 +47,14 @@ export {
   type Script,
   type ScriptOptions,
 } from './attack/script.ts'
-export type { AttackedRule, AttackView, PerRecipientAttack, VectorAttack } from './attack/vector-attack.ts'
+export type {
+  AttackedRule,
+  AttackFactory,
+  AttackView,
+  PerRecipientAttack,
+  RoundFacts,
+  VectorAttack,
+} from './attack/vector-attack.ts'
 export type { AggregateFunction, ExtraInputs, PreAggregator, Rule } from './gar/gar.ts'
 export { type OwnRule, ownRule } from './gar/own-rule.ts'
 export { type Pipeline, parseRule } from './gar/pipeline.ts'

@@ -1,7 +1,9 @@
 /** The knowledge that attackers share: about each other, and about the swarm. */
+
 import type { Delivery, Milliseconds, PeerId, Step, Tag, TagPattern } from '../mesh/mesh.ts'
 import { formatTag } from '../mesh/tag.ts'
 import type { UpdateControl } from '../mesh/update-control.ts'
+import type { AttackLog } from './attack-log.ts'
 import type { AttackedRule } from './vector-attack.ts'
 
 export interface AttackContext {
@@ -12,6 +14,17 @@ export interface AttackContext {
    * honest members.
    */
   readonly rushMs: Milliseconds
+  /** Asked whenever `rushMs` has passed: whether to wait that long again for the `missing` members. @default no */
+  readonly keepsWaiting?: ((tag: Tag, missing: readonly PeerId[], received: number) => boolean) | undefined
+  /** The members that only evaluate. The rule never sees their updates, so an attack must not either. */
+  readonly evaluators?: ReadonlySet<PeerId> | undefined
+  /** The number of the run's last training round. */
+  readonly rounds?: number | undefined
+  /** Returns a copy of the attacker's model. Present only for an attack that reads it. */
+  readonly readModel?: (() => Promise<Float32Array>) | undefined
+  readonly log?: AttackLog | undefined
+  /** Ends the run with the error of a user's attack. */
+  readonly fail?: ((error: Error) => void) | undefined
   /**
    * Lets the attacker read private messages between honest members. Only the simulator provides this function, because
    * published attacks assume that attackers know all vectors.

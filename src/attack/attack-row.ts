@@ -14,6 +14,8 @@ export interface AttackRow {
   readonly poison?: Poison
   /** Whether the attacker trains without noise in a private swarm. */
   readonly skipsNoise?: true
+  /** Whether the attack sends its updates as they are, and changes only their timing, recipients or claimed size. */
+  readonly keepsUpdates?: true
   /** Whether the attack changes messages. Only such attacks can be limited to some steps, as in `ipm:from=10`. */
   readonly changesMessages: boolean
   /**
@@ -121,7 +123,7 @@ export function vectorPerRecipient<P extends ParameterSet>(
   )
 }
 
-interface OptionalProperties<P extends ParameterSet> {
+interface OptionalProperties<P extends ParameterSet> extends Pick<AttackRow, 'keepsUpdates'> {
   readonly forgeAtLearner?: (values: ParameterValues<P>) => VectorAttack
   readonly noEffectReason?: (values: ParameterValues<P>) => NoEffectReason
 }
@@ -131,7 +133,7 @@ export function sendingAttack<P extends ParameterSet>(
   about: string,
   parameters: P,
   wrapMesh: (mesh: Mesh, values: ParameterValues<P>, context: AttackContext) => Mesh,
-  { forgeAtLearner, noEffectReason }: OptionalProperties<P> = {},
+  { forgeAtLearner, noEffectReason, keepsUpdates }: OptionalProperties<P> = {},
 ): AttackRow {
   const configure = (values: ParameterValues<P>): ConfiguredAttack => ({
     wrapMesh: (mesh, context) => wrapMesh(mesh, values, context),
@@ -143,6 +145,7 @@ export function sendingAttack<P extends ParameterSet>(
     parameters,
     changesMessages: true,
     isForgedOnce: false,
+    ...(keepsUpdates && { keepsUpdates }),
     make: (values) => configure(values as ParameterValues<P>),
   }
 }

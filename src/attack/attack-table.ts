@@ -280,6 +280,7 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
     { claim: claimParameter },
     (mesh) => mesh,
     {
+      keepsUpdates: true,
       noEffectReason:
         () =>
         ({ claimsSizes }) =>
@@ -294,6 +295,7 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
     { hearers: whole(0, maxWhole, 1) },
     (mesh, { hearers }, context) => withholdingMesh(mesh, hearers, context),
     {
+      keepsUpdates: true,
       noEffectReason:
         ({ hearers }) =>
         ({ recipients }) =>
@@ -306,11 +308,13 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
     'leaves the first `victims` honest members out of its gossip, to make them late; with 0, as many as there are attackers. The attackers take turns of `turn` steps; with 0, all withhold in every step',
     { victims: whole(0, maxWhole, 0), turn: whole(0, maxWhole, 8) },
     (mesh, values, context) => gossipWithholdingMesh(mesh, values, context),
+    { keepsUpdates: true },
   ),
   delay: sendingAttack(
     'sends its vector `ms` milliseconds late',
     { ms: between(0, maxWhole, 500) },
     (mesh, { ms }, context) => delayingMesh(mesh, ms, context),
+    { keepsUpdates: true },
   ),
   replay: sendingAttack(
     'sends its vector of `age` steps ago, or the latest one before, as the current one',
@@ -322,6 +326,7 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
     { age: whole(1, 1000, 5) },
     (mesh, { age }, context) => staleMesh(mesh, age, context),
     {
+      keepsUpdates: true,
       noEffectReason:
         ({ age }) =>
         ({ window }) =>
@@ -334,6 +339,7 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
     'sends its vector, and repeats it under `count` more tags',
     { count: whole(1, 9000, 50) },
     (mesh, { count }, context) => floodingMesh(mesh, count, context),
+    { keepsUpdates: true },
   ),
   equivocate: sendingAttack(
     'sends scale times its vector to half of the other members, and -scale times it to the others; a single server gets the positive one, which points in an honest direction',

@@ -29,6 +29,13 @@ export type AttackProblem =
   | { readonly code: 'ATTACK_SCRIPT_UNREADABLE'; readonly path: string; readonly reason: string }
   | { readonly code: 'ATTACK_NO_SCRIPT'; readonly path: string }
   | { readonly code: 'ATTACK_SCRIPT_FAILED'; readonly name: string; readonly reason: string }
+  | { readonly code: 'ATTACK_DID_NOTHING'; readonly attack: string; readonly updates: number }
+  | {
+      readonly code: 'ATTACK_BLIND'
+      readonly attack: string
+      readonly blind: number
+      readonly updates: number
+    }
 
 export const attackSentences: Sentences<AttackProblem> = {
   ATTACK_UNKNOWN: ({ name, known }) =>
@@ -40,7 +47,11 @@ export const attackSentences: Sentences<AttackProblem> = {
   ATTACK_SCRIPT_UNREADABLE: ({ path, reason }) =>
     `Cannot load the adversary's script ${printable(path)}: ${printable(reason, 200)}. Give a .ts or .js module.`,
   ATTACK_NO_SCRIPT: ({ path }) =>
-    `${printable(path)} exports no adversary. Add "export const script: Script = async (world) => { ... }" to it.`,
+    `${printable(path)} exports no adversary. Add "export const script: Script = async (world) => { ... }" to it, or "export const attack: AttackFactory = () => (view) => vector".`,
+  ATTACK_DID_NOTHING: ({ attack, updates }) =>
+    `${printable(attack, 80)} changed none of its ${updates} training updates, so this run does not show that the rule withstands forged ones. Check when the attack starts, and whether it needs fellow attackers. Under local-steps, a script gets vectors only with "export const decoded = true".`,
+  ATTACK_BLIND: ({ attack, blind, updates }) =>
+    `${printable(attack, 80)} saw no honest update in ${blind} of ${updates} rounds, and took its own instead, so the result may understate the attack. Let a built-in attack wait longer with rush=MILLISECONDS. Only the simulator shows an attacker the private messages of others.`,
   ATTACK_SCRIPT_FAILED: ({ name, reason }) =>
     `The adversary's script ${printable(name, 40)} failed: ${printable(reason, 200)}. Correct the script.`,
 }

@@ -1,34 +1,31 @@
 /** An attack script in which the attackers overhear the honest vectors, and then all send the same forged vector. */
-import type { Milliseconds, TagPattern } from '../mesh/mesh.ts'
+import type { TagPattern } from '../mesh/mesh.ts'
 import { formatTag, matchesTag } from '../mesh/tag.ts'
 import { encodeVector } from './intercept.ts'
-import { type AdversaryWorld, type OverheardMessage, overhearAll, type Script } from './script.ts'
-import type { AttackedRule, VectorAttack } from './vector-attack.ts'
-
-export interface ForgingOptions {
-  /** Creates the function that forges vectors. Called once for each phase. */
-  readonly forge: () => VectorAttack
-  /**
-   * How long the attackers collect honest vectors before they forge theirs, counted from the first arrival. Must be
-   * well below the honest members' deadline, or the forged vector comes too late.
-   */
-  readonly rushMs: Milliseconds
-  /** The rule that honest members apply in a phase. */
-  readonly aggregateOf: (phase: string) => AttackedRule
-  /** The tags under which to forge vectors. @default all tags of kind `value` */
-  readonly pattern?: TagPattern
-}
+import {
+  type AdversaryWorld,
+  type ForgingOptions,
+  type OverheardMessage,
+  overhearAll,
+  type Script,
+} from './script.ts'
+import type { VectorAttack } from './vector-attack.ts'
 
 /**
  * Returns a script in which every attacker sends the same forged vector. Messages that do not match `options.pattern`
  * are sent unchanged.
  *
  * The attackers need not train. If an attack needs the attacker's own vector, the first honest vector stands in.
+ *
+ * Under a protocol that encodes its updates, each attacker trains and forges its own vector, as with `ownAttack`.
  */
 export function forgingScript(options: ForgingOptions): Script {
   const { pattern = { kind: 'value' } } = options
   return async (world) => {
-    await Promise.all([forgeAll(world, pattern, options), followElsewhere(world, pattern)])
+    if (world.forgeVectors?.(options)) return
+    const failure = Promise.withResolvers<never>()
+    const running = [forgeAll(world, pattern, options, failure.reject), followElsewhere(world, pattern)]
+    await Promise.race([Promise.all(running), failure.promise])
   }
 }
 
@@ -36,7 +33,12 @@ async function followElsewhere(world: AdversaryWorld, pattern: TagPattern): Prom
   for await (const { tag, follow } of world.intents()) if (!matchesTag(pattern, tag)) await follow()
 }
 
-async function forgeAll(world: AdversaryWorld, pattern: TagPattern, options: ForgingOptions): Promise<void> {
+async function forgeAll(
+  world: AdversaryWorld,
+  pattern: TagPattern,
+  options: ForgingOptions,
+  fail: (error: unknown) => void,
+): Promise<void> {
   const attacks = new Map<string, VectorAttack>()
   const started = new Set<string>()
   const sending: Promise<void>[] = []
@@ -46,7 +48,7 @@ async function forgeAll(world: AdversaryWorld, pattern: TagPattern, options: For
     started.add(name)
     const attack = attacks.get(first.tag.phase) ?? options.forge()
     attacks.set(first.tag.phase, attack)
-    sending.push(forgeUnder(world, first, attack, options))
+    sending.push(forgeUnder(world, first, attack, options).catch(fail))
   }
   await Promise.all(sending)
 }
@@ -65,6 +67,6 @@ async function forgeUnder(
   const { attackers, random } = world
   const aggregate = aggregateOf(tag.phase)
   const view = { honest, own, colluding: [own], attackers: attackers.length, rank: 0, aggregate, random }
-  const forged = encodeVector(attack(view))
+  const forged = encodeVector(attack({ ...view, round: tag.step, phase: tag.phase }))
   for (const attacker of attackers) await attacker.publish(tag, forged)
 }

@@ -6,8 +6,10 @@
  * The attackers are rushing: they wait for the honest vectors of a round before they forge their own vectors. They do
  * not wait for each other.
  */
+
 import type { Mesh, PeerId } from '../mesh/mesh.ts'
 import type { Learner } from '../model/learner.ts'
+import { isCodedError } from '../util/coded-error.ts'
 import { allFinite } from '../util/typed-array.ts'
 import { type AttackContext, rankOf } from './attack-context.ts'
 import { decodeVector, encodeVector, type InterceptedMessage, interceptMessagesLater } from './intercept.ts'
@@ -27,10 +29,20 @@ export function forgingMesh(mesh: Mesh, make: () => VectorAttack, context: Attac
     }
     phases.set(phase, { attack, aggregate })
     const { view } = await observe(mesh, message, context, aggregate)
-    const forged = attack(view)
+    const forged = reportingFailure(attack, view, context)
     await message.send(encodeVector(forged))
     if (allFinite(forged)) aggregate.remember?.([...view.honest, ...new Array(view.attackers).fill(forged)])
   })
+}
+
+/** The attacker's protocol code ignores errors, so a broken attack of a user would pass for a silent member. */
+function reportingFailure(attack: VectorAttack, view: AttackView, { fail }: Pick<AttackContext, 'fail'>) {
+  try {
+    return attack(view)
+  } catch (error) {
+    if (isCodedError(error, 'ATTACK_SCRIPT_FAILED')) fail?.(error)
+    throw error
+  }
 }
 
 /**
@@ -64,9 +76,14 @@ async function observe(
 ): Promise<Observation> {
   // Copies the vector before the first wait, because the protocol code may change it later.
   const own = decodeVector(message.payload)
-  const { colluders, sharedVectors, updates } = context
+  const { colluders, sharedVectors, updates, rounds, readModel, log } = context
   sharedVectors?.add(message.tag, mesh.self, own)
+  const model = readModel && (await readModel())
   const vectors = await collectHonestVectors(mesh, message, context)
+  log?.saw(
+    message.tag,
+    vectors.map(([peer]) => peer),
+  )
   const { phase, step } = message.tag
   const senders = vectors.length > 0 ? vectors.map(([peer]) => peer) : [mesh.self]
   const sizes =
@@ -74,6 +91,10 @@ async function observe(
       ? [...senders, ...colluders].map((peer) => updates.sizeOf(peer, step))
       : undefined
   const view: AttackView = {
+    round: step,
+    phase,
+    ...(rounds && { rounds }),
+    ...(model && { model }),
     honest: vectors.length > 0 ? vectors.map(([, vector]) => vector) : [own],
     sizes: sizes?.slice(0, senders.length),
     own,
@@ -94,25 +115,35 @@ async function observe(
 
 /**
  * Collects the vectors of the honest members that have the same role as the attacker, sorted by peer id. Waits up to
- * `rushMs` for them. If the protocol sends vectors only on request, the attacker requests them.
+ * `rushMs` for them, or as long as `keepsWaiting` says. If the protocol sends vectors only on request, the attacker
+ * requests them.
  */
 async function collectHonestVectors(
   mesh: Mesh,
   { tag, means }: InterceptedMessage,
-  { colluders, rushMs, eavesdrop }: AttackContext,
+  { colluders, rushMs, keepsWaiting, evaluators, eavesdrop }: AttackContext,
 ): Promise<(readonly [PeerId, Float32Array])[]> {
   const role = mesh.members.find(({ peer }) => peer === mesh.self)?.role
-  const honest = mesh.members.filter((member) => member.role === role && !colluders.has(member.peer))
+  const isIgnored = (peer: PeerId) =>
+    colluders.has(peer) || (tag.phase === 'gradient' && evaluators?.has(peer))
+  const honest = mesh.members.filter((member) => member.role === role && !isIgnored(member.peer))
   if (honest.length === 0) return []
   const received = new Map<PeerId, Float32Array>()
   const done = new AbortController()
   const { signal } = done
   const receive = (from: PeerId, payload: Uint8Array) => {
-    if (signal.aborted || colluders.has(from)) return
+    if (signal.aborted || isIgnored(from)) return
     received.set(from, decodeVector(payload))
     if (received.size === honest.length) done.abort()
   }
-  const deadline = mesh.clock.sleep(rushMs, { signal }).then(() => done.abort())
+  const wait = async () => {
+    const missing = () => honest.map(({ peer }) => peer).filter((peer) => !received.has(peer))
+    // Private messages between other members never arrive, however long the attacker waits.
+    do await mesh.clock.sleep(rushMs, { signal })
+    while (!signal.aborted && means === 'all' && keepsWaiting?.(tag, missing(), received.size))
+    done.abort()
+  }
+  const deadline = wait()
   if (means === 'asked')
     for (const { peer } of honest)
       mesh.ask(peer, tag, { signal }).then(
@@ -127,7 +158,9 @@ async function collectHonestVectors(
   return [...received].sort(([a], [b]) => (a < b ? -1 : 1))
 }
 
-export interface ForgingKnowledge extends Pick<AttackView, 'attackers' | 'rank' | 'aggregate' | 'random'> {
+export interface ForgingKnowledge
+  extends Pick<AttackView, 'attackers' | 'rank' | 'aggregate' | 'random'>,
+    Pick<AttackContext, 'rounds' | 'readModel' | 'log' | 'fail'> {
   /** Returns the newest gradient of each honest member. @default no gradients */
   readonly honest?: () => readonly Float32Array[]
   /** Whether to forge the current gradient. By default, every gradient is forged. */
@@ -139,14 +172,35 @@ export interface ForgingKnowledge extends Pick<AttackView, 'attackers' | 'rank' 
  * protocols that encode or secret-share gradients, whose messages contain no plain vector to replace.
  */
 export function forgingLearner(learner: Learner, forge: VectorAttack, knowledge: ForgingKnowledge): Learner {
-  const { honest: knownHonest = () => [], isAttacking = () => true, ...rest } = knowledge
+  const {
+    honest: knownHonest = () => [],
+    isAttacking = () => true,
+    rounds,
+    readModel,
+    log,
+    fail,
+    ...rest
+  } = knowledge
   return {
     dimension: learner.dimension,
     gradient: async (options) => {
       const own = await learner.gradient(options)
       if (!isAttacking()) return own
       const honest = knownHonest()
-      return forge({ ...rest, honest: honest.length > 0 ? honest : [own], own, colluding: [own] })
+      const round = options.round ?? options.step
+      const view: AttackView = {
+        ...rest,
+        round,
+        phase: 'gradient',
+        ...(rounds && { rounds }),
+        ...(readModel && { model: await readModel() }),
+        honest: honest.length > 0 ? honest : [own],
+        own: own.slice(),
+        colluding: [own],
+      }
+      const forged = reportingFailure(forge, view, { fail })
+      log?.addGradient(round, encodeVector(own), encodeVector(forged), honest.length)
+      return forged
     },
     apply: (direction, step) => learner.apply(direction, step),
     parameters: () => learner.parameters(),

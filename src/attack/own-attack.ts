@@ -1,24 +1,88 @@
 /** User-defined attacks: a function that forges vectors, or a script that controls the attackers. */
+import type { Poison } from '../data/sampling/poison.ts'
+import { isCodedError } from '../util/coded-error.ts'
+import { reasonWithLine } from '../util/user-error.ts'
+import { individualVector, searching } from './attack-row.ts'
 import { attackError } from './errors.ts'
-import { forgingMesh } from './forging.ts'
-import type { Attack } from './parse-attack.ts'
+import { type Attack, attackOfRow } from './parse-attack.ts'
 import type { AdversaryWorld, Script } from './script.ts'
-import type { VectorAttack } from './vector-attack.ts'
+import type { AttackFactory, AttackView, RoundFacts, VectorAttack } from './vector-attack.ts'
+
+export interface OwnAttack {
+  /** The name in tables, pictures and reports. */
+  readonly name: string
+  readonly create: AttackFactory
+  /** The parameters that all attacks take, such as `claim=huge,from=10`. @default none */
+  readonly parameters?: string
+  /** Makes the attacker train on poisoned data, so that `view.own` is a poisoned update. @default none */
+  readonly poison?: Poison
+}
 
 /**
- * Returns the attack that `forge` defines. It can be used like a result of `parseAttack`.
+ * Returns the attack that a factory defines. It can be used like a result of `parseAttack`.
  *
- * @param name the name in tables, pictures and reports
- * @param forge returns the vector that an attacker sends to all
+ * @throws ATTACK_BAD_PARAMETER, ATTACK_BAD_VALUE
  */
-export function ownAttack(name: string, forge: VectorAttack): Attack {
-  return {
+export function ownAttack(options: OwnAttack): Attack
+/** Returns an attack without state: all runs and attackers share `forge`. Its view has no model. */
+export function ownAttack(name: string, forge: VectorAttack): Attack
+export function ownAttack(...given: [OwnAttack] | [string, VectorAttack]): Attack {
+  if (given.length === 1) return factoryAttack(given[0])
+  const [name, forge] = given
+  return attackOfRow(
     name,
-    text: name,
-    forge: () => forge,
-    forgeAtLearner: () => forge,
-    wrapMesh: (mesh, context) => forgingMesh(mesh, () => forge, context),
+    individualVector(
+      name,
+      {},
+      namingFailures(name, () => forge),
+    ),
+    '',
+  )
+}
+
+function factoryAttack({ name, create, parameters = '', poison }: OwnAttack): Attack {
+  const row = individualVector(
+    name,
+    {},
+    namingFailures(name, () => createChecked(create)),
+    poison,
+  )
+  // Callers of `forge` try an attack outside a run, where there is no round and no model.
+  const { forge: _, ...attack } = attackOfRow(name, searching(row, 'always'), parameters)
+  return { ...attack, readsModel: true }
+}
+
+const factoryForm = 'an attack must be a factory: () => (view) => vector'
+
+function createChecked(create: AttackFactory): VectorAttack {
+  if (create.length > 0) throw new TypeError(factoryForm)
+  const forge = create()
+  if (typeof forge !== 'function') throw new TypeError(factoryForm)
+  return (view) => {
+    const forged = forge(view as AttackView & RoundFacts)
+    if (forged instanceof Float32Array && forged.length === view.own.length) return forged
+    throw new TypeError(`it must return a Float32Array of ${view.own.length} values`)
   }
+}
+
+/** Wraps a user's factory. Its errors, and those of its attacks, become ATTACK_SCRIPT_FAILED when a vector is forged. */
+export function namingFailures(name: string, create: () => VectorAttack): () => VectorAttack {
+  return () => {
+    let forge: VectorAttack | undefined
+    return (view) => {
+      try {
+        forge ??= create()
+        return forge(view)
+      } catch (cause) {
+        // The rule refuses a trial if honest vectors are missing. That costs the attacker one round.
+        throw isCodedError(cause, 'GAR_TOO_FEW_VECTORS') ? cause : failureOf(name, cause)
+      }
+    }
+  }
+}
+
+function failureOf(name: string, cause: unknown): Error {
+  return attackError({ code: 'ATTACK_SCRIPT_FAILED', name, reason: reasonWithLine(cause) }, { cause })
 }
 
 /**
@@ -26,11 +90,14 @@ export function ownAttack(name: string, forge: VectorAttack): Attack {
  * run of the script controls all attackers. In a daemon the script controls only this daemon.
  *
  * @param name the name in tables, pictures and reports
+ * @param options.decoded whether the script's intents hold float32 vectors of the kind `value` also under local steps,
+ *   instead of quantised messages of the kind `update`. medoid then encodes the vectors that the script publishes
  */
-export function ownAdversary(name: string, script: Script): Attack {
+export function ownAdversary(name: string, script: Script, { decoded = false } = {}): Attack {
   return {
     name,
     text: name,
+    isDecoded: decoded,
     script: (world) => runNamedScript(name, script, world),
     wrapMesh: (mesh) => mesh,
   }
@@ -49,7 +116,6 @@ async function runNamedScript(name: string, script: Script, world: AdversaryWorl
     await script(world)
   } catch (cause) {
     if (world.signal.aborted) return
-    const reason = cause instanceof Error ? cause.message : String(cause)
-    throw attackError({ code: 'ATTACK_SCRIPT_FAILED', name, reason }, { cause })
+    throw failureOf(name, cause)
   }
 }

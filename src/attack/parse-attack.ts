@@ -1,6 +1,6 @@
 /**
  * Attacks as text: `ipm`, `ipm:tau=0.5`, `min-max:dev=sign,from=10`. The names are the keys of attack-table.ts. Every
- * attack also takes `claim`, a false size. One that changes messages takes `rush`, and a schedule: `from` and `every`.
+ * attack also takes `claim`, a false size. One that changes messages takes `rush`, and a schedule: `from`, `until` and `every`.
  */
 
 import type { Poison } from '../data/sampling/poison.ts'
@@ -47,6 +47,12 @@ export interface Attack {
   readonly noEffectReason?: NoEffectReason
   /** The script that controls the attackers. With a script, `wrapMesh` returns the mesh unchanged. */
   readonly script?: Script
+  /** Whether the script gets and sends float32 vectors also under a protocol that encodes its updates. */
+  readonly isDecoded?: boolean
+  /** Whether the attack's view must hold the model, which costs a copy in every round. */
+  readonly readsModel?: boolean
+  /** Whether the attack works without changing an update, as poisoned data and delays do. */
+  readonly keepsUpdates?: boolean
   /** Returns the mesh on which the attacker's protocol code runs. */
   wrapMesh(mesh: Mesh, context: AttackContext): AttackingMesh
 }
@@ -61,6 +67,16 @@ export function parseAttack(text: string): Attack {
   const { name, parameters } = splitName(text)
   const row = Object.hasOwn(attackTable, name) ? attackTable[name] : undefined
   if (row === undefined) throw attackError({ code: 'ATTACK_UNKNOWN', name, known: Object.keys(attackTable) })
+  return attackOfRow(name, row, parameters)
+}
+
+/**
+ * Creates a built-in attack, or a user's.
+ *
+ * @param parameters such as `tau=0.5,from=10`
+ * @throws ATTACK_BAD_PARAMETER, ATTACK_BAD_VALUE
+ */
+export function attackOfRow(name: string, row: AttackRow, parameters: string): Attack {
   const { values, schedule, claim, rushMs, written } = parseAttackParameters(name, row, parameters)
   const attack = row.make(values)
   const { forge, forgeAtLearner = forge, noEffectReason } = attack
@@ -69,21 +85,26 @@ export function parseAttack(text: string): Attack {
     text: written.length === 0 ? name : `${name}:${written.join(',')}`,
     isForgedOnce: row.isForgedOnce && schedule === undefined && rushMs === undefined,
     ...(row.poison === undefined ? {} : { poison: row.poison }),
+    ...((row.keepsUpdates || row.poison) && { keepsUpdates: true }),
     ...(row.skipsNoise && { skipsNoise: true }),
     ...(forge === undefined ? {} : { forge }),
     ...(forgeAtLearner === undefined ? {} : { forgeAtLearner }),
     ...(noEffectReason === undefined ? {} : { noEffectReason }),
     wrapMesh(mesh, context) {
       const { updates, colluders } = context
-      const { from = 0, every = 1 } = schedule ?? {}
-      const attacksAt = (step: Step) => step >= from && (step + rankOf(mesh.self, colluders)) % every === 0
+      const { from = 0, until = lastStep, every = 1 } = schedule ?? {}
+      const attacksAt = (step: Step) =>
+        step >= from && step <= until && (step + rankOf(mesh.self, colluders)) % every === 0
       if (claim !== undefined)
         updates?.claim((step, recipient) =>
           attacksAt(step) ? claimedSize(claim, step, recipient) : undefined,
         )
       if (row.sharesView === 'always' || (row.sharesView && updates?.weighsSizes)) updates?.shareHonestView()
       const attacking =
-        attack.wrapMesh?.(mesh, rushMs === undefined ? context : { ...context, rushMs }) ?? mesh
+        attack.wrapMesh?.(
+          mesh,
+          rushMs === undefined ? context : { ...context, rushMs, keepsWaiting: undefined },
+        ) ?? mesh
       return schedule === undefined ? attacking : attackOnSchedule(mesh, attacking, attacksAt)
     },
   }
@@ -101,12 +122,17 @@ function claimedSize(claim: Claim, step: Step, recipient: number): number {
 interface AttackSchedule {
   /** The first step of the attack. */
   readonly from: number
+  /** The last step of the attack. */
+  readonly until: number
   /** Each attacker attacks once in this many steps. The attackers take turns. */
   readonly every: number
 }
 
+const lastStep = 1_000_000_000
+
 const timingParameters = {
-  from: whole(1, 1_000_000_000, 1),
+  from: whole(1, lastStep, 1),
+  until: whole(1, lastStep, lastStep),
   every: whole(1, 1_000_000_000, 1),
   rush: whole(0, 1_000_000_000, 0),
 }
@@ -138,10 +164,12 @@ function parseAttackParameters(attack: string, row: AttackRow, text: string): Pa
     const { name: parameter, value, allowed } = problem
     throw attackError({ code: 'ATTACK_BAD_VALUE', attack, parameter, value, allowed })
   })
-  const isScheduled = given.has('from') || given.has('every')
+  const isScheduled = given.has('from') || given.has('until') || given.has('every')
   return {
     values,
-    schedule: isScheduled ? { from: Number(values.from), every: Number(values.every) } : undefined,
+    schedule: isScheduled
+      ? { from: Number(values.from), until: Number(values.until), every: Number(values.every) }
+      : undefined,
     claim: given.has('claim') || 'claim' in row.parameters ? (values.claim as Claim) : undefined,
     rushMs: given.has('rush') ? Number(values.rush) : undefined,
     written: Object.entries(all).flatMap(([name, { default: byDefault }]) =>

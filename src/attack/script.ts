@@ -15,13 +15,14 @@
  * are copies, so it cannot change the memory of other members.
  */
 
-import type { Clock, Mesh, PeerId, Tag, TagPattern } from '../mesh/mesh.ts'
+import type { Clock, Mesh, Milliseconds, PeerId, Tag, TagPattern } from '../mesh/mesh.ts'
 import type { Offer } from '../mesh/outbox.ts'
 import { wrapMesh } from '../mesh/wrap-mesh.ts'
 import { Channel, untilAborted } from '../util/channel.ts'
 import { lazy } from '../util/lazy.ts'
 import type { Random } from '../util/prng.ts'
 import { loadBytes } from '../util/stored-data.ts'
+import type { AttackedRule, VectorAttack } from './vector-attack.ts'
 
 /** The function that controls attackers. It must return when `world.signal` aborts, and may return earlier. */
 export type Script = (world: AdversaryWorld) => Promise<void>
@@ -42,6 +43,25 @@ export interface AdversaryWorld {
   intents(): AsyncIterable<IntendedMessage>
   /** Yields the messages that honest members publish to all under matching tags, from the beginning of the run. */
   overhear(pattern: TagPattern): AsyncIterable<OverheardMessage>
+  /**
+   * For `forgingScript`: hands the attackers over to an attack on vectors, and ends their intents. Returns false and
+   * does nothing unless the protocol encodes its updates, and the attackers have not sent one yet.
+   */
+  readonly forgeVectors?: ((options: ForgingOptions) => boolean) | undefined
+}
+
+export interface ForgingOptions {
+  /** Creates the function that forges vectors. Called once for each phase. */
+  readonly forge: () => VectorAttack
+  /**
+   * How long the attackers collect honest vectors before they forge theirs, counted from the first arrival. Must be
+   * well below the honest members' deadline, or the forged vector comes too late.
+   */
+  readonly rushMs: Milliseconds
+  /** The rule that honest members apply in a phase. */
+  readonly aggregateOf: (phase: string) => AttackedRule
+  /** The tags under which to forge vectors. @default all tags of kind `value` */
+  readonly pattern?: TagPattern
 }
 
 /**
@@ -110,6 +130,9 @@ export interface ScriptOptions {
   readonly overhear?: AdversaryWorld['overhear']
   /** Disconnects or reconnects an attacker. Without it, an attacker that leaves stays connected but is silent. */
   readonly setPresent?: (attacker: PeerId, isPresent: boolean) => void
+  /** Called for each message that the script overhears. */
+  readonly onOverheard?: (tag: Tag, from: PeerId) => void
+  readonly forgeVectors?: AdversaryWorld['forgeVectors']
 }
 
 export interface RunningScript {
@@ -141,7 +164,8 @@ export function runScript(
     // A signal of its own for the script, which could otherwise dispatch events on the original signal.
     signal: AbortSignal.any([signal]),
     intents: () => untilAborted(intents, signal, () => {}),
-    overhear: (pattern) => onlyHonest(overhear(pattern), colluders),
+    overhear: (pattern) => onlyHonest(overhear(pattern), options),
+    ...(options.forgeVectors && { forgeVectors: options.forgeVectors }),
   }
   return { meshes: created.map(({ mesh }) => mesh), done: script(world) }
 }
@@ -258,10 +282,11 @@ function clockOf(clock: Clock): ScriptClock {
 
 async function* onlyHonest(
   messages: AsyncIterable<OverheardMessage>,
-  colluders: ReadonlySet<PeerId>,
+  { colluders, onOverheard }: ScriptOptions,
 ): AsyncGenerator<OverheardMessage, void> {
   for await (const { from, tag, payload } of messages) {
     if (colluders.has(from)) continue
+    onOverheard?.(tag, from)
     const copy = lazy(() => new Uint8Array(payload))
     yield {
       from,

@@ -1,8 +1,20 @@
 /** The types of attacks on vectors, and the arithmetic that these attacks share. */
 import type { Random } from '../util/prng.ts'
 
+/** The point of the run at which an attacker forges a vector. */
+export interface RoundFacts {
+  /** The round, counted from 1. Under local steps, an agreement on models has the number of the next round. */
+  readonly round: number
+  /** The number of the run's last training round. */
+  readonly rounds: number
+  /** `gradient` for a training update, which members subtract from their model; `model` for a whole model. */
+  readonly phase: string
+  /** The attacker's model. Under local steps it is the swarm's model from before the round. */
+  readonly model: Float32Array
+}
+
 /** The information available to an attacker when it forges a vector. Attacks must not modify it. */
-export interface AttackView {
+export interface AttackView extends Partial<RoundFacts> {
   /**
    * The honest vectors that the attacker has received in this round, sorted by peer id. If no vector has arrived, the
    * list contains only `own`.
@@ -77,9 +89,12 @@ export function roundingAggregate(
 
 /**
  * Returns the vector that an attacker sends instead of its own. The result depends only on `view`, except for attacks
- * that learn from round to round and keep state in their closure.
+ * that learn from round to round. Those must come from an `AttackFactory`.
  */
 export type VectorAttack = (view: AttackView) => Float32Array
+
+/** Creates an attack with fresh state in its closure. Called once for each run, attacker and phase. */
+export type AttackFactory = () => (view: AttackView & RoundFacts) => Float32Array
 
 /**
  * Returns the forged vector that the attacker sends to one recipient. `recipientVector` is the honest vector that this

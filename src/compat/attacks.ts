@@ -1,9 +1,11 @@
 /** Attacks in their old shape. They keep today's shape too, because `medoid simulate` finds them in scenario files. */
+
 import type { AttackConditions } from '../attack/attack-conditions.ts'
 import type { AttackContext, SharedVectors } from '../attack/attack-context.ts'
-import { type ForgingOptions, forgingScript } from '../attack/forging-script.ts'
+import { forgingScript } from '../attack/forging-script.ts'
 import { ownAdversary, ownAttack } from '../attack/own-attack.ts'
 import { type Attack, parseAttack } from '../attack/parse-attack.ts'
+import type { ForgingOptions } from '../attack/script.ts'
 import type { AttackView, VectorAttack } from '../attack/vector-attack.ts'
 import type { PeerId } from '../mesh/mesh.ts'
 import { type Changed, type Renamed, renamed, twoWay } from './adapt.ts'

@@ -5,8 +5,10 @@
  * bytes do not depend on which run ended first. If a run has several lines, the rewritten file keeps only the last.
  * Results of other scenarios stay in the file.
  */
+
 import { appendFile, open, readFile } from 'node:fs/promises'
 import * as z from 'zod'
+import { type AttackCounts, attackCounts } from '../attack/attack-log.ts'
 import { writeFileAtomic } from '../util/write-file.ts'
 import { scenarioError } from './errors.ts'
 import type { MeasuredContraction, WorkCounts } from './run-measurements.ts'
@@ -77,6 +79,16 @@ export interface RunResult {
   readonly traceHash: string | null
   /** The largest epsilon that an honest member has spent. Absent without `privacy`, and for a refused run. */
   readonly epsilon?: number
+  /** What each attacker did. Absent without attackers. */
+  readonly attackers?: readonly AttackerResult[]
+}
+
+export interface AttackerResult extends AttackCounts {
+  /** The attacker's index in the member list. */
+  readonly member: number
+  readonly attack: string
+  /** Why the run may say nothing about this attack: ATTACK_DID_NOTHING, ATTACK_BLIND. */
+  readonly warnings: readonly string[]
 }
 
 export interface Measurement {
@@ -160,6 +172,9 @@ const fields = z.strictObject({
   virtualMs: z.number(),
   traceHash: z.string().nullable(),
   epsilon: z.number().exactOptional(),
+  attackers: z
+    .array(attackCounts.extend({ member: z.int(), attack: z.string(), warnings: z.array(z.string()) }))
+    .exactOptional(),
 }) satisfies z.ZodType<RunResult>
 
 /** The schema of one line in the results file, for the current format version. */

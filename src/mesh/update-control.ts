@@ -3,6 +3,8 @@ import type { PeerId, Step } from './mesh.ts'
 /** What an attack can learn and change about updates, besides their vectors. */
 export interface UpdateControl {
   readonly weighsSizes: boolean
+  /** Returns a copy of the model from which the current round's vectors are measured. */
+  model?(): Float32Array
   /** Returns the size that the rule gives to `peer` in `step`, as far as the attacker knows it; otherwise 0. */
   sizeOf(peer: PeerId, step: Step): number
   /** Sets the size that the attacker claims to each of the other members, counted from 0. Undefined is the true size. */

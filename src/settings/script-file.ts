@@ -1,17 +1,20 @@
 /**
  * Loads user-written modules: TypeScript or JavaScript files that export an adversary script or an aggregation rule.
  */
+
 import { readFile } from 'node:fs/promises'
 import { basename, extname } from 'node:path'
 import { attackError } from '../attack/errors.ts'
 import { withFormerNames } from '../attack/former-names.ts'
-import { ownAdversary } from '../attack/own-attack.ts'
+import { ownAdversary, ownAttack } from '../attack/own-attack.ts'
 import type { Attack } from '../attack/parse-attack.ts'
 import type { Script } from '../attack/script.ts'
+import type { AttackFactory } from '../attack/vector-attack.ts'
 import { garError } from '../gar/errors.ts'
 import { ownRule, type VectorFunction } from '../gar/own-rule.ts'
 import type { ReadyRule } from '../gar/pipeline.ts'
 import { importModule, isModulePath } from '../util/module-file.ts'
+import { reasonWithLine } from '../util/user-error.ts'
 
 export interface ScriptFile {
   /** The attack that the script defines. Its name is the name of the file without the extension. */
@@ -29,20 +32,38 @@ export interface RuleFile {
 
 /** Whether `text` is the path of a module, rather than the text of an attack or a rule. */
 export function isScriptPath(text: unknown): text is string {
-  return typeof text === 'string' && isModulePath(text)
+  return typeof text === 'string' && isModulePath(splitParameters(text).path)
+}
+
+/** Splits `./attack.ts:from=10` after the path. */
+function splitParameters(text: string): { readonly path: string; readonly parameters: string } {
+  const [, path = text, parameters = ''] = /^(.+\.m?[jt]s):(\w+=[\w=,]*)$/.exec(text) ?? []
+  return { path, parameters }
 }
 
 /**
- * Reads an attack script from a module: its export `script`, or else its default export.
+ * Reads an attack from a module. Its export `script`, or else its default export, is a script. Without one, its export
+ * `attack` must be an `AttackFactory`, or a result of `ownAttack` or `ownAdversary`.
  *
- * @throws ATTACK_SCRIPT_UNREADABLE, ATTACK_NO_SCRIPT
+ * @param text the path, which for a factory may have parameters: `./attack.ts:from=10`
+ * @throws ATTACK_SCRIPT_UNREADABLE, ATTACK_NO_SCRIPT, ATTACK_BAD_PARAMETER, ATTACK_BAD_VALUE
  */
-export async function readScriptFile(path: string): Promise<ScriptFile> {
-  const { source, exported } = await loadModule(path, 'script', (reason, cause) =>
+export async function readScriptFile(text: string): Promise<ScriptFile> {
+  const { path, parameters } = splitParameters(text)
+  const { source, exported, exports } = await loadModule(path, 'script', (reason, cause) =>
     attackError({ code: 'ATTACK_SCRIPT_UNREADABLE', path, reason }, { cause }),
   )
-  if (!isScript(exported)) throw attackError({ code: 'ATTACK_NO_SCRIPT', path })
-  return { attack: ownAdversary(nameOf(path), withFormerNames(exported, source)), source }
+  const name = nameOf(path)
+  const { attack = exported } = exports
+  if (parameters !== '' && (isScript(exported) || isAttack(attack)))
+    throw attackError({ code: 'ATTACK_BAD_PARAMETER', attack: name, parameter: parameters, known: [] })
+  if (isScript(exported)) {
+    const options = { decoded: exports.decoded === true }
+    return { attack: ownAdversary(name, withFormerNames(exported, source), options), source }
+  }
+  if (isAttack(attack)) return { attack, source }
+  if (typeof attack !== 'function') throw attackError({ code: 'ATTACK_NO_SCRIPT', path })
+  return { attack: ownAttack({ name, create: attack as AttackFactory, parameters }), source }
 }
 
 /**
@@ -76,9 +97,9 @@ async function loadModule(path: string, name: string, unreadable: (reason: strin
   try {
     const source = await readFile(path, 'utf8')
     const exports = await importModule(path)
-    return { source, exported: exports[name] ?? exports.default }
+    return { source, exports, exported: exports[name] ?? exports.default }
   } catch (cause) {
-    throw unreadable(cause instanceof Error ? cause.message : String(cause), cause)
+    throw unreadable(reasonWithLine(cause), cause)
   }
 }
 
@@ -88,6 +109,10 @@ function nameOf(path: string): string {
 
 function isScript(value: unknown): value is Script {
   return typeof value === 'function'
+}
+
+function isAttack(value: unknown): value is Attack {
+  return typeof value === 'object' && value !== null && 'wrapMesh' in value && 'text' in value
 }
 
 function isVectorFunction(value: unknown): value is VectorFunction {

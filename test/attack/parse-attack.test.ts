@@ -34,7 +34,7 @@ test('only attacks on data have a poison', () => {
 const mistakes: readonly [text: string, code: string, message: RegExp][] = [
   ['ipn', 'ATTACK_UNKNOWN', /"ipn" is not a known attack.*sign-flip/],
   ['toString', 'ATTACK_UNKNOWN', /is not a known attack/],
-  ['ipm:eps=1', 'ATTACK_BAD_PARAMETER', /ipm has no parameter "eps"\. .*tau, from, every/],
+  ['ipm:eps=1', 'ATTACK_BAD_PARAMETER', /ipm has no parameter "eps"\. .*tau, from, until, every/],
   ['ipm:tau=1,tau=2', 'ATTACK_BAD_PARAMETER', /got the parameter tau twice/],
   ['label-flip:from=2', 'ATTACK_BAD_PARAMETER', /label-flip has no parameter "from"\. .*: claim\./],
   [

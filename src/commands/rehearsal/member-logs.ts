@@ -46,7 +46,7 @@ export class MemberLogs {
   }
 
   /** Takes a line from the stderr of a member's daemon. */
-  add({ number }: Named, line: string): void {
+  add({ number, attack }: Named, line: string): void {
     const { output, error, failures } = this.#logOf(number)
     const entry = logLine.safeParse(parseJson(line)).data
     if (entry === undefined) {
@@ -57,6 +57,8 @@ export class MemberLogs {
     if (msg === 'trained') failures.length = 0
     if (level === 'info' && msg.startsWith('trainer: ')) output.push(msg.slice('trainer: '.length))
     if (level !== 'warn' && level !== 'error') return
+    // Honest members may finish without an attacker, which then misses them. They report a real stall themselves.
+    if (attack !== undefined && code === 'DAEMON_STALLED') return
     const details = Object.entries(fields).map(([name, value]) => `${name}=${value}`)
     const isStaged = this.#members.some(({ peer, attack }) => attack && msg.includes(peer))
     const words = [...(code === undefined ? [] : [`${code}:`]), isStaged ? asStaged(msg) : msg, ...details]

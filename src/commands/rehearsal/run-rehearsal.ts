@@ -130,10 +130,12 @@ export async function runRehearsal(
 async function poisonsOf({ attacks, trainer }: Rehearsal): Promise<Poison[]> {
   const poisons: Poison[] = []
   for (const text of new Set(attacks)) {
-    const { poison, forge } = isScriptPath(text) ? (await readScriptFile(text)).attack : parseAttack(text)
+    const { poison, forgeAtLearner } = isScriptPath(text)
+      ? (await readScriptFile(text)).attack
+      : parseAttack(text)
     if (poison === undefined) continue
     if (trainer === undefined) poisons.push(poison)
-    else if (forge === undefined)
+    else if (forgeAtLearner === undefined)
       throw commandError({
         ...{ code: 'COMMAND_BAD_OPTION', option: '--attack', value: text },
         allowed: 'an attack on messages, such as sign-flip or alie',

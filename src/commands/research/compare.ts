@@ -8,7 +8,7 @@ import {
   referenceAttack,
 } from '../../lab/report/comparison.ts'
 import { drawComparison } from '../../lab/report/comparison-pictures.ts'
-import { curvesCsv, summarise, summaryCsv } from '../../lab/report/summary.ts'
+import { attackWarningLines, curvesCsv, summarise, summaryCsv } from '../../lab/report/summary.ts'
 import { readScenarioFile } from '../../lab/scenario/scenario-file.ts'
 import { formatBytes } from '../../util/format.ts'
 import { alignColumns } from '../shared/terminal.ts'
@@ -27,7 +27,10 @@ export async function compare(flags: CompareFlags, surroundings: SimulateContext
 }
 
 export const comparisonPresentation: Presentation = {
-  lines: (scenario, results) => comparisonLines(compareSystems(scenario, results)),
+  lines: (scenario, results) => [
+    ...comparisonLines(compareSystems(scenario, results)),
+    ...attackWarningLines(results),
+  ],
   async files(scenario, results) {
     const points = compareSystems(scenario, results)
     const pictures = await drawComparison(scenario, points)

@@ -1,4 +1,5 @@
 /** `medoid simulate`: runs every arm of a scenario with every seed, and shows the results in tables and pictures. */
+
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import {
@@ -8,7 +9,7 @@ import {
   relabelResult,
   selectRuns,
 } from '../../lab/report/runs.ts'
-import { summarise } from '../../lab/report/summary.ts'
+import { attackWarningLines, summarise } from '../../lab/report/summary.ts'
 import type { CurvePoint, RunResult } from '../../lab/results.ts'
 import { type JournalLine, readJournal } from '../../lab/results.ts'
 import type { Scenario } from '../../lab/scenario/scenario.ts'
@@ -75,7 +76,10 @@ export interface Presentation {
 }
 
 const asSweep: Presentation = {
-  lines: (scenario, results) => summaryTable(summarise(scenario, results)),
+  lines: (scenario, results) => [
+    ...summaryTable(summarise(scenario, results)),
+    ...attackWarningLines(results),
+  ],
   files: sweepFiles,
   json: (scenario, results) => ({ name: scenario.name, arms: summarise(scenario, results) }),
 }

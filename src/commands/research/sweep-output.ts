@@ -109,6 +109,8 @@ export function summaryTable(summaries: readonly ArmSummary[]): string[] {
     'honest spread',
     ...left,
     'steps',
+    'forged',
+    'honest seen',
     'unproven',
     '',
   ]
@@ -124,6 +126,8 @@ export function summaryTable(summaries: readonly ArmSummary[]): string[] {
     describeContraction(row.contraction.gradient),
     describeContraction(row.contraction.model),
     `${row.steps}`,
+    row.attackCounts ? `${row.attackCounts.forged} of ${row.attackCounts.updates}` : '',
+    `${row.attackCounts?.honestSeen ?? ''}`,
     row.standing === 'proven' && row.unprovenRounds > 0 ? `${row.unprovenRounds} rounds` : '',
     notesOf(row),
   ])

@@ -6,10 +6,9 @@
  */
 
 import { requireEffect } from '../../attack/attack-conditions.ts'
-import { type AttackContext, rankOf } from '../../attack/attack-context.ts'
-import { forgingLearner } from '../../attack/forging.ts'
+import type { AttackContext } from '../../attack/attack-context.ts'
 import type { Attack } from '../../attack/parse-attack.ts'
-import { runScript, type Script } from '../../attack/script.ts'
+import { createAttackLog, StagedAttacker } from '../../attack/staged-attacker.ts'
 import { attackedRule } from '../../attack/vector-attack.ts'
 import { withLeeway } from '../../gar/leeway.ts'
 import { fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
@@ -17,6 +16,7 @@ import type { Mesh, PeerId } from '../../mesh/mesh.ts'
 import { type Learner, wrapLearner } from '../../model/learner.ts'
 import { attackConditionsFor } from '../../protocols/attack-conditions.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
+import type { StatusTracker } from '../status/status-tracker.ts'
 import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
 
 export interface AttackChoice {
@@ -35,7 +35,9 @@ export interface MeshAndLearner {
 export interface AttackerOptions {
   readonly swarm: ResolvedSwarm
   readonly cleanup: Cleanup
-  /** Called with the error if the attack is a script and that script fails. */
+  /** Reports the attack's counts, and tells the attacker for whom its own protocol code still waits. */
+  readonly tracker?: Pick<StatusTracker, 'attack' | 'status'>
+  /** Called with the error if a user's attack fails. */
   readonly fail: (error: Error) => void
 }
 
@@ -47,35 +49,51 @@ export interface AttackerOptions {
 export function wrapForAttack(
   { kind, colluders }: AttackChoice,
   honest: MeshAndLearner,
-  { swarm, cleanup, fail }: AttackerOptions,
+  { swarm, cleanup, tracker, fail }: AttackerOptions,
 ): MeshAndLearner {
   const { mesh } = honest
   const role = mesh.members.find(({ peer }) => peer === mesh.self)?.role ?? ''
   requireEffect(kind, attackConditionsFor(swarm.protocol, role, swarm.plan))
-  const context = attackContext(new Set([mesh.self, ...colluders]), swarm)
-  if (kind.script === undefined) return forge(kind, honest, context, swarm)
+  const { protocol, plan } = swarm
   const end = new AbortController()
+  const { signal } = end
   cleanup.add(() => end.abort())
-  return { ...honest, mesh: runScriptOn(mesh, kind.script, context, end.signal, fail) }
+  // The counts go on under a new roster.
+  const log = tracker?.attack?.log ?? createAttackLog(protocol)
+  if (tracker !== undefined) tracker.attack = { kind, log }
+  const context = {
+    ...attackContext(new Set([mesh.self, ...colluders]), swarm),
+    keepsWaiting: tracker && whileOthersTrain(tracker, signal),
+    log,
+    fail,
+  }
+  const decoder = protocol.attackedVectors?.(mesh, plan)
+  const attacker = new StagedAttacker(mesh, { attack: kind, protocol, context, decoder })
+  if (kind.script !== undefined)
+    StagedAttacker.runScript(kind.script, [attacker], { colluders: context.colluders, signal }).catch(fail)
+  const learner = attacker.learner(honest.learner)
+  return { mesh: attacker.mesh, learner: decoder ? wrapLearner(learner, decoder.observe(learner)) : learner }
 }
 
-/** Starts an attack script, which runs until `signal` aborts. Returns the mesh that the script controls. */
-function runScriptOn(
-  mesh: Mesh,
-  script: Script,
-  { colluders }: AttackContext,
+/** Lets an attacker wait for honest members that train longer than it does, without being late or blocking the swarm. */
+function whileOthersTrain(
+  tracker: Pick<StatusTracker, 'status'>,
   signal: AbortSignal,
-  fail: (error: Error) => void,
-): Mesh {
-  const { meshes, done } = runScript(script, [mesh], { colluders, signal })
-  done.catch(fail)
-  return meshes[0] ?? mesh
+): AttackContext['keepsWaiting'] {
+  return (tag, missing, received) => {
+    if (signal.aborted) return false
+    const { swarm, step, members, waitingFor, stalled } = tracker.status()
+    // With n - f vectors, the honest members start their deadline for the attacker.
+    if (step >= tag.step || received >= swarm.n - swarm.f) return false
+    // The missing members may never send, and the others may need the attacker for their quorum.
+    if (stalled && received > 0) return false
+    return members.some(
+      ({ peer, connected }) => connected && missing.includes(peer) && waitingFor.includes(peer),
+    )
+  }
 }
 
-function attackContext(
-  colluders: ReadonlySet<PeerId>,
-  { settings, protocol, plan }: ResolvedSwarm,
-): AttackContext {
+function attackContext(colluders: ReadonlySet<PeerId>, { settings, plan }: ResolvedSwarm): AttackContext {
   const { n, tables } = plan
   const rule = tables ? { ...plan.rule, aggregate: withLeeway(plan.rule, { tables, n }) } : plan.rule
   return {
@@ -83,33 +101,8 @@ function attackContext(
     // How long the attacker waits for honest vectors before it sends its own. It must still meet the honest
     // members' deadline.
     rushMs: Math.min(1000, fixedDeadlineMs(settings.synchrony.deadlineMs) / 4),
-    ...(protocol.forgesAtLearner && { isAttacked: ({ kind }) => kind !== 'word' }),
+    rounds: settings.training.steps,
+    evaluators: plan.evaluators,
     aggregateOf: (phase) => attackedRule(phase === 'gradient' ? rule : plan.modelRule, plan.f),
   }
-}
-
-function forge(
-  kind: Attack,
-  { mesh, learner }: MeshAndLearner,
-  context: AttackContext,
-  { protocol, plan }: ResolvedSwarm,
-): MeshAndLearner {
-  const plain = protocol.attackedVectors?.(mesh, plan)
-  if (plain !== undefined)
-    return {
-      mesh: plain.wrapMesh((mesh, updates) => kind.wrapMesh(mesh, { ...context, updates })),
-      learner: wrapLearner(learner, plain.observe(learner)),
-    }
-  const forgingMesh = kind.wrapMesh(mesh, context)
-  const forgeVector = protocol.forgesAtLearner ? kind.forgeAtLearner : undefined
-  if (forgeVector === undefined) return { mesh: forgingMesh, learner }
-  const { colluders } = context
-  const knowledge = {
-    isAttacking: forgingMesh.isAttacking,
-    attackers: colluders.size,
-    rank: rankOf(mesh.self, colluders),
-    aggregate: context.aggregateOf('gradient'),
-    random: mesh.random,
-  }
-  return { mesh: forgingMesh, learner: forgingLearner(learner, forgeVector(), knowledge) }
 }

@@ -1,5 +1,8 @@
 /** Collects the state of a daemon's run, for `medoid status`, the progress line and the final report. */
+
 import type { AgreementReport, Progress, StepReport } from '../../agreement/step-report.ts'
+import { type AttackLog, attackWarnings } from '../../attack/attack-log.ts'
+import type { Attack } from '../../attack/parse-attack.ts'
 import type { Member, PeerId, Step } from '../../mesh/mesh.ts'
 import type { Patience } from '../../mesh/patience.ts'
 import type { Evaluation } from '../../model/learner.ts'
@@ -50,6 +53,8 @@ export class StatusTracker {
   /** Returns the vote on an early end. */
   ending: () => DaemonStatus['ending'] = () => undefined
   warnings: () => NonNullable<DaemonStatus['warnings']> = () => []
+  /** The attack that this peer runs, once it trains. */
+  attack: { readonly kind: Attack; readonly log: AttackLog } | undefined
   readonly histories: MemberHistories
   readonly findings: Findings
   #facts: RunFacts
@@ -277,7 +282,7 @@ export class StatusTracker {
     const roster = this.#roster()
     const record = this.#record()
     const former = Array.from(this.#former, ([peer, one]) => ({ peer, ...one, ...this.histories.of(peer) }))
-    const warnings = this.warnings()
+    const warnings = [...this.warnings(), ...this.#attackWarnings()]
     const ending = this.ending()
     const influences = this.#influencesByPeer()
     const bytes = this.#sources.bytesByPeer?.()
@@ -289,6 +294,7 @@ export class StatusTracker {
       ...(this.#members.size === 0 ? {} : { role: this.role }),
       ...(names?.size ? { names: Object.fromEntries(names) } : {}),
       ...(privacy && { privacy }),
+      ...(this.attack && { attackCounts: this.attack.log.counts }),
       ...(leadMetric && { leadMetric }),
       pid: process.pid,
       addresses: [...this.#sources.addresses()],
@@ -385,6 +391,14 @@ export class StatusTracker {
       ...(waitedMs !== undefined && { waitedMs: Math.round(waitedMs) }),
       ...(patienceVoteMs !== undefined && { patienceVoteMs }),
     }
+  }
+
+  #attackWarnings(): NonNullable<DaemonStatus['warnings']> {
+    if (this.attack === undefined || !this.isDone) return []
+    return attackWarnings(this.attack.kind, this.attack.log.counts).map(({ code, message }) => ({
+      code,
+      message,
+    }))
   }
 
   #votedPatience(): Pick<DaemonStatus, 'patience'> {

@@ -2,7 +2,9 @@
  * The status of a daemon, and its report at the end of a run. The control socket and `medoid status --json`
  * return the status.
  */
+
 import * as z from 'zod'
+import { attackCounts } from '../../attack/attack-log.ts'
 import { missCauses } from '../../util/format.ts'
 import type { KeptRound } from '../state/best-round.ts'
 
@@ -136,6 +138,8 @@ const currentStatus = z.object({
   outsideProof: z.boolean(),
   /** The attack that this peer runs. Absent for an honest peer. */
   attack: z.string().optional(),
+  /** What the attack has done in this process. */
+  attackCounts: attackCounts.optional(),
   /** What this member has spent. Absent if the swarm is not private. */
   privacy: privacy.optional(),
   /** The engine that computes the gradients. */

@@ -122,7 +122,7 @@ export function relabelResult(
   // The keys have a fixed order, so that a new result and a result from the journal give the same bytes.
   const { outcome, sentence, standing, final, curve } = result
   const { steps, unprovenRounds, fallbackRounds, refusedSteps, contraction } = result
-  const { work, virtualMs, traceHash, epsilon } = result
+  const { work, virtualMs, traceHash, epsilon, attackers } = result
   return {
     digest,
     arm: arm.number,
@@ -142,5 +142,6 @@ export function relabelResult(
     virtualMs,
     traceHash,
     ...(epsilon !== undefined && { epsilon }),
+    ...(attackers && { attackers }),
   }
 }

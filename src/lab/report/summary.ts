@@ -1,4 +1,5 @@
 /** Summarises the results of each arm over its seeds, as data and as CSV. */
+import type { AttackCounts } from '../../attack/attack-log.ts'
 import type { CurvePoint, RunOutcome, RunResult } from '../results.ts'
 import type { MeasuredContraction, WorkCounts } from '../run-measurements.ts'
 import type { Arm, Scenario } from '../scenario/scenario.ts'
@@ -31,6 +32,8 @@ export interface ArmSummary {
   readonly backdoorSuccess?: MeanMinMax
   /** The largest epsilon that an honest member has spent in a run. Absent without `privacy`. */
   readonly epsilon?: number
+  /** What the attackers did, summed over them and over the seeds. Absent without attackers. */
+  readonly attackCounts?: AttackCounts
   /** Smallest number of steps that a run of the arm completed. */
   readonly steps: number
   readonly unprovenRounds: number
@@ -68,6 +71,7 @@ function summaryOf({ number, label }: Arm, results: readonly RunResult[]): ArmSu
     results.reduce((total, result) => total + result[figure], 0)
   const backdoorSuccess = rangeOf(results.flatMap(({ final }) => final?.backdoorSuccess ?? [null]))
   const epsilons = results.flatMap(({ epsilon }) => epsilon ?? [])
+  const attackCounts = sumOfCounts(results.flatMap(({ attackers = [] }) => attackers))
   return {
     arm: number,
     label,
@@ -80,6 +84,7 @@ function summaryOf({ number, label }: Arm, results: readonly RunResult[]): ArmSu
     spread: over('spread'),
     ...(backdoorSuccess && { backdoorSuccess }),
     ...(epsilons.length > 0 && { epsilon: Math.max(...epsilons) }),
+    ...(attackCounts && { attackCounts }),
     steps: Math.min(...results.map(({ steps }) => steps)),
     unprovenRounds: sum('unprovenRounds'),
     fallbackRounds: sum('fallbackRounds'),
@@ -89,6 +94,28 @@ function summaryOf({ number, label }: Arm, results: readonly RunResult[]): ArmSu
     virtualMs:
       rangeOf(results.map(({ virtualMs, work }) => (work === null ? null : virtualMs)))?.mean ?? null,
   }
+}
+
+function sumOfCounts(all: readonly AttackCounts[]): AttackCounts | undefined {
+  if (all.length === 0) return undefined
+  const sum = (figure: keyof AttackCounts) => all.reduce((total, counts) => total + counts[figure], 0)
+  return {
+    updates: sum('updates'),
+    forged: sum('forged'),
+    withheld: sum('withheld'),
+    honestSeen: sum('honestSeen'),
+    blind: sum('blind'),
+  }
+}
+
+/** Returns a line for each arm whose attack did nothing or was blind in a complete run. */
+export function attackWarningLines(results: readonly RunResult[]): string[] {
+  const lines = results
+    .filter(({ outcome }) => outcome === 'done')
+    .flatMap(({ arm, attackers = [] }) =>
+      attackers.flatMap(({ warnings }) => warnings.map((text) => `warning: arm ${arm}: ${text}`)),
+    )
+  return [...new Set(lines)]
 }
 
 function contractionOf(

@@ -152,5 +152,5 @@ function attackerOptions({
     rushMs: fixedDeadlineMs(synchrony.deadlineMs) / 2,
     aggregateOf: (phase) => attackedRule(phase === 'gradient' ? rules.rule : rules.modelRule, f),
   })
-  return { adversary: { attackers: [...attacks.keys()], script, idle: true } }
+  return { adversary: { attackers: [...attacks.keys()], script, name: first.text, idle: true } }
 }

@@ -3,24 +3,27 @@
  * or learner forges the vectors. Alternatively, a script controls a group of attackers.
  */
 import type { AgreementRule } from '../../agreement/rule.ts'
-import { type AttackContext, rankOf, SharedVectors } from '../../attack/attack-context.ts'
-import { forgingLearner } from '../../attack/forging.ts'
-import type { Attack, AttackingMesh } from '../../attack/parse-attack.ts'
-import { runScript, type Script } from '../../attack/script.ts'
+import { type AttackContext, SharedVectors } from '../../attack/attack-context.ts'
+import { attackWarnings } from '../../attack/attack-log.ts'
+import type { Attack } from '../../attack/parse-attack.ts'
+import type { Script } from '../../attack/script.ts'
+import { createAttackLog, StagedAttacker } from '../../attack/staged-attacker.ts'
 import { attackedRule } from '../../attack/vector-attack.ts'
 import type { Mesh, Milliseconds, PeerId } from '../../mesh/mesh.ts'
-import type { UpdateControl } from '../../mesh/update-control.ts'
 import type { Learner } from '../../model/learner.ts'
 import { wrapLearner } from '../../model/learner.ts'
 import type { Protocol, ProtocolPlan } from '../../protocols/protocol.ts'
 import { wiretap } from '../../sim/wiretap.ts'
 import type { SimWorld } from '../../sim/world.ts'
+import type { AttackerResult } from '../results.ts'
 
 /** Attackers that one script controls. */
 export interface Adversary {
   /** The attackers' indices in the member list. */
   readonly attackers: readonly number[]
   readonly script: Script
+  /** The name in reports. @default script */
+  readonly name?: string
   /**
    * True if only the script runs, and the attackers neither train nor run the protocol. This is faster, and enough for
    * scripts that only forge vectors.
@@ -32,6 +35,7 @@ export interface SimulatedAttackerOptions {
   readonly protocol: Protocol
   readonly plan: ProtocolPlan
   readonly f: number
+  readonly steps: number
   readonly rule: AgreementRule
   readonly modelRule: AgreementRule
   readonly deadlineMs: Milliseconds
@@ -48,77 +52,80 @@ export interface SimulatedAttackers {
    * needs to observe it or to forge its gradients.
    */
   readonly learner: (position: number, own: Learner) => Learner
-  /** Resolves when all scripts have ended. Rejects if a script fails. */
-  readonly done: Promise<void>
+  /** Rejects if a script or a user's attack fails. */
+  readonly failure: Promise<never>
+  /** Returns what each attacker has done so far. */
+  readonly results: () => AttackerResult[]
 }
 
 export function startAttackers(world: SimWorld, options: SimulatedAttackerOptions): SimulatedAttackers {
   const { meshes, network } = world
-  const { protocol, adversary, attacks, deadlineMs, signal } = options
-  const adversaries = [...(adversary === undefined ? [] : [adversary]), ...adversariesAmong(attacks)]
-  const scripted = adversary?.attackers ?? []
-  const isAttacker = (position: number) => attacks.has(position) || scripted.includes(position)
-  const colluders = new Set<PeerId>(meshes.filter((_, i) => isAttacker(i)).map(({ self }) => self))
+  const { protocol, plan, adversary, deadlineMs, signal } = options
+  const attacks = new Map([...options.attacks, ...(adversary ? attacksOf(adversary) : [])])
+  const colluders = new Set<PeerId>(meshes.filter((_, i) => attacks.has(i)).map(({ self }) => self))
+  const failure = Promise.withResolvers<never>()
   const conspiracy: AttackContext = {
     colluders,
     rushMs: deadlineMs / 2,
+    rounds: options.steps,
     sharedVectors: new SharedVectors(),
     eavesdrop: (pattern, options) => wiretap(network, pattern, options),
-    ...(protocol.forgesAtLearner && { isAttacked: ({ kind }) => kind !== 'word' }),
     aggregateOf: (phase) => attackedRule(phase === 'gradient' ? options.rule : options.modelRule, options.f),
+    fail: failure.reject,
+  }
+  const staged = meshes.map((mesh, position) => {
+    const attack = attacks.get(position)
+    if (attack === undefined) return undefined
+    const isIdle = adversary?.idle && adversary.attackers.includes(position)
+    if (isIdle) network.excludeRecipient(position)
+    const decoder = isIdle ? undefined : protocol.attackedVectors?.(mesh, plan)
+    const context = { ...conspiracy, log: createAttackLog(protocol) }
+    const staging = { attack, protocol, context, decoder }
+    return { ...staging, attacker: new StagedAttacker(mesh, staging) }
+  })
+  for (const { script, attackers } of [
+    ...(adversary ? [adversary] : []),
+    ...adversariesAmong(options.attacks),
+  ]) {
+    const controlled = attackers.flatMap((position) => staged[position]?.attacker ?? [])
+    runAdversary(script, controlled, world, { colluders, signal }).catch(failure.reject)
   }
   const board = new GradientBoard(meshes.length)
-  const plain = new Map(
-    [...attacks.keys()].flatMap((position) => {
-      const vectors = protocol.attackedVectors?.(meshes[position] as Mesh, options.plan)
-      return vectors === undefined ? [] : [[position, vectors]]
-    }),
-  )
-  const learner = (position: number, own: Learner) => {
-    const vectors = plain.get(position)
-    if (vectors !== undefined) return wrapLearner(own, vectors.observe(own))
-    if (!protocol.forgesAtLearner || attacks.size === 0) return own
-    const forge = attacks.get(position)?.forgeAtLearner
-    const mesh = meshes[position]
-    if (forge === undefined || mesh === undefined)
-      return isAttacker(position) ? own : board.watching(position, own)
-    return forgingLearner(own, forge(), {
-      isAttacking: seen[position]?.isAttacking,
-      honest: () => board.newest(),
-      attackers: colluders.size,
-      aggregate: conspiracy.aggregateOf('gradient'),
-      rank: rankOf(mesh.self, colluders),
-      random: mesh.random,
-    })
+  return {
+    meshes: meshes.map((mesh, position) => staged[position]?.attacker.mesh ?? mesh),
+    learner(position, own) {
+      const { attacker, decoder } = staged[position] ?? {}
+      if (attacker === undefined)
+        return protocol.forgesAtLearner && options.attacks.size > 0 ? board.watching(position, own) : own
+      const learner = attacker.learner(own, () => board.newest())
+      return decoder ? wrapLearner(learner, decoder.observe(learner)) : learner
+    },
+    failure: failure.promise,
+    results: () =>
+      staged.flatMap((one, member) => {
+        if (one === undefined) return []
+        const { counts } = one.context.log
+        const warnings = attackWarnings(one.attack, counts).map(({ message }) => message)
+        return { member, attack: one.attack.text, ...counts, warnings }
+      }),
   }
-  const seen: AttackingMesh[] = meshes.map((mesh, i) => {
-    const attack = (mesh: Mesh, updates?: UpdateControl) =>
-      attacks.get(i)?.wrapMesh(mesh, { ...conspiracy, updates }) ?? mesh
-    return plain.get(i)?.wrapMesh(attack) ?? attack(mesh)
-  })
-  const moved = adversaries.map((one) => move(one, world, colluders, signal))
-  for (const { meshes } of moved) for (const [position, mesh] of meshes) seen[position] = mesh
-  return { meshes: seen, learner, done: Promise.all(moved.map(({ done }) => done)).then(() => {}) }
 }
 
-interface Moved {
-  readonly meshes: ReadonlyMap<number, Mesh>
-  readonly done: Promise<void>
+function attacksOf({ attackers, script, name = 'script' }: Adversary): [number, Attack][] {
+  return attackers.map((position) => [position, { name, text: name, script, wrapMesh: (mesh) => mesh }])
 }
 
 /**
  * Runs the script of an adversary. The script controls the attackers and overhears every message that is not private.
  */
-function move(
-  { attackers, script, idle }: Adversary,
+async function runAdversary(
+  script: Script,
+  [first, ...others]: readonly StagedAttacker[],
   { meshes, network }: SimWorld,
-  colluders: ReadonlySet<PeerId>,
-  signal: AbortSignal,
-): Moved {
-  const [first, ...others] = attackers.flatMap((position) => meshes[position] ?? [])
-  if (first === undefined) return { meshes: new Map(), done: Promise.resolve() }
-  if (idle) for (const position of attackers) network.excludeRecipient(position)
-  const played = runScript(script, [first, ...others], {
+  { colluders, signal }: { readonly colluders: ReadonlySet<PeerId>; readonly signal: AbortSignal },
+): Promise<void> {
+  if (first === undefined) return
+  await StagedAttacker.runScript(script, [first, ...others], {
     colluders,
     signal,
     overhear: (pattern) => wiretap(network, pattern, { signal }),
@@ -128,10 +135,6 @@ function move(
           isPresent ? network.connect(attacker, self) : network.disconnect(attacker, self)
     },
   })
-  return {
-    meshes: new Map(attackers.map((position, i) => [position, played.meshes[i] ?? first])),
-    done: played.done,
-  }
 }
 
 /** Groups the attackers by script: one run of a script controls all attackers that use it. */

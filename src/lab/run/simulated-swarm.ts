@@ -4,6 +4,7 @@
  * Attackers either run the normal protocol with altered messages (`attacks`), or follow one script (`adversary`).
  * Servers, if the protocol has any, get the lowest member indices; the members that train follow.
  */
+
 import type { AgreementWait } from '../../agreement/averaging-agreement.ts'
 import type { ProfileOptions } from '../../agreement/profile.ts'
 import type { AgreementRule } from '../../agreement/rule.ts'
@@ -27,6 +28,7 @@ import {
   simulate,
 } from '../../sim/world.ts'
 import { type Crash, excludeCrashing, type Incarnation, runWithCrashes } from '../crashes.ts'
+import type { AttackerResult } from '../results.ts'
 import type { MeasuredContraction } from '../run-measurements.ts'
 import {
   SpreadLog,
@@ -102,6 +104,8 @@ export interface RunCounts {
   readonly virtualMs: Milliseconds
   /** Hash of all deliveries, which is equal for equal runs (sim/trace.ts). */
   readonly traceHash: string
+  /** What each attacker did. Absent without attackers. */
+  readonly attackers?: readonly AttackerResult[]
 }
 
 export interface SimulatedRun extends RunCounts {
@@ -177,7 +181,6 @@ export async function runSimulatedSwarm(options: SimulatedSwarmOptions): Promise
   }
   const attacking = positions.filter((i) => !isHonest(i)).map((position) => live({ position, firstStep: 1 }))
   const attackers = Promise.allSettled(attacking)
-  const failing = played.done.then(() => new Promise<never>(() => {}))
   const honestRuns = runWithCrashes({ world, honest, crashes, newestStep: () => newestStep, run: live })
   const counted = (): RunCounts => ({
     steps: Math.min(...steady.values()),
@@ -187,9 +190,10 @@ export async function runSimulatedSwarm(options: SimulatedSwarmOptions): Promise
     work: work.total(),
     virtualMs: world.clock.now(),
     traceHash: world.trace.hash,
+    ...(attacking.length > 0 && { attackers: played.results() }),
   })
   const done = await world.clock
-    .until(Promise.race([honestRuns, failing]))
+    .until(Promise.race([honestRuns, played.failure]))
     .finally(() => options.onEnd?.(counted()))
   over.abort(new Error('the honest members are done'))
   await attackers

@@ -51,6 +51,7 @@ export class AttackedDifferences implements AttackedVectors {
     this.#format = format
     this.#control = {
       weighsSizes: format.hasSize === true || fixedSizes !== undefined,
+      model: () => this.#model.slice(),
       sizeOf: (peer, step) =>
         (peer === mesh.self && format.hasSize ? this.#claim(step, 0) : undefined) ??
         (fixedSizes ?? this.#sizes).get(peer) ??

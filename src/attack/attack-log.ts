@@ -1,0 +1,149 @@
+/**
+ * Counts what an attacker really did. Without these counts, an attack that never fires makes every rule look robust.
+ *
+ * The log compares the messages that the attacker's protocol code wants to send with those that leave. So it needs no
+ * help from the attack, and treats built-in attacks, users' functions and scripts alike.
+ */
+import * as z from 'zod'
+import type { Mesh, PeerId, Step, Tag } from '../mesh/mesh.ts'
+import { wrapMesh } from '../mesh/wrap-mesh.ts'
+import type { CodedError } from '../util/coded-error.ts'
+import { sha256, toHex } from '../util/digest.ts'
+import { type BytesOrFile, loadBytes } from '../util/stored-data.ts'
+import { attackError } from './errors.ts'
+
+export const attackCounts = z.object({
+  /** The training rounds in which the attacker had an update to send. A closing agreement is no such round. */
+  updates: z.int(),
+  /** The rounds in which it sent something other than its honest update. */
+  forged: z.int(),
+  /** The rounds in which it sent nothing. */
+  withheld: z.int(),
+  /** The honest updates that the attack saw, summed over the rounds. */
+  honestSeen: z.int(),
+  /** The rounds in which the attack waited for honest updates, and got none. */
+  blind: z.int(),
+})
+
+export type AttackCounts = z.infer<typeof attackCounts>
+
+interface Round {
+  /** The digests of the honest payloads, and of those that left. */
+  readonly intended: Set<string>
+  readonly sent: Set<string>
+  /** Undefined if the attack did not ask for honest updates. */
+  seen?: Set<PeerId | number>
+  /** An offer counts as sent, even if nobody asks for it. */
+  isOffered?: boolean
+}
+
+/** Older rounds are reduced to their counts. No mesh accepts a message that is this late. */
+const maxOpenRounds = 2000
+
+export class AttackLog {
+  readonly #isUpdate: (tag: Tag) => boolean
+  readonly #rounds = new Map<Step, Round>()
+  #closed: AttackCounts = { updates: 0, forged: 0, withheld: 0, honestSeen: 0, blind: 0 }
+
+  /** @param isUpdate whether a message carries a member's training */
+  constructor(isUpdate: (tag: Tag) => boolean) {
+    this.#isUpdate = isUpdate
+  }
+
+  get counts(): AttackCounts {
+    return this.#rounds.values().reduce(withRound, this.#closed)
+  }
+
+  /** Returns `attack(mesh)`, and records the messages that enter and leave the attack. */
+  watch(mesh: Mesh, attack: (mesh: Mesh) => Mesh): Mesh {
+    return this.#recording(attack(this.#recording(mesh, 'sent')), 'intended')
+  }
+
+  /** Records that the attack has asked for the honest updates under `tag`, and has got those of `senders`. */
+  saw(tag: Tag, senders: readonly PeerId[]): void {
+    if (!this.#isUpdate(tag)) return
+    const round = this.#round(tag.step)
+    round.seen ??= new Set()
+    for (const sender of senders) round.seen.add(sender)
+  }
+
+  /** Records a gradient that was forged before the protocol encoded it. */
+  addGradient(step: Step, honest: Uint8Array, sent: Uint8Array, honestSeen: number): void {
+    const round = this.#round(step)
+    round.intended.add(digestOf(honest))
+    round.sent.add(digestOf(sent))
+    if (honestSeen > 0) round.seen = new Set(new Array(honestSeen).keys())
+  }
+
+  #recording(mesh: Mesh, side: 'intended' | 'sent'): Mesh {
+    const record = (tag: Tag, payload: BytesOrFile | undefined) => {
+      if (payload?.byteLength) this.#round(tag.step)[side].add(digestOf(loadBytes(payload)))
+    }
+    return wrapMesh(mesh, {
+      publish: (tag, payload, options) => {
+        const isForOthers = options?.to?.some((peer) => peer !== mesh.self) ?? true
+        if (isForOthers && this.#isUpdate(tag)) record(tag, payload)
+        return mesh.publish(tag, payload, options)
+      },
+      offer: (tag, payload) => {
+        if (!this.#isUpdate(tag)) return mesh.offer(tag, payload)
+        if (typeof payload !== 'function') {
+          record(tag, payload)
+          return mesh.offer(tag, payload)
+        }
+        if (side === 'sent') this.#round(tag.step).isOffered = true
+        mesh.offer(tag, (asker) => {
+          const answer = payload(asker)
+          if (asker === mesh.self) return answer
+          if (side === 'sent' && answer === undefined) this.#round(tag.step).isOffered = false
+          record(tag, answer)
+          return answer
+        })
+      },
+    })
+  }
+
+  #round(step: Step): Round {
+    const round = this.#rounds.get(step) ?? { intended: new Set(), sent: new Set() }
+    this.#rounds.set(step, round)
+    for (const [oldStep, old] of this.#rounds) {
+      if (this.#rounds.size <= maxOpenRounds) break
+      this.#closed = withRound(this.#closed, old)
+      this.#rounds.delete(oldStep)
+    }
+    return round
+  }
+}
+
+function digestOf(payload: Uint8Array): string {
+  return toHex(sha256(payload))
+}
+
+function withRound(counts: AttackCounts, { intended, sent, seen, isOffered }: Round): AttackCounts {
+  if (intended.size === 0 && sent.size === 0) return counts
+  return {
+    updates: counts.updates + 1,
+    forged: counts.forged + Number(sent.values().some((digest) => !intended.has(digest))),
+    withheld: counts.withheld + Number(sent.size === 0 && !isOffered),
+    honestSeen: counts.honestSeen + (seen?.size ?? 0),
+    blind: counts.blind + Number(seen?.size === 0),
+  }
+}
+
+/** Returns the reasons why a finished run may say nothing about `attack`. */
+export function attackWarnings(
+  { text: attack, keepsUpdates }: { readonly text: string; readonly keepsUpdates?: boolean },
+  { updates, forged, withheld, blind }: AttackCounts,
+): CodedError[] {
+  const warnings: CodedError[] = []
+  if (forged + withheld === 0 && !keepsUpdates)
+    warnings.push(attackError({ code: 'ATTACK_DID_NOTHING', attack, updates }))
+  if (blind > 0) warnings.push(attackError({ code: 'ATTACK_BLIND', attack, blind, updates }))
+  return warnings
+}
+
+/** Returns the counts in words: `forged 10 of 10 updates, and saw 30 honest ones`. */
+export function describeCounts({ updates, forged, withheld, honestSeen }: AttackCounts): string {
+  const silent = withheld > 0 ? `, withheld ${withheld}` : ''
+  return `forged ${forged} of ${updates} updates${silent}, and saw ${honestSeen} honest ones`
+}

@@ -1,0 +1,156 @@
+/**
+ * Puts an attack between a member's protocol code and its mesh. The daemon and the simulator both use this class, so an
+ * attack sees the same vectors in either.
+ */
+import type { Mesh, Tag } from '../mesh/mesh.ts'
+import { matchesTag } from '../mesh/tag.ts'
+import type { UpdateControl } from '../mesh/update-control.ts'
+import { wrapMesh } from '../mesh/wrap-mesh.ts'
+import type { Learner } from '../model/learner.ts'
+import { type AttackContext, rankOf } from './attack-context.ts'
+import { AttackLog } from './attack-log.ts'
+import { forgingLearner, forgingMesh } from './forging.ts'
+import { namingFailures } from './own-attack.ts'
+import type { Attack, AttackingMesh } from './parse-attack.ts'
+import { type ForgingOptions, runScript, type Script, type ScriptOptions } from './script.ts'
+
+/** The parts of a `Protocol` that decide where an attack applies. */
+interface AttackedProtocol {
+  readonly forgesAtLearner?: boolean
+  readonly localSteps?: number
+}
+
+type Layer = (mesh: Mesh, updates?: UpdateControl) => Mesh
+
+export interface Staging {
+  readonly attack: Attack
+  readonly protocol: AttackedProtocol
+  readonly context: AttackContext & { readonly log: AttackLog }
+  /** Converts between messages and vectors, under a protocol that encodes its updates. */
+  readonly decoder: { wrapMesh(attack: Layer): Mesh } | undefined
+}
+
+const isPayload = ({ kind }: Tag) => kind !== 'word'
+
+export function createAttackLog({ forgesAtLearner, localSteps }: AttackedProtocol): AttackLog {
+  if (forgesAtLearner) return new AttackLog(isPayload)
+  if (localSteps === undefined) return new AttackLog(({ kind }) => kind === 'value')
+  // Under local steps, members exchange whole models only to agree on them. A decoded update has the kind `value`.
+  return new AttackLog(({ phase, kind }) => phase === 'gradient' && ['update', 'value'].includes(kind))
+}
+
+export class StagedAttacker {
+  /** The mesh for the attacker's protocol code. */
+  readonly mesh: Mesh
+  readonly #honest: Mesh
+  readonly #staging: Staging
+  readonly #context: AttackContext
+  /** The updates in the log from earlier rosters. */
+  readonly #earlierUpdates: number
+  #learner: Learner | undefined
+  /** The attack's own mesh, without the decoder and the log. A script sets it when it starts. */
+  #attacking: AttackingMesh
+  /** The mesh on which the attack sends. */
+  #outgoing: Mesh
+  /** Replaces the script's mesh, once the script has called `forgeVectors`. */
+  #forging: Mesh | undefined
+
+  constructor(honest: Mesh, staging: Staging) {
+    const { attack, protocol, context } = staging
+    this.#honest = this.#attacking = this.#outgoing = honest
+    this.#staging = staging
+    this.#earlierUpdates = context.log.counts.updates
+    this.#context = { ...context, ...(protocol.forgesAtLearner && { isAttacked: isPayload }) }
+    const isDecoded = attack.script === undefined || attack.isDecoded === true
+    const staged = this.#stage(isDecoded, (mesh, updates) => {
+      const readModel = async () => updates?.model?.() ?? honest.clock.hold(this.#parameters())
+      this.#outgoing = mesh
+      this.#attacking = attack.wrapMesh(mesh, {
+        ...this.#context,
+        updates,
+        ...(attack.readsModel && { readModel }),
+      })
+      return attack.script === undefined ? this.#attacking : sendingThrough(mesh, () => this.#attacking)
+    })
+    this.mesh = attack.script === undefined ? staged : sendingThrough(staged, () => this.#forging ?? staged)
+  }
+
+  /** Starts a script that controls `attackers`. Rejects if the script fails. */
+  static runScript(
+    script: Script,
+    attackers: readonly [StagedAttacker, ...StagedAttacker[]],
+    options: ScriptOptions,
+  ): Promise<void> {
+    const [first, ...others] = attackers
+    const { meshes, done } = runScript(script, [first.#outgoing, ...others.map((one) => one.#outgoing)], {
+      overhear: (pattern) => first.#honest.listen(pattern, options),
+      ...options,
+      onOverheard(tag, from) {
+        for (const one of attackers) one.#context.log?.saw(tag, [from])
+      },
+      forgeVectors: (forging) => attackers.every((one) => one.#forgeVectors(forging)),
+    })
+    for (const [i, one] of attackers.entries()) one.#attacking = meshes[i] as Mesh
+    return done
+  }
+
+  /**
+   * Returns the learner for the attacker's protocol code.
+   *
+   * @param honest returns the honest members' newest gradients, for protocols whose messages hide them
+   */
+  learner(own: Learner, honest: () => readonly Float32Array[] = () => []): Learner {
+    this.#learner = own
+    const { attack, protocol, context } = this.#staging
+    if (!protocol.forgesAtLearner || attack.forgeAtLearner === undefined) return own
+    const { colluders, rounds, log, fail } = context
+    return forgingLearner(own, attack.forgeAtLearner(), {
+      isAttacking: this.#attacking.isAttacking,
+      honest,
+      attackers: colluders.size,
+      rank: rankOf(this.#honest.self, colluders),
+      aggregate: context.aggregateOf('gradient'),
+      random: this.#honest.random,
+      rounds,
+      log,
+      fail,
+      ...(attack.readsModel && { readModel: () => own.parameters() }),
+    })
+  }
+
+  async #parameters(): Promise<Float32Array> {
+    if (this.#learner === undefined) throw new TypeError('the attacker has no learner yet')
+    return this.#learner.parameters()
+  }
+
+  #stage(isDecoded: boolean, attack: Layer): Mesh {
+    const { decoder, context } = this.#staging
+    const watched: Layer = (mesh, updates) => context.log.watch(mesh, (mesh) => attack(mesh, updates))
+    return isDecoded && decoder ? decoder.wrapMesh(watched) : watched(this.#honest)
+  }
+
+  #forgeVectors({ forge, rushMs, aggregateOf, pattern = {} }: ForgingOptions): boolean {
+    const { attack, decoder } = this.#staging
+    // An update builds on all earlier ones, so the decoder must see the first.
+    if (decoder === undefined || this.#staging.context.log.counts.updates > this.#earlierUpdates) return false
+    // The decoder presents an update as a vector of the phase `gradient`.
+    const vectors = pattern.kind === 'update' ? { ...pattern, phase: 'gradient', kind: 'value' } : pattern
+    this.#forging = this.#stage(true, (mesh, updates) => {
+      const context = { ...this.#context, updates, rushMs, aggregateOf }
+      const forging = forgingMesh(mesh, namingFailures(attack.name, forge), context)
+      return wrapMesh(mesh, {
+        publish: (tag, ...rest) => (matchesTag(vectors, tag) ? forging : mesh).publish(tag, ...rest),
+      })
+    })
+    return true
+  }
+}
+
+/** Returns a mesh that receives from `mesh`, and sends through the mesh that `current` returns at that time. */
+function sendingThrough(mesh: Mesh, current: () => Mesh): Mesh {
+  return wrapMesh(mesh, {
+    publish: (tag, payload, options) => current().publish(tag, payload, options),
+    offer: (tag, payload) => current().offer(tag, payload),
+    advance: (step) => current().advance(step),
+  })
+}
