@@ -44,6 +44,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'gossip',
     'mesh',
     'model',
+    'page',
     'peer',
     'privacy',
     'protocols',

@@ -87,6 +87,11 @@ export class RunRecord implements Disposable {
     return last && Number(last.id)
   }
 
+  /** Returns the last run of a member's swarm, or else the newest run; 0 if there is none. */
+  currentRun(swarm: string | undefined): number {
+    return (swarm === undefined ? this.runs()[0]?.id : this.lastRunOf(swarm)) ?? 0
+  }
+
   #hasEnded(run: number): boolean {
     return this.#database.prepare('SELECT ended_ms FROM runs WHERE id = ?').get(run)?.ended_ms !== null
   }
@@ -98,7 +103,7 @@ export class RunRecord implements Disposable {
   add(run: number, content: RunContent): void {
     const database = this.#database
     const { state, points } = this.#hasEnded(run)
-      ? { state: withLaterResult(this.read(run)?.state, content.state), points: [] }
+      ? { state: withLaterResult(this.stateOf(run), content.state), points: [] }
       : content
     if (state === undefined) return
     const count = database.prepare('SELECT COUNT(*) AS count FROM curves WHERE run = ? AND curve = ?')
@@ -151,10 +156,15 @@ export class RunRecord implements Disposable {
       }))
   }
 
+  stateOf(run: number): RunState | undefined {
+    const found = this.#database.prepare('SELECT state FROM states WHERE run = ?').get(run)
+    return found && JSON.parse(String(found.state))
+  }
+
   /** Returns a run's last state and its curve points, sorted by curve and step. Undefined if there is no such run. */
   read(run: number): RunContent | undefined {
-    const found = this.#database.prepare('SELECT state FROM states WHERE run = ?').get(run)
-    if (found === undefined) return undefined
+    const state = this.stateOf(run)
+    if (state === undefined) return undefined
     const rows = this.#database.prepare('SELECT * FROM curves WHERE run = ? ORDER BY curve, step').all(run)
     const points = rows.map(
       ({ curve, step, time_ms: timeMs, figures }): PlottedPoint => ({
@@ -164,7 +174,7 @@ export class RunRecord implements Disposable {
         figures: JSON.parse(String(figures)),
       }),
     )
-    return { state: JSON.parse(String(found.state)), points }
+    return { state, points }
   }
 
   [Symbol.dispose](): void {

@@ -1,7 +1,8 @@
 /** Brings the swarm from one resting state to the next: stopped, waiting at a gate, or finished. */
-import { renameSync, writeFileSync } from 'node:fs'
+import { existsSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { roundsOf } from './begin.ts'
+import { checkPorts } from './invariants/ports.ts'
 import { checkResult } from './invariants/result.ts'
 import { type Life, lastWords } from './life.ts'
 import type { Site } from './site.ts'
@@ -9,7 +10,8 @@ import { type Manner, upWords } from './up-words.ts'
 
 /** Starts a member. For the first one, waits until it has printed its address. */
 export async function start(life: Life, site: Site, words: readonly string[]): Promise<void> {
-  const recalls = words.includes('--rounds') || !words.some((word) => word === '--swarm' || word === '--join')
+  // Before its admission, only the swarm's id shows that a start is a return.
+  const recalls = existsSync(site.state('swarm.json')) || words.includes('--swarm-id')
   const remembered = recalls ? site.starts.at(-1)?.best : undefined
   const best = words.includes('--best') ? words[words.indexOf('--best') + 1] : remembered
   site.forgetReport()
@@ -64,6 +66,7 @@ export async function watch(
   sites = life.members,
 ): Promise<void> {
   await life.until(goal, () => {
+    checkPorts(life)
     for (const site of sites)
       if (site.process?.hasEnded && site.report === undefined)
         life.giveUp('a valid up reaches its end', `${site.name}: ${lastWords(site.process)}`)

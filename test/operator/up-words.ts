@@ -9,6 +9,8 @@ export interface Manner {
   readonly path: Spelling
   /** Leaves out all that the directory remembers. */
   readonly isShort: boolean
+  /** Whether a short command names the swarm again, by `--swarm`, `--join` or `--rounds`. */
+  readonly namesSwarm?: boolean
   readonly options: readonly string[]
 }
 
@@ -17,10 +19,17 @@ export const plainly: Manner = { path: 'plain', isShort: false, options: [] }
 export const manners: fc.Arbitrary<Manner> = fc.record({
   path: spellings,
   isShort: fc.boolean(),
+  namesSwarm: fc.boolean(),
   options: someOf(
     ['--best loss', '--best max:score', '--best min:score'],
-    ['--baseline', '--no-baseline', '--no-own'],
-    ['--publish-metrics', '--no-publish-metrics', '--common-test table.csv', '--no-calibration'],
+    ['--baseline', '--no-baseline', '--no-own', '--own'],
+    [
+      '--publish-metrics',
+      '--no-publish-metrics',
+      '--common-test table.csv',
+      '--no-calibration',
+      '--calibration',
+    ],
     [
       '--sign-script train.py',
       '--stream',
@@ -29,7 +38,7 @@ export const manners: fc.Arbitrary<Manner> = fc.record({
       '--no-ledger',
       '--trainer-timeout 900',
     ],
-    ['--no-page', '--json', '--log json', '--log-level debug'],
+    ['--no-page', '--page', '--json', '--log json', '--log-level debug'],
   ),
 })
 
@@ -64,11 +73,13 @@ export function upWords(life: Life, site: Site, manner: Manner, hasMoved = false
     .map((option) => option.split(' '))
     .filter(([option = '']) => search.offers('up', option))
   const words = ['up', '--data', data, '--report', `${data}/report.json`, '--threads', '1', ...options.flat()]
-  if (manner.isShort && site.hasJoined && !hasMoved)
-    return setup.kind === 'script' ? [...words, ...sourceWords(life)] : words
-  words.push(...(site.origin ?? []), ...sourceWords(life))
+  const isShort = manner.isShort && site.hasJoined
+  if (!isShort || setup.kind === 'script') words.push(...sourceWords(life))
+  if (isShort && !hasMoved && !manner.namesSwarm) return words
+  words.push(...(site.origin ?? []))
   if (site !== first && (hasMoved || site.origin === undefined)) words.push('--join', first.address)
   if (site !== first && site.origin === undefined) words.push('--swarm-id', `${run.swarm}`, ...site.from)
+  if (isShort) return words
   if (site.isEvaluator) words.push('--evaluate-only')
   if (setup.isNamed) words.push('--name', site.name)
   return [...words, ...(setup.dialOnly && site !== first ? ['--dial-only'] : onLoopback)]

@@ -7,8 +7,9 @@ import { daemonError } from '../../daemon/errors.ts'
 import { type TryModelOptions, tryModel } from '../../daemon/learner/try-model.ts'
 import { type Machine, requireDisk, requireMemory, usualMemory } from '../../daemon/start/machine.ts'
 import { checkOwnData, requireGuarantee, requireOneBatch } from '../../daemon/start/preflight.ts'
+import { firstReleaseError } from '../../daemon/state/first-release.ts'
 import { localLocksWarning } from '../../daemon/state/local-locks.ts'
-import { readMembership } from '../../daemon/state/state-directory.ts'
+import { readRunState } from '../../daemon/state/run-state.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import { isStreaming } from '../../daemon/swarm/streaming.ts'
 import { parseSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
@@ -43,7 +44,7 @@ export type ReportFinding = (verdict: 'ok' | 'warning', text: string) => void
 
 /** @throws PEER_CANNOT_LISTEN */
 export async function checkListening(
-  flags: NetworkFlags & OriginFlags,
+  flags: NetworkFlags,
   { say, cleanup }: { readonly say: ReportFinding; readonly cleanup: Cleanup },
 ): Promise<Host> {
   const { key } = await newIdentity()
@@ -88,9 +89,11 @@ export async function findSwarmToCheck(
     return origin.swarm
   }
   if (origin.kind === 'resume') {
-    const stored = flags.data === undefined ? undefined : await readMembership(flags.data)
-    const swarm = stored && parseSwarmDescription(stored.document.description)
-    if (swarm) say('ok', `${swarm.settings.name}, the run in ${flags.data}`)
+    const state = flags.data === undefined ? undefined : await readRunState(flags.data)
+    if (state?.kind === 'damaged') throw state.error
+    if (state?.kind === 'preview') throw firstReleaseError(state.preview)
+    const swarm = state?.run && parseSwarmDescription(state.run.membership.document.description)
+    if (swarm) say('ok', `${swarm.settings.name}, the run in ${flags.data} (${state?.kind})`)
     else if (flags.rounds !== undefined)
       throw daemonError({ code: 'DAEMON_NOTHING_TO_RUN', data: `${flags.data}` })
     return swarm

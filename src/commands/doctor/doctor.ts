@@ -12,7 +12,7 @@ import { existingParent } from '../../util/write-file.ts'
 import { founderDirectory } from '../shared/choices.ts'
 import { type ExitCode, exitCodes } from '../shared/exit-codes.ts'
 import { withRunToContinue } from '../swarm/continue-run.ts'
-import { recallFlags } from '../swarm/remembered-flags.ts'
+import { readNetwork } from '../swarm/network-options.ts'
 import { keepScriptFiles } from '../verdict/script-files.ts'
 import {
   checkClock,
@@ -29,7 +29,7 @@ import {
 } from './checks.ts'
 import { checkLine } from './line.ts'
 import { checkPrivacy } from './privacy.ts'
-import { checkAdmission, findDirectory, tryStart } from './start.ts'
+import { checkAdmission, findDirectory, tryStart, withRememberedFlags } from './start.ts'
 import { checkAlone, reportRound } from './trainer.ts'
 
 /** One line of the output. */
@@ -51,10 +51,12 @@ export interface DoctorContext {
 /** Without `--trainer`, these only keep the start from being tried. They say nothing against the machine. */
 const untried = ['DAEMON_NO_LEARNER', 'DAEMON_DATA_IN_USE']
 
+const isRunning = (data: string) => writingDirectory(data, () => isInUse(data)).catch(() => false)
+
 /** Runs all checks, and prints each result. Returns `exitCodes.failed` if there is an error. */
 export async function doctor(words: DoctorFlags, { print, signal }: DoctorContext): Promise<ExitCode> {
   const typed = withRunToContinue(words)
-  const stored = (typed.swarm ?? typed.join ?? typed.swarmId) === undefined ? typed.data : undefined
+  const isResumed = (typed.swarm ?? typed.join ?? typed.swarmId) === undefined
   /** The checks of what a running peer may hold itself. */
   const held: string[] = []
   const results: CheckResult[] = []
@@ -90,10 +92,18 @@ export async function doctor(words: DoctorFlags, { print, signal }: DoctorContex
     const { path: directory, remove } = await makeTemporaryDirectory('medoid-doctor-')
     cleanup.add(remove)
     await examine('node', (say) => say('ok', `Node.js ${process.versions.node}`))
-    const flags = (stored && (await examine('swarm', () => recallFlags(stored, typed)))) || typed
-    if (stored && (await writingDirectory(stored, () => isInUse(stored)).catch(() => false)))
-      held.push('memory', 'disk', 'privacy', ...(typed.listen.length === 0 ? ['port'] : []))
-    const host = await examine('port', (say) => checkListening(flags, { say, cleanup }))
+    const flags = (await examine('swarm', () => withRememberedFlags(typed))) ?? typed
+    if (typed.data !== undefined && (await isRunning(typed.data))) {
+      if (isResumed) held.push('memory', 'disk', 'privacy')
+      if (typed.listen.length === 0) held.push('port')
+    }
+    const host = await examine('port', async (say) => {
+      await readNetwork(typed, typed.swarm)
+      // A running peer holds its remembered port, and `--join` needs one to ask a member.
+      const needsOtherPort = held.includes('port') && !isResumed
+      const listen = flags.listen.map((one) => (needsOtherPort ? one.replace(/\/tcp\/\d+/, '/tcp/0') : one))
+      return checkListening({ ...flags, listen }, { say, cleanup })
+    })
     const found = await examine('swarm', (say) => findSwarmToCheck(flags, { say, host, signal }))
     hasSwarm = found !== undefined
     // The connection to the member may not outlast the start.
@@ -113,7 +123,7 @@ export async function doctor(words: DoctorFlags, { print, signal }: DoctorContex
         ? undefined
         : await examine('start', () => keepScriptFiles(process.cwd(), data, warn))
     // A script's model decides what the other checks need. They explain a refusal best, so they report first.
-    const starting = chosen === undefined ? undefined : tryStart(flags, chosen, signal)
+    const starting = chosen === undefined ? undefined : tryStart(typed, chosen, signal)
     const started = await starting?.catch(() => undefined)
     const fitted = found && isFounder && trainer === undefined ? await withKindOfData(found, dataset) : found
     const swarm =

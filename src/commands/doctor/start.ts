@@ -6,6 +6,7 @@ import { Writable } from 'node:stream'
 import { type CheckedStart, checkStart } from '../../daemon/daemon.ts'
 import { daemonError } from '../../daemon/errors.ts'
 import type { DaemonOptions } from '../../daemon/start/options.ts'
+import { readRunState } from '../../daemon/state/run-state.ts'
 import {
   isInUse,
   keyPath,
@@ -24,11 +25,28 @@ import { medoidCommand } from '../../util/shell-command.ts'
 import { makeConfidentialDirectory } from '../../util/temporary-directory.ts'
 import { existingParent } from '../../util/write-file.ts'
 import { readOrigin } from '../shared/options.ts'
-import { chooseStateDirectory, rejectDatasetAsStateDirectory } from '../swarm/choose-state-directory.ts'
+import {
+  chooseStateDirectory,
+  findRunOf,
+  rejectDatasetAsStateDirectory,
+} from '../swarm/choose-state-directory.ts'
+import { recallFlags, recallInterfaces } from '../swarm/remembered-flags.ts'
 import { up } from '../swarm/up.ts'
 import { chooseDirectory } from '../swarm/up-trainer.ts'
 import type { DoctorFlags, ReportFinding } from './checks.ts'
 import { ScriptWatch, type TrialRound, tryRound } from './trainer.ts'
+
+/** Adds the options that `up` would recall. Without `--data`, it looks for the swarm's directory under `.medoid`. */
+export async function withRememberedFlags(typed: DoctorFlags): Promise<DoctorFlags> {
+  // The check of the swarm reports an invalid file or address.
+  const origin = await readOrigin(typed).catch(() => undefined)
+  if (origin === undefined) return typed
+  const data = typed.data ?? (await findRunOf(origin))
+  const state = data === undefined ? undefined : await writingDirectory(data, () => readRunState(data))
+  if (typed.from !== undefined && state?.options === undefined)
+    return recallInterfaces(typed, await readRunState(typed.from), origin)
+  return state === undefined ? typed : recallFlags(typed, state, origin)
+}
 
 /** Returns the state directory that `up` would take. */
 export async function findDirectory(flags: DoctorFlags, signal: AbortSignal): Promise<string> {
@@ -37,7 +55,7 @@ export async function findDirectory(flags: DoctorFlags, signal: AbortSignal): Pr
   const origin = await readOrigin(flags)
   const options = { isPeek: true, log: silentLog, signal }
   return origin.kind === 'found' && command !== undefined
-    ? chooseDirectory(origin.swarm, { ...options, command, data, dataset, onStart() {} })
+    ? chooseDirectory(origin.swarm, { ...options, command, dataset })
     : chooseStateDirectory(origin, options)
 }
 

@@ -121,6 +121,18 @@ async function findListedKey(
   }
 }
 
+/** Returns a free directory under `.medoid` that belongs to the swarm. It asks no member, and starts no script. */
+export async function findRunOf(origin: SwarmOrigin): Promise<string | undefined> {
+  if (origin.kind === 'resume' || !existsSync(stateRoot)) return undefined
+  const prefix = origin.kind === 'join' ? joinerDirectory : founderDirectory
+  for (const name of readdirSync(stateRoot).filter((name) => name.startsWith(basename(prefix)))) {
+    const data = join(stateRoot, name)
+    const membership = await readMembership(data).catch(() => undefined)
+    if (membership !== undefined && isOfSwarm(membership, origin) && !isInUse(data)) return data
+  }
+  return undefined
+}
+
 /** Whether `origin` names the swarm of `run`. */
 function isResumed({ settings, swarmId }: FirstReleaseRun, origin: SwarmOrigin): boolean {
   if (origin.kind === 'join') return origin.swarmId === swarmId

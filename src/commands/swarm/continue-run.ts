@@ -4,11 +4,12 @@ import { join } from 'node:path'
 import { daemonError } from '../../daemon/errors.ts'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import { storedAddresses } from '../../daemon/membership/member-addresses.ts'
-import { type NextRunChoice, planNextRun, readRoster } from '../../daemon/membership/next-run.ts'
+import { beganWith, type NextRunChoice, planNextRun } from '../../daemon/membership/next-run.ts'
+import { firstReleaseError } from '../../daemon/state/first-release.ts'
 import { keepFinishedRun } from '../../daemon/state/kept-results.ts'
 import { openKey } from '../../daemon/state/key.ts'
-import { readMembership, takeLock, writingDirectory } from '../../daemon/state/state-directory.ts'
-import { isRunFinished } from '../../daemon/state/stored-model.ts'
+import { type RunState, readRunState, type StoredRun } from '../../daemon/state/run-state.ts'
+import { takeLock, writingDirectory } from '../../daemon/state/state-directory.ts'
 import { formatSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
 import { RunRecord } from '../../page/run-record.ts'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
@@ -17,6 +18,8 @@ import { medoidCommand } from '../../util/shell-command.ts'
 import { stateRoot } from '../shared/choices.ts'
 import { commandError } from '../shared/errors.ts'
 import { type OriginFlags, readOrigin } from '../shared/options.ts'
+import type { NetworkFlags } from './network-options.ts'
+import { recallFlags } from './remembered-flags.ts'
 
 export interface ContinueFlags extends OriginFlags, Omit<NextRunChoice, 'rounds'> {
   readonly data?: string
@@ -46,54 +49,85 @@ export function withRunToContinue<Flags extends ContinueFlags>(flags: Flags): Fl
  *
  * @throws DAEMON_CANNOT_CONTINUE, DAEMON_NOTHING_TO_RUN, DAEMON_DATA_IN_USE, and the errors of `planNextRun`
  */
-export async function readNextOrigin(flags: ContinueFlags): Promise<SwarmOrigin> {
-  const given = await readOrigin(flags)
-  const { data, rounds } = flags
+export async function readNextOrigin(typed: ContinueFlags & Partial<NetworkFlags>): Promise<SwarmOrigin> {
+  const given = await readOrigin(typed)
+  const { data, rounds } = typed
   if (rounds === undefined || data === undefined) return given
-  const membership = await readMembership(data)
-  if (membership === undefined) throw daemonError({ code: 'DAEMON_NOTHING_TO_RUN', data })
-  const { peer } = await openKey(data, silentLog)
-  const { swarm: stored, sized } = await readRoster(data, membership)
-  const { steps } = sized.settings.training
-  const isFinished = await isRunFinished(data, membership.signed.roster.run, steps)
-  // The same command returns to the run that it began, unless that has ended early and is closed.
-  const isSame = stored.settings.continues !== undefined && stored.settings.training.steps === rounds
-  if (isSame && (steps === rounds || !isFinished))
-    return given.kind === 'join' ? { ...given, swarmId: swarmIdOf(membership.document) } : { kind: 'resume' }
-  const derive = async (): Promise<[SwarmOrigin, string]> => {
-    // A member that has missed a vote cannot derive the next swarm.
-    if (given.kind === 'join' && given.swarmId !== undefined)
-      return [{ ...given, mayContinue: true }, given.swarmId]
-    const { swarm, founder } = await planNextRun(data, membership, { ...flags, rounds })
-    const refuse = (reason: string) => daemonError({ code: 'DAEMON_CANNOT_CONTINUE', data, reason })
-    if (!swarm.settings.membership.peers.includes(peer))
-      throw refuse('this peer is no member of the next run')
-    if (peer === founder && !isFinished)
-      throw refuse(
-        `it has no checkpoint of round ${steps}. Finish it first: ${medoidCommand('up', '--data', data)}. If the checkpoint is lost, start a new swarm from the model: ${medoidCommand('init', 'next.yaml', '--from', data)}`,
-      )
-    const address =
-      given.kind === 'join' ? given.address : (await storedAddresses(data, membership, founder)).join()
-    if (peer !== founder && address === '' && !flags.mdns)
-      throw refuse(
-        `this peer has no address of ${founder}, which founds the next run. Add --join with the address that it prints`,
-      )
-    const swarmId = swarmIdOf({ description: formatSwarmDescription(swarm.settings), founder })
-    return [
-      peer === founder ? { kind: 'found', swarm } : { kind: 'join', address, swarmId, mayContinue: true },
-      swarmId,
-    ]
+  const state = await readRunState(data)
+  switch (state.kind) {
+    case 'new':
+      throw daemonError({ code: 'DAEMON_NOTHING_TO_RUN', data })
+    case 'damaged':
+      throw state.error
+    case 'preview':
+      throw firstReleaseError(state.preview)
   }
-  const [origin, swarmId] = await derive()
+  const { run } = state
+  const flags = recallFlags({ listen: [], announce: [], ...typed, rounds }, state, given)
+  if (await isRepeatedCommand(state, flags, given))
+    return given.kind === 'join' ? { ...given, swarmId: run.swarmId } : { kind: 'resume' }
+  const { origin, swarmId } = await findNextSwarm(state, flags, given)
   const lock = await takeLock(data)
   try {
     await writingDirectory(data, async () => {
-      if (isFinished) await keepFinishedRun(data, steps)
+      if (state.kind === 'finished') await keepFinishedRun(data, run.steps)
       using record = new RunRecord(join(data, 'runs.sqlite'))
-      record.carryOver(swarmIdOf(membership.document), swarmId, rounds)
+      record.carryOver(run.swarmId, swarmId, rounds)
     })
   } finally {
     await lock.release()
   }
   return origin
+}
+
+type MemberState = Extract<RunState, { run: StoredRun }>
+type NextRunFlags = NextRunChoice & OriginFlags & NetworkFlags
+
+/** Whether this is the command that began the stored run. A service manager repeats it, also after the run's end. */
+async function isRepeatedCommand(
+  { kind, directory, run }: MemberState,
+  flags: NextRunFlags,
+  given: SwarmOrigin,
+): Promise<boolean> {
+  if (!run.isContinuation || flags.rounds !== run.plannedSteps) return false
+  if (kind !== 'finished' || run.steps === run.plannedSteps) return true
+  // After an early end, the same number can also ask for the remaining rounds in another swarm.
+  const isOtherSwarm = given.kind === 'join' && (given.swarmId ?? run.swarmId) !== run.swarmId
+  return !isOtherSwarm && (await beganWith(directory, run.membership, flags))
+}
+
+async function findNextSwarm(
+  state: MemberState,
+  flags: NextRunFlags,
+  given: SwarmOrigin,
+): Promise<{ origin: SwarmOrigin; swarmId: string }> {
+  const { directory: data, run } = state
+  const { peer } = await openKey(data, silentLog)
+  // A member that has missed a vote cannot derive the next swarm.
+  if (given.kind === 'join' && given.swarmId !== undefined)
+    return { origin: { ...given, mayContinue: true }, swarmId: given.swarmId }
+  const { swarm, founder } = await planNextRun(data, run.membership, flags)
+  const swarmId = swarmIdOf({ description: formatSwarmDescription(swarm.settings), founder })
+  const { peers } = swarm.settings.membership
+  const refuse = (reason: string) => daemonError({ code: 'DAEMON_CANNOT_CONTINUE', data, reason })
+  if (!peers.includes(peer)) throw refuse('this peer is no member of the next run')
+
+  if (peer === founder) {
+    if (state.kind !== 'finished' || !state.hasCheckpoint)
+      throw refuse(
+        `it has no checkpoint of round ${run.steps}. Finish it first: ${medoidCommand('up', '--data', data)}. If the checkpoint is lost, start a new swarm from the model: ${medoidCommand('init', 'next.yaml', '--from', data)}`,
+      )
+    if (flags.dialOnly && peers.length > 1)
+      throw refuse(
+        'this peer founds the next run, and the others cannot reach a founder with --dial-only. Pass --listen',
+      )
+    return { origin: { kind: 'found', swarm }, swarmId }
+  }
+  const address =
+    given.kind === 'join' ? given.address : (await storedAddresses(data, run.membership, founder)).join()
+  if (address === '' && !flags.mdns)
+    throw refuse(
+      `this peer has no address of ${founder}, which founds the next run. Add --join with the address that it prints`,
+    )
+  return { origin: { kind: 'join', address, swarmId, mayContinue: true }, swarmId }
 }

@@ -195,6 +195,7 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
     .option('--no-publish-metrics', 'keep them to this peer, although its last start published them')
     .option('--evaluate-only', 'never train: refuse a swarm whose membership.evaluators lacks this peer')
     .option('--common-test <path>', 'test data that all members have; the model is measured on them too')
+    .option('--calibration', 'calibrate the outputs again, after a start with --no-calibration')
     .option(
       '--no-calibration',
       "do not add this member's log class frequencies to the outputs on its test data",
@@ -204,6 +205,7 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
       'afterwards train alone, to show whether the swarm helped, and make an own model (default: with --dataset, if training took under a minute; for a script with validate)',
     )
     .option('--no-baseline', 'do not train alone afterwards')
+    .option('--own', 'make an own model again, after a start with --no-own')
     .option('--no-own', 'make no own model, own.safetensors')
     .option('--sign-script <file>', "add this file's SHA-256 to this member's statement in the record")
     .optionsGroup('Options to continue a run:')
@@ -260,6 +262,7 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
     .optionsGroup('Output options:')
     .option('--report <file>', 'write a JSON report to this file at the end')
     .option('--json', 'print the status as lines of JSON', false)
+    .option('--page', 'serve the web page again, after a start with --no-page')
     .option('--no-page', 'do not serve the web page that shows this run')
     .addOption(
       new Option('--log-level <level>', 'the least important messages to log')

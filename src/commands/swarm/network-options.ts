@@ -21,11 +21,12 @@ export interface NetworkSettings {
   readonly certificate: Certificate | undefined
 }
 
-/** @throws COMMAND_CONFLICT, COMMAND_BAD_OPTION */
-export async function readNetwork(
-  flags: NetworkFlags & { readonly swarm?: string },
-): Promise<NetworkSettings> {
-  const { listen, announce, dialOnly = false, upnp = false, certificate, swarm } = flags
+/**
+ * @param swarm the swarm file, if the same command line names one
+ * @throws COMMAND_CONFLICT, COMMAND_BAD_OPTION
+ */
+export async function readNetwork(flags: NetworkFlags, swarm?: string): Promise<NetworkSettings> {
+  const { listen, announce, dialOnly = false, upnp = false, certificate } = flags
   const needsPort = {
     '--listen': listen.length > 0,
     '--announce': announce.length > 0,

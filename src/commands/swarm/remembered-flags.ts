@@ -1,78 +1,86 @@
-/**
- * The options that `medoid up --data DIR` reuses from the last start in DIR. `--trainer`, `--rule` and `--attack` are
- * excluded, so that the contents of a state directory can never make medoid run a program.
- */
-import { renameSync, writeFileSync } from 'node:fs'
-import { readFile } from 'node:fs/promises'
-import { join, resolve } from 'node:path'
-import * as z from 'zod'
-import { checkStateFormat } from '../../daemon/state/format.ts'
+/** Completes the command line of `up` and `doctor` with the options that the state directory remembers. */
+import { resolve } from 'node:path'
+import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
+import type { RunState } from '../../daemon/state/run-state.ts'
+import { type RememberedFlags, type StoredOptions, writeOptions } from '../../daemon/state/stored-options.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import type { Log } from '../../util/log.ts'
 import { commandError } from '../shared/errors.ts'
 
-const path = z.string().transform((text) => resolve(text))
-const addresses = z.array(z.string()).readonly()
+type Network = StoredOptions['network']
 
-/**
- * The network options. They depend on each other, so if the command line has any of them, all remembered network
- * options are ignored.
- */
-const networkSchema = z.object({
-  listen: addresses,
-  announce: addresses,
-  dialOnly: z.boolean().exactOptional(),
-  upnp: z.boolean().exactOptional(),
-})
-
-const otherSchema = z.object({
-  certificate: path.exactOptional(),
-  mdns: z.boolean().exactOptional(),
-  dataset: path.exactOptional(),
-  commonTest: path.exactOptional(),
-  publishMetrics: z.boolean().exactOptional(),
-  best: z.string().exactOptional(),
-  outsideProof: z.boolean(),
-})
-
-const fileSchema = z.object({ network: networkSchema, other: otherSchema })
-type RememberedFlags = z.infer<typeof networkSchema> & z.infer<typeof otherSchema>
-
-const fileIn = (data: string) => join(data, 'options.json')
-
-/**
- * Stores the options in the state directory `data`, with absolute paths. This blocks, so that a peer which has said that
- * it runs cannot be killed with the options of an earlier start.
- */
-export function rememberFlags(data: string, flags: RememberedFlags, log: Log): void {
-  const temporary = `${fileIn(data)}.${process.pid}.tmp`
+export function rememberFlags(data: string, swarmId: string, flags: RememberedFlags, log: Log): void {
   try {
-    const text = JSON.stringify(fileSchema.parse({ network: flags, other: flags }), undefined, 2)
-    writeFileSync(temporary, text, { mode: 0o600, flush: true })
-    renameSync(temporary, fileIn(data))
+    writeOptions(data, swarmId, flags)
   } catch (error) {
     log.warn('the options could not be saved; repeat them at the next start', { reason: reasonOf(error) })
   }
 }
 
 /**
- * Reads the options of the last start from the state directory `data`, and uses them as defaults for `given`.
+ * Uses the remembered options, and the data that a swarm file names, as defaults for `typed`.
  *
- * @throws COMMAND_BAD_OPTION if the saved options are damaged. Starting without them could open a port that the
- *   operator kept closed
+ * @throws COMMAND_BAD_OPTION if the remembered options are damaged
  */
-export async function recallFlags<Flags extends RememberedFlags>(data: string, given: Flags): Promise<Flags> {
-  await checkStateFormat(data)
-  try {
-    const { network, other } = fileSchema.parse(JSON.parse(await readFile(fileIn(data), 'utf8')))
-    const hasNetwork = given.listen.length + given.announce.length > 0 || given.dialOnly || given.upnp
-    const outsideProof = given.outsideProof || other.outsideProof
-    return { ...other, ...given, ...(!hasNetwork && network), outsideProof }
-  } catch (cause) {
-    if (cause instanceof Error && 'code' in cause && ['ENOENT', 'ENOTDIR'].includes(`${cause.code}`))
-      return given
-    const allowed =
-      'a directory without a damaged options.json. Delete this file, and run medoid up with all options'
-    throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--data', value: data, allowed }, { cause })
+export function recallFlags<Flags extends RememberedFlags>(
+  typed: Flags,
+  state: RunState,
+  origin: SwarmOrigin,
+): Flags {
+  const named = origin.kind === 'found' ? origin.swarm.dataset : undefined
+  const ofFile = named === undefined ? {} : { dataset: named, datasetOfFile: resolve(named) }
+  const options = usableOptions(typed, state, origin)
+  if (options === undefined || !isReturn(state, options, origin))
+    return recallInterfaces({ ...ofFile, ...typed }, state, origin)
+  const { network, other, sinceEdition2 } = options
+  return {
+    ...other,
+    ...(state.run?.edition !== 1 && sinceEdition2),
+    // A path that has changed in the swarm file is newer than the remembered one.
+    ...(ofFile.datasetOfFile !== other.datasetOfFile && ofFile),
+    ...typed,
+    ...mergeNetwork(typed, network),
+    outsideProof: typed.outsideProof || other.outsideProof,
   }
+}
+
+/**
+ * Recalls only `--listen` and `--dial-only`, for a start in what may be another swarm. Data and consents must not carry
+ * over to that swarm, but a closed port must stay closed.
+ */
+export function recallInterfaces<Flags extends RememberedFlags>(
+  typed: Flags,
+  state: RunState,
+  origin: SwarmOrigin,
+): Flags {
+  const { listen = [], dialOnly } = usableOptions(typed, state, origin)?.network ?? {}
+  // Joiners dial the founder.
+  const isClosed = dialOnly && origin.kind !== 'found'
+  return { ...typed, ...mergeNetwork(typed, { listen, announce: [], ...(isClosed && { dialOnly }) }) }
+}
+
+/** An admitted member can start only in its swarm, or in one that continues it. The daemon refuses any other. */
+function isReturn({ run }: RunState, { swarmId }: StoredOptions, origin: SwarmOrigin): boolean {
+  if (run !== undefined || origin.kind === 'resume') return true
+  return origin.kind === 'join' && swarmId !== undefined && origin.swarmId === swarmId
+}
+
+const choosesInterfaces = ({ listen, dialOnly = false }: Network) => listen.length > 0 || dialOnly
+
+/** Returns the remembered network options that still hold. `--announce` and `--upnp` depend on the listening address. */
+function mergeNetwork(typed: Network, remembered: Network): Partial<Network> {
+  if (choosesInterfaces(typed)) return {}
+  return typed.announce.length > 0 || typed.upnp ? { listen: remembered.listen } : remembered
+}
+
+/** Only a complete command line replaces damaged options. Any other could open a port that the operator kept closed. */
+function usableOptions(typed: Network, { options, directory }: RunState, origin: SwarmOrigin) {
+  if (!(options instanceof Error)) return options
+  if (origin.kind !== 'resume' && choosesInterfaces(typed)) return undefined
+  const allowed =
+    'a directory without a damaged options.json. Delete this file, and run medoid up with all options'
+  throw commandError(
+    { code: 'COMMAND_BAD_OPTION', option: '--data', value: directory, allowed },
+    { cause: options },
+  )
 }

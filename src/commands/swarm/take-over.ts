@@ -5,8 +5,7 @@ import { basename, dirname, extname, join } from 'node:path'
 import { daemonError } from '../../daemon/errors.ts'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import { readSignedNames } from '../../daemon/membership/member-names.ts'
-import { readRoster } from '../../daemon/membership/next-run.ts'
-import { readFirstReleaseRun } from '../../daemon/state/first-release.ts'
+import { readRoster, readRunState } from '../../daemon/state/run-state.ts'
 import {
   bookmarkPath,
   firstModelPath,
@@ -35,16 +34,16 @@ export interface RunToTakeOver {
   readonly model: { readonly step: number } | undefined
 }
 
-/** @throws COMMAND_BAD_OPTION, and the errors of `readFirstReleaseRun` */
+/** @throws COMMAND_BAD_OPTION, and the error of a damaged directory */
 export async function readEarlierRun(data: string): Promise<RunToTakeOver> {
-  const first = await readFirstReleaseRun(data)
-  if (first !== undefined) return first
-  const membership = await readMembership(data)
-  if (membership === undefined || !existsSync(modelPath(data))) {
+  const state = await readRunState(data)
+  if (state.kind === 'preview') return state.preview
+  if (state.kind === 'damaged') throw state.error
+  if (state.kind === 'new' || !existsSync(modelPath(data))) {
     const allowed = 'the state directory of a run that has saved a model'
     throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--from', value: data, allowed })
   }
-  const { swarm, sized, history } = await readRoster(data, membership)
+  const { swarm, sized, history } = await readRoster(data, state.run.membership)
   // The next founder's `up` sets what it reads from the model.
   const { continues, scriptModel, modelFile, firstModel, ...settings } = sized.settings
   const { members, removed } = history.current

@@ -5,11 +5,7 @@ import { ownName } from '../../daemon/membership/member-names.ts'
 import { memberNumber } from '../../daemon/membership/member-number.ts'
 import type { DaemonOptions } from '../../daemon/start/options.ts'
 import { openKey } from '../../daemon/state/key.ts'
-import {
-  makeStateDirectory,
-  readMembership,
-  type StoredMembership,
-} from '../../daemon/state/state-directory.ts'
+import { readMembership, type StoredMembership } from '../../daemon/state/state-directory.ts'
 import { storedTables } from '../../daemon/swarm/choose-tables.ts'
 import { oldestAdmitted } from '../../daemon/swarm/features.ts'
 import { type ResolvedSwarm, resolveSwarm } from '../../daemon/swarm/resolve-swarm.ts'
@@ -29,19 +25,17 @@ import { type ChoiceOptions, chooseStateDirectory, readFoundedRuns } from './cho
 import { awaitsScript, type FoundingModel, foundingModel } from './founding-model.ts'
 
 export interface TrainerFlags extends Pick<TrainerOptions, 'command' | 'timeoutMs' | 'log' | 'signal'> {
-  /** The state directory. @default a free directory under `.medoid` */
-  readonly data: string | undefined
+  /** The state directory. It must exist. */
+  readonly data: string
   readonly dataset: string | undefined
   readonly name?: string | undefined
   /** @default swarm */
   readonly phase?: 'doctor' | undefined
-  /** Called with a founder's state directory, before its script starts. */
-  readonly onDirectory?: (data: string) => void
   /** Called with each script that has started. The caller must end the last one. */
   readonly onStart: (trainer: Trainer) => void
 }
 
-type ScriptRun = Pick<DaemonOptions, 'data' | 'origin' | 'learner' | 'learnerFor'>
+type ScriptRun = Pick<DaemonOptions, 'origin' | 'learner' | 'learnerFor'>
 
 /**
  * Returns the options with which the daemon trains by the script. A founder starts its script now, because it signs the
@@ -52,12 +46,10 @@ type ScriptRun = Pick<DaemonOptions, 'data' | 'origin' | 'learner' | 'learnerFor
 export async function prepareScript(origin: SwarmOrigin, options: TrainerFlags): Promise<ScriptRun> {
   if (origin.kind === 'found' && origin.swarm.settings.continues === undefined)
     return found(origin.swarm, options)
-  const data = options.data ?? (await chooseStateDirectory(origin, options))
   return {
-    data,
     origin,
     learnerFor: ({ settings, membership }) =>
-      start({ ...options, data }, { settings, isPlain: settings.scriptModel === undefined, membership }),
+      start(options, { settings, isPlain: settings.scriptModel === undefined, membership }),
   }
 }
 
@@ -70,25 +62,19 @@ export function requireScript({ isForScript }: ResolvedSwarm, trainer: string | 
 }
 
 async function found(given: ResolvedSwarm, options: TrainerFlags): Promise<ScriptRun> {
-  const data = options.data ?? (await chooseDirectory(given, options))
-  await makeStateDirectory(data)
-  options.onDirectory?.(data)
   const { settings } = given
   const oldestMember = oldestAdmitted(given)
-  const membership = await readMembership(data)
+  const membership = await readMembership(options.data)
   const stored = membership && storedSettings(membership)
   const startAs = (isPlain: boolean) =>
-    start(
-      { ...options, data },
-      {
-        settings,
-        oldestMember,
-        membership: stored && membership,
-        isPlain,
-        member: 1,
-        runs: stored && [stored],
-      },
-    )
+    start(options, {
+      settings,
+      oldestMember,
+      membership: stored && membership,
+      isPlain,
+      member: 1,
+      runs: stored && [stored],
+    })
   let learner = await startAs(
     stored ? isPlainSwarm(stored) : isPlainSwarm(settings) || oldestMember === '0.1.0',
   )
@@ -99,7 +85,7 @@ async function found(given: ResolvedSwarm, options: TrainerFlags): Promise<Scrip
     learner = await startAs(true)
   }
   const model = await foundingModel(learner, given, { stored, log: options.log })
-  return { data, origin: { kind: 'found', swarm: withModelOf(model, given) }, learner }
+  return { origin: { kind: 'found', swarm: withModelOf(model, given) }, learner }
 }
 
 /**
@@ -109,7 +95,7 @@ async function found(given: ResolvedSwarm, options: TrainerFlags): Promise<Scrip
  */
 export async function chooseDirectory(
   given: ResolvedSwarm,
-  options: TrainerFlags & ChoiceOptions,
+  options: Omit<TrainerFlags, 'data' | 'onStart'> & ChoiceOptions,
 ): Promise<string> {
   const places = (await readFoundedRuns()).flatMap(({ data, membership }) => {
     const stored = storedSettings(membership)
@@ -176,11 +162,10 @@ interface KnownRun extends ScriptSwarm {
 }
 
 async function start(
-  { data, dataset, name, phase, onStart, ...options }: TrainerFlags & { readonly data: string },
+  { data, dataset, name, phase, onStart, ...options }: TrainerFlags,
   swarm: KnownRun,
 ): Promise<Trainer> {
   const { settings, isPlain, membership } = swarm
-  await makeStateDirectory(data)
   const { peer } = await openKey(data, options.log)
   if (settings.privacy !== undefined) await turnTf32Off()
   // Until the roster is complete, a joiner knows only that it is not the founder.

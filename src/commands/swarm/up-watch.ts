@@ -1,14 +1,13 @@
 /** Shows the peer of `medoid up` on the terminal and the page, and records it for `medoid status`. */
 import { spawn } from 'node:child_process'
 import { lstatSync } from 'node:fs'
-import { readMembership } from '../../daemon/state/state-directory.ts'
+import type { RunState } from '../../daemon/state/run-state.ts'
 import type { DaemonStatus } from '../../daemon/status/status.ts'
 import type { StepEvaluation } from '../../page/figures.ts'
 import type { WatchedPeer } from '../../page/page-state.ts'
 import { SwarmSource } from '../../page/swarm-source.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { withoutCredentials } from '../../util/credentials.ts'
-import { readRecordedPeer } from '../shared/last-run.ts'
 import { type WatchedRun, watchRun } from '../shared/page.ts'
 import { startupLines } from '../shared/peer-lines.ts'
 import type { PeerOutput } from '../shared/peer-output.ts'
@@ -26,7 +25,7 @@ const label = 'this peer'
 
 interface WatchFlags {
   readonly json: boolean
-  readonly page: boolean
+  readonly page?: boolean
   readonly trainer?: string
   readonly dataset?: string
   readonly rule?: string
@@ -40,7 +39,6 @@ interface RecordedPeer extends WatchedPeer {
 type Problem = NonNullable<DaemonStatus['failure']>
 
 export class PeerWatch implements AsyncDisposable {
-  readonly #flags: WatchFlags
   readonly #output: PeerOutput
   readonly #screen: Screen
   readonly #source = new SwarmSource(() => [this.#peer()], swarmLine)
@@ -51,28 +49,26 @@ export class PeerWatch implements AsyncDisposable {
   #page: Promise<WatchedRun> | undefined
   #failure: Problem | undefined
   #outcome: Outcome | undefined
+  #reportPath: string | undefined
   #isUnfinished = true
 
-  constructor(flags: WatchFlags, output: PeerOutput, screen: Screen) {
-    this.#flags = flags
+  constructor(output: PeerOutput, screen: Screen) {
     this.#output = output
     this.#screen = screen
   }
 
-  /** Reads what the state directory has recorded. The daemon and `watchRun` report damaged files. */
-  async recall(data: string): Promise<void> {
-    if ((await readMembership(data).catch(() => undefined))?.hasBegun)
-      this.#earlier = await readRecordedPeer(data).catch(() => undefined)
-  }
-
-  start(data: string, read: () => DaemonStatus): void {
-    const { json, page } = this.#flags
+  /** @param state the state directory as this start has found it. `watchRun` reports a damaged `runs.sqlite` */
+  start(state: RunState, flags: WatchFlags, read: () => DaemonStatus): void {
+    const { directory: data, kind, run, lastStart } = state
+    const { json, page = true } = flags
     const { log, say, show, isTerminal } = this.#output
     const status = read()
     this.#read = read
-    if (this.#earlier?.status?.swarm.id !== status.swarm.id) this.#earlier = undefined
+    this.#reportPath = flags.report
+    const isReturn = kind !== 'admitted' && run?.swarmId === status.swarm.id
+    if (isReturn && !(lastStart instanceof Error)) this.#earlier = lastStart?.peer
     this.#outcome = this.#earlier?.outcome
-    const lines = startupLines(data, status, joinWords(this.#flags))
+    const lines = startupLines(data, status, joinWords(flags))
     // The `join` line has the id and the addresses too.
     const isShort = isTerminal && status.addresses.length > 0
     for (const line of lines) if (!(isShort && /^(?:id|listen) /.test(line))) say(line)
@@ -130,7 +126,7 @@ export class PeerWatch implements AsyncDisposable {
     if (!this.#isUnfinished || this.#read === undefined) return
     this.#settle()
     if (isCodedError(error)) this.#failure = problemOf(error)
-    const { report: path } = this.#flags
+    const path = this.#reportPath
     if (path !== undefined && lstatSync(path, { throwIfNoEntry: false })?.isFile())
       this.#output.log.warn('this start writes no report, so the file is that of an earlier one', { path })
   }

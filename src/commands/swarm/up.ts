@@ -3,9 +3,11 @@
 import { flushCompileCache } from 'node:module'
 import { parseAttack } from '../../attack/parse-attack.ts'
 import { runDaemon } from '../../daemon/daemon.ts'
+import { daemonError } from '../../daemon/errors.ts'
 import type { AttackChoice } from '../../daemon/learner/attacker.ts'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import type { DaemonOptions } from '../../daemon/start/options.ts'
+import { type RunState, readRunState } from '../../daemon/state/run-state.ts'
 import { makeStateDirectory } from '../../daemon/state/state-directory.ts'
 import { hasUncalibratedModel } from '../../daemon/state/stored-model.ts'
 import type { DaemonReport } from '../../daemon/status/status.ts'
@@ -16,7 +18,7 @@ import { pool, sitesIn } from '../../page/site-results.ts'
 import { digestOfFile } from '../../record/weights.ts'
 import { isScriptPath, readScriptFile } from '../../settings/script-file.ts'
 import { reasonOf } from '../../util/coded-error.ts'
-import type { LogFormat, LogLevel } from '../../util/log.ts'
+import { type Log, type LogFormat, type LogLevel, logLineOf } from '../../util/log.ts'
 import { commandError } from '../shared/errors.ts'
 import type { PrivacyFlags } from '../shared/options.ts'
 import { checkOutputFile, writeOutputFile } from '../shared/output-file.ts'
@@ -29,9 +31,9 @@ import { findOwnVerdict } from '../verdict/own-verdict.ts'
 import { chooseStateDirectory, rejectDatasetAsStateDirectory } from './choose-state-directory.ts'
 import { type ContinueFlags, readNextOrigin, withRunToContinue } from './continue-run.ts'
 import { type NetworkFlags, readNetwork } from './network-options.ts'
-import { recallFlags, rememberFlags } from './remembered-flags.ts'
+import { recallFlags, recallInterfaces, rememberFlags } from './remembered-flags.ts'
 import { takeOverMember } from './take-over.ts'
-import { prepareScript, requireScript } from './up-trainer.ts'
+import { chooseDirectory, prepareScript, requireScript } from './up-trainer.ts'
 import { PeerWatch } from './up-watch.ts'
 
 /** The options of the command line, unparsed. */
@@ -65,8 +67,8 @@ export interface UpFlags extends ContinueFlags, NetworkFlags, PrivacyFlags {
   readonly outsideProof: boolean
   /** The JSON file for the report. */
   readonly report?: string
-  /** Whether to serve the page of the run on this machine. */
-  readonly page: boolean
+  /** Whether to serve the page of the run on this machine. @default true */
+  readonly page?: boolean
   /** Whether to tell the other members how good the model is on this peer's test data. */
   readonly publishMetrics?: boolean
   readonly evaluateOnly?: boolean
@@ -97,23 +99,35 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
   const { stdout, stderr, signal, phase, daemon = runDaemon } = context
   // Node.js would save its compiled code only at the exit. The next peer on this machine may start before that.
   flushCompileCache()
-  const { flags, origin } = await completeFlags(words)
-  const options = await readDaemonOptions(flags)
+  const typed = withRunToContinue(words)
+  const origin = await readNextOrigin(typed)
+  await checkCommandLine(typed, origin)
+  const programs = await loadPrograms(typed)
   const screen = new Screen(new LossyOutput(stdout))
-  const output = openPeerOutput(flags, screen, stderr)
+  const output = openPeerOutput(typed, screen, stderr)
   const { log } = output
-  await using watch = new PeerWatch(flags, output, screen)
+  await using watch = new PeerWatch(output, screen)
   let trainer: Trainer | undefined
   try {
-    const run = await prepareRun(origin, { flags, output, signal, phase }, (started) => (trainer = started))
-    const { data } = run
-    await watch.recall(data)
+    const data = await findDirectory(origin, { flags: typed, output, signal })
+    await makeStateDirectory(data)
+    output.keepIn(data)
+    const state = await readRunState(data)
+    const flags = await completeFlags(typed, state, origin)
+    checkSwarmId(typed, state, origin, log)
+    const options = await readDaemonOptions(flags)
+    const { trainer: command, dataset, name } = flags
+    const onStart = (started: Trainer) => (trainer = started)
+    const script = { timeoutMs: timeoutOf(flags), log, signal, data, dataset, name, phase, onStart }
+    const run = command === undefined ? { origin } : await prepareScript(origin, { ...script, command })
+    // The report's folder may be the state directory, or one that a founder's script creates.
+    await checkOutputFile(flags.report)
     return await daemon({
-      ...{ ...run, ...options, log, signal },
+      ...{ ...run, ...options, ...programs, data, log, signal },
       onEvaluation: watch.addMeasurement,
       onRunning(status) {
-        rememberFlags(data, flags, log)
-        watch.start(data, status)
+        rememberFlags(data, status().swarm.id, flags, log)
+        watch.start(state, flags, status)
       },
       onFinished: (ofDaemon) => conclude(ofDaemon, { flags, output, signal, data, trainer, watch, screen }),
     })
@@ -129,30 +143,47 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
   }
 }
 
-/** Adds the remembered options and those of the swarm file, and refuses options that do not go together. */
-async function completeFlags(words: UpFlags): Promise<{ flags: UpFlags; origin: SwarmOrigin }> {
-  const typed = withRunToContinue(words)
-  const isResumed = typed.swarm === undefined && typed.join === undefined && typed.swarmId === undefined
-  const isRecalled = isResumed || typed.rounds !== undefined
-  const given = isRecalled && typed.data !== undefined ? await recallFlags(typed.data, typed) : typed
-  const origin = await readNextOrigin({ ...typed, outsideProof: given.outsideProof })
-  const named = origin.kind === 'found' ? origin.swarm.dataset : undefined
-  const flags: UpFlags = named === undefined ? given : { dataset: named, ...given }
+const datasetOf = ({ dataset }: UpFlags, origin: SwarmOrigin) =>
+  dataset ?? (origin.kind === 'found' ? origin.swarm.dataset : undefined)
+
+/** Refuses options that do not go together, before a state directory is created. */
+async function checkCommandLine(flags: UpFlags, origin: SwarmOrigin): Promise<void> {
   if (origin.kind === 'found') requireScript(origin.swarm, flags.trainer)
   if (flags.trainer !== undefined && flags.commonTest !== undefined)
     throw commandError({ code: 'COMMAND_CONFLICT', options: '--trainer and --common-test' })
   if (flags.trainer !== undefined && flags.backend !== 'auto')
     throw commandError({ code: 'COMMAND_CONFLICT', options: '--trainer and --backend' })
-  if (flags.data !== undefined && flags.dataset === undefined && flags.trainer === undefined)
+  if (flags.data !== undefined && datasetOf(flags, origin) === undefined && flags.trainer === undefined)
     await rejectDatasetAsStateDirectory(flags.data)
-  return { flags, origin }
+  await readNetwork(flags, flags.swarm)
+}
+
+async function completeFlags(typed: UpFlags, state: RunState, origin: SwarmOrigin): Promise<UpFlags> {
+  if (typed.from === undefined || state.options !== undefined) return recallFlags(typed, state, origin)
+  return recallInterfaces(typed, await readRunState(typed.from), origin)
+}
+
+/** Repeats the check of `--swarm-id` for a return without `--join`, in which no member is asked for its swarm. */
+function checkSwarmId(typed: UpFlags, { directory, run }: RunState, origin: SwarmOrigin, log: Log): void {
+  const { swarmId: given, rounds } = typed
+  if (origin.kind !== 'resume' || rounds !== undefined) return
+  if (run === undefined || given === undefined || given === run.swarmId) return
+  const error = daemonError({ code: 'DAEMON_ANOTHER_SWARM', data: directory, stored: run.swarmId, given })
+  if (run.edition > 1) throw error
+  log.warn(...logLineOf(error))
+}
+
+/** Loads the user's rule and attack. Only the command line can name them. */
+async function loadPrograms({ rule, attack, colluders }: UpFlags) {
+  return {
+    ownRule: rule === undefined ? undefined : await readOwnRule(rule),
+    attack: attack === undefined ? undefined : await attackOf(attack, colluders),
+  }
 }
 
 /** Returns the options of the daemon that follow from the flags alone. */
 async function readDaemonOptions(flags: UpFlags) {
   const network = await readNetwork(flags)
-  const ownRule = flags.rule === undefined ? undefined : await readOwnRule(flags.rule)
-  const attack = flags.attack === undefined ? undefined : await attackOf(flags.attack, flags.colluders)
   const scriptDigest = flags.signScript === undefined ? undefined : await digestOfScript(flags.signScript)
   return {
     ...network,
@@ -167,8 +198,6 @@ async function readDaemonOptions(flags: UpFlags) {
     dataset: flags.dataset,
     commonTest: flags.commonTest,
     calibration: flags.calibration,
-    ownRule,
-    attack,
     outsideProof: flags.outsideProof,
     publishMetrics: flags.publishMetrics,
     evaluateOnly: flags.evaluateOnly,
@@ -181,7 +210,7 @@ async function readDaemonOptions(flags: UpFlags) {
   } satisfies Partial<DaemonOptions>
 }
 
-interface Start extends Pick<UpContext, 'signal' | 'phase'> {
+interface Start extends Pick<UpContext, 'signal'> {
   readonly flags: UpFlags
   readonly output: PeerOutput
 }
@@ -189,25 +218,13 @@ interface Start extends Pick<UpContext, 'signal' | 'phase'> {
 const timeoutOf = ({ trainerTimeout }: UpFlags) =>
   trainerTimeout === undefined ? undefined : trainerTimeout * 1000
 
-/** Chooses and creates the state directory, and prepares the script. */
-async function prepareRun(
-  origin: SwarmOrigin,
-  { flags, output, signal, phase }: Start,
-  onStart: (trainer: Trainer) => void,
-) {
-  const { trainer: command, dataset, name } = flags
-  const { log, keepIn: onDirectory } = output
-  const data = flags.from === undefined ? flags.data : await takeOverMember(flags.from, origin, flags.data)
-  const script = { timeoutMs: timeoutOf(flags), log, signal, data, dataset, name, onStart, onDirectory }
-  const run =
-    command === undefined
-      ? { origin, data: data ?? (await chooseStateDirectory(origin, { log, signal })) }
-      : await prepareScript(origin, { ...script, command, phase })
-  // The file of `--report` can be in the state directory, so this directory must exist before the file is checked.
-  await makeStateDirectory(run.data)
-  output.keepIn(run.data)
-  await checkOutputFile(flags.report)
-  return run
+async function findDirectory(origin: SwarmOrigin, { flags, output: { log }, signal }: Start) {
+  const { from, data, trainer: command, name } = flags
+  if (from !== undefined) return takeOverMember(from, origin, data)
+  if (data !== undefined) return data
+  if (origin.kind !== 'found' || command === undefined) return chooseStateDirectory(origin, { log, signal })
+  const dataset = datasetOf(flags, origin)
+  return chooseDirectory(origin.swarm, { command, timeoutMs: timeoutOf(flags), dataset, name, log, signal })
 }
 
 interface FinishedPeer extends Start {

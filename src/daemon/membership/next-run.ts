@@ -8,10 +8,10 @@ import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { daemonError } from '../errors.ts'
-import { readChanges, type StoredMembership } from '../state/state-directory.ts'
-import { historyOf, resizeSwarm, swarmUnder } from '../swarm/resize-swarm.ts'
+import { readRoster } from '../state/run-state.ts'
+import type { StoredMembership } from '../state/state-directory.ts'
+import { resizeSwarm } from '../swarm/resize-swarm.ts'
 import { type ResolvedSwarm, resolveSwarm } from '../swarm/resolve-swarm.ts'
-import { parseSwarmDescription } from '../swarm/swarm-file.ts'
 import { readNames, withNames } from './member-names.ts'
 import { membersByShare, numberedMembers } from './member-number.ts'
 
@@ -23,19 +23,25 @@ export interface NextRunChoice {
   readonly outsideProof: boolean
 }
 
-/** Returns the swarm of a stored run, and its members after all votes that this member knows. */
-export async function readRoster(data: string, membership: StoredMembership) {
-  const swarm = parseSwarmDescription(membership.document.description)
-  const { roster } = membership.signed
-  const { changes } = await readChanges(data, roster.run)
-  const history = historyOf(swarm, roster, [...(membership.changes ?? []), ...changes])
-  return { swarm, sized: swarmUnder(swarm, history.current), history }
-}
-
 /** Returns the swarm as its founder signed it, but with the steps that it has taken if it ended early. */
 export async function readTakenRun(data: string, membership: StoredMembership): Promise<ResolvedSwarm> {
   const { swarm, sized } = await readRoster(data, membership)
   return { ...swarm, settings: { ...swarm.settings, training: sized.settings.training } }
+}
+
+const peerNamed = (word: string, names: ReadonlyMap<PeerId, string>): PeerId =>
+  [...names].find(([, name]) => name === word.normalize('NFC'))?.[0] ?? word
+
+/** Whether the stored run began with all members of `add`, and with none of `drop`. */
+export async function beganWith(
+  data: string,
+  membership: StoredMembership,
+  { add = [], drop = [] }: Pick<NextRunChoice, 'add' | 'drop'>,
+): Promise<boolean> {
+  const { swarm, history } = await readRoster(data, membership)
+  const names = await readNames(data, swarm.settings, membership, history)
+  const first = new Set(membership.signed.roster.members.map(({ peer }) => peer))
+  return add.every((peer) => first.has(peer)) && !drop.some((word) => first.has(peerNamed(word, names)))
 }
 
 /**
@@ -60,9 +66,7 @@ export async function planNextRun(
       `it has ${step} rounds, and --rounds counts these too. For ${rounds} more, pass --rounds ${step + rounds}`,
     )
   const names = await readNames(data, settings, membership, history)
-  const drop = dropped.map(
-    (word) => [...names].find(([, name]) => name === word.normalize('NFC'))?.[0] ?? word,
-  )
+  const drop = dropped.map((word) => peerNamed(word, names))
   for (const peer of drop)
     if (members.find((member) => member.peer === peer)?.role !== protocol.trainer)
       throw refuse(

@@ -57,7 +57,11 @@ export async function readFirstReleaseRun(data: string): Promise<FirstReleaseRun
 /** @throws DAEMON_EARLIER_RELEASE if the release 8ddb182 ran a peer in the directory */
 export async function refuseFirstRelease(data: string): Promise<void> {
   const run = await readFirstReleaseRun(data)
-  if (run !== undefined) throw daemonError({ code: 'DAEMON_EARLIER_RELEASE', data, model: modelText(run) })
+  if (run !== undefined) throw firstReleaseError(run)
+}
+
+export function firstReleaseError(run: FirstReleaseRun): Error {
+  return daemonError({ code: 'DAEMON_EARLIER_RELEASE', data: run.data, model: modelText(run) })
 }
 
 function modelText({ model, settings }: FirstReleaseRun): string {

@@ -107,8 +107,9 @@ test('a connection that closes while a stream opens causes no uncaught error', a
 test('--dial-only opens no port, and excludes the options that need one', async () => {
   const flags = { listen: [], announce: [], dialOnly: true }
   assert.deepEqual((await readNetwork(flags)).listen, [])
-  for (const more of [tcp, { upnp: true }, { swarm: 'swarm.yaml' }])
+  for (const more of [tcp, { upnp: true }])
     await assert.rejects(readNetwork({ ...flags, ...more }), { code: 'COMMAND_CONFLICT' })
+  await assert.rejects(readNetwork(flags, 'swarm.yaml'), { code: 'COMMAND_CONFLICT' })
   await assert.rejects(readNetwork({ ...flags, certificate: import.meta.filename }), {
     code: 'COMMAND_BAD_OPTION',
   })
