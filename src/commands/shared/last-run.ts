@@ -1,8 +1,8 @@
 /** Reads what a state directory has recorded about a run, while or after the peer runs. */
 import { existsSync } from 'node:fs'
 import { checkStateFormat } from '../../daemon/state/format.ts'
-import { keyPath, readMembership } from '../../daemon/state/state-directory.ts'
-import type { RunContent, WatchedPeer } from '../../page/page-state.ts'
+import { readMembership } from '../../daemon/state/state-directory.ts'
+import type { RunContent } from '../../page/page-state.ts'
 import { RunRecord } from '../../page/run-record.ts'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
 import { reasonOf } from '../../util/coded-error.ts'
@@ -21,16 +21,13 @@ export async function readRecordedRun(data: string, id?: number): Promise<RunCon
   const membership = await readMembership(data).catch(() => undefined)
   try {
     using record = new RunRecord(recordPath(data))
-    const current = membership ? record.lastRunOf(swarmIdOf(membership.document)) : record.runs()[0]?.id
-    return record.read(id ?? current ?? 0)
+    return record.read(id ?? record.currentRun(membership && swarmIdOf(membership.document)))
   } catch (cause) {
-    const allowed = `a directory whose runs.sqlite this user can open (${reasonOf(cause)})`
-    throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--data', value: data, allowed }, { cause })
+    throw unreadableRuns(data, cause)
   }
 }
 
-/** Returns undefined for the directory of a demo or a sweep, which belongs to no peer. */
-export async function readRecordedPeer(data: string): Promise<WatchedPeer | undefined> {
-  const run = existsSync(keyPath(data)) ? await readRecordedRun(data) : undefined
-  return run?.state.kind === 'swarm' ? run.state.peers[0] : undefined
+export function unreadableRuns(data: string, cause: unknown): Error {
+  const allowed = `a directory whose runs.sqlite this user can open (${reasonOf(cause)})`
+  return commandError({ code: 'COMMAND_BAD_OPTION', option: '--data', value: data, allowed }, { cause })
 }

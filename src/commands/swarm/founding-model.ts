@@ -1,7 +1,6 @@
 /** Chooses the first model of a founder with a script: that of its stored run, of `weights`, or of the script itself. */
 import { digestOfScriptModel, modelFileOf, readScriptModel } from '../../daemon/learner/script-model.ts'
-import { readMembership } from '../../daemon/state/state-directory.ts'
-import { readStoredStep } from '../../daemon/state/stored-model.ts'
+import { readRunState } from '../../daemon/state/run-state.ts'
 import { chooseTables } from '../../daemon/swarm/choose-tables.ts'
 import { oldestAdmitted } from '../../daemon/swarm/features.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
@@ -64,8 +63,6 @@ export async function awaitsScript(
   stored: SwarmSettings,
   script: ExternalLearner,
 ): Promise<boolean> {
-  const membership = await readMembership(data)
-  const { step = 0, steps = stored.training.steps } =
-    (membership && (await readStoredStep(data, membership))) ?? {}
-  return step < steps && (await readScriptModel(data, script, stored.firstModel)) !== undefined
+  const { kind } = await readRunState(data)
+  return kind !== 'finished' && (await readScriptModel(data, script, stored.firstModel)) !== undefined
 }

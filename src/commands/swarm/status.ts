@@ -3,6 +3,7 @@ import { existsSync, readdirSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { daemonError } from '../../daemon/errors.ts'
+import { readRunState } from '../../daemon/state/run-state.ts'
 import { isInUse, readLockHolder } from '../../daemon/state/state-directory.ts'
 import { askStatus, explainSilence } from '../../daemon/status/control-socket.ts'
 import type { DaemonStatus } from '../../daemon/status/status.ts'
@@ -28,7 +29,7 @@ import {
 } from '../../util/format.ts'
 import { stateRoot } from '../shared/choices.ts'
 import { printEarlierRuns } from '../shared/earlier-runs.ts'
-import { readRecordedPeer } from '../shared/last-run.ts'
+import { unreadableRuns } from '../shared/last-run.ts'
 import { recentDirectories } from '../shared/page.ts'
 import { siteResultLines } from '../shared/peer-lines.ts'
 import { describeActivity, evaluationText, patienceText, swarmLine } from '../shared/progress-line.ts'
@@ -81,12 +82,13 @@ export async function latestStatus(data: string): Promise<ShownStatus | undefine
 }
 
 async function recordedStatus(data: string): Promise<ShownStatus | undefined> {
-  const { status, verdict, isUnfinished } = (await readRecordedPeer(data)) ?? {}
-  if (status === undefined) return undefined
-  const isOver = status.phase === 'done' && status.step >= status.swarm.steps && !isUnfinished
-  const mayRun = (await findSilent([data])) !== undefined && (!isOver || isInUse(data))
-  const end = status.failure ? 'failed' : 'finished'
-  return { ...status, ended: mayRun ? 'unknown' : isOver ? end : 'stopped', verdictText: verdict?.sentence }
+  const { lastStart } = await readRunState(data)
+  if (lastStart instanceof Error) throw unreadableRuns(data, lastStart)
+  if (lastStart?.peer.status === undefined) return undefined
+  const { status, verdict } = lastStart.peer
+  const { ended } = lastStart
+  const mayRun = (await findSilent([data])) !== undefined && (ended === 'stopped' || isInUse(data))
+  return { ...status, ended: mayRun ? 'unknown' : ended, verdictText: verdict?.sentence }
 }
 
 /** Of directories whose peers have not answered, explains the first whose peer may run all the same. */

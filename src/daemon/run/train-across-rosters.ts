@@ -39,6 +39,7 @@ import { openMesh } from '../start/open-mesh.ts'
 import type { PeerContext } from '../start/open-peer.ts'
 import { checkBeforeStart, modelMetadata } from '../start/preflight.ts'
 import type { BestRound } from '../state/best-round.ts'
+import { type RunState, readRunState } from '../state/run-state.ts'
 import { logFailedSave, tolerateFullDisk } from '../state/save-model.ts'
 import { ScratchFiles } from '../state/scratch-files.ts'
 import {
@@ -47,13 +48,7 @@ import {
   scriptModelPath,
   writeMembership,
 } from '../state/state-directory.ts'
-import {
-  hasUncalibratedModel,
-  isRunFinished,
-  readStoredStep,
-  restoreOnnx,
-  type StoredStep,
-} from '../state/stored-model.ts'
+import { hasUncalibratedModel, restoreOnnx } from '../state/stored-model.ts'
 import { QuorumMonitor } from '../status/quorum.ts'
 import { type DaemonReport, StepDurations } from '../status/status.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
@@ -86,8 +81,8 @@ interface Run extends AdmittedPeer, OpenedAggregator {
   readonly durations: StepDurations
   readonly fetchFile: FetchFile
   readonly scratch: ScratchSpace | undefined
-  /** The step of the model that an earlier process saved in this run. */
-  readonly stored: StoredStep | undefined
+  /** The state directory as earlier processes have left it. */
+  readonly stored: RunState
   /** Closes the learner that the daemon has opened. */
   readonly learnerCleanup: Cleanup
   opened?: OpenedLearner
@@ -129,8 +124,9 @@ export async function trainAcrossRosters(admitted: AdmittedPeer): Promise<Outcom
     record: new RecordKeeper(admitted, host),
     durations: new StepDurations(),
     fetchFile: fileFetcher(host),
-    stored: await readStoredStep(peer.data, admitted.membership),
+    stored: await readRunState(peer.data),
   }
+  if (run.stored.kind === 'damaged') throw run.stored.error
   await run.record.open()
   const { settings } = admitted.swarm
   const firstModel = sendsScriptModel(settings) ? scriptModelPath(peer.data) : undefined
@@ -352,22 +348,20 @@ async function trainAndSave(
   { swarm, mesh, roster: { changes, end }, lifetime }: Term,
   { learner: training, save, digest }: OpenedLearner,
 ): Promise<Outcome> {
-  const { peer, tracker, combine, membership, kept, durations, fetchFile, stored, best } = run
+  const { peer, tracker, combine, membership, kept, durations, fetchFile, best } = run
   const isEnded = end !== undefined
   const learner = isEnded ? withoutTraining(training) : training
-  const storedStep = isEnded && stored?.steps !== end ? undefined : stored?.step
+  // Files from before a vote to end the run are not closed, however many steps they have.
+  const stored = run.stored.run?.steps === swarm.settings.training.steps ? run.stored : undefined
+  const storedStep = stored?.run?.modelStep ?? -1
+  const { hasModel: isFinished = false, hasCheckpoint = false } = stored?.kind === 'finished' ? stored : {}
   const { options, data, log, fail, signal } = peer
   const { attack } = options
   if (kept.latest === undefined) await run.record.noteFirstWeights(() => digest(data))
-  const isFinished = storedStep !== undefined && storedStep >= swarm.settings.training.steps
-  // A continued run would ask the others for a model, and they have left.
-  const mustFetch = swarm.settings.continues !== undefined && kept.latest === undefined
-  if (
-    isFinished &&
-    mustFetch &&
-    !(await isRunFinished(data, membership.signed.roster.run, swarm.settings.training.steps))
-  )
-    return endWithoutCheckpoint(run, storedStep)
+  if (isFinished && best !== undefined && best.report() === undefined)
+    log.warn('--best keeps no round, because this run is finished already')
+  if (isFinished && !hasCheckpoint) return endWithoutCheckpoint(run, storedStep)
+  const isRepeated = hasCheckpoint && kept.latest === undefined
   const recovery = await openRecovery(
     peer,
     {
@@ -385,10 +379,6 @@ async function trainAndSave(
     },
     lifetime,
   )
-  if (isFinished && best !== undefined && best.report() === undefined)
-    log.warn('--best keeps no round, because this run is finished already')
-  if (isFinished && (kept.latest?.step ?? 0) < swarm.settings.training.steps)
-    return endWithoutCheckpoint(run, storedStep)
   const honest = { mesh: recovery?.mesh ?? recordStart(peer, membership, mesh), learner }
   const path = modelPath(data)
   let isSaved = false
@@ -396,7 +386,7 @@ async function trainAndSave(
     save(directory, modelMetadata(swarm, step, tracker.status()))
   const write = async (step: Step) => {
     // Even the same weights would get other metadata, and the files of today's release.
-    const isStored = storedStep !== undefined && (isFinished || step <= storedStep)
+    const isStored = isFinished || step <= storedStep
     if (!isStored) await saverOf(step)(data)
     else if (isFinished && options.learner === undefined) await restoreOnnx(data, saverOf(step))
     if (step > (recovery?.savedStep ?? 0) || !isStored) await recovery?.save()
@@ -414,6 +404,7 @@ async function trainAndSave(
       record: run.record,
       ending: run.ending,
       isEnded,
+      isRepeated,
       layout: run.opened?.layout,
       script: options.learner && isExternal(options.learner) ? options.learner : undefined,
       data,

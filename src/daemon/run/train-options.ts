@@ -28,6 +28,8 @@ export interface TrainOptions {
   readonly ending: Ending
   /** Whether the members have ended the run early. The remaining step then only closes it. */
   readonly isEnded: boolean
+  /** Whether an earlier process has taken all steps under this roster. */
+  readonly isRepeated: boolean
   /** The user's script behind `learner`, if there is one. */
   readonly script: ExternalLearner | undefined
   /** The model's tensors, if they have names. */

@@ -32,7 +32,8 @@ async function runPhases(
   options: TrainOptions,
   { signal, outdated }: TrainSignals,
 ): Promise<CodedError | undefined> {
-  const { mesh, learner, swarm, tracker, log, role, isHonest, saveInterrupted, recovery } = options
+  const { mesh, learner, swarm, tracker, log, role, isHonest, saveInterrupted, recovery, isRepeated } =
+    options
   const { protocol, settings } = swarm
   const hasModel = isHonest && (role === protocol.resultRole || role === protocol.trainer)
 
@@ -45,7 +46,6 @@ async function runPhases(
     logMissing(log, 'ready', notReady)
     tracker.enterPhase('learning', 'starting')
   }
-  const isRepeated = recovery?.rules.isDone ?? false
   if (isRepeated) log.info('this peer has taken part in the whole run already', { step: recovery?.savedStep })
   const untilOutdated = AbortSignal.any([signal, outdated])
   const diverged = await takeStepsIfNeeded(options, untilOutdated).catch(async (error) => {
