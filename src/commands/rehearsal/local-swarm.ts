@@ -6,6 +6,7 @@ import { abortable } from '../../util/signal.ts'
 import { commandError } from '../shared/errors.ts'
 import { swarmLine } from '../shared/progress-line.ts'
 import type { Screen } from '../shared/terminal.ts'
+import { shareGpus } from './gpu-sharing.ts'
 import { MemberLogs, maxScriptFailures } from './member-logs.ts'
 import {
   currentStatus,
@@ -39,6 +40,7 @@ export class LocalSwarm implements AsyncDisposable {
   readonly source: SwarmSource
   readonly #options: LocalSwarmOptions
   readonly #logs: MemberLogs
+  readonly #gpuVariablesOf: (member: number) => NodeJS.ProcessEnv
   readonly #processes: MemberProcess[] = []
   /** The last status of each member, by its number. */
   readonly #latest = new Map<number, DaemonStatus>()
@@ -55,6 +57,7 @@ export class LocalSwarm implements AsyncDisposable {
     const { members } = options
     this.#options = options
     this.#logs = new MemberLogs(members)
+    this.#gpuVariablesOf = shareGpus(members.length)
     const read = () => members.map(({ name, number }) => ({ name, status: this.#latest.get(number) }))
     this.source = new SwarmSource(read, swarmLine)
     let tick = 0
@@ -113,6 +116,7 @@ export class LocalSwarm implements AsyncDisposable {
         ...(member.attack === undefined ? [] : ['--colluders', colluders.join()]),
       ],
       threads,
+      gpuVariables: this.#gpuVariablesOf(member.number),
       onLine: (line) => {
         this.#logs.add(member, line)
         this.#checkScript(member, maxScriptFailures)

@@ -33,6 +33,8 @@ export interface StartMemberOptions {
   readonly options: readonly string[]
   /** The number of threads that the daemon and its script may each use. */
   readonly threads: number
+  /** The variables that give the member its share of the GPUs. */
+  readonly gpuVariables: NodeJS.ProcessEnv
   /** Called with each line that the daemon writes to stderr: its log as JSON, and a final error as plain text. */
   readonly onLine: (line: string) => void
 }
@@ -43,7 +45,7 @@ export interface StartMemberOptions {
  */
 export async function startMember(
   member: RehearsalMember,
-  { options, threads, onLine }: StartMemberOptions,
+  { options, threads, gpuVariables, onLine }: StartMemberOptions,
 ): Promise<MemberProcess> {
   const { data, dataset, ledger, attack, number, name } = member
   const child = spawn(
@@ -70,6 +72,7 @@ export async function startMember(
       env: {
         ...sharedMachine.environment,
         ...(await sharedEnvironment(threads)),
+        ...gpuVariables,
         MEDOID_MEMBER: `${number}`,
         MEDOID_NAME: name,
         MEDOID_REHEARSAL: '1',

@@ -2,6 +2,7 @@
 import { availableParallelism } from 'node:os'
 import { reasonOf } from '../../util/coded-error.ts'
 import { canTrainAlone, findOutcome, type Outcome, type OutcomeOptions } from '../verdict/outcome.ts'
+import { shareGpus } from './gpu-sharing.ts'
 import { sharedEnvironment } from './member-process.ts'
 import type { RehearsalMember } from './members.ts'
 import type { FinalStatus } from './report.ts'
@@ -29,6 +30,7 @@ export async function findVerdicts(
     print(`Each honest peer now trains alone${how}, for comparison (--no-baseline skips this).`)
   const outcomes = new Map<RehearsalMember, Outcome>()
   const threads = Math.max(1, Math.floor(availableParallelism() / waiting.length))
+  const gpuVariablesOf = shareGpus(members.length)
   const work = async () => {
     for (let next = waiting.shift(); next !== undefined && !options.signal.aborted; next = waiting.shift()) {
       const { member, ending } = next
@@ -39,7 +41,7 @@ export async function findVerdicts(
           ...script,
           identity,
           onWarning,
-          environment: await sharedEnvironment(threads),
+          environment: { ...(await sharedEnvironment(threads)), ...gpuVariablesOf(member.number) },
         }
         outcomes.set(member, await findOutcome(member, ending, { ...options, threads, script: own }))
       } catch (error) {
