@@ -41,6 +41,9 @@ class Exchange:
 
         #: The tensors of `local`, with the use that each would have otherwise.
         self.local = {name: use for name, use in kept.items() if name not in self._ties}
+        unfrozen = set(_matching(list(tensors), exchange))
+        #: Whether a tensor of `local` gets its values from training.
+        self.trains_local = any(use is Use.EXCHANGED or name in unfrozen for name, use in self.local.items())
         self._tied_local = [name for name in kept if name in self._ties]
         self._shapes = {name: tensor.shape for name, tensor in tensors.items() if roles[name].use is Use.EXCHANGED}
         self._places: dict[str, slice] = {}
@@ -64,11 +67,6 @@ class Exchange:
     def parameters(self) -> set[str]:
         """The exchanged tensors that are no buffers."""
         return {name for name in self._shapes if not self._roles[name].is_buffer}
-
-    @property
-    def trains_local(self) -> bool:
-        """Whether a tensor of `local` gets its values from training."""
-        return Use.EXCHANGED in self.local.values()
 
     def check(self) -> None:
         """Refuses a choice of tensors that would run, but would not do what the script asks for."""

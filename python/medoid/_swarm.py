@@ -206,8 +206,8 @@ class Swarm:
         hello["evaluates"] = self.__measures["evaluate"] is not None
         if self.__measures["validate"] is not None:
             hello["validates"] = True
-        if self.__exchange.local:
-            hello["local"] = "trained" if self.__exchange.trains_local else "fixed"
+        if self.__exchange.trains_local:
+            hello["trainsLocal"] = True
         if self.__stated:
             hello["facts"] = self.__stated
         if tables := self.__exchange.tables(self.__tables):

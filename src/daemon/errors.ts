@@ -97,6 +97,7 @@ export type DaemonProblem =
       readonly cause?: keyof typeof firstModelRemedies
     }
   | { readonly code: 'DAEMON_OTHER_FACT'; readonly facts: string[]; readonly member: string | undefined }
+  | { readonly code: 'DAEMON_UNFIT_SCRIPT'; readonly reason: string }
   | { readonly code: 'DAEMON_CANNOT_EVALUATE'; readonly peer: string; readonly isListed: boolean }
   | { readonly code: 'DAEMON_OTHER_FROZEN_WEIGHTS'; readonly found: string; readonly frozen: string }
   | { readonly code: 'DAEMON_TENSOR_HELD'; readonly tensors: readonly string[]; readonly areTables: boolean }
@@ -238,12 +239,13 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `The learner has ${found} parameters and the swarm's model has ${dimension}. Use the same model everywhere, and set model to its number of parameters.`,
   DAEMON_OTHER_FIRST_MODEL: ({ found, firstModel, cause = 'values' }) =>
     `This peer's trainer starts from another model (${found.slice(0, 16)}) than the swarm (${firstModel.slice(0, 16)}). ${firstModelRemedies[cause]}`,
+  DAEMON_UNFIT_SCRIPT: ({ reason }) => `The script does not fit this swarm: ${reason}.`,
   DAEMON_CANNOT_EVALUATE: ({ peer, isListed }) =>
     isListed
       ? 'This member only evaluates, but its script cannot. Pass a function evaluate to medoid.join.'
       : `This swarm would train on this peer's data. Ask the founder for a swarm without privacy that counts this peer in n, and has membership.evaluators: [${peer}]`,
   DAEMON_OTHER_FACT: ({ facts, member }) =>
-    `This peer's script and ${member ? `that of ${member}` : 'the one that founded the swarm'} differ in the ${facts.length > 1 ? 'facts' : 'fact'} ${printable(facts.join(', '), 1024)}. So the same weights may mean different things. Either script may be the wrong one: agree on the values and their order.${member ? '' : " If the founder's must change, it founds a new swarm, with another --data."}`,
+    `This peer's script and ${member ? `that of ${member}` : 'the one that founded the swarm'} differ in the ${facts.length > 1 ? 'facts' : 'fact'} ${printable(facts.join(', '), 1024)}. So the same weights may mean different things. Either script may be the wrong one: agree on the values and their order.${facts.some((fact) => fact.startsWith('"pipeline step')) ? " Fit a Pipeline's preprocessing once, and give every member that file (docs/FRAMEWORKS.md)." : ''}${member ? '' : " If the founder's must change, it founds a new swarm, with another --data."}`,
   DAEMON_OTHER_FROZEN_WEIGHTS: ({ found, frozen }) =>
     `This peer's trainer has other frozen weights (${found.slice(0, 16)}) than the founder's (${frozen.slice(0, 16)}). They are not exchanged, so load the same checkpoint, in the same precision, at every member.`,
   DAEMON_TENSOR_HELD: ({ tensors, areTables }) =>

@@ -37,8 +37,8 @@ export async function begin(life: Life): Promise<void> {
   if (isListed)
     settings.push('membership.policy=listed', `membership.peers=[${joiners.map(({ peer }) => peer)}]`)
   const last = joiners.at(-1)
-  const canEvaluate =
-    kind !== 'private' && !life.has('never-evaluates') && life.search.offers('up', '--evaluate-only')
+  const isFit = !life.has('never-evaluates') && !life.has('local')
+  const canEvaluate = kind !== 'private' && isFit && life.search.offers('up', '--evaluate-only')
   if (last && canEvaluate && life.setup.hasEvaluator) {
     last.isEvaluator = true
     settings.push(`membership.evaluators=[${last.peer}]`)

@@ -1,15 +1,12 @@
 /** The one way to start a member's script: with all facts of its swarm, in every phase. */
 import { resolve } from 'node:path'
 import { sharesVariable } from '../../daemon/membership/member-number.ts'
-import { readMembership, type StoredMembership } from '../../daemon/state/state-directory.ts'
-import { decodeSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
+import type { StoredMembership } from '../../daemon/state/state-directory.ts'
 import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
 import type { ScriptPhase, ScriptRunFacts } from '../../model/trainer/messages.ts'
 import { chosenIdentity } from '../../model/trainer/script-environment.ts'
-import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
 import { parseProtocol, withTrainerDefaults } from '../../protocols/protocol-table.ts'
 import { editionOf } from '../../settings/edition.ts'
-import { valueAt } from '../../util/settings-table.ts'
 import { makeConfidentialDirectory } from '../../util/temporary-directory.ts'
 
 export interface ScriptSwarm {
@@ -59,13 +56,7 @@ export async function withTemporaryScript<Script extends { abort(): Promise<void
   }
 }
 
-/** Returns the ids of the directory's swarm, and of the swarm that it continues. */
-export async function storedSwarms(data: string): Promise<string[]> {
-  const document = (await readMembership(data))?.document
-  if (document === undefined) return []
-  const earlier = valueAt(decodeSwarmDescription(document.description), ['continues', 'swarm'])
-  return [swarmIdOf(document), ...(typeof earlier === 'string' ? [earlier] : [])]
-}
+export { storedSwarms } from '../../daemon/state/local-tensors.ts'
 
 export function scriptProtocol({ privacy, agreement: { protocol } }: SwarmSettings): string {
   return privacy ? protocol : withTrainerDefaults(protocol)

@@ -24,6 +24,7 @@ import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
 import { streamingWarning } from '../swarm/streaming.ts'
 import { readMachine, requireDisk, requireMemory } from './machine.ts'
 import type { CompleteOptions } from './options.ts'
+import { checkScriptFit } from './script-fit.ts'
 
 type CheckedOptions = Pick<
   CompleteOptions,
@@ -49,6 +50,7 @@ export function checkBeforeStart(
   const isListed = evaluators?.includes(peer) === true
   if (isListed ? learner instanceof Trainer && !learner.evaluates : evaluateOnly)
     throw daemonError({ code: 'DAEMON_CANNOT_EVALUATE', peer, isListed })
+  if (learner instanceof Trainer) checkScriptFit(swarm, peer, learner)
   if (learner === undefined) requiredBackend(swarm, backend)
   const { id, protocol } = swarm
   const guarantee = requireGuarantee(swarm, outsideProof)

@@ -9,6 +9,7 @@ import { printable, reasonOf } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { daemonError } from '../errors.ts'
+import { copyLocalTensors } from './local-tensors.ts'
 import { replaceFolder, settleFolder } from './replace-folder.ts'
 import { jsonFile, parseJson, readIfExists } from './stored-file.ts'
 
@@ -106,6 +107,8 @@ export async function openBestRound(data: string, { name, sign }: BestMetric, lo
       try {
         await replaceFolder(path, async (folder) => {
           await save(folder)
+          // The script has not trained since it measured this round, so its file is that of this round.
+          if (fromScript !== undefined) await copyLocalTensors(data, folder)
           await writeFileAtomic(join(folder, 'best.json'), JSON.stringify({ ...record, sign }))
         })
         best = record

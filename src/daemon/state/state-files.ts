@@ -54,6 +54,7 @@ export const stateFiles = {
     about: 'takes its place if the script has a `local.safetensors` of its own',
     copiedBy: ['from', ...result],
   },
+  'medoid-local-from.json': { about: 'the swarm whose local tensors `--from` has taken over' },
   'local-*.safetensors': {
     about: 'earlier ones that did not fit the script or the swarm',
     copiedBy: ['rehearse'],

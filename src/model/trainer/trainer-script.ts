@@ -98,6 +98,7 @@ export class TrainerScript {
   evaluates = false
   /** Whether it can also do so on held-out training records. */
   validates = false
+  trainsLocal = false
   /** The number of training records, if the script declares itself private. */
   privateRecords: number | undefined
   facts: StatedFacts = {}
@@ -298,6 +299,7 @@ export class TrainerScript {
     this.evaluates = hello.evaluates
     this.facts = hello.facts ?? {}
     this.validates = hello.validates
+    this.trainsLocal = hello.trainsLocal ?? false
     this.#aborts = hello.aborts
     const bytes = tensors.dimension * Float32Array.BYTES_PER_ELEMENT
     const memory = await SharedModel.create(bytes).catch((error: Error) => {

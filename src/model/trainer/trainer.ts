@@ -83,6 +83,8 @@ export class Trainer implements ExternalLearner {
   readonly #log: Log
   /** Whether the script can measure the model. */
   readonly evaluates: boolean
+  /** Whether the script trains tensors that it keeps at this member. */
+  readonly trainsLocal?: boolean
   readonly #validates: boolean
   readonly #model: CurrentModel
   /** Settles when the script has answered its latest request, or has failed. Never rejects. */
@@ -113,6 +115,7 @@ export class Trainer implements ExternalLearner {
     this.isPrivate = script.privateRecords !== undefined
     this.privateRecords = script.privateRecords
     this.evaluates = script.evaluates
+    this.trainsLocal = script.trainsLocal
     this.#validates = script.validates
     this.wantsToEnd = supervisor.wantsToEnd
     this.#supervisor = supervisor

@@ -1,0 +1,51 @@
+/** The file with a script's tensors under `local=`. python/medoid/_local.py writes it, and marks it with the swarm's id. */
+import { createReadStream, existsSync } from 'node:fs'
+import { copyFile } from 'node:fs/promises'
+import { text } from 'node:stream/consumers'
+import * as z from 'zod'
+import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
+import { valueAt } from '../../util/settings-table.ts'
+import { decodeSwarmDescription } from '../swarm/swarm-file.ts'
+import { readMembership } from './state-directory.ts'
+import { statePath } from './state-files.ts'
+import { jsonFile } from './stored-file.ts'
+
+/** The header begins with the id, after 8 bytes for its length. A script's own file of this name does not. */
+const idPattern = /^\{"__metadata__": \{"swarm": "([^"]+)"/
+const idBytes = { start: 8, end: 255 }
+
+const inheritance = (data: string) =>
+  jsonFile(data, 'medoid-local-from.json', z.object({ swarm: z.string() }))
+
+/** Returns the ids of the swarms whose local tensors fit this directory's model. Its own swarm is the first. */
+export async function storedSwarms(data: string): Promise<string[]> {
+  const document = (await readMembership(data))?.document
+  if (document === undefined) return []
+  const settings = decodeSwarmDescription(document.description)
+  const continued = valueAt(settings, ['continues', 'swarm'])
+  // In edition 1, the script decides with which local tensors a new swarm begins.
+  const inherits = Number(valueAt(settings, ['edition'])) >= 2 && valueAt(settings, ['weights']) !== 'none'
+  const inherited = inherits ? (await inheritance(data).read())?.swarm : undefined
+  return [swarmIdOf(document), continued, inherited].filter((id) => typeof id === 'string')
+}
+
+/** Copies the present local tensors beside a model in `folder`, which is incomplete without them. */
+export async function copyLocalTensors(data: string, folder: string): Promise<void> {
+  const found = await findLocalTensors(data)
+  if (found !== undefined) await copyFile(found.path, statePath(folder, 'local.safetensors'))
+}
+
+/** For `--from`: lets the new swarm in `data` go on with the local tensors that are copied from `from`. */
+export async function inheritLocalTensors(from: string, data: string): Promise<void> {
+  const found = await findLocalTensors(from)
+  if (found !== undefined) await inheritance(data).write({ swarm: found.swarm })
+}
+
+async function findLocalTensors(data: string): Promise<{ path: string; swarm: string } | undefined> {
+  const path = [statePath(data, 'medoid-local.safetensors'), statePath(data, 'local.safetensors')].find(
+    existsSync,
+  )
+  if (path === undefined) return undefined
+  const swarm = idPattern.exec(await text(createReadStream(path, idBytes)))?.[1]
+  return swarm !== undefined && (await storedSwarms(data)).includes(swarm) ? { path, swarm } : undefined
+}
