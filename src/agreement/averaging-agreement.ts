@@ -16,7 +16,7 @@
 
 import { streamedF32 } from '../mesh/codec.ts'
 import { type ExchangeResult, exchange, type WaitPolicy } from '../mesh/exchange.ts'
-import type { Mesh, Step, Tag } from '../mesh/mesh.ts'
+import type { Mesh, PeerId, Step, Tag } from '../mesh/mesh.ts'
 import type { Vector } from '../util/stored-data.ts'
 import { allFinite } from '../util/typed-array.ts'
 import { combineGathered, isSpreadNegligible, reportExchange } from './combine-gathered.ts'
@@ -32,6 +32,7 @@ import {
   waitingCallback,
 } from './step-report.ts'
 import { StepTimer } from './step-timer.ts'
+import { withoutEvaluators } from './without-evaluators.ts'
 import { witnessedExchange } from './witnessed-exchange.ts'
 
 /** How a peer waits for vectors: until a deadline, for a quorum, or by reliable broadcast. */
@@ -48,6 +49,8 @@ export interface AgreementOptions {
   readonly rule: AgreementRule
   readonly f: number
   readonly wait: AgreementWait
+  /** Members that get the result, but whose vectors the rule never sees. Not for the wait policy `reliable`. */
+  readonly evaluators?: ReadonlySet<PeerId> | undefined
   /** Runs a rule, for example on other threads. By default, rules run on the calling thread. */
   readonly combine?: Combine | undefined
   /**
@@ -109,7 +112,7 @@ export async function averagingAgreement(
 
     last = reportExchange(gathered, combined, { before: own, f })
     first ??= last
-    exchanges.push(assessExchange(mesh.members.length, f, wait, gathered))
+    exchanges.push(assessExchange(mesh.members.length - (options.evaluators?.size ?? 0), f, wait, gathered))
     if (combined.isFallback) fallbackRounds += 1
     own = combined.vector
   }
@@ -142,12 +145,14 @@ function exchangeVectors(
   mesh: Mesh,
   tag: Tag,
   own: Float32Array,
-  { f, wait, onProgress, signal, helpSignal = signal }: AgreementOptions,
+  { f, wait, evaluators, onProgress, signal, helpSignal = signal }: AgreementOptions,
 ): Promise<ExchangeResult<Vector>> {
   const common = { codec: streamedF32(own.length), ...waitingCallback(onProgress, tag), signal }
   if (wait.policy === 'reliable') return witnessedExchange(mesh, tag, own, { ...common, f, helpSignal })
   const quorum = minVectors({ n: mesh.members.length, f })
-  return exchange(mesh, tag, own, { ...common, wait, quorum })
+  const exchanged = exchange(mesh, tag, own, { ...common, wait, quorum })
+  if (evaluators === undefined) return exchanged
+  return exchanged.then((all) => withoutEvaluators(mesh, tag, all, { ...common, evaluators, f }))
 }
 
 /**

@@ -152,7 +152,7 @@ function agreeOrFetch(mesh: Mesh, options: StatisticsOptions): Promise<DataSumma
     const agreed = agree(mesh, { ...options, signal })
     const file = fetchConfirmed(
       { name: 'data-facts', maxBytes: maxFactsBytes },
-      { mesh, fetchFile, f, signal },
+      { mesh, fetchFile, f, evaluators: swarm.plan.evaluators, signal },
     )
     const fetched = file.then((bytes) => decodeSampleFormat(new TextDecoder().decode(bytes))?.facts ?? agreed)
     return Promise.race([agreed, fetched])

@@ -1,6 +1,7 @@
 /** Lets a member that was away recover the current model from the models that the other members broadcast. */
 import { combineGathered } from '../../agreement/combine-gathered.ts'
 import type { AgreementRule, Combine } from '../../agreement/rule.ts'
+import { withoutEvaluators } from '../../agreement/without-evaluators.ts'
 import { type Decoder, decodeDelivery, streamedF32 } from '../../mesh/codec.ts'
 import { collect } from '../../mesh/exchange.ts'
 import type { Mesh, PeerId, Step, Tag } from '../../mesh/mesh.ts'
@@ -26,6 +27,8 @@ export interface ExchangedModelsOptions {
   readonly quorum: number
   /** Under `catchUp`: the updates that complete a step. @default any 2f + 1 */
   readonly updates?: RoundQuorum
+  /** These members count towards `quorum`, but their models are left out. */
+  readonly evaluators?: ReadonlySet<PeerId> | undefined
   readonly combine: Combine | undefined
 }
 
@@ -59,7 +62,7 @@ export class ExchangedModels implements ModelSource {
         const step = tag.step - first + 1
         const peers = arrivals.get(step) ?? new Set<PeerId>()
         arrivals.set(step, peers.add(from))
-        if (peers.size >= this.#quorumOf(arrivals)) onNews()
+        if (this.#isQuorum(arrivals, peers)) onNews()
       }
     }
     await Promise.all([
@@ -77,29 +80,31 @@ export class ExchangedModels implements ModelSource {
   }
 
   async adopt(step: Step, own: StepModel, signal: AbortSignal): Promise<StepModel> {
-    const { mesh, models, quorum, dimension, rule, f, combine } = this.#options
+    const { mesh, models, quorum, dimension, rule, f, evaluators, combine } = this.#options
     if (this.#complete(this.#models) < step) return own
     const from = mesh.members.map(({ peer }) => peer)
-    const gathered = await collect(mesh, models(step), {
-      ...{ from, codec: streamedF32(dimension), quorum, signal },
-      wait: { policy: 'quorum' },
-    })
+    const [tag, codec] = [models(step), streamedF32(dimension)]
+    const all = await collect(mesh, tag, { from, codec, quorum, signal, wait: { policy: 'quorum' } })
+    const gathered = evaluators
+      ? await withoutEvaluators(mesh, tag, all, { evaluators, f, codec, signal })
+      : all
     const into = mesh.scratch && new Float32Array(mesh.scratch.allocate(4 * dimension))
     const { vector } = await combineGathered(mesh, gathered, { rule, f, own: own.parameters, combine, into })
     return { step, parameters: vector }
   }
 
-  /** Returns how many members must have sent their message so that a step counts as complete. */
-  #quorumOf(arrivals: Arrivals): number {
-    const { f, updates, quorum } = this.#options
-    return arrivals === this.#updates ? Math.min(quorum, updates?.quorum ?? 2 * f + 1) : quorum
+  /** Whether the messages of `peers` complete a step. */
+  #isQuorum(arrivals: Arrivals, peers: ReadonlySet<PeerId>): boolean {
+    const { f, updates, quorum, evaluators } = this.#options
+    if (arrivals === this.#updates) return peers.size >= Math.min(quorum, updates?.quorum ?? 2 * f + 1)
+    const trainers = [...peers].filter((peer) => !evaluators?.has(peer))
+    return peers.size >= quorum && trainers.length >= 2 * f + 1
   }
 
   /** Returns the latest step for which messages from a quorum of members have arrived; 0 if there is none. */
   #complete(arrivals: Arrivals): Step {
     let latest = 0
-    for (const [step, peers] of arrivals)
-      if (peers.size >= this.#quorumOf(arrivals)) latest = Math.max(latest, step)
+    for (const [step, peers] of arrivals) if (this.#isQuorum(arrivals, peers)) latest = Math.max(latest, step)
     return latest
   }
 }

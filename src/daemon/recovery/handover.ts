@@ -6,7 +6,7 @@
 import { createReadStream } from 'node:fs'
 import { fallbackRule } from '../../agreement/guard.ts'
 import { f32 } from '../../mesh/codec.ts'
-import type { Mesh, Milliseconds } from '../../mesh/mesh.ts'
+import type { Mesh, Milliseconds, PeerId } from '../../mesh/mesh.ts'
 import type { FetchFile, FileRequest, ReadFile } from '../../peer/services/member-files.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'
@@ -80,6 +80,8 @@ export interface HandoverOptions {
   readonly fetchFile: FetchFile
   /** The maximum number of attackers among all members. */
   readonly f: number
+  /** These members are not asked, because they must not shape the model. */
+  readonly evaluators?: ReadonlySet<PeerId> | undefined
   readonly signal: AbortSignal
 }
 
@@ -133,13 +135,13 @@ export async function fetchLatestModel(
  */
 export function fetchFromAll<T>(
   file: Omit<FileRequest, 'signal'>,
-  { mesh, fetchFile, signal: parent }: HandoverOptions,
+  { mesh, fetchFile, evaluators, signal: parent }: HandoverOptions,
   take: (bytes: Uint8Array) => T | undefined,
 ): Promise<T> {
   return withChildSignal(parent, (signal) => {
     const { promise, resolve, reject } = Promise.withResolvers<T>()
     for (const { peer } of mesh.members)
-      if (peer !== mesh.self)
+      if (peer !== mesh.self && !evaluators?.has(peer))
         fetchFile(peer, { ...file, signal })
           .then(take)
           .then((result) => result !== undefined && resolve(result), reject)

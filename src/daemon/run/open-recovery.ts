@@ -123,6 +123,7 @@ export async function openRecovery(
   // A model from before the decision to end is not closed, however many steps it has.
   if (saved !== undefined && options.isEnded && (kept.steps ?? checkpoint?.steps) !== steps)
     saved = { ...saved, step: Math.min(saved.step, steps - 1) }
+  const handover = { mesh, fetchFile, f: settings.f, evaluators: swarm.plan.evaluators, signal }
   const { continues } = settings
   const start = continues?.step ?? 0
   if (saved === undefined && continues !== undefined && membership.changes === undefined) {
@@ -131,13 +132,13 @@ export async function openRecovery(
     else tracker.enterPhase('loading', 'receiving the latest model')
     // The first model would set the others back.
     while (saved === undefined && kind !== 'handover')
-      saved = await fetchLatestModel(swarm.plan.dimension, { mesh, fetchFile, f: settings.f, signal })
+      saved = await fetchLatestModel(swarm.plan.dimension, handover)
   }
   const isNew = saved === undefined && membership.changes !== undefined && kind !== 'handover'
   // The swarm may need a new member at once, and the first model would set the others back.
   if (isNew) {
     tracker.enterPhase('loading', 'receiving the latest model')
-    saved = await fetchLatestModel(swarm.plan.dimension, { mesh, fetchFile, f: settings.f, signal })
+    saved = await fetchLatestModel(swarm.plan.dimension, handover)
     if (saved !== undefined && options.isEnded) saved = { ...saved, step: Math.min(saved.step, steps - 1) }
   }
   if (saved !== undefined) {
@@ -244,6 +245,7 @@ function createSource(
   return new ExchangedModels({
     updates: roundQuorum(members, plan, wait, 2 * plan.f + 1),
     ...{ ...common, models, catchUp, combine, dimension: plan.dimension, quorum: minVectors(settings) },
+    evaluators: plan.evaluators,
     // The guard has checked the setting only if the protocol uses it.
     rule: protocol.rules.includes('modelRule') ? plan.modelRule : fallbackRule,
   })

@@ -29,7 +29,9 @@ export const localStepsRow = protocolRow(
   },
   ({ local, bits: bitsText, halvings, every }) => {
     const bits = Number(bitsText) as Bits
-    const exchangesOf = (plan: ProtocolPlan) => deriveRounds(halvings, plan.modelRule, plan)
+    // All members must take equally many exchanges, and medoid 0.4.0 counts the evaluators for that.
+    const exchangesOf = (plan: ProtocolPlan) =>
+      deriveRounds(halvings, plan.modelRule, (plan.edition ?? 1) >= 2 ? trainersOf(plan) : plan)
     return {
       ...serverless,
       rules: ['rule', 'modelRule'],
@@ -49,11 +51,10 @@ export const localStepsRow = protocolRow(
       attackedVectors: (mesh, plan) => new AttackedDifferences(mesh, updateFormatOf(bits, plan), plan?.sizes),
       maxRecipients: ({ n }) => n - 1,
       window: () => updateWindow,
-      assess: alsoWithoutEvaluators((plan) =>
-        assessUnlessReliable(plan, () =>
-          assessLocalSteps(plan, halvings, { every, exchanges: exchangesOf(plan) }),
+      assess: (plan) =>
+        assessTrainers(plan, (trainers) =>
+          assessLocalSteps(trainers, halvings, { every, exchanges: exchangesOf(plan) }),
         ),
-      ),
       describe: (plan) => describeLocalSteps(plan, bits, exchangesOf(plan), every),
       maxTraffic: (plan) => ({
         messages: 1 + exchangesOf(plan),
@@ -79,17 +80,19 @@ export const localStepsRow = protocolRow(
   { trainerDefaults: { local: 1 } },
 )
 
-/** All members agree on the final model, but only those that train can outvote attackers in a round. */
-function alsoWithoutEvaluators(assess: (plan: ProtocolPlan) => Guarantee) {
-  return (plan: ProtocolPlan): Guarantee => {
-    const n = plan.n - (plan.evaluators?.size ?? 0)
-    const guarantee = assess({ ...plan, n })
-    if (n === plan.n) return guarantee
-    if (guarantee.standing === 'proven') return assess(plan)
-    const { problem, message } = guarantee.error
-    const text = `Only ${n} of the ${plan.n} members train${message.slice(problem.code.length)}`
-    return { ...guarantee, error: new CodedError(problem, text) }
-  }
+/** Returns the plan of the members that train. Only their updates and models count, so only they outvote attackers. */
+function trainersOf({ evaluators, ...plan }: ProtocolPlan): ProtocolPlan {
+  return { ...plan, n: plan.n - (evaluators?.size ?? 0) }
+}
+
+/** Assesses the trainers of `plan`. A refusal says why its n is smaller than the swarm's. */
+function assessTrainers(plan: ProtocolPlan, assess: (trainers: ProtocolPlan) => Guarantee): Guarantee {
+  const trainers = trainersOf(plan)
+  const guarantee = assessUnlessReliable(trainers, () => assess(trainers))
+  if (trainers.n === plan.n || guarantee.standing === 'proven') return guarantee
+  const { problem, message } = guarantee.error
+  const text = `Only ${trainers.n} of the ${plan.n} members train${message.slice(problem.code.length)}`
+  return { ...guarantee, error: new CodedError(problem, text) }
 }
 
 /** Returns what is known about the training rounds. docs/PROOFS.md has the proof of the honest range. */
@@ -115,7 +118,9 @@ function assessLocalSteps(
 ): Guarantee {
   const when =
     every === 0 ? 'after the last round' : `after rounds ${every}, ${2 * every}, ... and the last one`
-  const shrinks = `${when}, the distance between honest models provably shrinks to at most 1/${2 ** halvings} in ${exchanges} ${exchanges === 1 ? 'exchange' : 'exchanges'}`
+  const factor =
+    exchanges >= deriveRounds(halvings, plan.modelRule, plan) ? ` to at most 1/${2 ** halvings}` : ''
+  const shrinks = `${when}, the distance between honest models provably shrinks${factor} in ${exchanges} ${exchanges === 1 ? 'exchange' : 'exchanges'}`
   const measured = describeRounds(plan)
   const guarantee = assessLearn({ ...plan, profile: 'practical', rounds: undefined, modelRounds: undefined })
   const phases = guarantee.phases.map((phase): PhaseGuarantee => {

@@ -129,9 +129,10 @@ export class PublishedPositions {
     this.#wake()
   }
 
+  /** Returns the latest step that `count` trainers have reached. An evaluator must not make them skip a round. */
   stepReachedBy(count: number): Step {
-    const newest = Array.from(this.#updates, ([peer, updates]) =>
-      Math.max(this.#positionOf(peer).step, ...updates.keys()),
+    const newest = this.trainers.map((peer) =>
+      Math.max(this.#positionOf(peer).step, ...(this.#updates.get(peer)?.keys() ?? [])),
     )
     return newest.sort((a, b) => b - a)[count - 1] ?? 0
   }

@@ -261,7 +261,7 @@ export async function agreeIfDue(
   w: Float32Array,
 ): Promise<AgreementReport | undefined> {
   const { mesh, timer, store, options } = run
-  const { steps, every, exchanges, f, modelRule, wait, combine, onProgress } = options
+  const { steps, every, exchanges, f, modelRule, wait, evaluators, combine, onProgress } = options
   const agree = (signal: AbortSignal, into: Float32Array) => {
     mesh.advance(step + 1)
     return averagingAgreement(omitRepeatedModels(mesh), w, {
@@ -271,6 +271,7 @@ export async function agreeIfDue(
       rule: modelRule,
       f,
       wait,
+      evaluators,
       combine,
       into,
       timer,

@@ -51,3 +51,14 @@ test('invalid models do not count, and the wait for models ends', async () => {
   for (const invalid of [await modelFile(10, Number.NaN, 5), await modelFile(10, 1), Uint8Array.of(1)])
     assert.equal(await fetchFrom([invalid, ...honest], fetchModel), undefined)
 })
+
+test('a new member takes neither model nor facts from an evaluator that answers first', async () => {
+  const copies = [await modelFile(10, 1e30, 1e30), ...honest]
+  const swarm = { f: 0, evaluators: new Set(['p000']) }
+  const model = await fetchFrom(copies, (options) => fetchModel({ ...options, ...swarm }))
+  assert.deepEqual(model?.parameters, Float32Array.of(1, 5))
+  const facts = await fetchFrom(copies, (options) =>
+    fetchConfirmed({ name: 'data-facts', maxBytes: 12 }, { ...options, ...swarm }),
+  )
+  assert.equal(facts, honest[0])
+})
