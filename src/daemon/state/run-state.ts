@@ -6,10 +6,10 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import * as z from 'zod'
 import type { Step } from '../../mesh/mesh.ts'
-import { readWeights } from '../../model/files/weight-files.ts'
 import type { WatchedPeer } from '../../page/page-state.ts'
 import { RunRecord } from '../../page/run-record.ts'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
+import { openWeightFile } from '../../record/weights.ts'
 import { type Edition, editionOf } from '../../settings/edition.ts'
 import { type CodedError, isCodedError } from '../../util/coded-error.ts'
 import { daemonError } from '../errors.ts'
@@ -151,7 +151,7 @@ async function readPlan(data: string, membership: StoredMembership) {
 /** A file counts only if it is of this run. One from before a vote to end is not closed, however many steps it has. */
 async function readSavedSteps(data: string, { hasBegun, signed: { roster } }: StoredMembership, steps: Step) {
   const read = async (path: string) => {
-    const { metadata } = (await readWeights(path, new Set()).catch(() => undefined)) ?? {}
+    const { metadata } = (await openWeightFile(path).catch(() => undefined)) ?? {}
     if (metadata === undefined) return undefined
     const step = Number(metadata.step)
     // Checkpoints of earlier releases do not state `steps`.
