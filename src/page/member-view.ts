@@ -3,6 +3,7 @@ import type { DaemonStatus } from '../daemon/status/status.ts'
 import { formatDuration } from '../util/format.ts'
 import { figuresOf, type StepEvaluation } from './figures.ts'
 import type { FiguresByName, RunState } from './page-state.ts'
+import { quantisationRatio } from './update-norm.ts'
 
 export type MemberStatus = DaemonStatus['members'][number]
 
@@ -80,11 +81,15 @@ export function viewMember(member: MemberStatus, { observer, own, nameOf }: Memb
   const measurement = own?.evaluation ?? published
   const state = stateOf(member, observer)
   const awaited = own === undefined || own.phase === 'done' ? [] : own.waitingFor
+  const isMissing = state === 'away' || history?.recent.endsWith('m') === true
+  // A late script's daemon sends an empty update, whose weight says nothing. A real one stays visible, whatever its sender claims.
+  const isEmptyUpdate = (member.influence?.length ?? 0) < quantisationRatio
   return {
     ...member,
+    ...(isMissing && isEmptyUpdate && { influence: undefined }),
     name: nameOf(peer),
     state,
-    isMissing: state === 'away' || history?.recent.endsWith('m') === true,
+    isMissing,
     isIgnored: judged.filter((letter) => letter === 'i').length > Math.max(1, (2 / 3) * judged.length),
     hasFaults: observer.faults.some((fault) => fault.peer === peer),
     measurement,

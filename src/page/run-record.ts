@@ -192,6 +192,22 @@ function withLaterResult(ended: RunState | undefined, later: RunState): RunState
   if (old?.status?.step !== peer.status.step) return later
   const { failure: _failure, warnings: _warnings, ...counts } = old.status
   const { failure, warnings, record = counts.record, evaluation = counts.evaluation } = peer.status
-  const status = { ...counts, record, evaluation, ...(failure && { failure }), ...(warnings && { warnings }) }
+  const { members: latest, labelCheck = counts.labelCheck } = peer.status
+  // A slow member's result can arrive after the run has ended here.
+  const members = counts.members.map((member) => {
+    const now = latest.find((one) => one.peer === member.peer)
+    return now
+      ? { ...member, published: now.published ?? member.published, isUnpublished: now.isUnpublished }
+      : member
+  })
+  const status = {
+    ...counts,
+    members,
+    record,
+    evaluation,
+    labelCheck,
+    ...(failure && { failure }),
+    ...(warnings && { warnings }),
+  }
   return { kind: 'swarm', peers: [{ ...peer, status }] }
 }

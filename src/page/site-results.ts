@@ -1,8 +1,9 @@
 /** The table of the members' results, for the end of a run, `medoid status`, the page and the model card. */
-import type { DaemonReport, DaemonStatus } from '../daemon/status/status.ts'
+import type { DaemonReport, DaemonStatus, ResultSummary } from '../daemon/status/status.ts'
 import { printable } from '../util/coded-error.ts'
 import { figuresOf, finiteFigures, type StepEvaluation } from './figures.ts'
 import { namesIn } from './member-view.ts'
+import { canPool, combineMetric } from './pooling.ts'
 
 export interface SiteResult {
   readonly name: string
@@ -16,80 +17,153 @@ export interface SiteResult {
 /** Members choose their own names for metrics, so there could be thousands of columns. */
 const maxColumns = 40
 
-/** These metrics are functions of a mean over samples: from the metric to that mean, and back. */
-const transforms = new Map<string, readonly [(value: number) => number, (mean: number) => number]>([
-  ['perplexity', [Math.log, Math.exp]],
-  ['rootMeanSquaredError', [(value) => value ** 2, Math.sqrt]],
-])
-
-function rowOf({ name, measurement, evaluatesOnly, isUnpublished }: SiteResult) {
-  const { step, samples = 0, fromScript } = measurement ?? {}
-  const figures = measurement && figuresOf({ ...measurement, common: undefined, neverEvaluates: false })
-  const title = evaluatesOnly ? `${name} (only evaluates)` : name
-  const isTest = samples > 0 && fromScript !== 'training'
-  const lack = !measurement
-    ? 'no result'
-    : isUnpublished
-      ? 'not published'
-      : !isTest && 'no count of test samples'
-  return { name, title, step, samples, lack, figures: new Map(Object.entries(figures ?? {})) }
+interface Row {
+  readonly title: string
+  readonly step: number | undefined
+  readonly samples: number
+  readonly figures: ReadonlyMap<string, number>
 }
 
-const rowsOf = (sites: readonly SiteResult[]) =>
-  sites.map(rowOf).sort((a, b) => a.title.localeCompare(b.title, 'en', { numeric: true }))
+interface SiteRow extends Row {
+  readonly name: string
+  readonly evaluatesOnly: boolean
+  /** Why no summary can include this site. */
+  readonly obstacle: string | undefined
+}
 
-/** Pools the latest tests up to `lastStep`. It leaves out a metric that one lacks, whose count would be another. */
-export function pool(sites: readonly SiteResult[], lastStep: number): DaemonReport['pooled'] {
-  const all = rowsOf(sites)
-  const tests = all.filter((row) => !row.lack)
-  const step = Math.max(...tests.map((row) => Number(row.step)).filter((one) => one <= lastStep))
+function obstacleOf({ measurement, isUnpublished }: SiteResult): string | undefined {
+  if (measurement === undefined) return 'no result'
+  if (isUnpublished) return 'not published'
+  const isCountedTest = measurement.samples > 0 && measurement.fromScript !== 'training'
+  return isCountedTest ? undefined : 'no count of test samples'
+}
+
+function rowOf(site: SiteResult): SiteRow {
+  const { name, measurement, evaluatesOnly = false } = site
+  const figures = measurement && figuresOf({ ...measurement, common: undefined, neverEvaluates: false })
+  return {
+    name,
+    evaluatesOnly,
+    title: evaluatesOnly ? `${name} (only evaluates)` : name,
+    step: measurement?.step,
+    samples: measurement?.samples ?? 0,
+    figures: new Map(Object.entries(figures ?? {})),
+    obstacle: obstacleOf(site),
+  }
+}
+
+/** Evaluating sites are an external validation, so no figure mixes them with the sites that trained. */
+function groupsOf(sites: readonly SiteResult[]): [training: SiteRow[], evaluating: SiteRow[]] {
+  const rows = sites.map(rowOf).sort((a, b) => a.title.localeCompare(b.title, 'en', { numeric: true }))
+  return [rows.filter((row) => !row.evaluatesOnly), rows.filter((row) => row.evaluatesOnly)]
+}
+
+/** Combines a group's latest tests up to `lastStep`. It omits a metric that one site lacks, whose count would differ. */
+function summarise(group: readonly SiteRow[], lastStep: number): ResultSummary | undefined {
+  const tests = group.filter((row) => row.obstacle === undefined && Number(row.step) <= lastStep)
+  const step = Math.max(...tests.map((row) => Number(row.step)))
   const rows = tests.filter((row) => row.step === step)
-  const samples = rows.reduce((sum, row) => sum + row.samples, 0)
-  const means = Array.from(rows[0]?.figures.keys() ?? [], (metric) => {
-    const [to, back] = transforms.get(metric) ?? [Number, Number]
-    const parts = rows.map((row) => (row.samples / samples) * to(row.figures.get(metric) ?? Number.NaN))
-    return [metric, back(parts.reduce((sum, part) => sum + part))]
+  const [first] = rows
+  if (first === undefined) return undefined
+  const combined = Array.from(first.figures.keys(), (metric) => {
+    const values = rows.map(({ samples, figures }) => ({ samples, value: figures.get(metric) ?? Number.NaN }))
+    return [metric, combineMetric(metric, values)]
   })
-  const metrics = finiteFigures(Object.fromEntries(means))
-  const leftOut = all.flatMap((row) =>
-    rows.includes(row) ? [] : `${row.name} (${row.lack || `step ${row.step}`})`,
-  )
-  return rows.length > 1 ? { members: rows.length, step, samples, metrics, leftOut } : undefined
+  const metrics = finiteFigures(Object.fromEntries(combined))
+  return {
+    members: rows.length,
+    step,
+    samples: rows.reduce((sum, row) => sum + row.samples, 0),
+    metrics,
+    meansOfSites: Object.keys(metrics).filter((metric) => !canPool(metric)),
+    leftOut: group
+      .filter((row) => !rows.includes(row))
+      .map((row) => `${row.name} (${row.obstacle ?? `step ${row.step}`})`),
+    ...(first.evaluatesOnly && { evaluatesOnly: true }),
+  }
+}
+
+/** Returns the report's field `pooled`, which needs the results of two members. */
+export function pool(sites: readonly SiteResult[], lastStep: number): DaemonReport['pooled'] {
+  const [training, evaluators] = groupsOf(sites).map((group) => summarise(group, lastStep))
+  if (training && evaluators) return { ...training, evaluators }
+  const only = training ?? evaluators
+  return only && only.members > 1 ? only : undefined
+}
+
+/** Pooled figures and means of sites get a row each, so that no reader takes one for the other. */
+function summaryRows(summary: ResultSummary): Row[] {
+  const { members, step, samples, metrics, leftOut = [], evaluatesOnly } = summary
+  const count = leftOut.length > 0 ? `${members} of ${members + leftOut.length}` : `${members}`
+  const sites = `${count} ${evaluatesOnly ? 'evaluating sites' : 'sites'}`
+  const row = (title: string, isPooled: boolean): Row => {
+    const figures = Object.entries(metrics).filter(([metric]) => canPool(metric) === isPooled)
+    return { title, step, samples, figures: new Map(figures) }
+  }
+  const rows = [row(`pooled over ${sites}`, true), row(`mean of ${sites}`, false)]
+  return rows.filter(({ figures }) => figures.size > 0)
+}
+
+function explain(summaries: readonly ResultSummary[], lastStep: number): string[] {
+  if (summaries.length === 0)
+    return [
+      'Nothing is pooled: that needs two training sites that publish their test samples at the same step.',
+    ]
+  const sentences: string[] = []
+  for (const { leftOut = [], step, evaluatesOnly } of summaries) {
+    const subject = evaluatesOnly ? "The evaluating sites' summary" : 'The summary'
+    if (leftOut.length > 0) sentences.push(`${subject} leaves out ${leftOut.join(', ')}.`)
+    if (step < lastStep) sentences.push(`${subject} is of step ${step}, not ${lastStep}.`)
+  }
+  const metrics = summaries.flatMap((summary) => Object.keys(summary.metrics))
+  if (metrics.some(canPool))
+    sentences.push('A pooled figure is that of all samples together, if each site averages over its samples.')
+  if (!metrics.every(canPool))
+    sentences.push(
+      'A mean of sites is weighted by their samples. It is not the figure of all samples together.',
+    )
+  return sentences
+}
+
+/** Returns the lead metric first, and then those that most sites report. */
+function columnsOf(rows: readonly Row[], leadMetric: string | undefined): string[] {
+  const names = rows.flatMap(({ figures }) => [...figures.keys()])
+  const uses = Map.groupBy(names, String)
+  const rank = (metric: string) => (metric === leadMetric ? rows.length + 1 : (uses.get(metric)?.length ?? 0))
+  return [...uses.keys()].sort((a, b) => rank(b) - rank(a)).slice(0, maxColumns)
+}
+
+function cellsOf({ title, step, samples, figures }: Row, metrics: readonly string[]): string[] {
+  const shown = (value: number | undefined) => (value === undefined ? '-' : `${Number(value.toPrecision(4))}`)
+  return [
+    title,
+    `${step ?? '-'}`,
+    `${samples || '-'}`,
+    ...metrics.map((metric) => shown(figures.get(metric))),
+  ]
 }
 
 /** The first row is the header. Returns undefined unless another member's result is known. */
 export function resultsTable(
   sites: readonly SiteResult[],
-  { step, leadMetric = '' }: Pick<DaemonStatus, 'step' | 'leadMetric'>,
+  { step, leadMetric }: Pick<DaemonStatus, 'step' | 'leadMetric'>,
 ): { readonly table: string[][]; readonly sentences: string[] } | undefined {
   if (!sites.some((site) => !site.self && rowOf(site).figures.size > 0)) return undefined
-  const rows = rowsOf(sites)
-  const names = rows.flatMap(({ figures }) => [...figures.keys()])
-  const uses = Map.groupBy(names, String)
-  const rank = (metric: string) => (metric === leadMetric ? rows.length + 1 : (uses.get(metric)?.length ?? 0))
-  const metrics = [...uses.keys()].sort((a, b) => rank(b) - rank(a)).slice(0, maxColumns)
-  const pooled = pool(sites, step)
-  const shown = (value = Number.NaN) => (Number.isFinite(value) ? `${Number(value.toPrecision(4))}` : '-')
-  const figures = new Map(Object.entries(pooled?.metrics ?? {}))
-  const leftOut = pooled?.leftOut?.join(', ')
-  const title = `pooled over ${pooled?.members}${leftOut ? ` of ${rows.length}` : ''}`
-  const all = pooled ? [...rows, { ...pooled, title, figures }] : rows
+  const groups = groupsOf(sites)
+  const rows: Row[] = []
+  const summaries: ResultSummary[] = []
+  for (const group of groups) {
+    rows.push(...group)
+    const summary = summarise(group, step)
+    if (summary === undefined || summary.members < 2) continue
+    summaries.push(summary)
+    rows.push(...summaryRows(summary))
+  }
+  const metrics = columnsOf(groups.flat(), leadMetric)
+  const header = ['member', 'step', 'samples', ...metrics.map((metric) => printable(metric))]
   return {
-    table: [
-      ['member', 'step', 'samples', ...metrics.map((metric) => printable(metric))],
-      ...all.map(({ title, step, samples, figures }) => [
-        ...[title, `${step ?? '-'}`, `${samples || '-'}`],
-        ...metrics.map((metric) => shown(figures.get(metric))),
-      ]),
-    ],
-    sentences: [
-      ...(leftOut ? [`The pooled row leaves out ${leftOut}.`] : []),
-      ...(pooled && pooled.step < step ? [`The pooled row is of step ${pooled.step}, not ${step}.`] : []),
-      pooled
-        ? 'Pooled is the mean by samples, over the members with a count at that step. For AUC, F1, sensitivity and the like, it is not the figure of all samples together.'
-        : 'Nothing is pooled: that needs two members that publish their test samples at the same step.',
-      'Nobody can check the figures that others publish.',
-    ],
+    table: [header, ...rows.map((row) => cellsOf(row, metrics))],
+    sentences: [...explain(summaries, step), 'Nobody can check the figures that others publish.'],
   }
 }
 

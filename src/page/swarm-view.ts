@@ -2,9 +2,11 @@
 import type { DaemonStatus } from '../daemon/status/status.ts'
 import { asStaged, describeMisses, isMany } from '../util/format.ts'
 import { figuresOf, meanFigures } from './figures.ts'
+import { uncheckedLabelLines } from './label-check-text.ts'
 import {
   hasLeft,
   listNames,
+  type MemberStatus,
   type MemberView,
   shortPeer,
   viewFormerMembers,
@@ -26,9 +28,13 @@ export interface SwarmView {
    * included.
    */
   readonly figures: FiguresByName
+  /** The number of peers over which `figures` is a mean. */
+  readonly measuredPeers: number
   readonly members: readonly MemberView[]
   /** The sentences of findings. If several peers have one about a member, its own are shown. */
   readonly findings: readonly string[]
+  /** Says of the peers on this machine whose labels were not checked, and why. */
+  readonly unchecked: readonly string[]
   readonly verdicts: readonly ShownVerdict[]
   /** Whether all members run on this machine, in directories that may be gone afterwards. */
   readonly isRehearsal: boolean
@@ -76,7 +82,11 @@ export function viewSwarm(peers: readonly WatchedPeer[]): SwarmView | undefined 
     ),
     status: observer,
     figures: meanFigures(honest.flatMap(({ evaluation }) => (evaluation ? [figuresOf(evaluation)] : []))),
+    measuredPeers: honest.filter(({ evaluation }) => evaluation).length,
     members,
+    unchecked: uncheckedLabelLines(
+      honest.map(({ peer, labelCheck }) => ({ name: nameOf(peer), labelCheck })),
+    ),
     findings: members.flatMap(({ peer }) => {
       const isStaged = peers.some(({ status }) => status?.peer === peer && status.attack !== undefined)
       const views = [honest.find((one) => one.peer === peer), observer]
@@ -87,7 +97,11 @@ export function viewSwarm(peers: readonly WatchedPeer[]): SwarmView | undefined 
         (found ?? [])
           // Nobody can be removed after the run.
           .filter(({ code }) => code !== 'FINDING_ATTACKER' || observer.phase !== 'done')
-          .map(({ code, message }) => message.slice(code.length).replace(`: The member ${peer}`, ''))
+          .map(({ code, message }) => message.slice(code.length))
+          // The sentence gets the member's name as its subject.
+          .map((text) =>
+            text.replace(`: The member ${nameOf(peer)} (${peer})`, '').replace(`: The member ${peer}`, ''),
+          )
           .map((text) => (isStaged ? asStaged(text) : text))
           .map((text) => nameOf(peer) + text.replace(/(?<= in \d+ of \d+) steps/, ' rounds'))
       )
@@ -135,7 +149,8 @@ function summarise(status: DaemonStatus, members: readonly MemberView[]): string
   if (phase !== 'learning' && phase !== 'done') return sentence(doing)
   const isDone = phase === 'done'
   if (isDone && step < swarm.steps) return `Training ended early, after round ${step}. The log says why.`
-  const size = status.members.filter(({ evaluatesOnly }) => !evaluatesOnly).length
+  const hasNeverTrained = ({ missedBy }: MemberStatus) => missedBy?.left === step
+  const size = status.members.filter((member) => !member.evaluatesOnly && !hasNeverTrained(member)).length
   return [
     size === 1
       ? `One member ${isDone ? 'has trained' : 'trains'} alone.`

@@ -3,7 +3,7 @@ import * as z from 'zod'
 import type { PeerId, Step } from '../mesh/mesh.ts'
 import { maxRecordedRanges } from '../peer/limits.ts'
 import { digestSchema } from '../peer/membership/swarm-document.ts'
-import { measurementSchema } from '../peer/services/published-metrics.ts'
+import { measurementSchema, type PublishedCheck } from '../peer/services/published-metrics.ts'
 import { roundsSchema, setRound } from './rounds.ts'
 import { maxSignedScripts, type Observation, observationSchema } from './statement.ts'
 
@@ -15,6 +15,7 @@ export const journalSchema = z.object({
   /** The rounds that this member has observed. */
   watched: roundsSchema.optional(),
   hasDiscarded: z.boolean().optional(),
+  hasUnchangedRounds: z.boolean().optional(),
   allowsNewForm: z.boolean().optional(),
   scripts: z.array(digestSchema).max(maxSignedScripts),
   /** `weighed` counts the rounds of `meanWeight`, the last of which is `weighedStep`. */
@@ -32,6 +33,10 @@ export const journalSchema = z.object({
   published: z.record(z.string(), measurementSchema).optional(),
   /** The codes of the findings that each member has last published about itself. */
   reported: z.record(z.string(), z.array(z.string())).optional(),
+  /** The codes that each member has published at any time, also in the runs that this one continues. */
+  everReported: z.record(z.string(), z.array(z.string())).optional(),
+  /** Whether each member's last label check has reached a result. A member of 0.4.0 has no value. */
+  checked: z.record(z.string(), z.boolean().optional()).optional(),
 })
 export type Journal = z.infer<typeof journalSchema>
 
@@ -56,6 +61,22 @@ export function noteWeight(journal: Journal, peer: PeerId, step: Step, weight: n
   entry.meanWeight = meanWeight + (weight - meanWeight) / (weighed + 1)
   entry.weighed = weighed + 1
   entry.weighedStep = step
+}
+
+/** More than medoid has codes. A member that keeps inventing codes must not fill the journal. */
+const maxCodesOfMember = 32
+
+export function noteCheck(journal: Journal, peer: PeerId, { codes, isChecked }: PublishedCheck): void {
+  const known = everReportedIn(journal)
+  const ever = [...new Set([...(known[peer] ?? []), ...codes])].slice(0, maxCodesOfMember)
+  journal.everReported = { ...known, [peer]: ever }
+  journal.reported = { ...journal.reported, [peer]: codes }
+  journal.checked = { ...journal.checked, [peer]: isChecked }
+}
+
+/** A journal of 0.4.0 has only the last codes. */
+export function everReportedIn({ reported, everReported }: Partial<Journal>): Record<PeerId, string[]> {
+  return { ...reported, ...everReported }
 }
 
 export function observationsIn({ members }: Journal): Observation[] {

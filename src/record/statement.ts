@@ -77,6 +77,8 @@ const statementSchema = z.object({
     scripts: z.array(digestSchema).max(maxSignedScripts),
     /** Whether the signer's script seemed to train without the swarm's model. */
     hasDiscarded: z.boolean().optional(),
+    /** Whether the signer's script returned the parameters unchanged in any round. */
+    hasUnchangedRounds: z.boolean().optional(),
     /** Of this run alone. `earlier` has the other runs behind the model. */
     privacy: spendingSchema.optional(),
     members: z.array(observationSchema).max(maxMembers + maxRosterChanges),

@@ -79,7 +79,7 @@ test("a swarm of one takes exactly its script's steps, reports its metrics, and 
   const second = await run({ first: 7, change: 0 })
   assert.match(
     second.output,
-    /^model .*founder-2.*\nrecord .*\nwarning MODEL_TRAINER_UNCHANGED.* 3 of 3 rounds/m,
+    /^model .*founder-2.*\nrecord .*\nwarning DAEMON_MISSED_STEPS.* did not train.*\nwarning MODEL_TRAINER_UNCHANGED.* 3 of 3 rounds/m,
   )
   assert.doesNotMatch(second.errors, /MEDOID_STATE":"[^"]*founder"/)
   // Beside a run of f7370257 and the first one, the second is found again.

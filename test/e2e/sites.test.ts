@@ -28,7 +28,7 @@ with medoid.join(model, evaluate, facts={"classes": list(classes), "unit": "mm" 
             open("failed", "w").close()
             raise MemoryError
         model["w"][0] += int(samples)
-        swarm.send(samples=10)
+        swarm.send(samples=min(10, int(samples)))
 `
 const trainer = (words: string) => ['--trainer', `python3 train.py ${words}`]
 
@@ -93,19 +93,17 @@ test(
     const lacks = /^warning .* the fact "unit" \(here not stated\)/m
     assert.match(await medoid('doctor', '--data', 'Bonn', ...onLoopback, ...right).succeeds(), lacks)
     assert.match(await up('Bonn', ...right).succeeds(), lacks)
-    assert.match(
-      await founder.succeeds(),
-      /Bonn \(only evaluates\) +3 +30 +0.9 +30\n +pooled over 2 +3 +40 +0.8 +30\n/,
-    )
+    assert.match(await founder.succeeds(), /Bonn \(only evaluates\) +3 +30 +0.9 +30\n +Nothing is pooled/)
     assert.match(founder.errors, named)
     assert.match(founder.errors, /says that it cannot join: .* the fact "classes"/)
     assert.match(founder.errors, /that of .* "unit" \(here .*mm.*, there not stated\)/)
     const { pooled } = await readReport(file('Aachen'))
-    assert.deepEqual([pooled?.samples, pooled?.metrics.auroc], [40, 0.8])
+    assert.deepEqual([pooled?.samples, pooled?.metrics.auroc], [10, 0.5])
+    assert.equal(pooled?.evaluators?.metrics.auroc, 0.9)
     assert.doesNotMatch(await readFile(file('Bonn/swarm.json'), 'utf8'), /'mm'/)
     await medoid('verify', 'Aachen/record.json', '--card', 'card.md').succeeds()
     const card = await readFile(file('card.md'), 'utf8')
-    assert.match(card, /\| pooled over 2 \| 3 \| 40 \| 30 \| 0.8 \|/)
+    assert.match(card, /\| Bonn \(only evaluates\) \| 3 \| 30 \| 30 \| 0.9 \|/)
     assert.match(card, /\| Bonn \| - \| 0 \| 0 \| - \| - \|/)
   },
 )
@@ -117,7 +115,7 @@ test(
     const { file, medoid, init, up } = await sites()
     await init('--script', ...setFlags(['training.steps=8']))
     const founder = up('Aachen', '--swarm', 's.yaml', '--oldest-member', '0.3.0', ...trainer('ny 0.1 99'))
-    const words = [...(await founder.invitation()).slice(0, 4), ...trainer('yn 0.9 30')]
+    const words = [...(await founder.invitation()).slice(0, 4), ...trainer('yn 0.9 0')]
     const unlisted = up('Bonn', ...words, '--evaluate-only')
     await unlisted.ended()
     assert.match(unlisted.errors, /DAEMON_CANNOT_EVALUATE/)
@@ -125,11 +123,21 @@ test(
     assert.match(await founder.succeeds(), /^warning .*Bonn.* in the fact "classes"/m)
     for (const name of ['Aachen', 'Bonn']) {
       await medoid('verify', `${name}/record.json`, '--card', `${name}.md`).succeeds()
-      assert.match(
-        await readFile(file(`${name}.md`), 'utf8'),
-        /- Aachen: .* does worse .*\n- Bonn: no finding/,
-      )
+      const card = await readFile(file(`${name}.md`), 'utf8')
+      assert.match(card, /- Aachen: .* does worse .*\n- Bonn: labels not checked/)
+      assert.match(card, /\| Aachen \| 8 \| not private \|\n\| Bonn \| 0 \|/, 'Bonn never trained')
+      assert.match(card, /script of Bonn returned the parameters unchanged/)
     }
+    assert.match(founder.output, /^labels +not checked: .* no class labels/m)
+
+    const fixed = up('Aachen', '--rounds', '11', ...trainer('ny 0.9 99'))
+    const address = (await fixed.invitation()).slice(0, 2)
+    await Promise.all([
+      fixed.succeeds(),
+      up('Bonn', '--rounds', '11', ...address, ...trainer('ny 0.9 30')).succeeds(),
+    ])
+    await medoid('verify', 'Bonn/record.json', '--card', 'later.md').succeeds()
+    assert.match(await readFile(file('later.md'), 'utf8'), /- Aachen: in earlier rounds, .* does worse/)
   },
 )
 

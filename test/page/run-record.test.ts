@@ -8,6 +8,7 @@ import { test } from 'node:test'
 import { formatCsv } from '../../src/page/figures.ts'
 import type { FiguresByName } from '../../src/page/page-state.ts'
 import { maxPointsPerCurve, RunRecord } from '../../src/page/run-record.ts'
+import { statusOf } from './sample-swarm.ts'
 
 const run = { swarm: 'a', name: 'swarm', settings: 'learn' }
 const state = { kind: 'swarm', peers: [] } as const
@@ -16,6 +17,21 @@ const pointAt = (step: number, figures: FiguresByName) => ({
   step,
   timeMs: 0,
   figures,
+})
+
+test("a finished run takes another member's late result", () => {
+  using record = new RunRecord(':memory:')
+  const id = record.begin(run)
+  const status = statusOf(0, 180)
+  for (const step of [179, 180]) {
+    const published = { step, accuracy: 1, loss: 0, samples: 9 }
+    const members = status.members.map((member) => ({ ...member, published }))
+    const peers = [{ name: 'a', isUnfinished: false, status: { ...status, members } }]
+    record.add(id, { state: { kind: 'swarm', peers }, points: [] })
+    record.end(id)
+  }
+  const stored = record.read(id)?.state
+  assert.equal(stored?.kind === 'swarm' && stored.peers[0]?.status?.members[1]?.published?.step, 180)
 })
 
 test('a long run keeps its rare measurements, and a bounded number of other points from all its parts', () => {

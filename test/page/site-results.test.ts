@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { metricsOf } from '../../src/page/browser/format.ts'
-import { resultsTable } from '../../src/page/site-results.ts'
+import { pool, resultsTable } from '../../src/page/site-results.ts'
 
 const site = (name: string, samples: number, metrics: Record<string, number>, step = 9) => ({
   name,
@@ -11,7 +11,7 @@ const site = (name: string, samples: number, metrics: Record<string, number>, st
 test('only counted results of one step are pooled, and only metrics that all of them have', () => {
   const sites = [
     site('a', 10, { constructor: 1, auroc: 0.5 }),
-    { ...site('b', 30, { auroc: 0.9 }), evaluatesOnly: true },
+    site('b', 30, { auroc: 0.9 }),
     site('behind', 99, { auroc: 0 }, 8),
     site('future', 99, { auroc: 0 }, 10),
     { name: 'silent' },
@@ -22,13 +22,13 @@ test('only counted results of one step are pooled, and only metrics that all of 
   assert.deepEqual(table.map(String), [
     'member,step,samples,auroc,constructor',
     'a,9,10,0.5,1',
-    'b (only evaluates),9,30,0.9,-',
+    'b,9,30,0.9,-',
     'behind,8,99,0,-',
     'future,10,99,0,-',
     'silent,-,-,-,-',
     'trains,9,99,-,-',
     'uncounted,9,-,0,-',
-    'pooled over 2 of 7,9,40,0.8,-',
+    'mean of 2 of 7 sites,9,40,0.8,-',
   ])
   assert.match(
     `${sentences}`,
@@ -36,9 +36,9 @@ test('only counted results of one step are pooled, and only metrics that all of 
   )
   assert.match(
     `${resultsTable(sites.slice(0, 2), { step: 12 })?.sentences}`,
-    /^The pooled row is of step 9, not 12/,
+    /^The summary is of step 9, not 12/,
   )
-  assert.match(`${sentences}`, /AUC.*not the figure of all samples/)
+  assert.match(`${sentences}`, /mean of sites.*not the figure of all samples/)
 })
 
 test('perplexity and the root mean squared error are pooled as those of all samples', () => {
@@ -47,6 +47,32 @@ test('perplexity and the root mean squared error are pooled as those of all samp
     site('b', 5, { perplexity: 8, rootMeanSquaredError: 7 }),
   ]
   assert.deepEqual(resultsTable(sites, { step: 9 })?.table.at(-1)?.slice(3), ['4', '5'])
+})
+
+test('a metric is pooled under its usual names, and any other is marked as a mean of sites', () => {
+  const summaryOf = (name: string) => {
+    const summary = pool([site('a', 5, { [name]: 1 }), site('b', 5, { [name]: 7 })], 9)
+    return [summary?.metrics[name], summary?.meansOfSites]
+  }
+  for (const name of ['rmse', 'RMSE', 'val_rmse', 'rmse/test', 'valRmse', 'root_mean_squared_error'])
+    assert.deepEqual(summaryOf(name), [5, []], name)
+  for (const name of ['auc', 'balanced_accuracy', 'relative_rmse', 'r2'])
+    assert.deepEqual(summaryOf(name), [4, [name]])
+})
+
+test('no figure mixes evaluating sites with training sites', () => {
+  const sites = [
+    { ...site('a', 400, { mae: 9, auc: 0.5 }), evaluatesOnly: true },
+    site('b', 60, { mae: 1, auc: 0.7 }),
+    site('c', 60, { mae: 3, auc: 0.9 }),
+  ]
+  assert.deepEqual(resultsTable(sites, { step: 9 })?.table.slice(3).map(String), [
+    'pooled over 2 sites,9,120,2,-',
+    'mean of 2 sites,9,120,-,0.8',
+    'a (only evaluates),9,400,9,0.5',
+  ])
+  assert.partialDeepStrictEqual(pool(sites, 9), { samples: 120, evaluators: { samples: 400 } })
+  assert.equal(pool(sites.slice(0, 2), 9)?.metrics.mae, 1, 'programs still find the field')
 })
 
 test("the user's metric leads, names stay text, and a member's own result makes no table", () => {

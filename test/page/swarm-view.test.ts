@@ -41,6 +41,21 @@ test('a finding is shown once, under the name of its member', () => {
   const proven = { warnings: [{ ...finding, code: 'FINDING_ATTACKER', message }] }
   assert.deepEqual(viewSwarm(sampleSwarm(40, proven))?.findings, ['peer 3 lied in 2 of 3 rounds.'])
   assert.deepEqual(viewSwarm(sampleSwarm(180, proven))?.findings, [])
+  const named = {
+    names: { [finding.about]: 'Celle' },
+    warnings: [{ ...finding, message: `X: The member Celle (${finding.about}) differs.` }],
+  }
+  assert.deepEqual(viewSwarm(sampleSwarm(40, named))?.findings, ['Celle differs.'])
+})
+
+test('unchecked labels are named, and a member that missed the round shows no weight', () => {
+  const history = { recent: 'ccm', counted: 2, ignored: 0, returns: 0, returnStep: 0 }
+  const view = viewSwarm(sampleSwarm(40, { labelCheck: 'one-class', members: changed({}, { history }) }))
+  assert.match(`${view?.unchecked}`, /^The labels of peer 1.* were not checked: all .* the same label/)
+  assert.deepEqual(
+    view?.members.slice(0, 2).map(({ influence }) => influence !== undefined),
+    [true, false],
+  )
 })
 
 test('a member that was voted out keeps its counts and its faults', () => {

@@ -1,5 +1,6 @@
 /** The output of a rehearsal: its first line, a live table of the members, and the result. */
 import type { DaemonStatus } from '../../daemon/status/status.ts'
+import { uncheckedLabelLines } from '../../page/label-check-text.ts'
 import { printable } from '../../util/coded-error.ts'
 import { asStaged, formatEpsilon, shownStep } from '../../util/format.ts'
 import { describeActivity } from '../shared/progress-line.ts'
@@ -77,10 +78,13 @@ export function resultLines(report: RehearsalReport, samples?: string): string[]
       const line = `${other < 0 ? `peer ${i + 1}: ` : ''}warning: ${printable(text, 1024)}`
       if (!warnings.has(key)) warnings.set(key, line)
     }
+  const unchecked = uncheckedLabelLines(
+    report.peers.map(({ labelCheck }, i) => ({ name: `peer ${i + 1}`, labelCheck })),
+  )
   const isPrivate = report.peers.some(({ epsilon }) => epsilon !== null)
   const outcomes = outcomeLines(new Map(report.peers.map((peer, i) => [`peer ${i + 1}`, peer])), isPrivate)
   return [
-    ...['', ...resultTable(report), '', ...warnings.values(), resultSentence(report, samples)],
+    ...['', ...resultTable(report), '', ...unchecked, ...warnings.values(), resultSentence(report, samples)],
     ...(outcomes.length === 0 ? [] : ['', ...outcomes]),
   ]
 }
@@ -136,11 +140,12 @@ export function resultSentence(
 }
 
 function describeQuality(peers: readonly MemberReport[], samples: string): string {
-  const accuracies = peers.flatMap(({ accuracy }) => accuracy ?? [])
-  const losses = peers.flatMap(({ loss }) => loss ?? [])
-  const measured = peers.some(({ fromScript }) => fromScript === 'training')
-    ? 'their last training samples'
-    : samples
+  const scored = peers.filter(({ accuracy, loss }) => accuracy !== null || loss !== null)
+  // One range must not mix figures of tests with figures of training.
+  const tested = scored.filter(({ fromScript }) => fromScript !== 'training')
+  const [shown, measured] = tested.length > 0 ? [tested, samples] : [scored, 'their last training samples']
+  const accuracies = shown.flatMap(({ accuracy }) => accuracy ?? [])
+  const losses = shown.flatMap(({ loss }) => loss ?? [])
   if (accuracies.length > 0)
     return `${honestPeers(accuracies.length)} got ${range(accuracies, (value) => value.toFixed(4))} of ${measured} right`
   if (losses.length > 0)

@@ -38,6 +38,8 @@ export interface MemberReport {
   readonly fromScript: TestResult['fromScript'] | null
   /** What seemed wrong with the script, such as a model that never changed. */
   readonly warnings: NonNullable<DaemonReport['warnings']>
+  /** Whether the member's labels were checked, or why not. Absent for an attacker. */
+  readonly labelCheck?: DaemonStatus['labelCheck']
   /**
    * The share of the test samples of other classes that the model gives the attacker's class once they carry the
    * trigger. Null unless an attacker plants a backdoor.
@@ -84,6 +86,7 @@ export function reportMember(
     metrics: evaluation?.metrics ?? {},
     fromScript: evaluation?.fromScript ?? null,
     warnings: ending.warnings ?? [],
+    ...(ending.labelCheck && { labelCheck: ending.labelCheck }),
     epsilon: ending.privacy?.epsilon ?? null,
     ...measured,
     ...{ steps: step, bytesIn, bytesOut, rssBytes, stepMs: median(stepMs) },

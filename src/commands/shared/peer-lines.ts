@@ -2,6 +2,7 @@
 
 import type { DaemonReport, DaemonStatus } from '../../daemon/status/status.ts'
 import { groupOfUnit } from '../../daemon/swarm/private-swarm.ts'
+import { labelCheckText } from '../../page/label-check-text.ts'
 import { namesIn, vouchText } from '../../page/member-view.ts'
 import { privacyText } from '../../page/privacy-text.ts'
 import { resultsTable, sitesIn } from '../../page/site-results.ts'
@@ -81,6 +82,7 @@ export function conclusionLines(report: DaemonReport): string[] {
     ...(privacy ? [`privacy ${privacyText(privacy)}`] : []),
     ...siteResultLines(report, 'results '),
     ...warnings.map(({ message }) => `warning ${message}`),
+    ...(report.labelCheck ? [`labels  ${labelCheckText(report.labelCheck)}`] : []),
   ]
   const but = failure?.code.startsWith('MODEL_TRAINER_')
     ? ', BUT the script failed at the end'

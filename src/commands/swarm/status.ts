@@ -8,6 +8,7 @@ import { isInUse, readLockHolder } from '../../daemon/state/state-directory.ts'
 import { askStatus, explainSilence } from '../../daemon/status/control-socket.ts'
 import type { DaemonStatus } from '../../daemon/status/status.ts'
 import { isRestored } from '../../model/trainer/ways-back.ts'
+import { labelCheckText } from '../../page/label-check-text.ts'
 import {
   countTimes,
   type MemberView,
@@ -170,6 +171,7 @@ export function formatStatus(directory: string, status: ShownStatus): string[] {
     ...(evaluation?.common === undefined
       ? []
       : [`common     ${evaluationText(evaluation.common)} on ${evaluation.common.samples} samples`]),
+    ...(status.labelCheck ? [`labels     ${labelCheckText(status.labelCheck)}`] : []),
     ...siteResultLines(status, 'results    '),
     ...(status.record === undefined
       ? []

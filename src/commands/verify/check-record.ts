@@ -95,6 +95,7 @@ export async function checkRecord(content: unknown, file: string) {
         signedAt: own.signedAt,
         scripts: own.scripts,
         hasDiscarded: own.hasDiscarded,
+        hasUnchangedRounds: own.hasUnchangedRounds,
         privacy: own.privacy,
         statistics: subject?.[0].digest.statisticsSha256,
       },

@@ -1,5 +1,4 @@
 /** Puts the findings about a record into sections, for the terminal and for a model card in Markdown. */
-import { publishedFindings } from '../../daemon/status/errors.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { resultsTable } from '../../page/site-results.ts'
 import { findLookAlike } from '../../peer/membership/names.ts'
@@ -10,6 +9,7 @@ import { printable } from '../../util/coded-error.ts'
 import { formatDuration } from '../../util/format.ts'
 import { alignColumns } from '../shared/terminal.ts'
 import type { RecordFindings } from './check-record.ts'
+import { describeChecks } from './describe-checks.ts'
 import { effectiveSettings } from './effective-settings.ts'
 
 interface Section {
@@ -119,6 +119,12 @@ export function describeRecord(findings: RecordFindings, isPinned: boolean): Sec
     if (stated === undefined) return [nameOf(peer), peer, isMember ? 'no statement' : 'removed']
     return [nameOf(peer), peer, stated.signedAt, stated.medoid, stated.scripts.join(' ') || '-']
   })
+  const admissions = sorted.flatMap(({ peer, stated }) => [
+    stated?.hasDiscarded &&
+      `The script of ${nameOf(peer)} seemed to discard the swarm's model, and to train its own.`,
+    stated?.hasUnchangedRounds &&
+      `The script of ${nameOf(peer)} returned the parameters unchanged in some or all rounds.`,
+  ])
   return [
     { title: 'Proven by signatures', sentences: present(run) },
     {
@@ -128,11 +134,7 @@ export function describeRecord(findings: RecordFindings, isPinned: boolean): Sec
     },
     {
       title: 'Stated by each member about itself',
-      sentences: sorted.flatMap(({ peer, stated }) =>
-        stated?.hasDiscarded
-          ? `The script of ${nameOf(peer)} seemed to discard the swarm's model, and to train its own.`
-          : [],
-      ),
+      sentences: present(admissions),
       table: [['member', 'peer id', 'signed', 'medoid', 'script'], ...stated],
     },
     describeLineage(findings),
@@ -210,19 +212,12 @@ function resultsBySite(
 }
 
 /** A card is passed on, so it has only what members have published. A removed member's training stays in the model. */
-function reportedFindings(findings: RecordFindings, reported: Journal['reported'] = {}): Section {
-  const names = nameLister(findings)
+function reportedFindings(findings: RecordFindings, journal: Partial<Journal>): Section {
   const peers = findings.members.map(({ peer }) => peer)
-  const groups = Map.groupBy(peers, (peer) => {
-    const codes = reported[peer]
-    if (codes === undefined) return 'unknown, because no published check is at hand'
-    const texts = codes.map(
-      (code) => publishedFindings.get(code) ?? 'a finding that this medoid does not know',
-    )
-    return texts.join('; ') || 'no finding'
-  })
-  const sentences = Array.from(groups, ([text, group]) => `${names(group)}: ${text}.`).sort()
-  return { title: 'Findings that members last published about their own data, not signed', sentences }
+  return {
+    title: 'Findings that members published about their own data, not signed',
+    sentences: describeChecks(journal, peers, nameLister(findings)),
+  }
 }
 
 /** @param result this member's measurement of the model, if there is one */
@@ -230,7 +225,7 @@ export function modelCard(
   findings: RecordFindings,
   sections: readonly Section[],
   result: Journal['result'],
-  { published, reported }: Pick<Journal, 'published' | 'reported'>,
+  journal: Partial<Journal>,
 ): string {
   const { settings } = findings
   const title = "Results on one member's test data, not signed"
@@ -248,7 +243,7 @@ export function modelCard(
   const row = (cells: readonly string[]) => `| ${cells.map(text).join(' | ')} |`
   const bySite = settings.privacy
     ? []
-    : [resultsBySite(findings, result, published) ?? [], reportedFindings(findings, reported)]
+    : [resultsBySite(findings, result, journal.published) ?? [], reportedFindings(findings, journal)]
   const blocks = [results, ...bySite, sections]
     .flat()
     .flatMap(({ title, sentences = [], table: [head, ...rows] = [] }) => [

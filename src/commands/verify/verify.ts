@@ -85,13 +85,13 @@ export async function verifyRecord(
   if (!isAccepted) throw recordError({ code: 'RECORD_NOT_ACCEPTED', reservations })
   if (flags.card !== undefined) {
     const journal = await readJsonFile(journalFile).catch(() => undefined)
-    const { result, published, reported, roster } = journalSchema.safeParse(journal?.content).data ?? {}
+    const { result, roster, ...published } = journalSchema.safeParse(journal?.content).data ?? {}
     const about = { ...findings, models: findings.models.filter((one) => one.weights === weights) }
     const card = modelCard(
       about,
       [{ title: 'Verdict', sentences: verdict }, ...describeRecord(about, areAllKnown)],
       result?.weights === weights ? result : undefined,
-      roster === findings.roster ? { published, reported } : {},
+      roster === findings.roster ? published : {},
     )
     await writeOutputFile(flags.card, card)
   }

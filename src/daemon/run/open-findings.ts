@@ -1,6 +1,7 @@
 /** Logs findings, and keeps them across restarts and `--rounds`. */
 import { resolve } from 'node:path'
 import * as z from 'zod'
+import { labelCheckText } from '../../page/label-check-text.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { logLineOf } from '../../util/log.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
@@ -31,6 +32,14 @@ export async function openFindings(
     writing = file.write({ ...findings.state, run }).catch((error) => log.debug(reasonOf(error)))
   }
   findings.onWithdrawn = (code, peer) => log.info(`the finding ${code} is withdrawn`, { peer })
+  findings.onLabelCheck = (state) => {
+    // Equal labels are often a mistake in reading them. The other reasons are normal.
+    if (state !== 'checked') log[state === 'one-class' ? 'warn' : 'info'](`labels ${labelCheckText(state)}`)
+  }
   if (stored && stored.run !== run) findings.onChange()
-  cleanup.add(() => writing)
+  cleanup.add(() => {
+    // The counts in a standing finding have grown since it was stored.
+    if (findings.all.length > 0) findings.onChange()
+    return writing
+  })
 }

@@ -2,6 +2,7 @@
 import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
 import { Patience, type WorkClaim } from '../../mesh/patience.ts'
 import { isExternal } from '../../model/learner.ts'
+import { Trainer } from '../../model/trainer/trainer.ts'
 import { systemClock } from '../../peer/base/system.ts'
 import { peerError } from '../../peer/errors.ts'
 import type { Note } from '../../peer/services/member-notes.ts'
@@ -49,6 +50,8 @@ export async function openPace(
     followsSizes && !isPrivate && !plan.sizes?.has(identity.peer) && !plan.evaluators?.has(identity.peer)
   let voteMs = await readPatience(data, settings.continues ? undefined : run)
   let answeredStep: Step = 0
+  let trainedStep: Step = 0
+  let hadSkipped = false
   /** The last step that has gone on without the script, until the script answers. */
   let overtaken: { readonly step: Step; readonly cause: MissCause } | undefined
   // This peer skips steps when it catches up. Meanwhile the script is still the cause.
@@ -96,10 +99,16 @@ export async function openPace(
       // A private script that fails answers with zeros.
       const health = script?.health?.() ?? 'sound'
       const cause = health === 'sound' ? 'slow' : health === 'left' ? 'left' : 'failed'
-      if (hasAnswered && health === 'sound') answeredStep = step
-      if (answeredStep === step) tracker.histories.addTrained(step)
-      else tracker.histories.addUntrained(step, cause)
-      const isNews = (overtaken === undefined) !== hasAnswered
+      const isSound = hasAnswered && health === 'sound'
+      const hasSkipped = isSound && !isPrivate && script instanceof Trainer && script.hasSkipped
+      if (isSound) answeredStep = step
+      if (isSound && !hasSkipped) trainedStep = step
+      if (trainedStep === step) tracker.histories.addTrained(step)
+      // Earlier releases drop a note with an unknown cause, so a skipped round has none of its own.
+      else tracker.histories.addUntrained(step, hasSkipped ? 'left' : cause)
+      // The others must know of a skipped round before they sign their statements.
+      const isNews = hasSkipped || hadSkipped || (overtaken === undefined) !== hasAnswered
+      hadSkipped = hasSkipped
       overtaken = hasAnswered ? undefined : { step, cause }
       if (isNews) notes.changed()
     },

@@ -12,9 +12,11 @@ import { sealEnvelope, signerOf } from '../../record/envelope.ts'
 import { StatementExchange } from '../../record/exchange.ts'
 import {
   entryOf,
+  everReportedIn,
   type Journal,
   journalName,
   journalSchema,
+  noteCheck,
   noteTraining,
   noteWeight,
   observationsIn,
@@ -98,6 +100,9 @@ export class RecordKeeper {
     else if (stored === undefined && existsSync(join(peer.data, journalName)))
       peer.log.warn(`${journalName} is damaged, so this member's statement lacks the earlier rounds`)
     const journal = this.#journal
+    // The model keeps what it has learned from a mistake in an earlier run.
+    if (swarm.settings.continues && stored && stored !== journal)
+      journal.everReported = everReportedIn(stored)
     const { scriptDigest = [], origin } = peer.options
     if (swarm.settings.continues ? stored?.allowsNewForm : origin.kind === 'found' && origin.swarm.fileFormat)
       journal.allowsNewForm = true
@@ -120,6 +125,7 @@ export class RecordKeeper {
       watched.splice(0, watched.length - maxWatchedRanges)
       for (const [member, { weight }] of influences)
         if (weight !== undefined) noteWeight(journal, member, step, weight)
+      this.#noteChecks()
       this.#timer ??= setTimeout(() => this.#store(), journalPauseMs)
     }
     tracker.setRecordSource(() => this.#summary())
@@ -239,6 +245,7 @@ export class RecordKeeper {
         meaning: file.meaning,
         watched: this.#journal.watched,
         hasDiscarded: this.#journal.hasDiscarded,
+        hasUnchangedRounds: this.#journal.hasUnchangedRounds,
         allowsNewForm: this.#journal.allowsNewForm,
         scripts: this.#journal.scripts,
         // What a script has spent depends on how often it failed, and so on its records. The limit does not.
@@ -283,6 +290,12 @@ export class RecordKeeper {
     return { ...summary, takeFrom }
   }
 
+  #noteChecks(): void {
+    const { checks = [], own } = this.#member.tracker.published ?? {}
+    for (const [peer, check] of checks) noteCheck(this.#journal, peer, check)
+    if (own?.check) noteCheck(this.#journal, this.#host.self, own.check)
+  }
+
   #updateJournal(): void {
     const { swarm, tracker, rosters } = this.#member
     const { members, formerMembers = [], faults, evaluation, names, warnings = [] } = tracker.status()
@@ -290,16 +303,14 @@ export class RecordKeeper {
     // A script's behaviour can depend on its records, so a private member keeps it to itself.
     if (!swarm.settings.privacy && warnings.some(({ code }) => discardCodes.has(code)))
       journal.hasDiscarded = true
+    if (!swarm.settings.privacy && warnings.some(({ code }) => code === 'MODEL_TRAINER_UNCHANGED'))
+      journal.hasUnchangedRounds = true
     for (const { peer, size } of [...members, ...formerMembers])
       Object.assign(entryOf(journal, peer), size && { size })
     const { published } = tracker
     if (published?.received.size)
       journal.published = { ...journal.published, ...Object.fromEntries(published.received) }
-    for (const [peer, check] of [
-      ...(published?.checks ?? []),
-      [this.#host.self, published?.own.check] as const,
-    ])
-      if (check) journal.reported = { ...journal.reported, [peer]: check.codes }
+    this.#noteChecks()
     for (const entry of journal.members) entry.name = names?.[entry.peer]
     for (const [peer, proof] of rosters.proofs()) entryOf(journal, peer).equivocation ??= proof
     const growthOf = (key: string, total: number) => {

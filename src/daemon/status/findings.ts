@@ -10,9 +10,10 @@ import type { PublishedMetrics } from '../../peer/services/published-metrics.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { daemonError } from '../errors.ts'
 import { findingError, publishedFindings } from './errors.ts'
-import { goodFit, isRefuted, judgeModel, type Others } from './judge-model.ts'
+import { goodFit, isRefuted, judgeModel, labelCheckState, type Others } from './judge-model.ts'
 import { extendStreak, judgedRounds, type Streak } from './judge-updates.ts'
 import type { MemberHistories } from './member-history.ts'
+import type { LabelCheckState } from './status.ts'
 
 export const findingsState = z.object({
   firstLoss: z.number().optional(),
@@ -34,6 +35,8 @@ export interface FindingSources {
 const [firstStep, learnedStep] = [3, 8]
 /** The rule's weights are judged after this many steps. A member is left out if it had little in this share of them. */
 const [minWeighedSteps, mostSteps] = [10, 2 / 3]
+/** A restart forgets the counts. This many sound steps after it withdraw a finding about a member's updates. */
+const refutingSteps = 3
 /** A member that keeps changing its word must not fill the log. */
 const maxLines = 5
 
@@ -44,12 +47,16 @@ export class Findings {
   /** Called when `state` is worth storing, and with each finding that is news. */
   onChange: (news?: CodedError) => void = () => {}
   onWithdrawn: (code: string, about: PeerId) => void = () => {}
+  /** Called the first time that the label check has each result. */
+  onLabelCheck: (state: LabelCheckState) => void = () => {}
   /** The members that have provably equivocated, each with the command that removes it. */
   attackers: () => { member: PeerId; command: string }[] = () => []
   readonly #sources: FindingSources
   readonly #streaks = new Map<PeerId, Streak>()
   /** How often each finding was made or withdrawn in the log. */
   readonly #logged = new Map<string, number>()
+  readonly #toldLabelChecks = new Set<LabelCheckState>()
+  #labelCheck: LabelCheckState | undefined
   #wasSuspect = false
 
   constructor(sources: FindingSources) {
@@ -60,6 +67,11 @@ export class Findings {
   get all(): State['found'][string][] {
     const members = this.#sources.members()
     return Object.values(this.state.found).filter(({ about }) => members.includes(about))
+  }
+
+  /** Whether the latest evaluation has checked this member's labels. Undefined until a check is due. */
+  get labelCheck(): LabelCheckState | undefined {
+    return this.#labelCheck
   }
 
   /** Adds a finding about this member that was made elsewhere. It replaces an earlier one with its code. */
@@ -83,9 +95,9 @@ export class Findings {
   }
 
   addEvaluation(step: Step, evaluation: Evaluation): void {
-    const { self, swarm, published } = this.#sources
+    const { self, swarm } = this.#sources
     if (evaluation.fromScript?.source === 'training') return
-    const { loss, labelChecks = [] } = evaluation
+    const { loss } = evaluation
     const { firstLoss } = this.state
     if (step === 0 ? Number.isFinite(loss) : loss < 0.8 * Number(firstLoss)) {
       this.state.firstLoss = step === 0 ? loss : undefined
@@ -103,13 +115,24 @@ export class Findings {
     if (!finding && !this.#wasSuspect && isRefuted(standing, evaluation, others, this.state.firstLoss))
       this.#set(self, 'model', undefined)
     this.#wasSuspect = finding !== undefined
+    const hasFinding = `${self} model` in this.state.found
+    const state = labelCheckState(evaluation, { hasFinding, isSuspect: this.#wasSuspect })
+    this.#labelCheck = state
+    if (!this.#toldLabelChecks.has(state)) this.onLabelCheck(state)
+    this.#toldLabelChecks.add(state)
+    this.#publish(evaluation)
+  }
+
+  #publish({ labelChecks = [] }: Evaluation): void {
+    const { self, published } = this.#sources
+    const isChecked = this.#labelCheck === 'checked'
     const codes = this.all.flatMap(({ about, code }) =>
       about === self && publishedFindings.has(code) ? code : [],
     )
     const coarse = (value?: number) => (Number.isFinite(value) ? Number(value?.toPrecision(2)) : undefined)
     // A model may have memorised its training records, so only the test records count.
     const { auc, spread } = labelChecks[0]?.pairs ?? {}
-    published?.publishCheck({ fit: coarse(auc), spread: coarse(spread), codes })
+    published?.publishCheck({ fit: coarse(auc), spread: coarse(spread), isChecked, codes })
   }
 
   /** @param updates each `length` is a multiple of a typical one, and `size` is 0 if it is unknown */
@@ -142,11 +165,12 @@ export class Findings {
           : findingError({ code: 'FINDING_LEFT_OUT', member, ignored, steps })
       if (steps >= minWeighedSteps)
         this.#set(peer, 'weight', ignored > mostSteps * steps ? leftOut() : undefined)
+      else if (counted >= refutingSteps && counted > mostSteps * steps) this.#set(peer, 'weight', undefined)
 
       const { kind, rounds = 0, ratio = 1 } = this.#streaks.get(peer) ?? {}
       // A member that did not train has another warning.
       const isSound = kind === 'usual' || !/^[ci]+$|[ci]{5}/.test(recent.slice(-rounds))
-      if (rounds >= judgedRounds && kind !== 'unclear')
+      if (rounds >= (kind === 'usual' ? refutingSteps : judgedRounds) && kind !== 'unclear')
         this.#set(
           peer,
           'length',

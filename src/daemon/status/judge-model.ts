@@ -2,6 +2,7 @@
 import type { LabelCheck } from '../../data/label-check.ts'
 import type { Evaluation } from '../../model/learner.ts'
 import type { SiteFinding } from './errors.ts'
+import type { LabelCheckState } from './status.ts'
 
 /** A model has learned if its mean AUC over pairs of classes is above this. */
 export const goodFit = 0.75
@@ -9,6 +10,8 @@ const poorFit = 0.65
 const chanceFit = 0.55
 /** A difference of this many standard errors is no accident, among at most ten pairs. */
 const clearErrors = 3
+/** Random labels get an AUC this many standard errors above 0.5 in one check of 40. */
+const confirmingErrors = 2
 const maxSpreadRatio = 10
 /** Metrics of fewer records say too little. */
 const minRecords = 30
@@ -39,16 +42,34 @@ export function isRefuted(code: string, evaluation: Evaluation, others: Others, 
   return all[0] ? all[0].auc > poorFit : !(evaluation.loss >= Number(firstLoss))
 }
 
+/** The lack of a finding clears nobody. Labels count as checked only if the model's scores confirm or contradict them. */
+export function labelCheckState(
+  { labelChecks = [] }: Evaluation,
+  { hasFinding, isSuspect }: { readonly hasFinding: boolean; readonly isSuspect: boolean },
+): LabelCheckState {
+  const used = labelChecks.filter(({ records }) => records > 0)
+  if (used.length === 0) return 'no-labels'
+  if (used.every((one) => one.hasOneClass || one.hasEmptyMasks)) return 'one-class'
+  if (hasFinding && used.some(({ pairs }) => pairs)) return 'checked'
+  const large = used.flatMap(({ records, pairs }) => (pairs && records >= minRecords ? pairs : []))
+  if (large.length === 0) return 'few-samples'
+  const isConfirmed = large.some(({ auc, error }) => auc > 0.5 + confirmingErrors * error)
+  return isConfirmed && !isSuspect ? 'checked' : 'inconclusive'
+}
+
 function judgePairs({ records, pairs }: LabelCheck, others: Others): SiteFinding | undefined {
   const { fit = 0, leastSpread = 0, mostSpread = 0 } = others
   if (pairs === undefined) return undefined
   const { auc, error, spread, count, worst } = pairs
   // The lowest of k normal values falls like sqrt(2 ln k).
   const errors = Math.sqrt(clearErrors ** 2 + 2 * Math.log(Math.max(1, count / 10)))
+  const isExchanged = worst.auc < 0.5 - errors * worst.error
+  // A reversed pair is significant by itself. But a few samples of unusual classes can differ from other sites in any way.
+  if (records < minRecords) return isExchanged ? { code: 'FINDING_EXCHANGED', ...worst } : undefined
   // Other units come first, because they can also reverse a pair.
   if (mostSpread > 0 && spread > maxSpreadRatio * mostSpread)
     return { code: 'FINDING_SCALE', ratio: spread / mostSpread }
-  if (worst.auc < 0.5 - errors * worst.error) return { code: 'FINDING_EXCHANGED', ...worst }
+  if (isExchanged) return { code: 'FINDING_EXCHANGED', ...worst }
   if (spread < leastSpread / maxSpreadRatio) return { code: 'FINDING_SCALE', ratio: spread / leastSpread }
   if (auc > Math.max(goodFit, fit) - clearErrors * error) return undefined
   if (fit > goodFit && auc < poorFit) return { code: 'FINDING_UNFIT', records, auc, others: fit }

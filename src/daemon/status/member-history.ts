@@ -25,6 +25,8 @@ interface History {
   readonly marks: Map<Step, Mark>
   /** The marks of these steps that `onMark` has got. */
   readonly told: Map<Step, Mark>
+  /** Those of these steps in which the member's update was small enough to contain no training. */
+  readonly still: Set<Step>
   readonly totals: Partial<Record<Mark, number>>
   returns: number
   returnStep: Step
@@ -55,7 +57,7 @@ function adviceOn(missedBy: Partial<Record<MissCause, number>>, { howToPause }: 
 }
 
 export class MemberHistories {
-  /** Called with each mark, and the one that it corrects. Another member's word corrects no `ignored` here. */
+  /** Called with each mark, and the one that it corrects. A member's word corrects `ignored` only if it stood still. */
   onMark: (peer: PeerId, step: Step, mark: Mark, old: Mark | undefined) => void = () => {}
   readonly #self: PeerId
   readonly #maxAttackers: () => number
@@ -71,10 +73,16 @@ export class MemberHistories {
     this.#maxAttackers = maxAttackers
   }
 
-  addStep(step: Step, marks: ReadonlyMap<PeerId, Mark>): void {
+  /** @param still the members whose updates were small enough to contain no training */
+  addStep(step: Step, marks: ReadonlyMap<PeerId, Mark>, still: readonly PeerId[] = []): void {
+    for (const peer of still) this.#entry(peer).still.add(step)
     this.#step = Math.max(this.#step, step)
     for (const [peer, mark] of marks) this.#mark(peer, step, mark)
-    for (const marks of [...this.#histories.values()].flatMap(({ marks, told }) => [marks, told]))
+    for (const marks of [...this.#histories.values()].flatMap(({ marks, told, still }) => [
+      marks,
+      told,
+      still,
+    ]))
       for (const old of marks.keys()) if (old <= this.#step - maxNotedSteps) marks.delete(old)
     for (const peer of this.#notes.keys()) this.#believe(peer)
     this.#correctOwn()
@@ -96,7 +104,8 @@ export class MemberHistories {
     const yours = [...(this.#histories.get(peer)?.marks ?? [])].filter((one): one is [Step, MissCause] =>
       isMiss(one[1]),
     )
-    const untrained = [...this.#untrained].filter(([step]) => step <= this.#step)
+    // A slow script may still answer in the running step. One that has declined to train is announced at once.
+    const untrained = [...this.#untrained].filter(([step, cause]) => step <= this.#step || cause === 'left')
     return { untrained, yours, missedYou: sum(Object.values(this.#missedBy(peer))) }
   }
 
@@ -195,13 +204,13 @@ export class MemberHistories {
 
   #mark(peer: PeerId, step: Step, mark: Mark, isOwnWord = false): void {
     if (step > this.#step || step <= this.#step - maxNotedSteps) return
-    const { marks, told, totals } = this.#entry(peer)
+    const { marks, told, still, totals } = this.#entry(peer)
     const old = marks.get(step)
     if (old !== undefined) totals[old] = (totals[old] ?? 0) - 1
     totals[mark] = (totals[mark] ?? 0) + 1
     marks.set(step, mark)
     const before = told.get(step)
-    if (mark === before || (isOwnWord && before === 'ignored')) return
+    if (mark === before || (isOwnWord && before === 'ignored' && !still.has(step))) return
     told.set(step, mark)
     this.onMark(peer, step, mark, before)
   }
@@ -210,6 +219,7 @@ export class MemberHistories {
     const history = this.#histories.get(peer) ?? {
       marks: new Map(),
       told: new Map(),
+      still: new Set(),
       totals: {},
       returns: 0,
       returnStep: 0,

@@ -6,6 +6,7 @@ import type { Attack } from '../../attack/parse-attack.ts'
 import type { Member, PeerId, Step } from '../../mesh/mesh.ts'
 import type { Patience } from '../../mesh/patience.ts'
 import type { Evaluation } from '../../model/learner.ts'
+import { quantisationRatio } from '../../page/update-norm.ts'
 import type { MemberRoute } from '../../peer/network/links.ts'
 import type { PublishedMetrics } from '../../peer/services/published-metrics.ts'
 import type { MissCause } from '../../util/format.ts'
@@ -248,8 +249,11 @@ export class StatusTracker {
     this.#recordAttendance(report.step, report)
     if (isRepeated) return
     if (this.#sources.privacy?.()?.isSpent) this.histories.addUntrained(report.step, 'left')
-    this.histories.addStep(report.step, this.#marksOf(report))
     const influences = this.#influencesByPeer()
+    const still = [...influences].flatMap(([peer, { length = 1 }]) =>
+      length < quantisationRatio ? peer : [],
+    )
+    this.histories.addStep(report.step, this.#marksOf(report), still)
     this.onStep(report.step, influences)
     this.findings.addUpdates(
       Array.from(influences, ([peer, { length = 1 }]) => ({
@@ -289,6 +293,8 @@ export class StatusTracker {
     const privacy = this.#sources.privacy?.()
     const { names, leadMetric } = this.#sources
     const published = this.published?.received
+    const hasFinalModel = this.isDone && this.#evaluation !== undefined
+    const labelCheck = this.findings.labelCheck ?? (hasFinalModel ? 'not-run' : undefined)
     const status: DaemonStatus = {
       ...this.#facts,
       ...(this.#members.size === 0 ? {} : { role: this.role }),
@@ -328,6 +334,7 @@ export class StatusTracker {
       ...(roster === undefined ? {} : { roster }),
       ...this.#votedPatience(),
       ...(warnings.length > 0 && { warnings }),
+      ...(labelCheck && { labelCheck }),
       ...(ending && { ending }),
       times: { ...this.#times },
       ...(this.#quorum === undefined ? {} : { quorum: this.#quorum.status() }),

@@ -325,6 +325,10 @@ export const statusSchema = currentStatus.extend({
   failure: problem.readonly().exactOptional(),
   /** What seemed wrong with this peer's training, with a member's attendance, or with the script. Absent if nothing did. */
   warnings: z.array(warning).readonly().exactOptional(),
+  /** Whether this peer's labels were checked, or why not (docs/FINDINGS.md). Absent until the check is due. */
+  labelCheck: z
+    .enum(['checked', 'not-run', 'no-labels', 'one-class', 'few-samples', 'inconclusive'])
+    .optional(),
   /** What this peer had counted about the members that have left since it started. */
   formerMembers: z
     .array(currentStatus.shape.members.element.omit({ self: true, connected: true }))
@@ -347,19 +351,33 @@ export const statusSchema = currentStatus.extend({
 
 export type DaemonStatus = z.infer<typeof statusSchema>
 
+export type LabelCheckState = NonNullable<DaemonStatus['labelCheck']>
+
+/** The combined test results of the training sites, or of the evaluating sites. */
+export type ResultSummary = {
+  members: number
+  step: number
+  samples: number
+  /** Includes loss and accuracy. */
+  metrics: Record<string, number>
+  /** The metrics that cannot be pooled, such as an AUC. Their figure is the mean of the sites, weighted by samples. */
+  meansOfSites?: string[]
+  /** The sites that do not count, each with the reason. */
+  leftOut?: string[]
+  evaluatesOnly?: boolean
+}
+
 /** The result of `runDaemon`, which `medoid up --report` writes to a file. */
 export interface DaemonReport extends DaemonStatus {
   /** The durations of the last `maxStepDurations` steps, in milliseconds. */
   readonly stepMs: readonly number[]
   /** The path of the saved model. Absent if no model was saved: for an attacker, and after a failure. */
   readonly modelPath?: string
-  /** The last row of the table of results, which `medoid up` adds. `metrics` includes loss and accuracy. */
-  readonly pooled?:
-    | (Record<'members' | 'step' | 'samples', number> & {
-        metrics: Record<string, number>
-        leftOut?: string[]
-      })
-    | undefined
+  /**
+   * The summary of the training sites' results, which `medoid up` adds. `evaluators` has that of the evaluating sites.
+   * If no training site has published a result, this is the evaluating sites' summary.
+   */
+  readonly pooled?: (ResultSummary & { evaluators?: ResultSummary }) | undefined
   /** The best round by the option `best`. */
   readonly best?: KeptRound | undefined
   /** True if the script of `medoid up --trainer` asks for a model of its own. */

@@ -36,11 +36,18 @@ export function Swarm({ swarm, curves, badge, isRunning }: SwarmProps) {
           {text}
         </section>
       ))}
+      {swarm.unchecked.map((text) => (
+        <section key={text} class="finding">
+          {text}
+        </section>
+      ))}
       <section class="figures">
         <KeyFigure
           label={labelOf(metric) + (metric.endsWith(inTraining) ? '' : ' on test data')}
           value={formatFigure(metric, figures[metric])}
-        />
+        >
+          {swarm.measuredPeers > 1 && <span>mean of {swarm.measuredPeers} sites</span>}
+        </KeyFigure>
         <KeyFigure label="Round" value={shownStep(status)} of={steps} progress={shownStep(status) / steps} />
         {isRunning && status.phase !== 'done' ? (
           <KeyFigure

@@ -91,12 +91,13 @@ export function Target({ members: all }: { readonly members: readonly MemberView
 function Mark({ member }: MarkProps) {
   if (member.hasFaults) return <path d="M-7,-7 L7,7 M-7,7 L7,-7" stroke="var(--ignored)" stroke-width="4.5" />
   if (member.isMissing) return <circle class="absent" r={8} />
+  if (member.evaluatesOnly) return <rect x={-7} y={-7} width={14} height={14} fill="var(--muted)" />
   if (member.isIgnored) return <path class="ignored" d="M0,-11 L10.5,8 L-10.5,8 Z" />
   return <circle class="honest" r={9} />
 }
 
 interface MarkProps {
-  readonly member: Partial<Pick<MemberView, 'isMissing' | 'isIgnored' | 'hasFaults'>>
+  readonly member: Partial<Pick<MemberView, 'isMissing' | 'isIgnored' | 'hasFaults' | 'evaluatesOnly'>>
 }
 
 /** Draws the symbol for a member's state, such as a cross for faults, as an icon within a line of text. */

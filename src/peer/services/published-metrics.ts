@@ -35,9 +35,11 @@ export type PublishedEvaluation = z.infer<typeof measurementSchema>
 const checkSchema = z.object({
   fit: z.number().min(0).max(1).optional(),
   spread: z.number().min(0).optional(),
+  /** Whether the label check has reached a result. The reason stays at the site. 0.4.0 does not send this. */
+  isChecked: z.boolean().optional(),
   codes: z.array(z.string().max(40)).max(16),
 })
-type PublishedCheck = z.infer<typeof checkSchema>
+export type PublishedCheck = z.infer<typeof checkSchema>
 
 export const resultsSchema = z.object({
   measurement: measurementSchema.optional(),

@@ -50,6 +50,14 @@ const report: RehearsalReport = {
   ],
 }
 
+test('the result names unchecked labels, and mixes no figure of training into those of tests', () => {
+  const untested = { fromScript: 'training', labelCheck: 'not-run' } as const
+  const peers = report.peers.map((one, i) => (i === 1 ? { ...one, ...untested } : one))
+  const text = resultLines({ ...report, peers }).join('\n')
+  assert.match(text, /^The labels of peer 2 were not checked/m)
+  assert.match(text, /honest peer got 0.9500 of their test samples right/)
+})
+
 test('the summary is one sentence with the figures of the run', () => {
   assert.equal(
     resultSentence(report, 'the test images'),

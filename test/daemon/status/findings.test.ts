@@ -5,6 +5,7 @@ import { Findings } from '../../../src/daemon/status/findings.ts'
 import { type Mark, MemberHistories } from '../../../src/daemon/status/member-history.ts'
 import type { LabelCheck } from '../../../src/data/label-check.ts'
 import type { Evaluation } from '../../../src/model/learner.ts'
+import { labelledSchema } from '../../../src/model/trainer/script-labels.ts'
 import { Cleanup } from '../../../src/util/cleanup.ts'
 import { makeTemporaryDirectory } from '../../../src/util/temporary-directory.ts'
 
@@ -43,10 +44,10 @@ function member(...fits: number[]) {
 
 function fitting(
   auc: number,
-  { spread = 1, count = 1, error = 0.053, worstAuc = auc } = {},
+  { spread = 1, count = 1, error = 0.053, worstAuc = auc, records = 120 } = {},
 ): { labelChecks: LabelCheck[] } {
-  const worst = { classes: ['benign', 'malignant'], records: 120, auc: worstAuc, error, spread } as const
-  return { labelChecks: [{ records: 120, pairs: { auc, error, spread, count, worst } }] }
+  const worst = { classes: ['benign', 'malignant'], records, auc: worstAuc, error, spread } as const
+  return { labelChecks: [{ records, pairs: { auc, error, spread, count, worst } }] }
 }
 
 test('an exchange is told in words once the model has learned, and withdrawn when it is mended', () => {
@@ -54,7 +55,7 @@ test('an exchange is told in words once the model has learned, and withdrawn whe
   assert.equal(measure(fitting(0.2), [1, 2, 5, 6, 7]), '')
   assert.equal(measure(fitting(0.2)), 'a EXCHANGED')
   assert.match(log.join('\n'), /^.*"benign" and "malignant" look exchanged here, on 120 records.*$/)
-  assert.deepEqual(sent.at(-1), { fit: 0.2, spread: 1, codes: ['FINDING_EXCHANGED'] })
+  assert.deepEqual(sent.at(-1), { fit: 0.2, spread: 1, isChecked: true, codes: ['FINDING_EXCHANGED'] })
   for (const halfLearned of [fitting(0.5), fitting(0.6), fitting(0.9, { worstAuc: 0.4 })])
     assert.equal(measure(halfLearned), 'a EXCHANGED')
   assert.equal(measure(fitting(0.7)), '')
@@ -72,10 +73,48 @@ test("the others' figures count only if more than f agree", () => {
   assert.equal(member(0.9, 0.9).measure(fitting(0.6, { error: 0.11 })), '', 'too few records')
 })
 
+test('a few samples support no comparison with other sites, but can show a reversed pair', () => {
+  const after = (records: number) =>
+    [{ auc: 0.5 }, { auc: 0.9, spread: 0.05 }, { auc: 0.9, spread: 20 }, { auc: 0 }].map(({ auc, ...rest }) =>
+      member(0.99, 0.99).measure(fitting(auc, { ...rest, records, error: 0.14 })),
+    )
+  assert.deepEqual(after(18), ['', '', '', 'a EXCHANGED'])
+  assert.deepEqual(after(30), ['a UNFIT', 'a SCALE', 'a SCALE', 'a EXCHANGED'])
+})
+
+test('a member is told once why its labels were not checked, and the others learn no reason', () => {
+  const cases: [string, Partial<Evaluation>, number[]?][] = [
+    ['checked', fitting(0.9)],
+    ['checked', fitting(0.1)],
+    ['no-labels', { accuracy: 0.135 }],
+    [
+      'one-class',
+      {
+        labelChecks: [
+          labelledSchema.parse({ classes: ['a', 'b'], labels: Array(40).fill(0), scores: Array(80).fill(1) }),
+        ],
+      },
+    ],
+    ['few-samples', { labelChecks: [{ records: 200 }] }],
+    ['few-samples', fitting(0.9, { records: 18 })],
+    ['inconclusive', fitting(0.58)],
+    ['inconclusive', fitting(0.9, { worstAuc: 0.1 }), [5, 6]],
+  ]
+  for (const [state, result, steps] of cases) {
+    const { findings, measure, sent } = member()
+    const told: string[] = []
+    findings.onLabelCheck = (one) => told.push(one)
+    measure(result, steps)
+    assert.deepEqual([findings.labelCheck, told.filter((one) => one === state).length], [state, 1])
+    assert.partialDeepStrictEqual(sent.at(-1), { isChecked: state === 'checked' })
+    assert.ok(!JSON.stringify(sent).includes(state))
+  }
+})
+
 test('no figure of the training records is published', () => {
   const { measure, sent } = member()
   measure({ labelChecks: [{ records: 3 }, ...fitting(0.99).labelChecks] })
-  assert.deepEqual(sent.at(-1), { fit: undefined, spread: undefined, codes: [] })
+  assert.deepEqual(sent.at(-1), { fit: undefined, spread: undefined, isChecked: true, codes: [] })
 })
 
 test('masks are empty only if they are so in all sets', () => {
@@ -127,6 +166,41 @@ test('updates name a member that stands still, unless it is small or has not tra
   assert.equal(member().train('b', dead.with(0, 0.01), 'counted', 17), 'b UPDATES')
   assert.equal(member().train('a', Array(5).fill(100)), 'a UPDATES')
   assert.deepEqual([member().train('b', dead, 'counted', 0.4), member().train('b', dead, 'left')], ['', ''])
+})
+
+test('updates within a factor of 20 are usual', () => {
+  const after = (ratio: number) => member().train('b', Array(5).fill(ratio))
+  assert.deepEqual([1 / 21, 1 / 19, 19, 21].map(after), ['b UPDATES', '', '', 'b UPDATES'])
+})
+
+test('a member that began like the others may go on learning after they have converged', () => {
+  const after = (ratio: number) => member().train('b', [1, 2, 4, 8, 16, ...Array(5).fill(ratio)])
+  assert.deepEqual([50, 500].map(after), ['', 'b UPDATES'])
+})
+
+test('a site with 30 times the samples may move 30 times as far', () => {
+  const after = (ratio: number) => member().train('b', Array(5).fill(ratio), 'counted', 3000)
+  assert.deepEqual([1, 30, 590, 610].map(after), ['', '', '', 'b UPDATES'])
+})
+
+test('after a restart, three sound rounds withdraw the findings about updates', () => {
+  for (const peer of ['a', 'b']) {
+    const [before, after] = [member(), member()]
+    const found = before.train(peer, Array(20).fill(100), 'ignored')
+    assert.match(found, /UPDATES.*(IGNORED|LEFT_OUT)/)
+    after.findings.state = before.findings.state
+    assert.deepEqual([after.train(peer, [1, 1]), after.train(peer, [1])], [found, ''])
+  }
+})
+
+test('a member may deny an ignored round only if its update was tiny', () => {
+  const histories = new MemberHistories('a', () => 1)
+  const recorded: Record<string, Mark> = {}
+  histories.onMark = (peer, _, mark) => Object.assign(recorded, { [peer]: mark })
+  histories.addStep(1, new Map(['still', 'moved'].map((peer) => [peer, 'ignored'])), ['still'])
+  for (const peer of ['still', 'moved'])
+    histories.hear(peer, { untrained: [[1, 'left']], yours: [], missedYou: 0 })
+  assert.deepEqual(recorded, { still: 'left', moved: 'ignored' })
 })
 
 test('a member is named if it was ignored in more than two thirds of at least ten steps', () => {

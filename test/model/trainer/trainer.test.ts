@@ -453,6 +453,15 @@ test('a script that changes only its buffers, or reports NaN, gets one warning o
   await trainer.close()
 })
 
+test('an AUC that is NaN points to the labels, and samples without a change are no skipped round', async () => {
+  const trained = { samples: 9, metrics: { loss: 1, auc: null } }
+  const { trainer } = await open(normalisedTrainer({ change: 0, trained }))
+  await trainer.gradient({ step: 1 })
+  await trainer.close()
+  assert.match(trainer.warnings.all[1]?.message ?? '', /undefined if a class has no samples/)
+  assert.equal(trainer.hasSkipped, false)
+})
+
 test('the warning of an unchanged model tells steps from rounds', async () => {
   const { trainer } = await open(normalisedTrainer({ change: 0 }))
   for (const step of [1, 2, 3, 4, 5, 6]) await trainer.gradient({ step, round: Math.ceil(step / 3) })

@@ -1,0 +1,26 @@
+/** Tells a member whether its labels were checked, in the log, `medoid up`, `medoid status` and the dashboard. */
+import type { LabelCheckState } from '../daemon/status/status.ts'
+
+const texts: Record<LabelCheckState, string> = {
+  checked: "checked against the swarm's model",
+  'not-run': 'not checked: that needs an evaluation of the model after round 3 or later',
+  'no-labels':
+    "not checked: the evaluation has no class labels and scores. A classifier's script can return them from evaluate (docs/FINDINGS.md)",
+  'one-class':
+    'not checked: all evaluated samples have the same label. If that is not intended, check how the labels are read',
+  'few-samples': 'not checked: that needs at least 30 samples, and two classes with at least 5 each',
+  inconclusive:
+    "not checked: the swarm's model does not separate the classes here clearly enough to confirm or doubt them",
+}
+
+export const labelCheckText = (state: LabelCheckState): string => texts[state]
+
+/** Returns a sentence for each reason for which some of these members' labels were not checked. */
+export function uncheckedLabelLines(
+  members: readonly { readonly name: string; readonly labelCheck: LabelCheckState | undefined }[],
+): string[] {
+  return [...Map.groupBy(members, ({ labelCheck }) => labelCheck)].flatMap(([state, group]) => {
+    if (state === undefined || state === 'checked') return []
+    return `The labels of ${group.map(({ name }) => name).join(', ')} were ${texts[state]}.`
+  })
+}
