@@ -104,8 +104,13 @@ async function findNextSwarm(
   const { directory: data, run } = state
   const { peer } = await openKey(data, silentLog)
   // A member that has missed a vote cannot derive the next swarm.
-  if (given.kind === 'join' && given.swarmId !== undefined)
-    return { origin: { ...given, mayContinue: true }, swarmId: given.swarmId }
+  if (given.kind === 'join' && given.swarmId !== undefined) {
+    const { rounds, add = [], drop = [] } = flags
+    return {
+      origin: { ...given, mayContinue: true, requested: { rounds, add, drop } },
+      swarmId: given.swarmId,
+    }
+  }
   const { swarm, founder } = await planNextRun(data, run.membership, flags)
   const swarmId = swarmIdOf({ description: formatSwarmDescription(swarm.settings), founder })
   const { peers } = swarm.settings.membership

@@ -24,6 +24,7 @@ import { needsUpgradeNotice, withoutUpgradeNotice, withUpgradeNotice } from '../
 import { requireAdmitted } from '../swarm/resize-swarm.ts'
 import { checkFounder, type ResolvedSwarm } from '../swarm/resolve-swarm.ts'
 import { formatSwarmDescription, parseSwarmDescription } from '../swarm/swarm-file.ts'
+import { checkNextRun, type RequestedRun } from './check-next-run.ts'
 
 /** How a peer finds its swarm. */
 export type SwarmOrigin =
@@ -42,6 +43,8 @@ export type SwarmOrigin =
       readonly address: string
       readonly swarmId?: string
       readonly mayContinue?: boolean
+      /** With `mayContinue`: the changes that the next run may bring, if this peer has not derived `swarmId` itself. */
+      readonly requested?: RequestedRun
     }
   /** Continues the swarm whose settings are saved in the state directory. */
   | { readonly kind: 'resume' }
@@ -90,8 +93,15 @@ export async function findSwarm(options: FindSwarmOptions): Promise<KnownSwarm> 
 
   const stored = swarmIdOf(membership.document)
   const mayContinue = origin.kind === 'join' ? origin.mayContinue : true
-  if (mayContinue && swarm.settings.continues?.swarm === stored)
+  if (mayContinue && swarm.settings.continues?.swarm === stored) {
+    if (origin.kind === 'join' && origin.requested !== undefined)
+      await checkNextRun(
+        { ...options, membership },
+        { ...swarm, founder: document.founder },
+        origin.requested,
+      )
     return { ...swarm, id, document, isContinuing: true }
+  }
   if (stored !== id) throw daemonError({ code: 'DAEMON_ANOTHER_SWARM', data, stored, given: id })
   const check = { document, roles: swarm.roles, self: undefined }
   await verifyRoster(membership.signed, check)

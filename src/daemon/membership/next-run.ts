@@ -2,7 +2,7 @@
  * The swarm that continues a finished run. Every member derives the same settings from its own state directory, and
  * starts from its own last checkpoint, as after a power cut. So the founder can change neither the model nor the roster.
  */
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { Member, PeerId } from '../../mesh/mesh.ts'
 import { isPeerId } from '../../peer/identity.ts'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
@@ -29,7 +29,7 @@ export async function readTakenRun(data: string, membership: StoredMembership): 
   return { ...swarm, settings: { ...swarm.settings, training: sized.settings.training } }
 }
 
-const peerNamed = (word: string, names: ReadonlyMap<PeerId, string>): PeerId =>
+export const peerNamed = (word: string, names: ReadonlyMap<PeerId, string>): PeerId =>
   [...names].find(([, name]) => name === word.normalize('NFC'))?.[0] ?? word
 
 /** Whether the stored run began with all members of `add`, and with none of `drop`. */
@@ -87,16 +87,11 @@ export async function planNextRun(
   const { f, membership: remaining } = resizeSwarm(swarm, n, [...removed.keys(), ...drop]).settings
   if (f < sized.settings.f && !outsideProof)
     throw daemonError({ code: 'DAEMON_WEAKER_ROSTER', n, f, before: sized.settings.f })
-  // A new member takes the median of that many models.
-  if (added.length > 0 && kept.length < 2 * f + 1)
-    throw refuse(
-      `new members need the model from ${2 * f + 1} earlier ones, and ${kept.length} stay. ${anew}`,
-    )
-  const servers = Map.groupBy(
-    kept.filter(({ role }) => role !== protocol.trainer),
-    ({ role }) => role,
-  )
-  const roles = Object.fromEntries([...servers].map(([role, all]) => [role, all.map(({ peer }) => peer)]))
+  // A new member takes the median of that many models, and none from an evaluator.
+  const sources = kept.filter(({ peer }) => !remaining.evaluators?.includes(peer)).length
+  if (added.length > 0 && sources < 2 * f + 1)
+    throw refuse(`new members need the model from ${2 * f + 1} earlier ones, and ${sources} stay. ${anew}`)
+  const roles = serverRoles(kept, protocol)
   const next = resolveSwarm({
     ...{ ...settings, n, f, training: { ...settings.training, steps: rounds } },
     membership: { ...remaining, policy: 'listed', peers, roles },
@@ -108,4 +103,16 @@ export async function planNextRun(
     },
   })
   return { swarm: next, founder }
+}
+
+/** Returns the setting `membership.roles` that keeps the servers among `members` in their roles. */
+export function serverRoles(
+  members: readonly Member[],
+  { trainer }: ResolvedSwarm['protocol'],
+): Record<string, PeerId[]> {
+  const servers = Map.groupBy(
+    members.filter(({ role }) => role !== trainer),
+    ({ role }) => role,
+  )
+  return Object.fromEntries([...servers].map(([role, all]) => [role, all.map(({ peer }) => peer)]))
 }

@@ -1,12 +1,15 @@
-/** A founder signs a list of sites, and then a roster in which its own keys have taken their places. */
+/** A founder gives the places of listed sites to its own keys: in the roster, or in the settings for more rounds. */
 import assert from 'node:assert/strict'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { readNextOrigin } from '../../../src/commands/swarm/continue-run.ts'
+import { planNextRun } from '../../../src/daemon/membership/next-run.ts'
 import { openKey } from '../../../src/daemon/state/key.ts'
 import { readMembership, writeMembership } from '../../../src/daemon/state/state-directory.ts'
 import { resolveSwarm } from '../../../src/daemon/swarm/resolve-swarm.ts'
 import { formatSwarmDescription } from '../../../src/daemon/swarm/swarm-file.ts'
+import type { SwarmSettings } from '../../../src/daemon/swarm/swarm-schema.ts'
 import { createHost } from '../../../src/peer/host/host.ts'
 import { newIdentity } from '../../../src/peer/identity.ts'
 import { AdmissionServer } from '../../../src/peer/membership/admission-server.ts'
@@ -18,15 +21,17 @@ import { LocalSwarm } from '../local-swarm.ts'
 const [founder, site, puppet] = await Promise.all([newIdentity(), newIdentity(), newIdentity()])
 
 /** Starts a founder that lists a joiner and `site`, and hands out a roster of that joiner and `third`. */
-async function foundWith(t: TestContext, third: string) {
+async function foundWith(t: TestContext, third: string, edition: 1 | 2 = 1) {
   const local = await LocalSwarm.create(t)
   const data = join(local.directory, 'joiner')
   await mkdir(data, { mode: 0o700 })
   const { peer } = await openKey(data, silentLog)
   const { settings, roles } = resolveSwarm({
+    edition,
     n: 3,
     f: 0,
     model: 8,
+    training: { steps: 4 },
     membership: { policy: 'listed', peers: [peer, site.peer], names: { [site.peer]: 'Basel' } },
   })
   const document = await signDocument(founder, formatSwarmDescription(settings))
@@ -73,4 +78,49 @@ test('a joiner accepts the listed members, and shows their whole ids', async (t)
     const line = log.split('\n').find((line) => line.includes(heading)) ?? assert.fail(log)
     assert.ok(line.includes(`Basel (${site.peer})`) && line.includes(`${founder.peer} (founder)`), line)
   }
+})
+
+const swap = { add: [puppet.peer], drop: ['Basel'] }
+
+/** The founder offers more rounds with `swap` and `changed` settings. A member joins by the id that the founder prints. */
+async function continueById(
+  t: TestContext,
+  edition: 1 | 2,
+  flags: object,
+  changed: Partial<SwarmSettings> = {},
+) {
+  const { local, data, membership } = await foundWith(t, site.peer, edition)
+  await writeMembership(data, { ...membership, hasBegun: true })
+  const choice = { rounds: 8, outsideProof: false }
+  const { swarm } = await planNextRun(data, membership, { ...choice, ...swap })
+  const document = await signDocument(founder, formatSwarmDescription({ ...swarm.settings, ...changed }))
+  const host = await createHost({ key: founder.key, listen: ['/ip4/127.0.0.1/tcp/0'] })
+  const server = new AdmissionServer({ host: host.node, identity: founder, document, roles: swarm.roles })
+  t.after(() => server.close().then(() => host.close()))
+  await server.open()
+  const invitation = { join: host.addresses()[0] ?? '', swarmId: swarmIdOf(document) }
+  return local.start(await readNextOrigin({ data, ...choice, ...invitation, ...flags }), { data })
+}
+
+test('more rounds with other members need the same --add and --drop in edition 2, and warn in edition 1', async (t) => {
+  const namesSwap = new RegExp(`--add ${puppet.peer} --drop .*${site.peer}`)
+  const refusing = await continueById(t, 2, {})
+  assert.equal(refusing.outcome, 'DAEMON_CANNOT_CONTINUE')
+  assert.match(refusing.log, namesSwap)
+  const agreeing = await continueById(t, 2, swap)
+  assert.equal(agreeing.outcome, undefined, agreeing.log)
+  const warning = await continueById(t, 1, {})
+  assert.equal(warning.outcome, undefined, warning.log)
+  assert.match(warning.log, namesSwap)
+})
+
+test('more rounds cannot open the swarm, or leave its edition', async (t) => {
+  const membership = {
+    policy: 'open',
+    peers: [site.peer, puppet.peer],
+    roles: {},
+  } satisfies SwarmSettings['membership']
+  const { outcome, log } = await continueById(t, 2, swap, { edition: 1, membership })
+  assert.equal(outcome, 'DAEMON_CANNOT_CONTINUE')
+  assert.match(log, /must keep: edition, membership/)
 })

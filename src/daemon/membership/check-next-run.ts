@@ -1,0 +1,76 @@
+/**
+ * Checks the founder's settings for more rounds against the stored run. A member that has missed a vote cannot derive
+ * these settings, and takes their id from the founder. But a vote changes only the members and the last round.
+ */
+import type { PeerId } from '../../mesh/mesh.ts'
+import { editionOf } from '../../settings/edition.ts'
+import { canonicalJson } from '../../util/digest.ts'
+import type { Log } from '../../util/log.ts'
+import { daemonError } from '../errors.ts'
+import { readRoster } from '../state/run-state.ts'
+import type { StoredMembership } from '../state/state-directory.ts'
+import { resizeSwarm } from '../swarm/resize-swarm.ts'
+import type { SwarmSettings } from '../swarm/swarm-schema.ts'
+import { readNames } from './member-names.ts'
+import { type NextRunChoice, peerNamed, serverRoles } from './next-run.ts'
+
+/** What the operator has asked for: `--rounds`, `--add` and `--drop`. */
+export type RequestedRun = Omit<NextRunChoice, 'outsideProof'>
+
+interface StoredRun {
+  readonly data: string
+  readonly membership: StoredMembership
+  readonly log: Log
+}
+
+/**
+ * @throws DAEMON_CANNOT_CONTINUE if the founder has changed a setting that no vote changes. From edition 2, also if the
+ *   members or rounds differ from the requested ones
+ */
+export async function checkNextRun(
+  { data, membership, log }: StoredRun,
+  offered: { readonly settings: SwarmSettings; readonly founder: PeerId },
+  { rounds, add = [], drop = [] }: RequestedRun,
+): Promise<void> {
+  const refuse = (reason: string) => daemonError({ code: 'DAEMON_CANNOT_CONTINUE', data, reason })
+  const { swarm, history } = await readRoster(data, membership)
+  const { members, removed } = history.current
+  const { settings, founder } = offered
+  const { peers } = settings.membership
+  const { steps } = settings.training
+  const before = members.map(({ peer }) => peer)
+  const after = new Set([founder, ...peers])
+  const added = [...after].filter((peer) => !before.includes(peer))
+  const dropped = before.filter((peer) => !after.has(peer))
+
+  const n = after.size - swarm.protocol.servers.length
+  const resized = resizeSwarm(swarm, n, [...removed.keys(), ...dropped]).settings
+  const roles = serverRoles(members, swarm.protocol)
+  const expected: SwarmSettings = {
+    ...resized,
+    training: { ...resized.training, steps },
+    membership: { ...resized.membership, policy: 'listed', peers, roles },
+    continues: settings.continues,
+  }
+  const keys = Object.keys({ ...expected, ...settings }) as (keyof SwarmSettings)[]
+  const changed = keys.filter(
+    (key) => canonicalJson(settings[key] ?? null) !== canonicalJson(expected[key] ?? null),
+  )
+  if (changed.length > 0)
+    throw refuse(
+      `the founder has changed these settings, which more rounds must keep: ${changed.join(', ')}. Warn the other sites`,
+    )
+
+  const names = await readNames(data, swarm.settings, membership, history)
+  const isDropped = (peer: PeerId) => drop.some((word) => peerNamed(word, names) === peer)
+  const unrequested = [
+    ...(steps === rounds ? [] : [`--rounds ${steps}`]),
+    ...added.filter((peer) => !add.includes(peer)).map((peer) => `--add ${peer}`),
+    ...dropped.filter((peer) => !isDropped(peer)).map((peer) => `--drop ${peer}`),
+  ]
+  if (unrequested.length === 0) return
+  const difference = `the founder's next run, with n = ${settings.n} and f = ${settings.f}, differs from this member's command by ${unrequested.join(' ')}`
+  if (editionOf(swarm.settings) >= 2)
+    throw refuse(`${difference}. Ask another site whether that was agreed. If so, pass these options too`)
+  log.warn(`${difference}. Ask another site whether that was agreed`)
+}
