@@ -64,6 +64,14 @@ class Schedules:
         self._unplaced: WeakSet[lr_scheduler.LRScheduler] = WeakSet()
         #: The schedules that were built before the script knew its round.
         self._early: WeakSet[lr_scheduler.LRScheduler] | None = None
+        #: The schedules that were moved by the pace of the script's first round, which skipped steps may shorten.
+        self._provisional: WeakSet[lr_scheduler.LRScheduler] = WeakSet()
+        #: The position of each known schedule at the last `receive`, by its id.
+        self._received: dict[int, int] = {}
+        #: How far each schedule last moved between `receive` and the optimiser's first step.
+        self._leads: WeakKeyDictionary[lr_scheduler.LRScheduler, int] = WeakKeyDictionary()
+        #: The ids of the optimisers that have begun this round.
+        self._begun: set[int] = set()
         self._first_round = 0
         self._steps = int(os.environ.get("MEDOID_STEPS") or 0) % _MAX_STEPS
 
@@ -72,8 +80,16 @@ class Schedules:
         if self._early is None and self.named is None and self.may_search:
             self._early = WeakSet(one for one in _live_schedules() if isinstance(one, Hashable))
 
+    def begin_round(self) -> None:
+        counting = [one for one in self.named or () if isinstance(getattr(one, "last_epoch", None), int)]
+        self._received = {id(one): _position_of(one) for one in [*counting, *self._marks]}
+        self._begun.clear()
+
     def place(self, optimizer: Optimizer, round: int) -> None:
-        """Call it before the optimiser's first step in `round`."""
+        """Call it before each step of the optimiser. Only the first call in a round has an effect."""
+        if id(optimizer) in self._begun:
+            return
+        self._begun.add(id(optimizer))
         self._first_round = self._first_round or round
         size = sum(value.numel() for group in optimizer.param_groups for value in group["params"])
         for schedule in self._of(optimizer):
@@ -98,7 +114,7 @@ class Schedules:
         last, position = self._marks.get(schedule), _position_of(schedule)
         if last is not None and last.round == round:
             return
-        pace = position - last.position if last is not None and last.round == round - 1 else 0
+        pace = self._measure_pace(schedule, round)
         stored = self._stored.get(key)
         # Without a stored pace, it is known one round later.
         known = stored if stored is not None and stored.pace > 0 else Mark(1, 0, pace)
@@ -114,15 +130,32 @@ class Schedules:
                 self._unplaced.add(schedule)
         if schedule in self._unplaced and known.pace > 0:
             self._unplaced.discard(schedule)
-            missing = known.position + known.pace * (round - known.round) - position
-            if missing > 0:
-                repeat(schedule.step, missing)
-                _environment.say(f"After the restart, the script's {type(schedule).__name__} moves to round {round}.")
+            _advance(schedule, known, round)
+            if known is not stored:
+                self._provisional.add(schedule)
+        elif schedule in self._provisional and pace > 0:
+            self._provisional.discard(schedule)
+            if pace > mark.pace:
+                _advance(schedule, Mark(1, 0, pace), round)
         mark = self._marks[schedule] = mark._replace(round=round, position=_position_of(schedule), pace=pace)
         if (pace > 0 or round == 1) and self._has_file:
             self._stored[key] = mark
             with contextlib.suppress(OSError):
                 self._path.write_text(json.dumps(self._stored))
+
+    def _measure_pace(self, schedule: lr_scheduler.LRScheduler, round: int) -> int:
+        """The schedule's steps in the round before, or 0 if the script has missed that round."""
+        last, position = self._marks.get(schedule), _position_of(schedule)
+        received = self._received.get(id(schedule), position)
+        last_lead, lead = self._leads.get(schedule, 0), position - received
+        self._leads[schedule] = lead
+        if last is None or last.round != round - 1:
+            return 0
+        rest = received - last.position
+        # A short lead comes from skipped steps. A script that restores its schedule moves it by whole rounds.
+        if 0 <= last_lead < rest and 0 <= lead < rest:
+            return last_lead + rest
+        return position - last.position
 
     def _is_built_late(self, schedule: lr_scheduler.LRScheduler) -> bool:
         return self.named is None and self._early is not None and schedule not in self._early
@@ -139,6 +172,13 @@ class Schedules:
         is_expected = bool(stored.is_placed) if stored is not None else self._predates_file
         is_midway = len(self._of(schedule.optimizer)) == 1 and _begins_midway(schedule)
         return (is_expected or is_midway) if is_late else (is_expected and is_midway)
+
+
+def _advance(schedule: lr_scheduler.LRScheduler, known: Mark, round: int) -> None:
+    missing = known.position + known.pace * (round - known.round) - _position_of(schedule)
+    if missing > 0:
+        repeat(schedule.step, missing)
+        _environment.say(f"After the restart, the script's {type(schedule).__name__} moves to round {round}.")
 
 
 def _read(path: Path) -> dict[str, Mark]:

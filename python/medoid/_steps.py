@@ -7,8 +7,9 @@ round. By the second, an optimiser with its own copy of the weights has written 
 from __future__ import annotations
 
 import contextlib
+import functools
 import weakref
-from typing import Collection, Dict, Mapping
+from typing import Any, Collection, Dict, Mapping
 
 import torch
 from torch import nn
@@ -51,6 +52,7 @@ class StepWatch:
         _in_round.add(self)
         self._round, self._steps, self._stepped = round, 0, set()
         self._received = _sample(self._model, self._names)
+        self._schedules.begin_round()
 
     def finish(self) -> None:
         _in_round.clear()
@@ -60,9 +62,11 @@ class StepWatch:
     def before_step(self, optimizer: Optimizer) -> None:
         if not self._has_warned and (not self._optimizers or optimizer in self._optimizers):
             self._check(optimizer)
-        if id(optimizer) not in self._stepped:
-            self._stepped.add(id(optimizer))
-            self._schedules.place(optimizer, self._round)
+        self._stepped.add(id(optimizer))
+        self.place_schedules(optimizer)
+
+    def place_schedules(self, optimizer: Optimizer) -> None:
+        self._schedules.place(optimizer, self._round)
 
     def _check(self, optimizer: Optimizer) -> None:
         # The first steps of several optimisers count as one.
@@ -123,12 +127,28 @@ def _before_step(optimizer: Optimizer, *_: object) -> None:
             watch.before_step(optimizer)
 
 
+def _watch_scaler(scaler: Any) -> None:
+    """A GradScaler skips the optimiser and its hooks while float16 overflows, but the script steps its scheduler."""
+    step = scaler.step
+
+    @functools.wraps(step)
+    def watched_step(self: object, optimizer: object, *args: object, **kwargs: object) -> object:
+        if isinstance(optimizer, Optimizer) and not is_traced():
+            for watch in _in_round:
+                watch.place_schedules(optimizer)
+        return step(self, optimizer, *args, **kwargs)
+
+    scaler.step = watched_step
+
+
 _in_round: weakref.WeakSet[StepWatch] = weakref.WeakSet()
 # PyTorch has this hook since version 2.
 with contextlib.suppress(ImportError):
     from torch.optim.optimizer import register_optimizer_step_pre_hook
 
     register_optimizer_step_pre_hook(_before_step)
+    # Before PyTorch 2.3, only CUDA has a scaler.
+    _watch_scaler(getattr(torch.amp, "GradScaler", None) or torch.cuda.amp.GradScaler)
 
 
 def _sample(model: object, names: Collection[str]) -> Sample:
