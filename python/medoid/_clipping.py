@@ -122,8 +122,11 @@ class ClippedSum:
     def _chunk_size(self, bytes_of_one: int) -> int:
         device = self._gradients.device
         if device.type == "cuda":
+            # The driver counts PyTorch's cache as taken, but new tensors come from there.
+            cached = torch.cuda.memory_reserved(device) - torch.cuda.memory_allocated(device)
+            free = torch.cuda.mem_get_info(device)[0] + cached
             # Clipping holds each gradient in float32, and its square.
-            return min(_MAX_CHUNK, torch.cuda.mem_get_info(device)[0] // 4 // max(8 * len(self.total), bytes_of_one))
+            return min(_MAX_CHUNK, free // 4 // max(8 * len(self.total), bytes_of_one))
         return min(_MAX_CHUNK, _MAX_CHUNK_NUMBERS // len(self.total), _MAX_CHUNK_BYTES // max(1, bytes_of_one))
 
     def _add_chunk(self, chunk: list[Record], path: list[bool]) -> list[Record]:
@@ -169,17 +172,21 @@ class ClippedSum:
     def _add_clipped(self, gradients: Sequence[torch.Tensor]) -> None:
         """The first axis of each tensor counts the records."""
         rows = [gradient.reshape(len(gradient), -1).float() for gradient in gradients]
-        lengths = torch.stack([row.square().sum(1).cpu().double() for row in rows]).sum(0).sqrt()
+        # Each copy to or from the CPU waits for the GPU, so all tensors share one. A model may span several GPUs.
+        device = self._gradients.device
+        lengths = torch.stack([row.square().sum(1).to(device) for row in rows]).cpu().double().sum(0).sqrt()
         is_finite = lengths.isfinite()
         if not is_finite.all():
             self.faults["the gradient is not finite"] += int((~is_finite).sum())
             # A factor of 0 would not do: 0 x NaN is NaN.
             rows, lengths = [row[is_finite.to(row.device)] for row in rows], lengths[is_finite]
         self.contributors += int(lengths.count_nonzero())
-        factors = 1 / lengths.clamp(min=self._clip)
-        for part, row in zip(self.total.split(self.sizes), rows):
+        factors = (1 / lengths.clamp(min=self._clip)).float().to(device)[:, None]
+        sums = torch.empty(len(self.total), dtype=torch.float32, device=device)
+        for part, row in zip(sums.split(self.sizes), rows):
             # Not a product of matrices, which autocast or a GPU may compute with few digits.
-            part += (row * factors.float().to(row.device)[:, None]).sum(0).cpu()
+            part.copy_((row * factors.to(row.device)).sum(0))
+        self.total += sums.cpu()
 
 
 def _reason_of(failure: Failure) -> str:

@@ -52,6 +52,10 @@ class Draws(TorchDispatchMode):
         written: list[object] = []
         for place, argument in enumerate(operator._schema.arguments):
             values = _each(args[place] if place < len(args) else kwargs.get(argument.name))
+            if argument.name == "dropout_p" and any(values):
+                # Fused attention stores no mask, but derives it from the record's place in the batch. vmap runs the
+                # backward pass for each record at place 0, and so with another mask than the forward pass.
+                raise RuntimeError("vmap cannot differentiate fused attention with dropout")
             writers = set(filter(None, map(self.writer_of, values)))
             is_random = is_random or bool(writers)
             if argument.alias_info is not None and argument.alias_info.is_write:

@@ -20,6 +20,8 @@ from ._vmap import Branches, Failure
 Batch = TypeVar("Batch")
 Tensors = Dict[str, torch.Tensor]
 
+_SINGLE_PRECISION = {torch.float64: torch.float32, torch.complex128: torch.complex64}
+
 
 class NoGradientError(RuntimeError):
     """The loss of a record has no gradient that medoid can compute. The message quotes no record."""
@@ -53,6 +55,7 @@ class Gradients:
             if id(value) in self._names
         }
         self.device = next(iter(self.parameters.values())).device
+        self._narrower = {} if _has_float64(self.device) else _SINGLE_PRECISION
         for value in self.parameters.values():
             value.grad = None
         self.snapshot = Snapshot([model, *named_by(loss)], self.parameters.values(), allowance=2**21)
@@ -71,7 +74,7 @@ class Gradients:
         """The gradient by plain autograd. It is None for a parameter that the loss does not reach."""
         # Autograd numbers its nodes as it makes them.
         start = torch.autograd._get_sequence_nr()
-        loss = self._loss(record.batch_of([tensor.to(self.device) for tensor in record.tensors]))
+        loss = self._loss(record.batch_of([self._on_device(tensor) for tensor in record.tensors]))
         gradients: Sequence[torch.Tensor | None] = [None] * len(self.parameters)
         nodes = list(_nodes_of(loss))
         if any(map(self._hides_parameters, nodes)):
@@ -111,8 +114,9 @@ class Gradients:
             return backward(torch.ones_like(loss), retain_graph=False, create_graph=False)[0], loss
 
         try:
-            stacked = [torch.stack(parts).to(self.device) for parts in zip(*(record.tensors for record in records))]
-            gradients, losses = torch.func.vmap(of_one, randomness="different")(*stacked)
+            stacked = [self._on_device(torch.stack(parts)) for parts in zip(*(record.tensors for record in records))]
+            with _unfused_attention(self.device):
+                gradients, losses = torch.func.vmap(of_one, randomness="different")(*stacked)
         except Exception as error:
             raise Failure(error) from None
         if any(map(self._is_parameter, _nodes_of(losses))):
@@ -120,6 +124,10 @@ class Gradients:
         if self.generators.has_known_seed():
             raise Failure(RuntimeError("vmap cannot keep records apart if the loss sets a seed"))
         return list(gradients.values())
+
+    def _on_device(self, tensor: torch.Tensor) -> torch.Tensor:
+        """A float of Python collates to float64, which Apple's GPU lacks."""
+        return tensor.to(self._narrower.get(tensor.dtype, tensor.dtype)).to(self.device)
 
     def _is_parameter(self, node: object) -> bool:
         return id(getattr(node, "variable", None)) in self._names
@@ -148,6 +156,23 @@ def _nodes_of(result: object) -> Iterator[object]:
             seen.add(node)
             yield node
             pending.extend(earlier for earlier, _ in node.next_functions)
+
+
+def _has_float64(device: torch.device) -> bool:
+    try:
+        torch.ones(1, dtype=torch.float64, device=device)
+    except (TypeError, RuntimeError):
+        return False
+    return True
+
+
+def _unfused_attention(device: torch.device) -> contextlib.AbstractContextManager[object]:
+    """Avoids a GPU's fused kernels, whose dropout `Draws` must refuse. The CPU fuses only without dropout."""
+    if device.type == "cpu" or torch.__version__ < "2.3":
+        return contextlib.nullcontext()
+    from torch.nn.attention import SDPBackend, sdpa_kernel
+
+    return sdpa_kernel(SDPBackend.MATH)
 
 
 def _eager() -> contextlib.AbstractContextManager[object]:

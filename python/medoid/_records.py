@@ -23,7 +23,7 @@ class Record:
         self.index = index
         self.tensors: list[torch.Tensor] = []
         # Collating copies the tensors, so the data set may use their memory again.
-        self._batch = default_collate([item])
+        self._batch = _collated(item)
         #: Equal for records that differ only in the values of their tensors.
         self.form = self._form_of(self._batch)
         self.bytes = sum(tensor.numel() * tensor.element_size() for tensor in self.tensors)
@@ -41,6 +41,12 @@ class Record:
     def batch_of(self, tensors: Sequence[torch.Tensor]) -> object:
         """A new batch of this form, with other tensors."""
         return _replaced(self._batch, iter(tensors).__next__)
+
+
+def _collated(item: object) -> object:
+    # A float of Python becomes float64, which the script's default device may lack.
+    with torch.device("cpu"):
+        return default_collate([item])
 
 
 def _replaced(part: object, next_tensor: Callable[[], torch.Tensor]) -> object:

@@ -13,16 +13,16 @@ from typing import Iterable, Iterator
 import torch
 
 from . import _secure
-from ._device import has_mps
+from ._device import has_mps, started_backends
 
 
 class Generators:
     """The global generators of PyTorch, Python and NumPy, and those in `own`."""
 
     def __init__(self, own: Iterable[object]) -> None:
-        on_cards = torch.cuda.default_generators if torch.cuda.is_initialized() else ()
+        on_gpus = [one for backend in started_backends(torch).values() for one in backend.default_generators]
         on_apple = [torch.mps._get_default_mps_generator()] if has_mps(torch) else []
-        found = [torch.default_generator, *on_cards, *on_apple, random._inst, *own]
+        found = [torch.default_generator, *on_gpus, *on_apple, random._inst, *own]
         if "numpy" in sys.modules:
             import numpy.random
 

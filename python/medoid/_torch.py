@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Callable, Hashable, Iterator, Mapping, SupportsFloat
+from typing import Any, Callable, Hashable, Iterator, Mapping, SupportsFloat
 
 import torch
 
@@ -32,7 +32,8 @@ class TorchTensor(Tensor):
         return torch.frombuffer(memory, dtype=torch.float64 if memory.format == "d" else torch.float32).view(self.shape)
 
     def load(self, memory: memoryview) -> None:
-        self._value.copy_(self._view(memory))
+        # The CPU converts, here and in `store`, because Apple's GPU has no float64.
+        self._value.copy_(self._view(memory).to(self._value.dtype))
 
     def store(self, memory: memoryview) -> None:
         if self._value.is_meta:
@@ -40,7 +41,8 @@ class TorchTensor(Tensor):
                 "A tensor to exchange has no values: it is offloaded, or on the device meta. "
                 "Pass the module and not its state_dict, and offload only frozen parameters."
             )
-        self._view(memory).copy_(self._value)
+        view = self._view(memory)
+        view.copy_(self._value if self._value.dtype == view.dtype else self._value.cpu())
 
     def store_change(self, memory: memoryview, is_buffer: bool) -> None:
         if self._value.dtype in (torch.float32, torch.float64):
@@ -97,13 +99,17 @@ class TorchTensor(Tensor):
 
 def in_eval_mode(
     module: torch.nn.Module, evaluate: Callable[[], Mapping[str, SupportsFloat]]
-) -> Mapping[str, SupportsFloat]:
+) -> Mapping[str, Any]:
     # Each part gets its own mode back, so that a frozen BatchNorm stays frozen.
     modes = [(part, part.training) for part in module.modules()]
     module.eval()
     try:
         with torch.no_grad():
-            return evaluate()
+            metrics: Mapping[str, Any] = evaluate()
+            if not isinstance(metrics, dict):
+                return metrics
+            # A generator of scores calls the model only when it is read.
+            return {name: list(one) if isinstance(one, Iterator) else one for name, one in metrics.items()}
     finally:
         for part, mode in modes:
             part.training = mode

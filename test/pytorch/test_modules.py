@@ -95,7 +95,7 @@ def test_anything_indexed_like_a_list_travels(play):
 def test_rounding_is_no_update(play, dtype):
     model = nn.Sequential(nn.Linear(8, 8), nn.BatchNorm1d(8)).to(dtype)
     daemon = play(model, ("train", plus(1e-3 / 3)), "end")
-    assert not numpy.array_equal(model[0].weight.detach().float().flatten(), daemon.sent[0][:64])
+    assert not numpy.array_equal(model[0].weight.detach().float().flatten().cpu(), daemon.sent[0][:64])
     assert numpy.array_equal(daemon.returned[0], daemon.sent[0])
 
 
@@ -300,6 +300,9 @@ def test_several_modules_belong_into_a_module_dict(collect):
 
 @pytest.mark.parametrize(("device", "records"), [("cpu", 1), ("cuda", 64)])
 def test_only_the_free_memory_of_a_card_limits_a_private_chunk(monkeypatch, device, records):
-    monkeypatch.setattr(torch.cuda, "mem_get_info", lambda _: (2**34, 2**35))
+    # Half of the free memory is in PyTorch's cache.
+    monkeypatch.setattr(torch.cuda, "mem_get_info", lambda _: (2**33, 2**35))
+    monkeypatch.setattr(torch.cuda, "memory_reserved", lambda _: 2**34)
+    monkeypatch.setattr(torch.cuda, "memory_allocated", lambda _: 2**33)
     gradients = types.SimpleNamespace(device=torch.device(device), parameters={"w": torch.empty(2**23)})
     assert ClippedSum(gradients, None, 1, {})._chunk_size(2**25) == records

@@ -6,6 +6,7 @@ import math
 import medoid
 import pytest
 import torch
+from medoid._seeds import Generators
 from torch import nn
 from torch.nn.functional import cross_entropy
 from torch.utils.data import TensorDataset
@@ -29,7 +30,7 @@ def loss_for(model):
 
 def flat(model):
     trained = [value for value in model.parameters() if value.requires_grad]
-    return torch.cat([(value * 0 if value.grad is None else value.grad).flatten() for value in trained]).double()
+    return torch.cat([(value * 0 if value.grad is None else value.grad).flatten() for value in trained]).cpu().double()
 
 
 def gradient(daemon, model, data, **privacy):
@@ -117,7 +118,7 @@ def test_noise_is_normal_reaches_unused_parameters_and_ignores_the_seed(daemon):
         model.unused = nn.Parameter(torch.zeros(200_000))
         # The batch is empty.
         gradient(daemon, model, [(torch.ones(1), 0)], sampling=1e-9, records=1e9, noise=3)
-        return model.unused.grad.double() / 3
+        return model.unused.grad.cpu().double() / 3
 
     first, second = noise(), noise()
     assert abs(first.mean()) < 0.015 and abs(first.std() - 1) < 0.01 and abs(first.pow(4).mean() - 3) < 0.15
@@ -191,3 +192,11 @@ def test_a_private_script_does_not_train_without_the_settings(daemon):
     daemon("train")
     with pytest.raises(RuntimeError, match="the swarm is not"):
         medoid.join(nn.Linear(2, 2), private_records=4).receive()
+
+
+def test_the_generator_of_intels_gpu_gets_a_secret_seed(monkeypatch):
+    generator = torch.Generator().manual_seed(0)
+    monkeypatch.setattr(torch.xpu, "is_initialized", lambda: True)
+    monkeypatch.setattr(torch.xpu, "default_generators", (generator,))
+    Generators([]).seed()
+    assert generator.initial_seed() != 0
