@@ -9,7 +9,7 @@ import math
 import numbers
 import random
 import reprlib
-from typing import Any, ItemsView, KeysView, Mapping, Sequence, ValuesView
+from typing import Any, ItemsView, Iterator, KeysView, Mapping, Sequence, ValuesView
 
 from ._edition import edition
 from ._model import is_instance
@@ -23,10 +23,14 @@ _MAX_VALUES = 4_000_000
 _STEP_PREVIEW_LENGTH = 32
 
 
-def stated_facts(model: object, given: Mapping[str, object] | None, local: Sequence[str] = ()) -> dict[str, object]:
-    """The field `facts` of `hello`. With `local` tensors, members may rightly have their own labels or adapters."""
+def check_facts(given: object) -> None:
     if not isinstance(given, (Mapping, type(None))):
         raise TypeError(f"facts is a {type(given).__name__}. Pass a dict, such as {{'classes': ['no', 'yes']}}.")
+
+
+def stated_facts(model: object, given: Mapping[str, object] | None, local: Sequence[str] = ()) -> dict[str, object]:
+    """The field `facts` of `hello`. With `local` tensors, members may rightly have their own labels or adapters."""
+    check_facts(given)
     found = {} if local else _of_model(model)
     given, steps = given or {}, pipeline_facts(model)
     facts = {name: value for name, value in {**found, **steps, **given}.items() if value is not None}
@@ -116,9 +120,16 @@ class _Fact:
         preview = reprlib.repr(self._value)[:100]
         return {"digest": self._digest.hexdigest(), "sketch": self._sums[: self._floats], "preview": preview}
 
-    def _plain(self, value: object) -> object:
-        if math.prod(getattr(value, "shape", ())) > _MAX_VALUES:
+    def _plain(self, value: Any) -> object:
+        size = math.prod(getattr(value, "shape", ()))
+        if isinstance(value, Iterator):
+            value = list(itertools.islice(value, _MAX_VALUES + 1))
+            size = len(value)
+        if size > _MAX_VALUES:
             raise ValueError(f"The fact {self._name} has more than {_MAX_VALUES} values. State a part of it.")
+        if is_instance(value, "pandas", "DataFrame"):
+            # The order of the columns matters to a model, and a dict would lose it.
+            return list(value.items())
         if not hasattr(value, "tolist") and hasattr(value, "numpy"):
             value = value.numpy()
         return value.tolist() if hasattr(value, "tolist") else value

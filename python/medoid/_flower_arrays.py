@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import numbers
 from typing import TYPE_CHECKING, Hashable, Mapping, Sequence
 
 import numpy
 
+from ._metrics import flat_metrics
 from ._model import Model, Role, Use, plain_role
 from ._numpy import NumpyTensor
 from ._tensors import Tensor
@@ -43,7 +43,9 @@ def copies(arrays: Sequence[Array]) -> list[Array]:
 
 
 def numbers_in(metrics: Mapping[str, object]) -> dict[str, float]:
-    return {key: float(value) for key, value in metrics.items() if isinstance(value, numbers.Real) and key != "samples"}
+    """Texts are valid metrics in Flower, so they are left out without a warning."""
+    values = {key: value for key, value in metrics.items() if not isinstance(value, (str, bytes)) and key != "samples"}
+    return flat_metrics(values)
 
 
 def guess_roles(named: Mapping[str, Array]) -> dict[str, Role]:

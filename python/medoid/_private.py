@@ -13,7 +13,7 @@ from ._clipping import ClippedSum, Plan
 from ._connection import Privacy
 from ._environment import some_of, warn
 from ._gradients import Batch, Gradients
-from ._model import Role, Use
+from ._model import Role, Use, is_instance
 from ._modules import Module, unwrapped
 from ._records import Reader, Records
 from ._torch import TorchTensor
@@ -80,6 +80,13 @@ class PrivateModule(Module):
             raise RuntimeError(
                 f"medoid has paid for {privacy['steps']} private gradient until the next send. "
                 "For more steps in a round, raise the protocol's parameter local."
+            )
+        is_indexed = hasattr(dataset, "__len__") and hasattr(dataset, "__getitem__")
+        # Indexing a DataFrame selects a column.
+        if not is_indexed or is_instance(dataset, "pandas", "DataFrame"):
+            raise TypeError(
+                f"private_gradient cannot draw records from a {type(dataset).__name__}. "
+                "Pass the whole data set as a list, or as a Dataset with a length, such as a TensorDataset."
             )
         if len(dataset) != self._records:
             raise ValueError(

@@ -10,18 +10,20 @@ from types import SimpleNamespace, TracebackType
 from typing import TYPE_CHECKING, Any, Callable, Mapping, Sequence, SupportsFloat, TypeVar
 
 from . import _environment
+from ._arguments import local_names, optimizer_list, positive_count, scheduler_list, tensor_names
 from ._checkpoints import checkpoint_watch
 from ._connection import Report, Request, map_memory, planned_steps, say_alone
 from ._device import with_device
 from ._ending import watch_final
 from ._exchange import Exchange, exchange_of
-from ._facts import stated_facts
+from ._facts import check_facts, stated_facts
 from ._fallback import has_own_fallback, script_frame
 from ._farewell import Farewell
 from ._files import FileWatch
 from ._kinds import model_of
 from ._labels import take_labelled
 from ._local import LocalTensors
+from ._metrics import flat_metrics, sample_count
 from ._model import is_instance
 from ._ranks import connect, rank_and_count
 from ._working_copy import enter_working_copy
@@ -39,9 +41,6 @@ if TYPE_CHECKING:
 
 Evaluate = Callable[[], Mapping[str, Any]]
 AnySwarm = TypeVar("AnySwarm", bound="Swarm")
-
-#: medoid refuses a longer name of a metric.
-_MAX_NAME_LENGTH = 64
 
 
 def join(
@@ -132,8 +131,12 @@ class Swarm:
         schedules: Sequence[LRScheduler] | None = None,
         facts: Mapping[str, object] | None = None,
     ) -> None:
-        _check_list("optimizers", optimizers, "torch.optim", "Optimizer")
-        _check_list("schedules", schedules or (), "torch.optim.lr_scheduler", "LRScheduler")
+        exchange, local, tables = tensor_names("exchange", exchange), local_names(local), tensor_names("tables", tables)
+        optimizers = optimizer_list(optimizers)
+        schedules = None if schedules is None else scheduler_list(schedules)
+        if private_records is not None:
+            private_records = positive_count("private_records", private_records, "the number of training records")
+        check_facts(facts)
         if validate is not None:
             _check_validate(validate, evaluate, local)
         elif (
@@ -310,9 +313,9 @@ class Swarm:
 
     def add_schedule(self, schedule: LRScheduler) -> None:
         """Adds to the `schedules` of `join`. This is for a schedule whose length is `swarm.steps`."""
-        _check_list("schedules", [schedule], "torch.optim.lr_scheduler", "LRScheduler")
+        added = scheduler_list([schedule])
         if self.__schedules is not None:
-            self.__schedules.named = [*(self.__schedules.named or ()), schedule]
+            self.__schedules.named = [*(self.__schedules.named or ()), *added]
 
     def private_gradient(self, loss_of_one_record: Callable[[Batch], torch.Tensor], dataset: Records) -> None:
         """Sets `grad` of the model's parameters to one step of DP-SGD. Call it once after each `receive`.
@@ -326,7 +329,7 @@ class Swarm:
             raise RuntimeError("private_gradient needs medoid.join(model, private_records=len(dataset)).")
         self.__private.set_gradient(loss_of_one_record, dataset)
 
-    def send(self, samples: SupportsFloat = 0, **metrics: SupportsFloat) -> None:
+    def send(self, samples: SupportsFloat = 0, **metrics: Any) -> None:
         """Sends the trained model, with the number of samples and with metrics such as `loss=0.3`."""
         if not self.__is_training:
             raise RuntimeError("The script calls send outside a round. Call it once after each receive.")
@@ -392,10 +395,10 @@ class Swarm:
             if self.__reads_model and kind == "trained":
                 self.__store()
             return
-        numbers = {str(name)[:_MAX_NAME_LENGTH]: _number(name, value) for name, value in metrics.items()}
+        numbers = flat_metrics(metrics)
         report: Report = {
             "kind": kind,
-            "samples": int(_number("samples", samples)),
+            "samples": sample_count(samples),
             "metrics": {name: value if math.isfinite(value) else None for name, value in numbers.items()},
             "nanOutput": has_nan,
         }
@@ -421,11 +424,6 @@ def _schedules(named: Sequence[LRScheduler] | None) -> Schedules | None:
     return Schedules(named)
 
 
-def _check_list(argument: str, values: object, module: str, kind: str) -> None:
-    if not isinstance(values, (list, tuple)) or not all(is_instance(one, module, kind) for one in values):
-        raise TypeError(f"{argument} must be a list of {module}.{kind}. Pass the objects inside any wrappers.")
-
-
 def _check_validate(validate: Evaluate, evaluate: Evaluate | None, local: Sequence[str]) -> None:
     if not callable(validate):
         raise TypeError(f"validate is a {type(validate).__name__}. Pass a function like evaluate.")
@@ -446,8 +444,6 @@ def _leave_to_own_fallback() -> None:
 
 
 def _private_model(model: object, records: int) -> PrivateModule:
-    if type(records) is not int or records < 1:
-        raise ValueError(f"private_records is {records!r}. Set it to the number of training records.")
     if not is_instance(model, "torch.nn", "Module"):
         raise TypeError(f"A private script cannot train a {type(model).__name__}. Pass a PyTorch module.")
     if rank_and_count()[1] > 1:
@@ -458,11 +454,3 @@ def _private_model(model: object, records: int) -> PrivateModule:
 
     assert isinstance(model, nn.Module)
     return PrivateModule(model, records)
-
-
-def _number(name: str, value: SupportsFloat) -> float:
-    try:
-        # `float` warns of a tensor that has a gradient.
-        return float(value.item() if hasattr(value, "item") else value)
-    except (TypeError, ValueError, RuntimeError) as error:
-        raise TypeError(f"The metric {name} is a {type(value).__name__}. Make it a single number.") from error

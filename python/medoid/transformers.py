@@ -22,8 +22,10 @@ from transformers import Trainer, TrainerCallback, TrainerControl, TrainerState,
 from transformers.trainer_utils import SaveStrategy, has_length
 
 from . import _environment
+from ._arguments import positive_count
 from ._batches import size_of_step
 from ._connection import planned_steps
+from ._metrics import flat_metrics
 from ._phase import disable, is_outside_swarm
 from ._schedules import repeat
 from ._swarm import Evaluate, Swarm
@@ -57,9 +59,8 @@ class SwarmCallback(TrainerCallback):
     ) -> None:
         if epochs is not None and steps is not None:
             raise ValueError("A round has either epochs or steps. Pass only one of them.")
-        for name, value in (("epochs", epochs), ("steps", steps), ("samples", samples)):
-            if value is not None and (type(value) is not int or value < 1):
-                raise ValueError(f"{name} is {value!r}. Set it to a whole number above 0.")
+        counts = {"epochs": epochs, "steps": steps, "samples": samples}
+        epochs, steps, samples = (None if one is None else positive_count(name, one) for name, one in counts.items())
         #: The connection to the swarm, once training has started.
         self.swarm: Swarm | None = None
         self._evaluate, self._validate, self._exchange, self._local = evaluate, validate, exchange, local
@@ -264,7 +265,7 @@ class SwarmCallback(TrainerCallback):
         times = ("_runtime", "_per_second", "_preparation_time", "epoch", "num_input_tokens_seen")
         named = {name.replace("eval_", "", 1): value for name, value in metrics.items() if not name.endswith(times)}
         if measure == trainer.evaluate:
-            return {**named, **_totals(named, trainer.eval_dataset), **labelled}
+            return {**named, **_totals(flat_metrics(named), trainer.eval_dataset), **labelled}
         # A function that wraps the Trainer's evaluation gets the label check too, unless it uses these keys itself.
         return {**named, **labelled} if measure is self._evaluate and named.keys().isdisjoint(labelled) else named
 

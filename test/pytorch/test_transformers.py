@@ -199,6 +199,15 @@ def test_runs_outside_the_swarm_leave_its_checkpoints_alone(make, swarm, tmp_pat
     assert {int(state["step"]) for state in trainer.optimizer.state.values()} == {12}
 
 
+def test_compute_metrics_may_return_lists_and_dicts(make, swarm):
+    mock = swarm("evaluate", 1, "end")
+    trainer = make(SwarmCallback(samples=numpy.int64(7)), test=DATA)
+    trainer.compute_metrics = lambda _: {"accuracy": {"accuracy": 0.5}, "f1": [0.4, 0.6]}
+    trainer.train()
+    assert mock.reports[0]["metrics"].items() >= {"accuracy": 0.5, "f1_0": 0.4, "f1_1": 0.6}.items()
+    assert mock.reports[1]["samples"] == 7
+
+
 def test_wrong_uses_are_refused_in_words(make, swarm):
     late = make()
     late.add_callback(SwarmCallback())

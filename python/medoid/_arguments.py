@@ -1,0 +1,72 @@
+"""Reads the arguments of `join` from the containers in which scripts have them."""
+
+from __future__ import annotations
+
+import operator
+import os
+from typing import TYPE_CHECKING, Any, Iterable, Iterator, Mapping, Sequence, cast
+
+from ._edition import edition
+from ._environment import warn
+from ._model import is_instance
+
+if TYPE_CHECKING:
+    from torch.optim import Optimizer
+    from torch.optim.lr_scheduler import LRScheduler
+
+
+def tensor_names(argument: str, given: object) -> Sequence[str]:
+    names = _listed(given)
+    for name in names:
+        if not isinstance(name, str):
+            raise TypeError(f"{argument} has a {type(name).__name__}. Pass names of tensors, such as ['head.*'].")
+    return [str(name) for name in names]
+
+
+def local_names(given: object) -> Sequence[str]:
+    if isinstance(given, Iterator) and "MEDOID_SOCKET" in os.environ and edition() < 2:
+        # Earlier releases used the generator up too early. A swarm's tensors cannot change, so that must stay.
+        warn("local is a generator, so its tensors are still sent to the other members. Pass a list, in a new swarm.")
+        return cast(Sequence[str], iter(()))
+    return tensor_names("local", given)
+
+
+def optimizer_list(given: object) -> list[Optimizer]:
+    return _instances("optimizers", given, "torch.optim", "Optimizer", "If it wraps one, pass the one inside.")
+
+
+def scheduler_list(given: object) -> list[LRScheduler]:
+    remedy = (
+        "If it wraps one, pass the one inside. If its step takes the epoch, as in timm, "
+        "pass schedules=[] and compute that epoch from swarm.round."
+    )
+    return _instances("schedules", given, "torch.optim.lr_scheduler", "LRScheduler", remedy)
+
+
+def positive_count(argument: str, given: Any, meaning: str = "a whole number above 0") -> int:
+    """Also takes the integers of NumPy and PyTorch."""
+    try:
+        count = operator.index(given)
+    except TypeError:
+        count = 0
+    if count < 1 or isinstance(given, bool):
+        raise ValueError(f"{argument} is {given!r}. Set it to {meaning}.")
+    return count
+
+
+def _instances(argument: str, given: object, module: str, kind: str, remedy: str) -> list[Any]:
+    values = _listed(given.values() if isinstance(given, Mapping) else given)
+    for value in values:
+        if not is_instance(value, module, kind):
+            raise TypeError(f"{argument} must be a list of {module}.{kind}, but has a {type(value).__name__}. {remedy}")
+    return values
+
+
+def _listed(given: object) -> list[Any]:
+    """A single value counts as a list of one."""
+    if given is None:
+        return []
+    if isinstance(given, list):
+        # No copy: a script may add its scheduler to the list after `join`.
+        return given
+    return list(given) if isinstance(given, Iterable) and not isinstance(given, str) else [given]
