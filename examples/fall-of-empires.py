@@ -47,20 +47,21 @@ images, labels = torch.from_numpy(data["x_train"]).permute(0, 3, 1, 2), torch.fr
 
 torch.manual_seed(1)
 torch.set_num_threads(1)
+device = torch.accelerator.current_accelerator(check_available=True) or torch.device("cpu")
 model = nn.Sequential(
     Centre(),
     convolution(3, 8, stride=2), convolution(8, 8), nn.MaxPool2d(2),
     convolution(8, 16), convolution(16, 16), nn.MaxPool2d(2),
     nn.Flatten(), nn.Linear(16 * 4 * 4, 10),
-)
+).to(device)
 optimiser = torch.optim.SGD(model.parameters(), lr=0.05)
 for batch in torch.randperm(len(labels)).split(50):
     optimiser.zero_grad()
-    nn.functional.cross_entropy(model(images[batch] / 255), labels[batch]).backward()
+    nn.functional.cross_entropy(model(images[batch].to(device) / 255), labels[batch].to(device)).backward()
     optimiser.step()
 
 torch.onnx.export(
-    model, (torch.zeros(2, 3, 32, 32),), str(Path(__file__).with_suffix(".onnx")), dynamo=False,
+    model.cpu(), (torch.zeros(2, 3, 32, 32),), str(Path(__file__).with_suffix(".onnx")), dynamo=False,
     training=torch.onnx.TrainingMode.TRAINING, do_constant_folding=False,
     input_names=["image"], dynamic_axes={"image": {0: "batch"}},
 )

@@ -25,12 +25,17 @@ import flwr  # It reads the variable now.
 
 HOST = "127.0.0.1"
 model = new_model()
-tensors = [parameter.data for parameter in model.parameters() if parameter.requires_grad]
+# The Trainer replaces each parameter's `data` when it moves the model to a GPU.
+tensors = [parameter for parameter in model.parameters() if parameter.requires_grad]
+
+
+def current() -> list[numpy.ndarray]:
+    return [tensor.numpy(force=True) for tensor in tensors]
 
 
 def load(arrays: list[numpy.ndarray]) -> None:
     for tensor, array in zip(tensors, arrays):
-        tensor.copy_(torch.from_numpy(array))
+        tensor.data.copy_(torch.from_numpy(array))
 
 
 class Client(flwr.client.NumPyClient):
@@ -47,7 +52,7 @@ class Client(flwr.client.NumPyClient):
         data = next(self.rounds)
         self.arguments.seed += 1
         Trainer(model, self.arguments, train_dataset=data, optimizers=(self.optimizer, None)).train()
-        return [old + self.factor * (new.numpy() - old) for old, new in zip(parameters, tensors)], len(data), {}
+        return [old + self.factor * (new - old) for old, new in zip(parameters, current())], len(data), {}
 
 
 def run_client(folder: Path, site: int, factor: float, port: int) -> None:
@@ -75,7 +80,7 @@ def main(folder: str, rounds: str, output: str, scale: str = "-1") -> None:
         min_available_clients=SITES,
         fraction_evaluate=0,
         accept_failures=False,
-        initial_parameters=flwr.common.ndarrays_to_parameters([tensor.numpy() for tensor in tensors]),
+        initial_parameters=flwr.common.ndarrays_to_parameters(current()),
         evaluate_fn=lambda round, arrays, config: load(arrays),
         fit_metrics_aggregation_fn=lambda results: {"clients": len(results)},
     )

@@ -14,8 +14,9 @@ from train import blocks_of, new_model
 
 with open(Path(sys.argv[1], "test.csv"), encoding="utf-8", newline="") as file:
     texts = [row["text"] for row in csv.DictReader(file)][::10]
-blocks = torch.stack([block["input_ids"] for block in blocks_of(texts)])
-model = new_model().eval()
+device = torch.accelerator.current_accelerator(check_available=True) or torch.device("cpu")
+blocks = torch.stack([block["input_ids"] for block in blocks_of(texts)]).to(device)
+model = new_model().to(device).eval()
 for path in [None, *sys.argv[2:]]:
     if path is not None:
         # medoid's file has the names of the `state_dict`. PEFT's lacks the adapter's name.

@@ -26,6 +26,6 @@ def network() -> nn.Module:
 @torch.no_grad()
 def measure(model: nn.Module, data: TensorDataset) -> dict[str, float]:
     images, labels = data.tensors
-    logits = model.eval()(images)
+    logits = model.eval()(images.to(next(model.parameters()).device)).cpu()
     accuracy = (logits.argmax(1) == labels).float().mean().item()
     return {"loss": nn.functional.cross_entropy(logits, labels).item(), "accuracy": accuracy, "samples": len(labels)}

@@ -12,11 +12,12 @@ from torch import nn
 directory, share, passes = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
 torch.manual_seed(0)
 torch.set_num_threads(1)
+device = torch.accelerator.current_accelerator(check_available=True) or torch.device("cpu")
 
 
 def load(name, start, shape):
     with open(f"{directory}/{name}", "rb") as file:
-        return torch.frombuffer(bytearray(file.read()), dtype=torch.uint8)[start:].view(shape)
+        return torch.frombuffer(bytearray(file.read()), dtype=torch.uint8)[start:].view(shape).to(device)
 
 
 images = load("train-images-idx3-ubyte", 16, (-1, 784))[share::4][:2000].float() / 255
@@ -24,7 +25,7 @@ labels = load("train-labels-idx1-ubyte", 8, (-1,))[share::4][:2000].long()
 test_images = load("t10k-images-idx3-ubyte", 16, (-1, 784)).float() / 255
 test_labels = load("t10k-labels-idx1-ubyte", 8, (-1,)).long()
 
-model = nn.Sequential(nn.Linear(784, 32), nn.ReLU(), nn.Linear(32, 10))
+model = nn.Sequential(nn.Linear(784, 32), nn.ReLU(), nn.Linear(32, 10)).to(device)
 optimizer = torch.optim.SGD(model.parameters(), lr=0.1)
 loss_of = nn.CrossEntropyLoss()
 

@@ -31,7 +31,7 @@ model = Classifier()
 train, test = digits.load(medoid.member)
 trainer = lightning.Trainer(
     callbacks=[SwarmCallback(evaluate=lambda: digits.measure(model, test))],
-    accelerator="cpu",
+    devices=1,
     max_epochs=-1,
     logger=False,
     enable_checkpointing=False,

@@ -37,8 +37,10 @@ test = sequences(200, seed=0)
 
 @torch.no_grad()
 def evaluate() -> dict[str, float]:
-    output = model.eval()(input_ids=test, labels=test)
-    accuracy = (output.logits[:, :-1].argmax(2) == test[:, 1:]).float().mean()
+    # The Trainer moves the model to the GPU if there is one.
+    tokens = test.to(model.device)
+    output = model.eval()(input_ids=tokens, labels=tokens)
+    accuracy = (output.logits[:, :-1].argmax(2) == tokens[:, 1:]).float().mean()
     return {"loss": output.loss, "accuracy": accuracy, "samples": len(test)}
 
 
@@ -50,7 +52,7 @@ with medoid.join(model, evaluate) as swarm:
             learning_rate=1e-2,
             lr_scheduler_type="constant",
             seed=swarm.round,
-            use_cpu=True,
+            dataloader_pin_memory=False,
             output_dir=str(swarm.state_directory),
             save_strategy="no",
             report_to="none",

@@ -10,6 +10,8 @@ from monai.losses import DiceLoss
 from monai.metrics import compute_dice
 from monai.networks.nets import UNet
 
+device = torch.accelerator.current_accelerator(check_available=True) or torch.device("cpu")
+
 
 def volumes(count: int, seed: int) -> tuple[torch.Tensor, torch.Tensor]:
     """Volumes and their masks, both of shape [count, 1, 16, 16, 16]."""
@@ -19,11 +21,13 @@ def volumes(count: int, seed: int) -> tuple[torch.Tensor, torch.Tensor]:
         for _ in range(count)
     ]
     masks = numpy.stack([mask for _, mask in pairs])[:, None]
-    return torch.tensor(masks + random.normal(0, 0.7, masks.shape)).float(), torch.tensor(masks).float()
+    images = masks + random.normal(0, 0.7, masks.shape)
+    return torch.tensor(images).float().to(device), torch.tensor(masks).float().to(device)
 
 
 torch.manual_seed(0)
 model = UNet(spatial_dims=3, in_channels=1, out_channels=1, channels=(4, 8, 16), strides=(2, 2), num_res_units=1)
+model.to(device)
 optimizer = torch.optim.Adam(model.parameters(), lr=1e-2)
 dice_loss = DiceLoss(sigmoid=True)
 images, masks = volumes(24, seed=medoid.member)

@@ -7,13 +7,15 @@ import medoid
 import torch
 from torch import nn
 
+device = torch.accelerator.current_accelerator(check_available=True) or torch.device("cpu")
 data, test = digits.load(medoid.member)
 torch.manual_seed(0)
-model = nn.Sequential(nn.Flatten(), nn.Linear(64, 10))
+model = nn.Sequential(nn.Flatten(), nn.Linear(64, 10)).to(device)
 optimizer = torch.optim.SGD(model.parameters(), lr=0.7)
 
 
 def loss_of_one_record(batch: list[torch.Tensor]) -> torch.Tensor:
+    # medoid has moved the record to the model's device.
     image, label = batch
     return nn.functional.cross_entropy(model(image), label)
 

@@ -42,10 +42,11 @@ def dice(found: Tensor, mask: Tensor) -> Tensor:
 
 
 class Site:
-    def __init__(self, folder: Path, seed: int) -> None:
+    def __init__(self, folder: Path, seed: int, device: torch.device | str = "cpu") -> None:
+        self.device = device
         self.train, self.test = read(folder / "train"), read(folder / "test")
         torch.manual_seed(seed)
-        self.model = network()
+        self.model = network().to(device)
         self.optimizer = torch.optim.Adam(self.model.parameters(), 0.01)
         self.random = numpy.random.default_rng([seed, *folder.name.encode()])
 
@@ -57,7 +58,7 @@ class Site:
     def train_one_round(self) -> None:
         self.model.train()
         for _ in range(STEPS):
-            green, mask = torch.stack([self.patch() for _ in range(BATCH)]).chunk(2, dim=1)
+            green, mask = torch.stack([self.patch() for _ in range(BATCH)]).to(self.device).chunk(2, dim=1)
             logits = self.model(green)
             loss = nn.functional.binary_cross_entropy_with_logits(logits, mask) + 1 - dice(logits.sigmoid(), mask)
             self.optimizer.zero_grad()
@@ -68,7 +69,7 @@ class Site:
     def evaluate(self) -> dict:
         """Labels and scores never leave the site. With them, it is told if its masks differ from the others'."""
         self.model.eval()
-        scores = [self.model(green[None, None])[0, 0] for green, _ in self.test]
+        scores = [self.model(green[None, None].to(self.device))[0, 0].cpu() for green, _ in self.test]
         masks = [mask for _, mask in self.test]
         mean = float(numpy.mean([dice(score > 0, mask) for score, mask in zip(scores, masks)]))
         metrics = {"dice": mean, "loss": 1 - mean, "samples": len(masks)}
