@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Hashable, Mapping, Sequence
 
 import numpy
 
-from ._metrics import flat_metrics
+from ._metrics import single_number, warn_left_out
 from ._model import Model, Role, Use, plain_role
 from ._numpy import NumpyTensor
 from ._tensors import Tensor
@@ -43,9 +43,18 @@ def copies(arrays: Sequence[Array]) -> list[Array]:
 
 
 def numbers_in(metrics: Mapping[str, object]) -> dict[str, float]:
-    """Texts are valid metrics in Flower, so they are left out without a warning."""
-    values = {key: value for key, value in metrics.items() if not isinstance(value, (str, bytes)) and key != "samples"}
-    return flat_metrics(values)
+    """Lists are not spread: an app with `--publish-metrics` must not begin to publish them after an upgrade."""
+    numbers = {}
+    for name, value in metrics.items():
+        # Texts are usual in Flower, so they get no warning.
+        if name == "samples" or isinstance(value, (str, bytes)):
+            continue
+        number = single_number(value)
+        if number is None:
+            warn_left_out(name, f"it is a {type(value).__name__}")
+        else:
+            numbers[name] = number
+    return numbers
 
 
 def guess_roles(named: Mapping[str, Array]) -> dict[str, Role]:

@@ -44,10 +44,14 @@ def flat_metrics(metrics: Mapping[str, object]) -> dict[str, float]:
         try:
             flat.update(_spread(str(name), metrics[name], taken=flat.keys()))
         except ValueError as problem:
-            if name not in _warned:
-                _warned.add(name)
-                warn(f"The metric {name} is left out: {problem}. Make it a single number.")
+            warn_left_out(name, str(problem))
     return flat
+
+
+def warn_left_out(name: str, reason: str) -> None:
+    if name not in _warned:
+        _warned.add(name)
+        warn(f"The metric {name} is left out: {reason}. Make it a single number.")
 
 
 def _spread(name: str, value: object, taken: AbstractSet[str]) -> dict[str, float]:

@@ -32,6 +32,11 @@ CONTAINERS = {
 }
 
 
+@pytest.fixture(autouse=True)
+def no_earlier_warnings(monkeypatch):
+    monkeypatch.setattr("medoid._metrics._warned", set())
+
+
 def records_of(labels, scores):
     sample = take_labelled({"labels": labels, "scores": scores})
     assert not sample["masks"]
@@ -96,7 +101,11 @@ def test_a_metric_by_class_is_spread(play, pack):
 
     (report,) = play({"w": [0.0]}, "evaluate", "end", evaluate=evaluate).reports
     assert (report["metrics"], report["samples"]) == ({"f1_0": 0.25, "f1_1": 0.5, "loss": 2}, 7)
-    assert numbers_in({**evaluate(), "note": "3"}) == report["metrics"]
+
+
+def test_a_flower_app_reports_single_numbers_and_is_told_of_its_lists(capsys):
+    assert numbers_in({"dice": torch.tensor(0.5), "ages": [70, 80], "note": "3"}) == {"dice": 0.5}
+    assert "The metric ages is left out: it is a list" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(
