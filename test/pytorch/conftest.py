@@ -9,6 +9,9 @@ import numpy
 import pytest
 import torch
 
+# device/run has these tests, because they need an accelerator.
+collect_ignore = ["device"]
+
 
 def pytest_collection_finish():
     """`medoid.join` searches the heap. Hides the objects of the imported frameworks, and collects as usual again."""

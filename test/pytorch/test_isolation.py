@@ -20,7 +20,9 @@ pytestmark = pytest.mark.filterwarnings("ignore:There is a performance drop")
 
 def records(count, seed=0):
     source = torch.Generator().manual_seed(seed)
-    return [(torch.randn(4, generator=source), torch.randint(3, (), generator=source)) for _ in range(count)]
+    with torch.device("cpu"):
+        drawn = [(torch.randn(4, generator=source), torch.randint(3, (), generator=source)) for _ in range(count)]
+    return [tuple(part.to(torch.get_default_device()) for part in record) for record in drawn]
 
 
 def from_fresh_copies(model, data, clip=1, loss=loss_for):

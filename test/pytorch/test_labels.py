@@ -15,7 +15,7 @@ SCORES = torch.eye(3)[LABELS]
     "labels, scores, masks",
     [
         (LABELS.flatten().tolist(), SCORES.reshape(-1, 3).tolist(), False),
-        (LABELS.flatten().numpy(), SCORES.reshape(-1, 3).bfloat16().requires_grad_(), False),
+        (LABELS.flatten().cpu().numpy(), SCORES.reshape(-1, 3).bfloat16().requires_grad_(), False),
         (list(LABELS.flatten()), list(SCORES.reshape(-1, 3)), False),
         (LABELS.flatten().split(17), SCORES.reshape(-1, 3).split(17), False),
         (LABELS, SCORES, True),

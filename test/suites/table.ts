@@ -138,6 +138,7 @@ export const table: readonly Row[] = [
   row('rest', 'pytorch', pytest, { 'test/pytorch/test_{daemons,endings,first_model,keras,record}.py': 70 }),
   row('rest', 'pytorch', pytest, { 'test/pytorch/test_*.py': 15 }),
   row('rest', 'pytorch', '"$PYTHON" "$@"', { 'test/model/pytorch_round_trip.py': 15 }),
+  row('rest', 'pytorch', 'test/pytorch/device/run --imitate', { 'test/pytorch/device/test_*.py': 70 }),
   row('rest', 'lint', '"$@"', { 'test/pytorch/lint': 100 }),
   row('rest', 'exports', 'PYTHONPATH=test/pytorch/startup "$PYTHON" "$@"', { 'test/exports/table.py': 120 }),
 
