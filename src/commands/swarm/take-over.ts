@@ -5,6 +5,7 @@ import { basename, dirname, extname, join } from 'node:path'
 import { daemonError } from '../../daemon/errors.ts'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import { readSignedNames } from '../../daemon/membership/member-names.ts'
+import { inheritLocalTensors } from '../../daemon/state/local-tensors.ts'
 import { readRoster, readRunState } from '../../daemon/state/run-state.ts'
 import {
   bookmarkPath,
@@ -129,6 +130,7 @@ async function copyMember({ data: from, peer }: Pick<RunToTakeOver, 'data' | 'pe
     ['privacy.json', path !== undefined && { ...bookmark, isTakenOver: true }],
     ['names.json', names.length > 0 && names],
   ])
+  await writingDirectory(data, () => inheritLocalTensors(from, data))
   // The key comes last, so that no interrupted copy can start without the member's privacy choices.
   for (const name of filesFor('from', from).reverse()) {
     const [part, target] = [parts.get(name), join(data, name)]
