@@ -2,10 +2,14 @@
 # A member as a Slurm job, which queues itself again before its time limit. Its arguments are those of `medoid up`.
 #SBATCH --job-name=medoid
 #SBATCH --nodes=1
+# Peer and script share these. Slurm's default is one CPU. Options of sbatch override them.
+#SBATCH --cpus-per-task=4
+#SBATCH --mem=16G
 #SBATCH --time=4:00:00
 #SBATCH --requeue
 #SBATCH --open-mode=append
-# A peer and its script have ten minutes to save. With B, only this shell gets the signal.
+# A peer and its script have ten minutes to save, of which the script may use five to finish its round.
+# With B, only this shell gets the signal.
 #SBATCH --signal=B:USR2@630
 
 medoid up "$@" &
