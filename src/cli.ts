@@ -121,13 +121,13 @@ function optionDescription(option: Option): string {
  * Handles a request to stop. After the first request, the command has `graceMs` to finish its work. An urgent request
  * ends the process immediately.
  */
-function onInterrupt(isUrgent: boolean): void {
+function onInterrupt(isUrgent: boolean, reason?: Error): void {
   if (isUrgent) process.exit(exitCodes.interrupted)
-  stopWith(exitCodes.interrupted)
+  stopWith(exitCodes.interrupted, reason)
 }
 
-function stopWith(code: ExitCode): void {
-  interrupt.abort()
+function stopWith(code: ExitCode, reason?: Error): void {
+  interrupt.abort(reason)
   exitSoon(code)
 }
 

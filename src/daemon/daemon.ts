@@ -169,7 +169,8 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
     seconds: (performance.now() - startedAt) / 1000,
   }
   if (options.onFinished === undefined) return report
-  tracker.enterPhase('done', 'completing its own results')
+  const afterScript = peer.options.learner instanceof Trainer ? ', once its script has exited' : ''
+  tracker.enterPhase('done', `completing its own results${afterScript}`)
   // Members may ask for the next run already. They retry if nobody answers, but not if they hear of this run.
   await gathered.server.close()
   await options.onFinished(report)

@@ -1,5 +1,6 @@
 /** Detects when a command should stop: on a signal, or when its parent process exits. */
 import { isatty } from 'node:tty'
+import { advanceWarning } from '../../util/advance-warning.ts'
 
 /**
  * A second stop request within this time is ignored. One Ctrl-C can arrive twice: once from the terminal, and once
@@ -21,7 +22,7 @@ const parentCheckMs = 1_000
  * `nohup` keeps a program alive by making it ignore SIGHUP, but Node.js undoes this at startup. `nohup` also redirects
  * the standard streams away from the terminal. So this function ignores SIGHUP if no standard stream is a terminal.
  */
-export function onStopRequest(stop: (isUrgent: boolean) => void): () => void {
+export function onStopRequest(stop: (isUrgent: boolean, reason?: Error) => void): () => void {
   const hasTerminal = [0, 1, 2].some((descriptor) => isatty(descriptor))
   let lastRequest = Number.NEGATIVE_INFINITY
   const request = () => stop(false)
@@ -49,7 +50,7 @@ export function onStopRequest(stop: (isUrgent: boolean) => void): () => void {
     SIGINT: interrupt,
     SIGTERM: interrupt,
     SIGUSR1() {},
-    SIGUSR2: request,
+    SIGUSR2: () => stop(false, advanceWarning),
     SIGHUP: hangUp,
     disconnect: request,
   }

@@ -16,6 +16,7 @@ const drainMs = 5_000
 export class ScriptProcess {
   readonly exited: Promise<ScriptExit>
   readonly #child: ChildProcess
+  #isTerminating = false
 
   constructor(command: string, env: NodeJS.ProcessEnv, onOutput: (line: string) => void) {
     const output = new ScriptOutput(onOutput)
@@ -24,14 +25,9 @@ export class ScriptProcess {
     this.#child = child
     endWithThisProcess(child)
     for (const stream of [child.stdout, child.stderr]) output.read(stream)
-    // End the processes that the script has left behind. They would keep its output open, which would delay `close`.
     child.on('exit', () => {
-      this.kill()
-      // Processes in groups of their own, such as torchrun's workers, survive that.
-      const stopReading = () => {
-        for (const stream of child.stdio) stream?.destroy()
-      }
-      setTimeout(stopReading, drainMs).unref()
+      // SIGTERM ends the shell at once, while the script that it has started may still be saving.
+      if (!this.#isTerminating) this.#endLeftovers()
     })
     this.exited = new Promise((resolve) => {
       const end = (how: string, hasSucceeded: boolean) =>
@@ -53,11 +49,32 @@ export class ScriptProcess {
     return exit
   }
 
-  readonly kill = (): void => {
+  /** Sends SIGTERM, and waits until the script has closed its output. Kills it after `timeoutMs`. */
+  async terminate(timeoutMs: number): Promise<void> {
+    this.#isTerminating = true
+    this.#signal('SIGTERM')
+    const timer = setTimeout(() => this.#endLeftovers(), timeoutMs)
+    await this.exited
+    clearTimeout(timer)
+  }
+
+  readonly kill = (): void => this.#signal('SIGKILL')
+
+  /** Processes that the script has left behind would keep its output open, which would delay `exited`. */
+  #endLeftovers(): void {
+    this.kill()
+    // Processes in groups of their own, such as torchrun's workers, survive that.
+    const stopReading = () => {
+      for (const stream of this.#child.stdio) stream?.destroy()
+    }
+    setTimeout(stopReading, drainMs).unref()
+  }
+
+  #signal(signal: NodeJS.Signals): void {
     const { pid } = this.#child
     if (pid === undefined) return
     try {
-      process.kill(-pid, 'SIGKILL')
+      process.kill(-pid, signal)
     } catch {
       // `kill` throws if all processes of the group have already ended.
     }
@@ -78,5 +95,5 @@ function endWithThisProcess(leader: ChildProcess): void {
   })
   // Without a shell, the script ends when it next uses its socket.
   watchdog.on('error', () => {})
-  leader.once('exit', () => watchdog.kill('SIGKILL'))
+  leader.once('close', () => watchdog.kill('SIGKILL'))
 }

@@ -40,6 +40,9 @@ const maxPauseMs = 60_000
 /** After the last round, a failed script is started this often for the final model. */
 const maxLastStarts = 3
 
+/** A script that takes longer than this to exit looks like a hanging daemon, so the log explains the wait. */
+const quietExitMs = 10_000
+
 export class ScriptSupervisor {
   readonly warnings: ScriptWarnings
   readonly leftMark: LeftMark
@@ -189,10 +192,14 @@ export class ScriptSupervisor {
     if (this.#isClosed) return undefined
     this.#isClosed = true
     this.endRounds()
+    if (this.signal.aborted && this.idle === undefined) {
+      const busy = await this.running.catch(() => undefined)
+      if (await busy?.windDown((text) => this.#log.info(text))) this.idle = busy
+    }
     const tellIdle = async () =>
       this.idle === undefined
         ? modelError({ code: 'MODEL_TRAINER_NO_FINAL_MODEL', reason: this.#loss?.message })
-        : tell(this.idle)
+        : this.#sayIfSlow(tell(this.idle))
     let error = await tellIdle()
     if (mayRestart && this.idle !== undefined && error?.code === 'MODEL_TRAINER_LEFT')
       this.#onFailure(this.idle, error)
@@ -207,6 +214,13 @@ export class ScriptSupervisor {
     if (error === undefined || !(this.#hasRunOut || error.code === 'MODEL_TRAINER_LEFT')) return error
     for (const warning of [error, modelError({ code: 'MODEL_TRAINER_LEFT' })]) this.warnings.add(warning)
     return undefined
+  }
+
+  #sayIfSlow<T>(exit: Promise<T>): Promise<T> {
+    const text =
+      'waiting for the trainer to exit. If its code has ended, a thread or child process keeps it alive: end that in the script, or start it with daemon=True'
+    const timer = setTimeout(() => this.#log.info(text), quietExitMs)
+    return exit.finally(() => clearTimeout(timer))
   }
 
   #wishForEnd(): void {

@@ -11,6 +11,7 @@ import { createServer, type Server, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
+import { advanceWarning } from '../../util/advance-warning.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { withoutCredentials } from '../../util/credentials.ts'
 import type { StoredBytes } from '../../util/stored-data.ts'
@@ -84,6 +85,10 @@ const maxTimerMs = 2 ** 31 - 1
 /** After Ctrl-C, the script has this long to save its own files, plus the time of two trainings. */
 const minEndMs = 30_000
 
+/** After a scheduler's warning, `medoid up` has ten minutes. The script may use half for its round, and the rest to save. */
+const warnedMs = 600_000
+const lastRoundMs = warnedMs / 2
+
 /** How long the script may take to exit after an abort, and after it has closed its connection. */
 const abortMs = 5_000
 const exitMs = 60_000
@@ -113,6 +118,8 @@ export class TrainerScript {
   #memory: SharedModel | undefined
   /** The pending promise for the script's next message; undefined if no message is expected. */
   #waiting: PromiseWithResolvers<ScriptMessage> | undefined
+  /** Set if the caller has aborted during a request. Resolves with whether the script has still answered. */
+  #abandoned: PromiseWithResolvers<boolean> | undefined
   /** Keeps calls of `train` and `evaluate` from overlapping: each new call waits for this promise. Never rejects. */
   #lastCall: Promise<unknown> = Promise.resolve()
   #failure: CodedError | undefined
@@ -226,7 +233,7 @@ export class TrainerScript {
     if (this.#isIdle) {
       await this.#memory?.write(model, this.tensors.stretches)
       await this.#request({ kind: 'end' })
-      const savingMs = minEndMs + 2000 * Math.round((this.#longestTrainingMs ?? 0) / 1000)
+      const savingMs = this.#savingMs
       const endMs = Math.max(savingMs, isHurried || isRestored('after-loop-warns') ? 0 : this.#timeoutMs)
       const exit = await this.#process.waitForExit(endMs, this.#options.signal, savingMs)
       await this.#closed
@@ -244,9 +251,43 @@ export class TrainerScript {
     this.#isEnding = true
     if (reason && this.#isIdle && this.#aborts && !this.#isDisposable) {
       this.#send({ kind: 'abort', reason })
-      await this.#process.waitForExit(abortMs)
+      await this.#process.waitForExit(this.#isStoppedGently ? this.#savingMs : abortMs)
     }
     await this.stop()
+  }
+
+  /**
+   * Gives a script that was busy when its member stopped a chance to save. After a scheduler's warning it may finish its
+   * round. Otherwise, or if the round takes too long, it gets SIGTERM. Returns true if it is now idle.
+   */
+  async windDown(say: (text: string) => void): Promise<boolean> {
+    if (!this.#isStoppedGently) return false
+    await this.#lastCall
+    const abandoned = this.#abandoned
+    if (abandoned === undefined || this.hasFailed) return this.#isIdle
+    this.#isEnding = true
+    if (this.#isWarned) say(`the trainer has ${lastRoundMs / 1000} s to finish its round`)
+    const timer = setTimeout(abandoned.resolve, this.#isWarned ? lastRoundMs : 0, false)
+    const hasAnswered = await abandoned.promise
+    clearTimeout(timer)
+    if (hasAnswered || this.hasFailed) return this.#isIdle
+    say('the trainer is busy, so it gets SIGTERM and time to save')
+    await this.#process.terminate(this.#savingMs)
+    return false
+  }
+
+  get #isWarned(): boolean {
+    return this.#options.signal.reason === advanceWarning
+  }
+
+  /** In edition 1, Ctrl-C and SIGTERM kill a busy script. Its handler for SIGTERM has never run, and could replace a file. */
+  get #isStoppedGently(): boolean {
+    const { signal, run } = this.#options
+    return signal.aborted && !this.#isDisposable && (this.#isWarned || (run?.edition ?? 1) >= 2)
+  }
+
+  get #savingMs(): number {
+    return this.#isWarned ? warnedMs : minEndMs + 2000 * Math.round((this.#longestTrainingMs ?? 0) / 1000)
   }
 
   get hasFailed(): boolean {
@@ -329,8 +370,10 @@ export class TrainerScript {
   ): Promise<Extract<ScriptMessage, { kind: K }>> {
     if (this.#failure !== undefined) throw this.#failure
     const answer = this.#receive(kind)
-    // Prevents an unhandled rejection of `answer` if the write below fails.
-    answer.catch(() => {})
+    // This also prevents an unhandled rejection of `answer` if the write below fails.
+    answer.catch(() => {
+      if (this.#options.signal.aborted) this.#abandoned ??= Promise.withResolvers()
+    })
     try {
       await this.#memory?.write(model, this.tensors.stretches)
     } catch (error) {
@@ -405,6 +448,7 @@ export class TrainerScript {
       this.#farewell = message
       return
     }
+    if (this.#abandoned !== undefined) return this.#abandoned.resolve(typeof message !== 'string')
     const waiting = this.#waiting
     this.#waiting = undefined
     if (typeof message !== 'string' && waiting !== undefined) return waiting.resolve(message)
@@ -433,6 +477,7 @@ export class TrainerScript {
     this.#process.kill()
     if (!this.#isEnding) this.#onFailure?.(error)
     this.#waiting?.reject(error)
+    this.#abandoned?.resolve(false)
     return error
   }
 

@@ -375,9 +375,9 @@ test('a restarted script with other tensors is refused, and started again', asyn
 })
 
 test('a command that cannot start is an error at once, with its last line', async () => {
-  await assert.rejects(startTrainer({ command: 'echo no such model >&2; exit 3', log: silentLog }), {
+  await assert.rejects(startTrainer({ command: 'echo no such model. >&2; exit 3', log: silentLog }), {
     code: 'MODEL_TRAINER_EXITED',
-    message: /exit code 3.*no such model/,
+    message: /exit code 3.*no such model\. To see/,
   })
 })
 
