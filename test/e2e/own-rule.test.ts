@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { verifyRecord } from '../../src/commands/verify/verify.ts'
 import { onLoopback } from '../medoid-process.ts'
 import { MedoidProcess, readReport, startSwarm, temporaryDirectory } from './daemons.ts'
 
@@ -30,7 +31,18 @@ test('members aggregate by the rule in their file', async () => {
     files.map((file) => ['--rule', file]),
   )
   for (const peer of peers) await peer.succeeds()
-  for (const one of data) assert.ok((await accuracyIn(one)) < 0.2)
+  for (const one of data) {
+    let line = ''
+    await verifyRecord(
+      join(one, 'record.json'),
+      join(one, 'model.safetensors'),
+      { json: true },
+      (text) => (line = text),
+    )
+    const { firstWeights, weights } = JSON.parse(line)
+    assert.match(firstWeights, /^[0-9a-f]{64}$/)
+    assert.equal(weights, firstWeights)
+  }
 })
 
 test("a peer without the founder's rule is refused, and leaves its place free", async () => {

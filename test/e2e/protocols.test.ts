@@ -12,7 +12,7 @@ import { modelShape, readModel } from '../../src/model/files/model-file.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
 import { readReport, type Swarm, startSwarm } from './daemons.ts'
 
-const steps = 4
+const steps = 8
 const { dimension } = modelShape('mlp')
 const vector = 4 * dimension
 const common = [
@@ -61,7 +61,7 @@ function distance(a: Float32Array, b?: Float32Array): number {
 /** The peers have learnt, within what is proven unless it says otherwise. Guessing gets 0.1 right. */
 function assertLearnt(reports: readonly Ending[], isOutside = false): void {
   for (const { role, evaluation, outsideProof, failure } of reports) {
-    assert.ok((evaluation?.accuracy ?? 0) > 0.3, `accuracy ${evaluation?.accuracy} of a ${role}`)
+    assert.ok((evaluation?.accuracy ?? 0) > 0.5, `accuracy ${evaluation?.accuracy} of a ${role}`)
     assert.equal(evaluation?.step, steps)
     assert.deepEqual([outsideProof, failure], [isOutside, undefined])
   }

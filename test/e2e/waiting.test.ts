@@ -44,6 +44,8 @@ test('a script with most of the data is waited for, also in the round before its
 test('all members name a slow and a failing script with their causes, and the slow one gets the final model', async () => {
   const flags = [script(1, 0, 'go'), script(1, 0, 0, 'fail'), ...Array(3).fill(script(1, 0))]
   const settings = [
+    // Two members fail with f = 1, so a swarm of edition 2 would pause.
+    'edition=1',
     'training.steps=5',
     'synchrony.deadlineMs=5000',
     'synchrony.missLimit=1',

@@ -1,10 +1,13 @@
 /** A random schedule of failures for whole daemons. Afterwards all honest members must train together. */
 import assert from 'node:assert/strict'
 import { setTimeout } from 'node:timers/promises'
+import { blockSteps } from '../../src/daemon/recovery/recovery-rules.ts'
 import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
+import { delayBudgetMs } from '../../src/mesh/adaptive-deadline.ts'
+import { maxStretch } from '../../src/mesh/patience.ts'
 import { playEnding } from './ending.ts'
 import type { Machine } from './machine.ts'
-import { deadlineMs, fixedDeadline, simulateDaemons, type VirtualSwarm } from './swarm.ts'
+import { deadlineMs, fixedDeadline, patienceMs, simulateDaemons, type VirtualSwarm } from './swarm.ts'
 import type { SystemOptions } from './system.ts'
 
 const swarmOf = (protocol: string, n: number, f: number): SwarmInput => ({
@@ -93,6 +96,20 @@ const failures = {
 const lengthOf = (name: SwarmName) =>
   name === 'default' ? { steps: 64, lastStormyStep: 28 } : { steps: 120, lastStormyStep: 56 }
 
+const slowestMs = 1_000
+const hugeSize = 3_000
+
+/**
+ * The most that a silent attacker's claimed size may add to `exchanges` exchanges (docs/PROOFS.md 6). It is waited for
+ * twice, and then in one exchange of nine.
+ */
+function provenDelayMs({ machines }: VirtualSwarm, exchanges: number): number {
+  const isClaimed = machines.some(({ attack, size }) => attack === 'silent' && size === hugeSize)
+  // An honest member that the attacker has held up begins late, by its grace period and its overtime.
+  const othersMs = 2 * slowestMs + delayBudgetMs / 2
+  return isClaimed ? (2 + Math.ceil(exchanges / 9)) * maxStretch * othersMs : 0
+}
+
 /**
  * Plays one schedule; every third seed plays `ending.ts`. Returns how often each failure happened, and rejects if an
  * invariant is violated.
@@ -139,9 +156,8 @@ async function play(
   const honest = () => members.filter((machine) => machine.attack === undefined)
   await swarm.learnTogether(honest())
   for (const machine of members) {
-    machine.gradientMs = 700 + random.below(300)
-    // A silent attacker with a huge size costs minutes in a round (docs/WAITING.md), which would look like a stall.
-    machine.size = pick([100, 100, 300, machine.attack === 'silent' ? 300 : 3_000])
+    machine.gradientMs = slowestMs - 300 + random.below(300)
+    machine.size = pick([100, 100, 300, hugeSize])
   }
 
   const isStormy = () => members.every(({ step }) => step < lastStormyStep)
@@ -172,7 +188,7 @@ async function play(
   // The calm rest of a run costs more than all its failures.
   if (random.below(8) > 0) return assertRecovers(swarm, honest(), steps)
   count('finishedRuns', swarm.at(0))
-  await assertFinishes(swarm, honest())
+  await assertFinishes(swarm, honest(), steps)
 }
 
 /** The first model is 1 away from the optimum. */
@@ -189,7 +205,7 @@ async function assertRecovers(
   steps: number,
 ): Promise<void> {
   for (let inRow = 0; inRow < 3; ) {
-    await swarm.learnTogether(machines)
+    await swarm.learnTogether(machines, patienceMs + provenDelayMs(swarm, blockSteps))
     const distance = Math.max(...(await Promise.all(machines.map(distanceOf))))
     assert.ok(
       machines.every(({ step }) => step < steps),
@@ -199,8 +215,12 @@ async function assertRecovers(
   }
 }
 
-async function assertFinishes(swarm: VirtualSwarm, machines: readonly Machine[]): Promise<void> {
-  await swarm.finish(machines, 900_000)
+async function assertFinishes(
+  swarm: VirtualSwarm,
+  machines: readonly Machine[],
+  steps: number,
+): Promise<void> {
+  await swarm.finish(machines, 900_000 + provenDelayMs(swarm, steps))
   for (const machine of machines) {
     const { name, life, step } = machine
     const distance = await distanceOf(machine)

@@ -31,7 +31,7 @@ export const underLearn = { ...fixedDeadline, agreement: { protocol: 'learn' } }
 
 const dimension = 8
 /** The virtual time after which a wait fails. */
-const patienceMs = 180_000
+export const patienceMs = 180_000
 
 /** Plays a scenario. Rejects if an honest member equivocates, or blames an honest member. */
 export async function simulateDaemons(
