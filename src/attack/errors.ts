@@ -2,7 +2,7 @@
  * Errors about attacks: a specification such as `alie:tau=1.5` is invalid, the attack would have no effect, or its
  * script fails to load or run.
  */
-import { createErrorFactory, printable, type Sentences } from '../util/coded-error.ts'
+import { createErrorFactory, printable, type Sentences, withFullStop } from '../util/coded-error.ts'
 import { badParameterSentence } from '../util/parameter.ts'
 
 export type AttackProblem =
@@ -45,7 +45,7 @@ export const attackSentences: Sentences<AttackProblem> = {
     `${attack}:${parameter} cannot be "${printable(value, 40)}". Use ${allowed}.`,
   ATTACK_IDLE: ({ attack, protocol, reason }) => `${attack} does nothing under ${protocol}: ${reason}.`,
   ATTACK_SCRIPT_UNREADABLE: ({ path, reason }) =>
-    `Cannot load the adversary's script ${printable(path)}: ${printable(reason, 200)}. Give a .ts or .js module.`,
+    `Cannot load the adversary's script ${printable(path)}: ${withFullStop(reason, 200)} Give a .ts or .js module.`,
   ATTACK_NO_SCRIPT: ({ path }) =>
     `${printable(path)} exports no adversary. Add "export const script: Script = async (world) => { ... }" to it, or "export const attack: AttackFactory = () => (view) => vector".`,
   ATTACK_DID_NOTHING: ({ attack, updates }) =>
@@ -53,7 +53,7 @@ export const attackSentences: Sentences<AttackProblem> = {
   ATTACK_BLIND: ({ attack, blind, updates }) =>
     `${printable(attack, 80)} saw no honest update in ${blind} of ${updates} rounds, and took its own instead, so the result may understate the attack. Let a built-in attack wait longer with rush=MILLISECONDS. Only the simulator shows an attacker the private messages of others.`,
   ATTACK_SCRIPT_FAILED: ({ name, reason }) =>
-    `The adversary's script ${printable(name, 40)} failed: ${printable(reason, 200)}. Correct the script.`,
+    `The adversary's script ${printable(name, 40)} failed: ${withFullStop(reason, 200)} Correct the script.`,
 }
 
 export const attackError = createErrorFactory(attackSentences)

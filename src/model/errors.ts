@@ -1,5 +1,5 @@
 /** The errors of models, learners and model files. */
-import { createErrorFactory, printable, type Sentences } from '../util/coded-error.ts'
+import { createErrorFactory, printable, type Sentences, withFullStop } from '../util/coded-error.ts'
 import { badParameterSentence } from '../util/parameter.ts'
 
 export type ModelProblem =
@@ -102,9 +102,10 @@ export const modelSentences: Sentences<ModelProblem> = {
   MODEL_WRONG_LENGTH: (p) =>
     `A vector has ${p.length} numbers, and the model has ${p.dimension} parameters. Use the same model everywhere.`,
   MODEL_WORKER_DIED: (p) => `The training thread ended unexpectedly (${p.reason}). Start the peer again.`,
-  MODEL_WORKER_FAILED: (p) => `The training thread failed: ${p.reason}. Report this error, with the log.`,
+  MODEL_WORKER_FAILED: (p) =>
+    `The training thread failed: ${withFullStop(p.reason, p.reason.length)} Report this error, with the log.`,
   MODEL_TRAINER_EXITED: (p) =>
-    `The trainer ended unexpectedly (${p.how}). ${p.lastLine === '' ? 'It printed nothing' : `Its last line: ${printable(p.lastLine)}`}. ${p.lastLine.includes('None') ? 'Without --dataset, medoid.dataset is None. ' : ''}To see more, run its command alone, with PYTHONPATH=${p.pythonFolder}.`,
+    `The trainer ended unexpectedly (${p.how}). ${p.lastLine === '' ? 'It printed nothing.' : `Its last line: ${withFullStop(p.lastLine)}`} ${p.lastLine.includes('None') ? 'Without --dataset, medoid.dataset is None. ' : ''}To see more, run its command alone, with PYTHONPATH=${p.pythonFolder}.`,
   MODEL_TRAINER_TOO_SLOW: (p) =>
     `The trainer has not sent "${p.awaited}" within ${p.seconds} s. If it needs longer, set --trainer-timeout.`,
   MODEL_TRAINER_BAD_MESSAGE: (p) =>
@@ -138,7 +139,7 @@ export const modelSentences: Sentences<ModelProblem> = {
       ? `The trainer was busy or had ended when this member stopped, so it did not receive the latest model. ${afterStop}`
       : `The trainer ${p.reason === undefined ? 'was still training or restarting' : 'could not be started again'} at the end, so it never received the final model. ${afterBadEnd}${p.reason === undefined ? '' : ` The last failure: ${printable(p.reason, 1024)}`}`,
   MODEL_TRAINER_BAD_END: (p) =>
-    `The trainer failed after ${p.isStopped ? 'this member was stopped' : 'it received the final model'} (${p.how}), or took over ${p.seconds} s (--trainer-timeout). Its last line: ${printable(p.lastLine)}. ${p.isStopped ? afterStop : afterBadEnd}`,
+    `The trainer failed after ${p.isStopped ? 'this member was stopped' : 'it received the final model'} (${p.how}), or took over ${p.seconds} s (--trainer-timeout). Its last line: ${withFullStop(p.lastLine)} ${p.isStopped ? afterStop : afterBadEnd}`,
   MODEL_TRAINER_NAN_OUTPUT: (p) =>
     `The model's output contained NaN at round ${p.step}, so the model may be useless. Check the script's data for NaN, and lower its learning rate.`,
   MODEL_TRAINER_NAN_METRIC: (p) =>

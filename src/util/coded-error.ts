@@ -56,6 +56,12 @@ export function printable(text: string, maxLength = 256): string {
   return cut.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, '?')
 }
 
+/** Returns foreign text as the end of a sentence: printable, and with a full stop unless it has its own. */
+export function withFullStop(text: string, maxLength?: number): string {
+  const shown = printable(text, maxLength)
+  return /[.!?]$/.test(shown) ? shown : `${shown}.`
+}
+
 /**
  * Returns the reason for a failure as text. Besides ordinary errors, it handles other values that libraries throw:
  * events, plain objects, and errors that only wrap other errors.

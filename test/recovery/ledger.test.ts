@@ -49,6 +49,20 @@ function assertPaid({ lives, disk }: Machine, rounds: number): number {
   return charged
 }
 
+test('a member pays for no further round while its partner is cut off', () =>
+  simulateDaemons(1, async (swarm) => {
+    const [founder, partner] = [await addMember(swarm), await addMember(swarm)]
+    founder.start(founding(privateSwarm(2, 6)))
+    partner.start(founder.invitation)
+    await swarm.until(() => partner.life.gradients.length === 3 * local)
+    const heal = swarm.partition([partner])
+    await swarm.until(() => founder.status?.stalled)
+    assert.equal(assertPaid(founder, 6), 3 * local)
+    assert.match(founder.status?.stallAdvice ?? '', /rest of the privacy budget/)
+    heal()
+    await swarm.finish()
+  }))
+
 /** Ends a swarm of one before its disk's operation number `cut`, and lets it finish. Returns false if it has fewer. */
 async function crashAt(cut: number, crash: 'kill' | 'cutPower', syncsAppends = true): Promise<boolean> {
   const rounds = 2

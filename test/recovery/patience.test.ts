@@ -3,6 +3,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { formatStatus } from '../../src/commands/swarm/status.ts'
+import { delayBudgetMs } from '../../src/mesh/adaptive-deadline.ts'
+import { maxStretch } from '../../src/mesh/patience.ts'
 import { viewSwarm } from '../../src/page/swarm-view.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { founding, simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
@@ -45,6 +47,25 @@ test('all wait for the largest site, say so, and count every step of every membe
       assert.deepEqual(counts, Array(4).fill([0, 'c'.repeat(steps)]))
       assert.doesNotMatch(life.log, / warn /)
     }
+  }))
+
+test('a silent attacker that claims a huge size delays a round by at most the proven time, and causes a warning', () =>
+  play(async (swarm) => {
+    await swarm.gather({}, 'silent')
+    const [honest, attacker] = [swarm.at(0), swarm.at(-1)]
+    attacker.size = 4e9
+    for (const machine of swarm.machines) machine.gradientMs = 500
+    await swarm.until(() => honest.step === 2)
+    const [first = 0, second = 0] = honest.life.gradients.map(({ atMs }) => atMs)
+    const roundMs = second - first
+    // The others' time includes their messages, and the usual deadline is four times that plus the budget.
+    const othersMs = 600
+    assert.ok(
+      roundMs > maxStretch * 500 && roundMs < (maxStretch + 4) * othersMs + delayBudgetMs,
+      `${roundMs}`,
+    )
+    assert.match(honest.life.log, new RegExp(`warn +PEER_LONG_WAIT .*${attacker.id}`))
+    for (const { life } of swarm.machines) assert.doesNotMatch(life.log, /DAEMON_STALLED|is paused/)
   }))
 
 test('a restart of another member does not end the wait for the largest site', () =>

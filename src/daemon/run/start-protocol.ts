@@ -8,7 +8,7 @@ import { type GradientOptions, type Learner, wrapLearner } from '../../model/lea
 import { memberCount } from '../../peer/membership/roster.ts'
 import type { ReturnOptions, RunOptions } from '../../protocols/protocol.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
-import { logLineOf } from '../../util/log.ts'
+import { logLineOf, silentLog } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 import { learnWithRecovery, type RecoveryOptions } from '../recovery/recover.ts'
 import type { WaitReason } from '../recovery/recovery-rules.ts'
@@ -56,7 +56,13 @@ function protocolRunner(
   heldTensors: RunOptions['heldTensors'],
 ): RecoveryOptions['run'] {
   const { protocol, settings, plan, window } = swarm
-  const logStall = stallLogger(log, settings.n - settings.f, unreached, () => tracker.status().stallAdvice)
+  // An attacker that withholds its update runs ahead, and would report a stall while the others wait for it.
+  const logStall = stallLogger(
+    isHonest ? log : silentLog,
+    settings.n - settings.f,
+    unreached,
+    () => tracker.status().stallAdvice,
+  )
   const adaptive = wait.policy === 'synchronous' ? wait.adaptive : undefined
   let trainedStep: Step = 0
   return (mesh, { firstStep, lastStep, isBehind, onProgress, signal }) =>

@@ -16,7 +16,10 @@ export function stallAdvice(stall: Stall): string | undefined {
   const staying = members.filter((member) => member.connected && !missing.includes(member))
   const [first] = missing
   if (first === undefined || staying.every(({ evaluatesOnly }) => evaluatesOnly)) return undefined
-  const goal = `Training is paused. To go on without the missing ${missing.length === 1 ? 'member' : 'members'}`
+  const hint = missing.some(({ connected }) => connected)
+    ? ' A connected member may only be slow, so ask its operator first.'
+    : ''
+  const goal = `Training is paused.${hint} To go on without the missing ${missing.length === 1 ? 'member' : 'members'}`
   if (staying.length < roster.needed) return `${goal}, ${foundNewSwarm(stall, staying)}`
   const each = missing.length === 1 ? '' : ', and likewise for the other missing ones'
   return `${goal} for good, run at ${roster.needed} members${each}: ${medoidCommand('members', 'remove', first.peer)}`
@@ -41,7 +44,10 @@ function foundNewSwarm({ swarm, step, privacy }: Stall, staying: Members): strin
     'DIR',
     ...settings.flatMap((one) => ['--set', one]),
   )
-  const cost = privacy === undefined ? '' : ' It spends its epsilon again.'
+  const cost =
+    privacy === undefined
+      ? ''
+      : ' It is paid from the rest of the privacy budget, and medoid up names an --epsilon that fits.'
   const stop = staying.length === 1 ? 'Stop this peer, and run' : 'Stop the peers, and run at one that trains'
   return `continue in a new swarm, because too few are left for a vote.${cost} ${stop}, with its state directory as DIR: ${command}`
 }
