@@ -58,6 +58,8 @@ export type {
 export type { AggregateFunction, ExtraInputs, PreAggregator, Rule } from './gar/gar.ts'
 export { type OwnRule, ownRule } from './gar/own-rule.ts'
 export { type Pipeline, parseRule } from './gar/pipeline.ts'
+export type { RuleView } from './gar/rule-state.ts'
+export { type RuleFactory, type StatefulRule, statefulRule } from './gar/stateful-rule.ts'
 export { bytes, type Codec, type Decoded, f32, f64, u64 } from './mesh/codec.ts'
 export { type ExchangeOptions, type ExchangeResult, exchange, type WaitPolicy } from './mesh/exchange.ts'
 export { type FaultKind, faultKinds } from './mesh/fault.ts'

@@ -10,8 +10,7 @@ import { ownAttack } from '../../src/attack/own-attack.ts'
 import type { Attack } from '../../src/attack/parse-attack.ts'
 import { inNoise } from '../../src/attack/targeted-attacks.ts'
 import { meanVector, type PerRecipientAttack, type VectorAttack } from '../../src/attack/vector-attack.ts'
-import { splitClamp } from '../../src/gar/clamp.ts'
-import { historyRule, type RememberingRule } from '../../src/gar/rules/history.ts'
+import { parseRule, type RememberingRule } from '../../src/gar/pipeline.ts'
 import { accuracyOf } from './digits.ts'
 import { Cells, printRow, type Run } from './runs.ts'
 
@@ -49,9 +48,9 @@ function inTurns(): Attack {
   return { name: 'in-turns', text: 'in-turns', wrapMesh, ...flipping }
 }
 
-/** Returns a rule that loses its memory after every `rounds` rounds, as it does when the roster changes. */
+/** Returns a rule that loses its memory after every `rounds` rounds, as it does when its stored state is lost. */
 function forgetting(text: string, rounds: number): RememberingRule {
-  const first = historyRule(splitClamp(text).isClamped)
+  const first = parseRule(text) as RememberingRule
   const aged = (rule: RememberingRule, age: number): RememberingRule => ({
     ...rule,
     *withRound(...round) {

@@ -1,8 +1,7 @@
 import { clampedText, clampFunction, splitClamp } from '../gar/clamp.ts'
 import { garError } from '../gar/errors.ts'
 import type { AggregateFunction, ExtraInputs } from '../gar/gar.ts'
-import { type Pipeline, parseRule, type ReadyRule } from '../gar/pipeline.ts'
-import { historyName, historyRule, type RememberingRule } from '../gar/rules/history.ts'
+import { type Pipeline, parseRule, type ReadyRule, type RememberingRule } from '../gar/pipeline.ts'
 import type { ScratchSpace, Vector } from '../util/stored-data.ts'
 import { trimmedMidpoint } from './trimmed-midpoint.ts'
 
@@ -54,7 +53,6 @@ const clampedMidpoint: ReadyRule = {
 export function parseAgreementRule(text: string): AgreementRule {
   const { rule: unclamped, isClamped } = splitClamp(text)
   if (unclamped.trim() === trimmedMidpoint.text) return isClamped ? clampedMidpoint : trimmedMidpoint
-  if (unclamped.trim() === historyName) return historyRule(isClamped)
   const rule = parseRule(text)
   if (rule.takes === 'holes') throw garError({ code: 'GAR_NOT_GIVEN', rule: rule.text, what: 'valid' })
   return rule

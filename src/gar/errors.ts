@@ -18,6 +18,7 @@ export type GarProblem =
   | { code: 'GAR_BAD_RESULT'; length: number; expected: number }
   | { code: 'GAR_BAD_OWN_RESULT'; rule: string; expected: number }
   | { code: 'GAR_OWN_RULE_FAILED'; rule: string; reason: string }
+  | { code: 'GAR_NEEDS_ROUNDS'; rule: string }
   | { code: 'GAR_BAD_KEEP'; keep: number; n: number }
   | { code: 'GAR_UNKNOWN_RULE'; name: string; allowed: readonly string[] }
   | { code: 'GAR_FILE_UNREADABLE'; path: string; reason: string }
@@ -83,18 +84,18 @@ export const garSentences: Sentences<GarProblem> = {
     `The rule ${printable(rule, 40)} did not return a vector. Return a Float32Array of ${expected} coordinates.`,
   GAR_OWN_RULE_FAILED: ({ rule, reason }) =>
     `The rule ${printable(rule, 40)} threw an error: ${printable(reason, 200)}. Correct its function.`,
+  GAR_NEEDS_ROUNDS: ({ rule }) =>
+    `${printable(rule, 40)} remembers the rounds of a swarm. Use it as agreement.rule under local-steps, without a pre-aggregator.`,
   GAR_BAD_KEEP: ({ keep, n }) =>
     `Cannot keep ${keep} of ${n} vectors. Set keep to a whole number from 1 to ${n}.`,
   GAR_UNKNOWN_RULE: ({ name, allowed }) =>
-    name === 'history'
-      ? 'history remembers the rounds of a swarm. Use it as agreement.rule under local-steps, as history or history>clamp.'
-      : `There is no rule "${printable(name, 40)}". ${/\.[cm]?[jt]s$/.test(name) ? 'Pass the file of a rule with --rule, and without ">". ' : ''}Choose from ${allowed.join(', ')}, as in nnm>trmean.`,
+    `There is no rule "${printable(name, 40)}". ${/\.[cm]?[jt]s$/.test(name) ? 'Pass the file of a rule with --rule, and without ">". ' : ''}Choose from ${allowed.join(', ')}, as in nnm>trmean.`,
   GAR_FILE_UNREADABLE: ({ path, reason }) =>
     path.includes('>') && reason.startsWith('ENOENT')
       ? `Cannot load the rule ${printable(path)}: a file cannot be part of a pipeline with ">". Give only the file, and name the other stages in it, as in "export const rule = ownRule({ name, aggregate, after: 'nnm', clamp: true })".`
       : `Cannot load the rule ${printable(path)}: ${printable(reason, 200)}. Give a .ts or .js module.`,
   GAR_FILE_WITHOUT_RULE: ({ path }) =>
-    `${printable(path)} exports no rule. Add "export const rule = (vectors, f) => ..." to it.`,
+    `${printable(path)} exports no rule. Add "export const rule = (vectors, f) => ..." to it, or "export const createRule = (state) => (view) => ...".`,
   GAR_WRONG_PLACE: ({ stage, kind }) => `${stage} ${placeProblems[kind](stage)}.`,
   GAR_UNKNOWN_PARAMETER: ({ rule, parameter, allowed }) => badParameterSentence(rule, parameter, allowed),
   GAR_REPEATED_PARAMETER: ({ rule, parameter }) => badParameterSentence(rule, parameter, [parameter]),

@@ -1,5 +1,6 @@
 /** Makes rules from a user's own functions, for simulations and for programs that use the library. */
-import { isCodedError, reasonOf } from '../util/coded-error.ts'
+import { isCodedError } from '../util/coded-error.ts'
+import { reasonWithLine } from '../util/user-error.ts'
 import { atLeast } from './bound.ts'
 import { clampFunction } from './clamp.ts'
 import { garError } from './errors.ts'
@@ -107,7 +108,7 @@ function callOwnFunction(own: OwnRule, vectors: readonly Float32Array[], f: numb
   try {
     return own.aggregate(vectors, f)
   } catch (cause) {
-    throw failureOf(own.name, cause)
+    throw ownRuleFailure(own.name, cause)
   }
 }
 
@@ -117,15 +118,15 @@ function namingFailures({ name, run }: OwnPassRule): Rule {
     try {
       return yield* run(context)
     } catch (cause) {
-      throw failureOf(name, cause)
+      throw ownRuleFailure(name, cause)
     }
   }
 }
 
 /** Adds a code and the rule's name to an error from the user's code. Errors of medoid keep their own code. */
-function failureOf(name: string, cause: unknown): Error {
+export function ownRuleFailure(name: string, cause: unknown): Error {
   if (isCodedError(cause)) return cause
-  return garError({ code: 'GAR_OWN_RULE_FAILED', rule: name, reason: reasonOf(cause) }, { cause })
+  return garError({ code: 'GAR_OWN_RULE_FAILED', rule: name, reason: reasonWithLine(cause) }, { cause })
 }
 
 /** A generator that never runs. `functionRule` passes it to `passRule`, in order to reuse the input checks there. */

@@ -24,6 +24,7 @@ import {
 import type { Kernels } from './kernels/kernels.ts'
 import { type Plan, planPasses } from './plan.ts'
 import type { ConfiguredPreAggregator, ConfiguredRule, RuleProofs, RuleRow, SameForAll } from './rule-row.ts'
+import type { Remembering, RuleState, RunningRule } from './rule-state.ts'
 import { ruleTable } from './rule-table.ts'
 import { type RunInputs, runPlan, runPreAggregator } from './run.ts'
 
@@ -57,7 +58,12 @@ export interface ReadyRule {
    * @throws GAR_NOT_FINITE, and what `Pipeline.prepare` throws
    */
   readonly aggregate: AggregateFunction
+  /** For a rule from `statefulRule`, which has no result outside a round: starts one member's copy. */
+  readonly startWithState?: (state: RuleState) => RunningRule
 }
+
+/** A built-in rule that remembers earlier rounds. */
+export interface RememberingRule extends Pipeline, Remembering<RememberingRule> {}
 
 /**
  * A sequence of stages: any pre-aggregators, and then one rule. For example, `nnm>trmean` has two stages. A pipeline
@@ -145,10 +151,24 @@ export function proofsOf(rule: ReadyRule, f: number): RuleProofs {
  * Joins parsed stages into a pipeline. There must be at least one stage, and only the last one may be a rule.
  *
  * @param isClamped whether the clamp follows the rule
- * @throws GAR_WRONG_PLACE
+ * @throws GAR_WRONG_PLACE, GAR_NEEDS_ROUNDS
  */
 export function joinStages(stages: readonly ParsedStage[], isClamped: boolean): Pipeline {
-  return new StagedPipeline(stages, isClamped)
+  const pipeline = new StagedPipeline(stages, isClamped)
+  const last = stages.at(-1) as ParsedStage
+  const { memory } = asRule(last)
+  if (memory === undefined) return pipeline
+  // After a pre-aggregator, a vector no longer belongs to one member.
+  if (stages.length > 1) throw garError({ code: 'GAR_NEEDS_ROUNDS', rule: last.name })
+  const pipelineOf = (next: ConfiguredRule) =>
+    joinStages([{ ...last, row: { kind: 'rule', parameters: {}, make: () => next } }], isClamped)
+  return Object.assign<Pipeline, Remembering<Pipeline>>(pipeline, {
+    *withRound(...round) {
+      return pipelineOf(yield* memory.withRound(...round))
+    },
+    save: memory.save,
+    load: (state) => pipelineOf(memory.load(state)),
+  })
 }
 
 /**

@@ -1,7 +1,9 @@
 /** The types of the rows in the table of rules. */
+
 import type { ParameterSet, ParameterValues } from '../util/parameter.ts'
 import type { Bound } from './bound.ts'
 import type { PreAggregator, Rule } from './gar.ts'
+import type { Remembering } from './rule-state.ts'
 
 /**
  * Whether a rule gives the same result to all members that have the same vectors:
@@ -52,6 +54,8 @@ export interface ConfiguredRule {
   readonly takes?: 'start' | 'holes'
   /** True if the rule weighs its inputs by `sizes`. */
   readonly weighsSizes?: boolean
+  /** Present if the rule remembers rounds. `run` alone treats any vectors as a first round. */
+  readonly memory?: Required<Remembering<ConfiguredRule>>
 }
 
 /** A pre-aggregator with its parameters set. */

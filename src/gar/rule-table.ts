@@ -7,6 +7,7 @@ import { preAggregator, type RuleRow, rule } from './rule-row.ts'
 import { bulyan, bulyanMultikrum } from './rules/bulyan.ts'
 import { caf } from './rules/caf.ts'
 import { average, averageNan, meamed, median, medianNan, phocas, trmean } from './rules/coordinate-wise.ts'
+import { history } from './rules/history.ts'
 import { centeredclipping, geomed } from './rules/iterative.ts'
 import { krum, krumBound, multikrum, multikrumBound } from './rules/krum.ts'
 import { checkMva, checkSmea, mva, smea, smeaPower1 } from './rules/least-variance.ts'
@@ -87,6 +88,7 @@ const rows = {
     sameForAll: values.powerIters === 'exact' ? 'always' : 'never',
     run: caf(values),
   })),
+  history: rule({}, () => history()),
   lenient: rule({ sizes: oneOf('claimed', 'equal') }, (values) => ({
     bound: honestMajority,
     sameForAll: 'always',

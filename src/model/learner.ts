@@ -35,6 +35,16 @@ export interface LoadOptions {
   readonly isLent?: boolean
 }
 
+export interface EvaluateOptions {
+  readonly samples?: number
+  readonly checksLabels?: boolean
+  /**
+   * Parameters to measure instead of the learner's, on its training samples: a rule must not see the test samples. Only
+   * medoid's own learners get this option.
+   */
+  readonly trial?: Float32Array
+}
+
 export interface Evaluation {
   /** The mean loss over the samples. For a classifier it is the cross-entropy, in nats. NaN if it is unknown. */
   readonly loss: number
@@ -98,7 +108,7 @@ export interface Learner {
    * Evaluates the model on at most `samples` test samples, the same ones at every call.
    * @default all test samples
    */
-  evaluate(options?: { readonly samples?: number; readonly checksLabels?: boolean }): Promise<Evaluation>
+  evaluate(options?: EvaluateOptions): Promise<Evaluation>
   /** Resolves when the learner asks for an early end of the run, as a script does that leaves its loop. Never rejects. */
   readonly wantsToEnd?: IfItIs<Promise<void>>
   close(): Promise<void>

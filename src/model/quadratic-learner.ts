@@ -60,8 +60,8 @@ export function quadraticLearner(options: QuadraticLearnerOptions): Learner {
       theta.set(parameters)
     },
     /** There are no samples to classify. So the accuracy is 1 if the parameters equal `center`, and otherwise 0. */
-    async evaluate(): Promise<Evaluation> {
-      const loss = theta.reduce((sum, value, i) => sum + 0.5 * (value - Number(center[i])) ** 2, 0)
+    async evaluate({ trial = theta } = {}): Promise<Evaluation> {
+      const loss = trial.reduce((sum, value, i) => sum + 0.5 * (value - Number(center[i])) ** 2, 0)
       return { loss, accuracy: loss === 0 ? 1 : 0, samples: 0 }
     },
     async close() {},

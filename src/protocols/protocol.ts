@@ -5,10 +5,12 @@
  *
  * n and f count only the members that train, not the servers.
  */
+
 import type { AgreementPlan, Guarantee } from '../agreement/guard.ts'
 import type { LearnOptions } from '../agreement/learn.ts'
 import type { StepReport } from '../agreement/step-report.ts'
 import type { TensorRange } from '../gar/leeway.ts'
+import type { RuleState, RuleTensor } from '../gar/rule-state.ts'
 import type { DescribeTag, Member, Mesh, Step, Tag } from '../mesh/mesh.ts'
 import type { UpdateControl } from '../mesh/update-control.ts'
 import type { Learner } from '../model/learner.ts'
@@ -35,10 +37,23 @@ export interface ProtocolPlan extends AgreementPlan {
 export const claimsSizes = ({ rule, sizes }: ProtocolPlan): boolean =>
   rule.weighsSizes === true && sizes === undefined
 
+/** What a member provides for a rule that remembers rounds. */
+export interface RuleContext {
+  /** The rule continues from this state, and keeps it up to date. */
+  readonly state: RuleState
+  readonly layout?: readonly RuleTensor[] | undefined
+  /** Measures `EvaluateOptions.trial`. Absent if the rule must not, or cannot, use the member's data. */
+  readonly learner?: Pick<Learner, 'evaluate'> | undefined
+  /** Stores `state`. Called after each round. */
+  readonly save?: () => Promise<void>
+}
+
 /** The options of a run. Every protocol takes the options of LEARN, and ignores the options that it does not need. */
 export type RunOptions = ProtocolPlan &
   LearnOptions &
   ReturnOptions & {
+    /** @default an empty state, which ends with this call of the protocol */
+    readonly ruleContext?: RuleContext | undefined
     /** Whether local steps work block by block also without `Mesh.scratch`. That is faster for large models. @default false */
     readonly worksInBlocks?: boolean | undefined
     /** Under local steps, `onHeld` gets the tensors in which the clamp keeps removing most of this member's change. */

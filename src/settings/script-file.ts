@@ -13,6 +13,7 @@ import type { AttackFactory } from '../attack/vector-attack.ts'
 import { garError } from '../gar/errors.ts'
 import { ownRule, type VectorFunction } from '../gar/own-rule.ts'
 import type { ReadyRule } from '../gar/pipeline.ts'
+import { type RuleFactory, statefulRule } from '../gar/stateful-rule.ts'
 import { importModule, isModulePath } from '../util/module-file.ts'
 import { reasonWithLine } from '../util/user-error.ts'
 
@@ -68,15 +69,17 @@ export async function readScriptFile(text: string): Promise<ScriptFile> {
 
 /**
  * Reads a rule from a module. Its export `rule`, or else its default export, must be a function `(vectors, f) =>
- * vector` or a result of `ownRule`.
+ * vector` or a result of `ownRule` or `statefulRule`. Without either, its export `createRule` must be a `RuleFactory`.
  *
  * @throws GAR_FILE_UNREADABLE, GAR_FILE_WITHOUT_RULE
  */
 export async function readRuleFile(path: string): Promise<RuleFile> {
-  const { source, exported } = await loadModule(path, 'rule', (reason, cause) =>
+  const { source, exported, exports } = await loadModule(path, 'rule', (reason, cause) =>
     garError({ code: 'GAR_FILE_UNREADABLE', path, reason }, { cause }),
   )
   if (isReadyRule(exported)) return { rule: exported, source }
+  if (exported === undefined && typeof exports.createRule === 'function')
+    return { rule: statefulRule({ name: nameOf(path), create: exports.createRule as RuleFactory }), source }
   if (!isVectorFunction(exported)) throw garError({ code: 'GAR_FILE_WITHOUT_RULE', path })
   return { rule: ownRule({ name: nameOf(path), aggregate: exported }), source }
 }

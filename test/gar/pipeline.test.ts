@@ -110,6 +110,7 @@ describe('the minimum n of a rule', () => {
     ['smea', 'n >= 2f+1', [1, 3, 5]],
     ['smea-power1', 'n >= 2f+1', [1, 3, 5]],
     ['caf', 'n >= 2f+1', [1, 3, 5]],
+    ['history', 'n >= 2f+1', [1, 3, 5]],
     ['lenient', 'n >= 2f+1', [1, 3, 5]],
     ['bulyan', 'n >= 4f+3', [3, 7, 11]],
     ['bulyan-multikrum', 'n >= 4f+3', [3, 7, 11]],

@@ -63,7 +63,7 @@ test('privacy needs local steps and records, and history a protocol that keeps i
   }
 })
 
-test('each process carries its own memory from round to round, and a restart begins a new one', async () => {
+test('each process carries its own memory from round to round, and a restart loses what a rule does not save', async () => {
   const ages: number[] = []
   const aged = (age: number): ReturnType<typeof parseAgreementRule> => {
     const rule = parseAgreementRule('history')

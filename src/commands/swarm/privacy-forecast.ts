@@ -60,7 +60,7 @@ export interface KnownSizes {
 export function forecastPrivacy(swarm: ResolvedSwarm, sizes: KnownSizes): PrivacyForecast | undefined {
   const target = privacyTarget(swarm, sizes.epsilon)
   if (target === undefined) return undefined
-  const { settings, protocol, plan } = swarm
+  const { settings, protocol } = swarm
   const { epsilon, delta, sampling, steps } = target
   const { parameters = null, records = null, model = modelOf(swarm) } = sizes
   const { noise, countNoise } = calibrateNoise(target)
@@ -73,7 +73,7 @@ export function forecastPrivacy(swarm: ResolvedSwarm, sizes: KnownSizes): Privac
       delta > 1 / records &&
       `privacy.delta is above 1 / ${records} records, so the promise allows a few whole records to leak. Lower it.`,
     settings.f > 0 &&
-      plan.rule.withRound === undefined &&
+      !settings.agreement.rule.includes('history') &&
       `Under noise, rules such as ${settings.agreement.rule} prefer the quiet vectors of attackers. Set agreement.rule to history.`,
   ]
   return {

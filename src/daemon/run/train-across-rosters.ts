@@ -58,6 +58,7 @@ import { isStreaming } from '../swarm/streaming.ts'
 import type { Ending } from './open-ending.ts'
 import type { Pace } from './open-pace.ts'
 import { type KeptState, openRecovery } from './open-recovery.ts'
+import { openRuleContext } from './open-rule-context.ts'
 import { RecordKeeper } from './record-keeper.ts'
 import { train } from './train.ts'
 
@@ -397,7 +398,7 @@ async function trainAndSave(
     {
       ...(attack === undefined
         ? honest
-        : wrapForAttack(attack, honest, { swarm, cleanup: lifetime.cleanup, fail })),
+        : wrapForAttack(attack, honest, { swarm, cleanup: lifetime.cleanup, tracker, fail })),
       recovery,
       pace: run.pace,
       unreached: run.unreached,
@@ -406,6 +407,12 @@ async function trainAndSave(
       isEnded,
       isRepeated,
       layout: run.opened?.layout,
+      ruleContext: await openRuleContext(peer, {
+        swarm,
+        mesh,
+        opened: run.opened,
+        run: membership.signed.roster.run,
+      }),
       script: options.learner && isExternal(options.learner) ? options.learner : undefined,
       data,
       swarm,

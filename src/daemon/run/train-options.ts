@@ -1,8 +1,10 @@
 /** The parts of a member that take part in training under one roster. */
+
 import type { Combine } from '../../agreement/rule.ts'
 import type { Mesh, Step } from '../../mesh/mesh.ts'
 import type { Layout } from '../../model/flatten.ts'
 import type { Evaluation, ExternalLearner, Learner } from '../../model/learner.ts'
+import type { RuleContext } from '../../protocols/protocol.ts'
 import type { Log } from '../../util/log.ts'
 import type { GatheredSwarm } from '../membership/gather-members.ts'
 import type { TrySave } from '../state/save-model.ts'
@@ -34,6 +36,8 @@ export interface TrainOptions {
   readonly script: ExternalLearner | undefined
   /** The model's tensors, if they have names. */
   readonly layout: Layout | undefined
+  /** Present if the rule remembers rounds. */
+  readonly ruleContext?: RuleContext | undefined
   readonly swarm: ResolvedSwarm
   readonly tracker: StatusTracker
   readonly log: Log

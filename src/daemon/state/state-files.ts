@@ -123,6 +123,9 @@ export const stateFiles = {
     isLinked: true,
   },
   'trial-model.onnx': { about: 'the first model while the founder tries it' },
+  'medoid-rule.safetensors': {
+    about: 'what [a rule with state](OWN-CODE.md#a-rule), such as `history`, remembers of earlier rounds',
+  },
   'medoid-schedules.json': { about: "how far a script's schedules of the learning rate have advanced" },
   'script-left': { about: 'empty; marks a script that went on after a `break`' },
   'overwritten-*': { about: "copies of a script's files that its run alone has overwritten" },

@@ -19,28 +19,9 @@ import {
 import { bytesOf } from '../../util/typed-array.ts'
 import { honestMajority } from '../bound.ts'
 import type { Rule } from '../gar.ts'
-import { joinStages, type Pipeline } from '../pipeline.ts'
-import { rule } from '../rule-row.ts'
+import type { ConfiguredRule } from '../rule-row.ts'
 import { reduceVectors } from '../run.ts'
 import { cafWeights } from './caf.ts'
-
-export const historyName = 'history'
-
-/** A rule that remembers earlier rounds. It never changes: each round gives a new rule. */
-export interface RememberingRule extends Pipeline {
-  /**
-   * Returns the rule that has also seen `round`, and that must be applied to exactly these vectors, in this order. An
-   * absent member keeps its sum. The generator yields after each block, so that its caller can let other work run.
-   *
-   * @param round the vector of each member that is present
-   * @param scratch where to keep the sums. @default in memory
-   */
-  withRound(
-    round: ReadonlyMap<string | number, Vector>,
-    f: number,
-    scratch?: ScratchSpace,
-  ): Generator<void, RememberingRule>
-}
 
 /** The squared length of each of n vectors, and the n x n squared distances between them. */
 interface Geometry {
@@ -52,31 +33,32 @@ const decay = 0.9
 const pairs = { kind: 'squared-distances' } as const
 const lengths = { kind: 'squared-distances-to', point: { kind: 'zero' } } as const
 
-/** Returns the rule before its first round. Without `withRound`, it treats any vectors as a first round. */
-export function historyRule(isClamped: boolean): RememberingRule {
-  return ruleWith(new Map(), undefined, isClamped)
-}
-
-function ruleWith(
-  sums: ReadonlyMap<string | number, Vector>,
-  geometry: Geometry | undefined,
-  isClamped: boolean,
-): RememberingRule {
-  const row = rule({}, () => ({ bound: honestMajority, sameForAll: 'never', run: weighBy(geometry) }))
-  const pipeline = joinStages([{ name: historyName, text: historyName, row, values: {} }], isClamped)
-  const withRound: RememberingRule['withRound'] = function* (round, f, scratch) {
-    const { factors } = clip(yield* measure([...round.values()], lengths), f)
-    const next = new Map(sums)
-    const present: Vector[] = []
-    for (const [member, vector] of round) {
-      const sum = yield* addTo(sums.get(member), vector, factors[present.length] as number, scratch)
-      next.set(member, sum)
-      present.push(sum)
-    }
-    const squares = yield* measure(present, lengths)
-    return ruleWith(next, { squares, distances: yield* measure(present, pairs) }, isClamped)
+/**
+ * @param sums the sum of each member. An absent member keeps its sum
+ * @param geometry that of the present members' sums, after a round
+ */
+export function history(sums: ReadonlyMap<string, Vector> = new Map(), geometry?: Geometry): ConfiguredRule {
+  return {
+    bound: honestMajority,
+    sameForAll: 'never',
+    run: weighBy(geometry),
+    memory: {
+      *withRound(round, f, scratch) {
+        const { factors } = clip(yield* measure([...round.values()], lengths), f)
+        const next = new Map(sums)
+        const present: Vector[] = []
+        for (const [member, vector] of round) {
+          const sum = yield* addTo(sums.get(`${member}`), vector, factors[present.length] as number, scratch)
+          next.set(`${member}`, sum)
+          present.push(sum)
+        }
+        const squares = yield* measure(present, lengths)
+        return history(next, { squares, distances: yield* measure(present, pairs) })
+      },
+      save: () => sums,
+      load: (state) => history(state),
+    },
   }
-  return { ...pipeline, withRound }
 }
 
 function weighBy(remembered: Geometry | undefined): Rule {

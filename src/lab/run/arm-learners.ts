@@ -3,6 +3,7 @@
  * The synthetic task `quadratic` has no data: each member's gradient pulls the model towards a random point, the
  * member's center.
  */
+import type { Layout } from '../../model/flatten.ts'
 import type { Split } from '../../data/sampling/partition.ts'
 import { createLearner } from '../../model/create/create-learner.ts'
 import { countTrained, learnerMakers } from '../../model/create/create-learners.ts'
@@ -33,6 +34,8 @@ export interface ArmLearners {
   recreate(position: number): Learner
   /** Evaluates the model of `learners[position]` on at most `samples` test samples. */
   measure(position: number, samples?: number): Promise<ModelScore>
+  /** The model's tensors. Absent for the task `quadratic`. */
+  readonly layout?: Layout | undefined
   /** Whether each member has test samples of its own. */
   readonly hasOwnTests?: boolean
   /** Measures the success of a backdoor in the model of `learners[position]`. Absent if no attacker plants one. */
@@ -53,7 +56,7 @@ export async function createArmLearners(arm: ResolvedArm): Promise<ArmLearners> 
   const { servers, data, momentum: momentumAt } = protocol
   const options = { ...modelOptions(settings), momentumAt }
   const privacy = armPrivacy(arm)
-  const makers = await learnerMakers({
+  const { makers, layout } = await learnerMakers({
     ...options,
     privacy: privacy?.members,
     data: { ...sourceOf(settings), split: data === 'shared' ? { kind: 'whole' } : splitOf(task), members: n },
@@ -63,6 +66,7 @@ export async function createArmLearners(arm: ResolvedArm): Promise<ArmLearners> 
   const learners = makers.map((make) => make())
   return {
     learners,
+    layout,
     privacy,
     recreate: recreateIn(learners, makers),
     measure: (position, samples) => scoreOf(learners[position], samples),
@@ -91,7 +95,7 @@ async function datasetLearners(arm: ResolvedArm): Promise<ArmLearners> {
       ...(position < first ? { index: undefined } : { poison: attacks.get(position)?.poison }),
     },
   })
-  const opened: Promise<Learner>[] = []
+  const opened: ReturnType<typeof createLearner>[] = []
   const open = (position: number) => {
     const learner = createLearner(optionsOf(position))
     opened.push(learner)
@@ -110,6 +114,7 @@ async function datasetLearners(arm: ResolvedArm): Promise<ArmLearners> {
   return {
     learners,
     privacy,
+    layout: (await opened[0])?.summary.layout,
     hasOwnTests: true,
     recreate: recreateIn(
       learners,

@@ -85,6 +85,8 @@ export async function runArm(
       learner: (position) => charging(position, learnerAt(swarm.learners, position)),
       restartedLearner: (position) => charging(position, swarm.recreate(position)),
       crashes,
+      layout: swarm.layout,
+      ruleReadsData: swarm.privacy === undefined,
       measure: 'diameter',
       onStep: (position, report) => curve.afterStep(position, report.step),
       onEnd: (all) => {

@@ -10,10 +10,12 @@ import type { ProfileOptions } from '../../agreement/profile.ts'
 import type { AgreementRule } from '../../agreement/rule.ts'
 import type { StepReport } from '../../agreement/step-report.ts'
 import type { Attack } from '../../attack/parse-attack.ts'
+import type { RuleState } from '../../gar/rule-state.ts'
 import { fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
 import { synchronousWait } from '../../mesh/exchange.ts'
 import type { Milliseconds } from '../../mesh/mesh.ts'
 import { defaultWindow, type Step } from '../../mesh/mesh.ts'
+import type { Layout } from '../../model/flatten.ts'
 import type { Learner } from '../../model/learner.ts'
 import type { Protocol, ProtocolPlan, RunOptions } from '../../protocols/protocol.ts'
 import { parseProtocol } from '../../protocols/protocol-table.ts'
@@ -62,6 +64,10 @@ export interface SimulatedSwarmOptions extends WorldOptions, Partial<ProfileOpti
   readonly protocol?: Protocol
   /** Returns the learner of the member with this index. Servers have the lowest indices. */
   readonly learner: (position: number) => Learner
+  /** The model's tensors, for a rule from `statefulRule`. @default one tensor */
+  readonly layout?: Layout | undefined
+  /** Whether such a rule gets `loss`. The learners must be medoid's own. @default false */
+  readonly ruleReadsData?: boolean
   /** Maps the member index of each attacker to its attack. All attackers collude. */
   readonly attacks?: ReadonlyMap<number, Attack>
   /** A group of attackers that one script controls. They collude with the attackers in `attacks`. */
@@ -151,6 +157,8 @@ export async function runSimulatedSwarm(options: SimulatedSwarmOptions): Promise
   const steady = new Map(excludeCrashing(measured, crashes).map((position) => [position, 0]))
   const spreads = new SpreadLog(steady.size, options.measure ?? 'both')
   const work = new WorkLog(world, honest)
+  // A daemon stores its rule's state, so that survives a crash here too.
+  const ruleStates = positions.map((): RuleState => new Map())
   let refusedSteps = 0
   let newestStep = 0
 
@@ -161,7 +169,12 @@ export async function runSimulatedSwarm(options: SimulatedSwarmOptions): Promise
     if (mesh === undefined || own === undefined) return 0
     const learner = played.learner(position, isHonest(position) ? work.counting(own) : own)
     let steps = 0
-    const run = { ...runOptions(options, plan, protocol, over.signal), firstStep }
+    const ruleContext = {
+      state: ruleStates[position] as RuleState,
+      layout: options.layout,
+      learner: options.ruleReadsData ? own : undefined,
+    }
+    const run = { ...runOptions(options, plan, protocol, over.signal), firstStep, ruleContext }
     // A script sees the intents of a plain member, which keeps to its deadline whatever the script withholds from it.
     if (options.adversary?.attackers.includes(position)) run.wait = withoutPacemaker(run.wait)
     if (run.wait.policy === 'synchronous') run.wait.adaptive?.resume(mesh.clock.now())

@@ -6,6 +6,7 @@
 import { type Dataset, elementsPerSample, memoryDataset, subsetOf } from '../../data/samples.ts'
 import { partitionDataset } from '../../data/sampling/partition.ts'
 import { type Poison, poisoned } from '../../data/sampling/poison.ts'
+import type { Layout } from '../flatten.ts'
 import { sizeOf } from '../graph/graph.ts'
 import { parametersOf, separateMerged } from '../graph/parameters.ts'
 import { type Learner, withoutData, wrapLearner } from '../learner.ts'
@@ -47,14 +48,16 @@ export interface SwarmLearnerOptions extends Omit<LearnerOptions, 'data' | 'priv
  * @throws MODEL_*, DATA_*
  */
 export async function createLearners(options: SwarmLearnerOptions): Promise<Learner[]> {
-  return (await learnerMakers(options)).map((make) => make())
+  return (await learnerMakers(options)).makers.map((make) => make())
 }
 
 /**
  * Like `createLearners`, and throws the same errors, but returns a factory for each learner. Every call of a factory
  * creates a new learner in its initial state.
  */
-export async function learnerMakers(options: SwarmLearnerOptions): Promise<(() => Learner)[]> {
+export async function learnerMakers(
+  options: SwarmLearnerOptions,
+): Promise<{ makers: (() => Learner)[]; layout: Layout }> {
   const { seed, batch, batches, schedule, optimiser = plainSgd, data, poison, servers = 0 } = options
   const { momentum = 0, momentumAt = 'worker', privacy } = options
   const samples = await samplesOf(data)
@@ -98,7 +101,7 @@ export async function learnerMakers(options: SwarmLearnerOptions): Promise<(() =
     { length: servers },
     () => () => withoutData(make({ train: all, member: 0 }, true)),
   )
-  return [...keepers, ...trainers]
+  return { makers: [...keepers, ...trainers], layout: network.layout }
 }
 
 /** The most input values of a member that are kept decoded. */

@@ -38,11 +38,19 @@ export const encodeSafetensors = (file: TensorFile): Uint8Array => Buffer.concat
  * tensor. The header is padded with spaces to a multiple of 8 bytes.
  */
 export function safetensorsParts({ tensors, metadata }: TensorFile): Uint8Array[] {
+  return [safetensorsHeader(tensors, metadata), ...tensors.map(({ values }) => bytesOf(values))]
+}
+
+/** Returns the bytes that precede the float32 values of `tensors`. */
+export function safetensorsHeader(
+  tensors: readonly (Omit<NamedTensor, 'values'> & { readonly values: { readonly length: number } })[],
+  metadata: TensorFile['metadata'],
+): Uint8Array {
   const header: Record<string, unknown> = { __metadata__: metadata }
   let end = 0
   for (const { name, shape, values } of tensors) {
     const begin = end
-    end += values.byteLength
+    end += values.length * Float32Array.BYTES_PER_ELEMENT
     header[name] = { dtype: 'F32', shape, data_offsets: [begin, end] }
   }
   const text = Buffer.from(JSON.stringify(header))
@@ -50,7 +58,7 @@ export function safetensorsParts({ tensors, metadata }: TensorFile): Uint8Array[
   const start = new Uint8Array(lengthBytes + headerBytes).fill(0x20)
   new DataView(start.buffer).setBigUint64(0, BigInt(headerBytes), true)
   start.set(text, lengthBytes)
-  return [start, ...tensors.map(({ values }) => bytesOf(values))]
+  return start
 }
 
 /**

@@ -29,7 +29,7 @@ import type { NamedTensors } from '../engines/engine.ts'
 import { requireLength } from '../flatten.ts'
 import type { Graph, Tensor } from '../graph/graph.ts'
 import type { Loss } from '../graph/losses.ts'
-import type { Evaluation, GradientOptions, StepsOptions } from '../learner.ts'
+import type { EvaluateOptions, Evaluation, GradientOptions, StepsOptions } from '../learner.ts'
 import { initialState, type Optimiser, type OptimiserState, takeStep } from '../optimisers.ts'
 import { type LearningRateSchedule, learningRate } from '../schedule.ts'
 import { type Batch, excludedLogit } from './feeds.ts'
@@ -185,13 +185,18 @@ export class GraphLearner implements LearnerWithMean {
     this.#parameters.set(parameters)
   }
 
-  async evaluate({ samples = Number.POSITIVE_INFINITY, checksLabels = false } = {}): Promise<Evaluation> {
+  async evaluate({
+    samples = Number.POSITIVE_INFINITY,
+    checksLabels = false,
+    trial,
+  }: EvaluateOptions = {}): Promise<Evaluation> {
     const { network, train, test, common, calibration } = this.#options
     // Copy the parameters, because `apply` can change them between two batches.
-    const parameters = this.#parameters.slice()
+    const parameters = trial ?? this.#parameters.slice()
     const statistics = await this.#statistics(parameters)
     const measure = (data: Dataset, own?: Calibration, checker?: LabelChecker) =>
       this.#measure(sampleOf(data, samples), parameters, statistics, own, checker)
+    if (trial !== undefined) return measure(train)
     const layout = checksLabels ? labelLayout(network, test.target) : undefined
     const checkers = layout ? [new LabelChecker(layout), new LabelChecker(layout)] : []
     const own = await measure(test, calibration, checkers[0])

@@ -98,7 +98,8 @@ function assessTrainers(plan: ProtocolPlan, assess: (trainers: ProtocolPlan) => 
 /** Returns what is known about the training rounds. docs/PROOFS.md has the proof of the honest range. */
 function describeRounds({ rule, tables }: ProtocolPlan): string {
   const leeway = tables ? ', or in a look-up table within an n-th of the largest honest step of them' : ''
-  const measured = `is not proven, and was measured with the rule ${rule.withRound ? 'history' : /\blenient\b/.test(rule.text) ? 'lenient' : 'arc>caf'}`
+  const [relative] = /\b(?:history|lenient)\b/.exec(rule.text) ?? ['arc>caf']
+  const measured = `is not proven, and was measured with the rule ${relative}`
   return rule.isInHonestRange
     ? `in every round, each coordinate of an honest model provably stays between honest members' values${leeway}; that the model learns under attack ${measured}>clamp`
     : `that the rounds withstand attackers ${measured}`

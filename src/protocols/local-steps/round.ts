@@ -1,7 +1,9 @@
 /** The parts of one round of robust local steps. The header of local-steps.ts explains them and their order. */
+
 import { averagingAgreement } from '../../agreement/averaging-agreement.ts'
 import { combineGathered, reportExchange } from '../../agreement/combine-gathered.ts'
 import { agreementError } from '../../agreement/errors.ts'
+import { fallbackRule } from '../../agreement/guard.ts'
 import { type AgreementReport, reportWork, waitingCallback } from '../../agreement/step-report.ts'
 import type { StepTimer } from '../../agreement/step-timer.ts'
 import { leewayPass, watchClamp } from '../../gar/leeway.ts'
@@ -211,10 +213,14 @@ async function applyRule(
   }
   reportWork(onProgress, { step, phase: updateTags.phase, doing: 'rule' })
   const { rule: past, held } = memory ?? {}
-  const current = past ? await timer.rule(() => past.ruleFor(differences.received)) : rule
+  const sizes = rule.weighsSizes ? moved.map(({ peer, size }) => options.sizes?.get(peer) ?? size) : undefined
+  // A user's rule with state has no result outside its rounds.
+  const stateless = rule.startWithState ? fallbackRule : rule
+  const current = past
+    ? await timer.rule(() => past.ruleFor({ ...differences, step, sizes, model: w }))
+    : stateless
   const clamp = held || (memory && tables.length > 0) ? watchClamp(current) : undefined
   const used = clamp?.rule ?? current
-  const sizes = rule.weighsSizes ? moved.map(({ peer, size }) => options.sizes?.get(peer) ?? size) : undefined
   const change = await timer.rule(() =>
     combineGathered(mesh, differences, { rule: used, f, own: w, sizes, combine, into: store.models.take(w) }),
   )

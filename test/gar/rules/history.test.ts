@@ -125,5 +125,8 @@ test('vectors and sums in files give the same bits, and the clamp keeps the hone
 })
 
 test('the error says where history belongs', () => {
-  assert.throws(() => parseAgreementRule('nnm>history'), /GAR_UNKNOWN_RULE: .*as history or history>clamp/)
+  assert.throws(
+    () => parseAgreementRule('nnm>history'),
+    /GAR_NEEDS_ROUNDS: .*under local-steps, without a pre-aggregator/,
+  )
 })

@@ -116,6 +116,7 @@ const promises: Readonly<Record<string, Promised>> = {
   },
   // At least f vectors are clipped to the length of an honest one.
   'arc>fill>trmean>clamp': { order: 'general', moves: false, far: 'box' },
+  'history>clamp': { order: 'general', moves: false, far: 'box' },
   'lenient>clamp': { order: 'general', moves: false, far: 'box' },
   'arc>trmean': {
     order: 'general',
