@@ -114,6 +114,8 @@ export interface FinalMeasurement extends Measurement {
 
 export interface CurvePoint extends Measurement {
   readonly step: number
+  /** The backdoor's success at the first measured member. Absent if no attacker plants one. */
+  readonly backdoor?: number | null
 }
 
 /**
@@ -154,7 +156,7 @@ const fields = z.strictObject({
       backdoorSuccess: z.array(number).exactOptional(),
     })
     .nullable(),
-  curve: z.array(measurement.extend({ step: z.int() })),
+  curve: z.array(measurement.extend({ step: z.int(), backdoor: number.exactOptional() })),
   steps: z.int(),
   unprovenRounds: z.int(),
   fallbackRounds: z.int(),

@@ -1,4 +1,5 @@
 /** Scenarios with one data set for each member. */
+
 import assert from 'node:assert/strict'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -6,6 +7,7 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { memberData } from '../../src/lab/run/member-datasets.ts'
 import { runArm } from '../../src/lab/run/run-arm.ts'
+import { describeSites } from '../../src/lab/scenario/same-sites.ts'
 import { defineScenario, type ScenarioInput } from '../../src/lab/scenario/scenario.ts'
 
 const directory = await mkdtemp(join(tmpdir(), 'medoid-datasets-'))
@@ -78,4 +80,27 @@ test('a wrong number of data sets, and settings that would be ignored, are refus
 
 test('an arm without the setting has the settings, and so the digest, that it always had', () => {
   assert.ok(!('datasets' in armWith({ task: {} }).task))
+})
+
+test('all arms are measured at the sites that are honest in all of them', async () => {
+  const [a = '', b = '', c = '', d = ''] = datasets
+  const armsOf = (input: Partial<ScenarioInput>) =>
+    defineScenario({ ...armWith(), name: 'sites', outsideProof: true, ...input } as ScenarioInput).arms.map(
+      ({ settings }) => settings,
+    )
+  const arms = armsOf({
+    arms: [
+      { attack: ['none', 'delay:ms=0'] },
+      { attack: 'none', agreement: { protocol: 'aggregathor', rule: 'median' } },
+      { attack: 'delay:ms=0', task: { datasets: [d, b, c, a] } },
+    ],
+  })
+  for (const arm of arms) {
+    const { final, curve } = await runArm(arm)
+    assert.deepEqual([final?.accuracy?.toFixed(3), curve[0]?.accuracy?.toFixed(3)], ['0.700', '0.700'])
+  }
+  assert.deepEqual(describeSites(arms), [`all arms are measured on the test data of ${b}, ${c}`])
+  const disjoint = armsOf({ byzantine: 2, arms: [{}, { task: { datasets: [c, d, a, b] } }] })
+  assert.match(`${describeSites(disjoint)}`, /^warning: .* different sites/)
+  assert.throws(() => armsOf({ evaluation: { sites: [d] } }), { code: 'SCENARIO_BAD_VALUE' })
 })

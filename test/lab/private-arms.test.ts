@@ -44,7 +44,7 @@ test('a private arm learns under attack, spends its epsilon, and repeats from it
 
   const scenario = defineScenario({ name: 'private' })
   const results = scenario.arms.map((arm) => relabelResult(makeRun(arm, 1, ''), result))
-  assert.match(summaryCsv(summarise(scenario, results)), /,epsilon\r?\n.*,(?:2\.999|3)/)
+  assert.match(summaryCsv(summarise(scenario, results)), /,sentence,epsilon,.*\n.*,(?:2\.999|3)/)
 })
 
 test('privacy needs local steps and records, and history a protocol that keeps its memory', async () => {

@@ -48,6 +48,9 @@ export interface AttackHarm extends BreakingPoint {
   readonly above: number
 }
 
+const scope =
+  'These runs used the protocol learn on a quadratic task. For local-steps, the protocol of medoid init, use medoid simulate or rehearse.'
+
 /** An attack that changes nothing. The baseline run uses it, so that the same members count as honest in all runs. */
 const following = 'drop:share=0'
 
@@ -87,6 +90,7 @@ export async function breakRule(
   const width = Math.max(...attacks.map(({ attack }) => attack.length))
   for (const found of attacks)
     screen.print(`${found.attack.padEnd(width)}  ${formatHarm(found.harm)}  ${verdictOn(found)}`)
+  screen.print(scope)
   screen.print(conclusion(flags, unharmed, attacks))
   const report = { rule, modelRule, n, f, byzantine, seed, unharmed, attacks }
   if (json !== undefined) await writeOutputFile(json, `${JSON.stringify(report, finite, 2)}\n`)

@@ -8,7 +8,7 @@ import {
   referenceAttack,
 } from '../../lab/report/comparison.ts'
 import { drawComparison } from '../../lab/report/comparison-pictures.ts'
-import { attackWarningLines, curvesCsv, summarise, summaryCsv } from '../../lab/report/summary.ts'
+import { curvesCsv, summarise, summaryCsv, tableNotes } from '../../lab/report/summary.ts'
 import { readScenarioFile } from '../../lab/scenario/scenario-file.ts'
 import { formatBytes } from '../../util/format.ts'
 import { alignColumns } from '../shared/terminal.ts'
@@ -29,14 +29,15 @@ export async function compare(flags: CompareFlags, surroundings: SimulateContext
 export const comparisonPresentation: Presentation = {
   lines: (scenario, results) => [
     ...comparisonLines(compareSystems(scenario, results)),
-    ...attackWarningLines(results),
+    ...tableNotes(scenario, results),
   ],
   async files(scenario, results) {
     const points = compareSystems(scenario, results)
+    const notes = tableNotes(scenario, results).map((note) => `\n${note}\n`)
     const pictures = await drawComparison(scenario, points)
     return {
       files: [
-        { name: 'comparison.md', content: comparisonMarkdown(points) },
+        { name: 'comparison.md', content: comparisonMarkdown(points) + notes.join('') },
         { name: 'summary.csv', content: summaryCsv(summarise(scenario, results)) },
         { name: 'curves.csv', content: curvesCsv(results) },
         ...pictures.map(({ name, svg }) => ({ name: `${name}.svg`, content: svg })),
@@ -115,21 +116,30 @@ function rowOf(row: ComparedSystem): string[] {
   return [system, cast, standingOf(row), ...cells.map(cellText), ...costsOf(row)]
 }
 
-function standingOf({ standing, unprovenRounds, fallbackRounds }: ComparedSystem): string {
+function standingOf({ standing, hasOwnRule, unprovenRounds, fallbackRounds }: ComparedSystem): string {
   if (standing === 'refused') return standing
   const rounds = [
     ...(standing === 'proven' && unprovenRounds > 0 ? [`but for ${unprovenRounds} rounds`] : []),
     ...(fallbackRounds > 0 ? [`${fallbackRounds} rounds by trimmed mean instead`] : []),
   ]
-  return [standing === 'proven' ? 'proven' : 'outside the proof', ...rounds].join(', ')
+  const proven = hasOwnRule ? 'proven for models only' : 'proven'
+  return [standing === 'proven' ? proven : 'outside the proof', ...rounds].join(', ')
 }
 
 function cellText(cell: ComparisonCell | undefined): string {
   if (cell === undefined) return ''
   if (cell.kind === 'refused') return 'refused'
   if (cell.kind === 'lost') return lostText(cell)
-  if (cell.accuracy !== null) return cell.accuracy.toFixed(3)
-  return cell.loss === null ? 'lost' : `loss ${brief(cell.loss)}`
+  const { accuracy, loss, deviation, backdoorSuccess } = cell
+  const figure = accuracy ?? loss
+  if (figure === null) return 'lost'
+  const format = accuracy === null ? brief : (value: number) => value.toFixed(3)
+  return [
+    accuracy === null ? 'loss ' : '',
+    format(figure),
+    deviation === undefined ? '' : ` ± ${format(deviation)}`,
+    backdoorSuccess === undefined ? '' : `, backdoor ${backdoorSuccess.toFixed(3)}`,
+  ].join('')
 }
 
 /** Returns the table cell for runs that ended early: "diverged at 12" (the step), or "2 of 3 diverged". */

@@ -9,7 +9,7 @@ import {
   relabelResult,
   selectRuns,
 } from '../../lab/report/runs.ts'
-import { attackWarningLines, summarise } from '../../lab/report/summary.ts'
+import { summarise, tableNotes } from '../../lab/report/summary.ts'
 import type { CurvePoint, RunResult } from '../../lab/results.ts'
 import { type JournalLine, readJournal } from '../../lab/results.ts'
 import type { Scenario } from '../../lab/scenario/scenario.ts'
@@ -78,7 +78,7 @@ export interface Presentation {
 const asSweep: Presentation = {
   lines: (scenario, results) => [
     ...summaryTable(summarise(scenario, results)),
-    ...attackWarningLines(results),
+    ...tableNotes(scenario, results),
   ],
   files: sweepFiles,
   json: (scenario, results) => ({ name: scenario.name, arms: summarise(scenario, results) }),

@@ -23,6 +23,10 @@ export type ComparisonCell =
       readonly accuracy: number | null
       /** Mean final loss over the seeds. */
       readonly loss: number | null
+      /** The standard deviation over the seeds of the accuracy, or else of the loss. Absent with one seed. */
+      readonly deviation?: number
+      /** Mean success of the backdoor, if the attack plants one. */
+      readonly backdoorSuccess?: number
       readonly spread: number | null
       /**
        * The number of steps in which a member refused to update its model. It is averaged over all seeds and over the
@@ -58,6 +62,8 @@ export interface ComparedSystem {
   /** Number of all members, including the servers. */
   readonly members: number
   readonly standing: ComparedStanding
+  /** Set if a user's rule without any theorem combines the gradients. `proven` then holds for the models' rule alone. */
+  readonly hasOwnRule?: true
   /** Why there is no proof for the system; null if `standing` is `proven`. */
   readonly reason: string | null
   /** Number of exchanges in which more vectors were missing than the proof allows, summed over all runs. */
@@ -121,6 +127,8 @@ function comparedSystem(
   })
   const { settings, protocol } = first
   const { standing, sentence } = protocol.assess(planOfArm(first))
+  const { rule } = settings.agreement
+  const hasOwnRule = typeof rule !== 'string' && rule.proofs === undefined && protocol.rules.includes('rule')
   const isRefused = own.some(({ summary }) => summary.outcomes.refused !== undefined)
   const sum = (figure: 'unprovenRounds' | 'fallbackRounds') =>
     own.reduce((total, { summary }) => total + summary[figure], 0)
@@ -129,6 +137,7 @@ function comparedSystem(
     n: settings.n,
     members: settings.n + protocol.servers.length,
     standing: isRefused || standing === 'impossible' ? 'refused' : standing,
+    ...(hasOwnRule && { hasOwnRule }),
     reason: standing === 'proven' ? null : sentence,
     unprovenRounds: sum('unprovenRounds'),
     fallbackRounds: sum('fallbackRounds'),
@@ -171,7 +180,15 @@ function cellOf(ran: Ran | undefined): ComparisonCell | undefined {
     return { kind: 'lost', outcome, lost, runs, steps }
   }
   const means = { accuracy: mean(accuracy), loss: mean(loss), spread: mean(spread) }
-  return { kind: 'done', ...means, refusedSteps: refusedSteps / (runs * ran.measured) }
+  const { backdoorSuccess } = ran.summary
+  const deviation = ran.summary.deviation?.accuracy ?? ran.summary.deviation?.loss ?? null
+  return {
+    kind: 'done',
+    ...means,
+    ...(deviation !== null && { deviation }),
+    ...(backdoorSuccess && { backdoorSuccess: backdoorSuccess.mean }),
+    refusedSteps: refusedSteps / (runs * ran.measured),
+  }
 }
 
 function mean(range: MeanMinMax | null): number | null {
@@ -227,8 +244,13 @@ function splitIntoRows(arms: SystemRow['arms']): Omit<SystemRow, 'system'>[] {
 function namesOf(rows: readonly ResolvedArm[]): string[] {
   const names = rows.map((row) => {
     const title = titleOf(row)
-    const alike = rows.filter((other) => titleOf(other) === title).map(({ settings }) => settings)
-    const parts = differingPaths(alike, settingsOmittedFromNames).filter((path) => isUsed(row, path))
+    // A label is the user's own account of a row. Rows without one must name all their differences.
+    const alike = rows.map(({ settings }) => settings).filter(({ label }) => label === row.settings.label)
+    const inTitle =
+      row.settings.label === '' ? ['agreement.protocol', `agreement.${row.protocol.rules[0]}`] : []
+    const parts = differingPaths(alike, new Set([...settingsOmittedFromNames, ...inTitle])).filter((path) =>
+      isUsed(row, path),
+    )
     return [title, ...parts.map((path) => formatLabelPart(row.settings, path))].join(', ')
   })
   return makeUnique(names)

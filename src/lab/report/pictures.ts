@@ -76,12 +76,20 @@ function withoutPart(label: string, part: string): string {
  * than a factor of 100.
  */
 function axisOf(metric: Metric, panels: readonly Panel[]): Axis {
-  if (metric === 'accuracy') return { title: 'accuracy', range: [0, 1] }
   if (metric === 'loss') return { title: 'loss', scale: 'log' }
   const values = panels.flatMap(({ series }) => series.flatMap(({ seeds }) => seeds.flat()))
+  if (metric === 'accuracy')
+    return { title: 'accuracy', range: tenthsAround(values.filter((value) => value !== null)) }
   const positive = values.filter((value) => value !== null && value > 0).map(Number)
   const isWide = positive.length > 0 && Math.max(...positive) > 100 * Math.min(...positive)
   return { title: 'distance', scale: isWide ? 'log' : 'linear' }
+}
+
+/** Returns the narrowest range of whole tenths, within 0 to 1, that holds all `shares`. */
+function tenthsAround(shares: readonly number[]): [number, number] {
+  const low = shares.reduce((least, share) => Math.min(least, Math.floor(10 * share)), 9)
+  const high = shares.reduce((most, share) => Math.max(most, Math.ceil(10 * share)), low + 1)
+  return [low / 10, high / 10]
 }
 
 /**

@@ -1,7 +1,10 @@
 /** Summarises the results of each arm over its seeds, as data and as CSV. */
+
 import type { AttackCounts } from '../../attack/attack-log.ts'
 import type { CurvePoint, RunOutcome, RunResult } from '../results.ts'
 import type { MeasuredContraction, WorkCounts } from '../run-measurements.ts'
+import { differingPaths, settingAt } from '../scenario/labels.ts'
+import { describeSites } from '../scenario/same-sites.ts'
 import type { Arm, Scenario } from '../scenario/scenario.ts'
 
 /** Mean, minimum and maximum of a figure over the seeds of an arm. */
@@ -16,6 +19,8 @@ const phases = ['gradient', 'model'] as const
 export interface ArmSummary {
   readonly arm: number
   readonly label: string
+  /** The value of each setting in which the scenario's arms differ, by its path. Absent if there is none. */
+  readonly swept?: Readonly<Record<string, string>>
   readonly runs: number
   /** Number of runs for each outcome. */
   readonly outcomes: Readonly<Partial<Record<RunOutcome, number>>>
@@ -26,6 +31,8 @@ export interface ArmSummary {
   readonly accuracy: MeanMinMax | null
   /** Final loss; null unless every run reached the end. */
   readonly loss: MeanMinMax | null
+  /** The sample standard deviations over the seeds. Absent with one seed. */
+  readonly deviation?: Readonly<Record<'accuracy' | 'loss', number | null>>
   /** Largest distance between two honest models. */
   readonly spread: MeanMinMax | null
   /** The success of a backdoor, over all measured members and seeds. Absent if it was not measured in every run. */
@@ -56,9 +63,14 @@ export interface ArmSummary {
 
 /** Returns one summary for each arm with results, in the order of the scenario. */
 export function summarise({ arms }: Scenario, results: readonly RunResult[]): ArmSummary[] {
+  const paths = differingPaths(
+    arms.map(({ settings }) => settings),
+    new Set(['seed', 'label']),
+  )
   return arms.flatMap((arm) => {
     const own = results.filter((result) => result.arm === arm.number)
-    return own.length === 0 ? [] : [summaryOf(arm, own)]
+    const swept = Object.fromEntries(paths.map((path) => [path, settingAt(arm.settings, path)]))
+    return own.length === 0 ? [] : [{ ...summaryOf(arm, own), ...(paths.length > 0 && { swept }) }]
   })
 }
 
@@ -81,6 +93,9 @@ function summaryOf({ number, label }: Arm, results: readonly RunResult[]): ArmSu
     sentence: results.find(({ sentence }) => sentence !== null)?.sentence ?? null,
     accuracy: over('accuracy'),
     loss: over('loss'),
+    ...(results.length > 1 && {
+      deviation: { accuracy: deviationOf(results, 'accuracy'), loss: deviationOf(results, 'loss') },
+    }),
     spread: over('spread'),
     ...(backdoorSuccess && { backdoorSuccess }),
     ...(epsilons.length > 0 && { epsilon: Math.max(...epsilons) }),
@@ -96,6 +111,14 @@ function summaryOf({ number, label }: Arm, results: readonly RunResult[]): ArmSu
   }
 }
 
+function deviationOf(results: readonly RunResult[], figure: 'accuracy' | 'loss'): number | null {
+  const values = results.map(({ final }) => final?.[figure] ?? null)
+  const range = rangeOf(values)
+  if (range === null) return null
+  const squares = values.reduce<number>((sum, value) => sum + (Number(value) - range.mean) ** 2, 0)
+  return Math.sqrt(squares / (values.length - 1))
+}
+
 function sumOfCounts(all: readonly AttackCounts[]): AttackCounts | undefined {
   if (all.length === 0) return undefined
   const sum = (figure: keyof AttackCounts) => all.reduce((total, counts) => total + counts[figure], 0)
@@ -108,14 +131,14 @@ function sumOfCounts(all: readonly AttackCounts[]): AttackCounts | undefined {
   }
 }
 
-/** Returns a line for each arm whose attack did nothing or was blind in a complete run. */
-export function attackWarningLines(results: readonly RunResult[]): string[] {
+/** Returns the notes under a table: where it was measured, and which attacks did nothing or were blind. */
+export function tableNotes({ arms }: Scenario, results: readonly RunResult[]): string[] {
   const lines = results
     .filter(({ outcome }) => outcome === 'done')
     .flatMap(({ arm, attackers = [] }) =>
       attackers.flatMap(({ warnings }) => warnings.map((text) => `warning: arm ${arm}: ${text}`)),
     )
-  return [...new Set(lines)]
+  return [...describeSites(arms.map(({ settings }) => settings)), ...new Set(lines)]
 }
 
 function contractionOf(
@@ -158,6 +181,8 @@ export function summaryCsv(summaries: readonly ArmSummary[]): string {
   const ranged = ['accuracy', 'loss', 'spread'] as const
   const hasBackdoor = summaries.some(({ backdoorSuccess }) => backdoorSuccess !== undefined)
   const isPrivate = summaries.some(({ epsilon }) => epsilon !== undefined)
+  const swept = Object.keys(summaries[0]?.swept ?? {})
+  // Programs may read columns by position, so new ones come last.
   const head = [
     'arm',
     'label',
@@ -182,6 +207,12 @@ export function summaryCsv(summaries: readonly ArmSummary[]): string {
     'sentence',
     ...(hasBackdoor ? ['backdoor_success', 'backdoor_success_least', 'backdoor_success_most'] : []),
     ...(isPrivate ? ['epsilon'] : []),
+    'accuracy_sd',
+    'loss_sd',
+    'attacker_updates',
+    'forged',
+    'honest_seen',
+    ...swept,
   ]
   const rows = summaries.map((row) => [
     row.arm,
@@ -206,6 +237,12 @@ export function summaryCsv(summaries: readonly ArmSummary[]): string {
     row.sentence,
     ...(hasBackdoor ? rangeCells(row.backdoorSuccess) : []),
     ...(isPrivate ? [row.epsilon ?? null] : []),
+    row.deviation?.accuracy ?? null,
+    row.deviation?.loss ?? null,
+    row.attackCounts?.updates ?? null,
+    row.attackCounts?.forged ?? null,
+    row.attackCounts?.honestSeen ?? null,
+    ...swept.map((path) => row.swept?.[path] ?? null),
   ])
   return csv([head, ...rows])
 }
@@ -217,8 +254,10 @@ function rangeCells(range: MeanMinMax | null | undefined): (number | null)[] {
 /** Returns the learning curves as CSV, with one row for each measurement. */
 export function curvesCsv(results: readonly RunResult[]): string {
   const head = ['arm', 'label', 'seed', 'step', 'accuracy', 'least_accuracy', 'loss', 'spread']
+  const hasBackdoor = results.some(({ curve }) => curve.some((point) => 'backdoor' in point))
+  if (hasBackdoor) head.push('backdoor_success')
   const rows = results.flatMap(({ arm, label, seed, curve }) =>
-    curve.map(({ step, accuracy, leastAccuracy, loss, spread }: CurvePoint) => [
+    curve.map(({ step, accuracy, leastAccuracy, loss, spread, backdoor = null }: CurvePoint) => [
       arm,
       label,
       seed,
@@ -227,6 +266,7 @@ export function curvesCsv(results: readonly RunResult[]): string {
       leastAccuracy,
       loss,
       spread,
+      ...(hasBackdoor ? [backdoor] : []),
     ]),
   )
   return csv([head, ...rows])

@@ -1,7 +1,7 @@
 /** The worst accuracy over the attacks of a sweep, for each rule and number of attackers. */
 
 import type { RunResult } from '../results.ts'
-import { formatSetting } from '../scenario/labels.ts'
+import { differingPaths, formatLabelPart, formatSetting } from '../scenario/labels.ts'
 import { attackerCount } from '../scenario/resolve-arm.ts'
 import type { Arm, Scenario } from '../scenario/scenario.ts'
 
@@ -32,6 +32,7 @@ export function worstCases({ arms }: Scenario, results: readonly RunResult[]): W
   const attacks = new Set(attacking.map(attackOf))
   const isScored = results.some(({ final }) => final?.accuracy !== null && final?.accuracy !== undefined)
   if (attacks.size < 2 || !isScored) return undefined
+  const rowOf = rowNamer(attacking)
   const rows = [...new Set(attacking.map(rowOf))]
   const columns = [...new Set(attacking.map(({ settings }) => attackerCount(settings)))].sort((a, b) => a - b)
   return {
@@ -67,6 +68,25 @@ function attackOf({ settings }: Arm): string {
   return formatSetting(settings.attack)
 }
 
-function rowOf({ settings }: Arm): string {
-  return settings.label === '' ? formatSetting(settings.agreement.rule) : settings.label
+/** A cell must be the worst over attacks alone. So a row's name has every other setting that differs within a column. */
+function rowNamer(arms: readonly Arm[]): (arm: Arm) => string {
+  const pathsOf = new Map<string, string[]>()
+  for (const [label, alike] of Map.groupBy(
+    arms.map(({ settings }) => settings),
+    ({ label }) => label,
+  )) {
+    const hidden = new Set([
+      'attack',
+      'seed',
+      'outsideProof',
+      'byzantine',
+      ...(label === '' ? ['agreement.rule'] : []),
+    ])
+    const columns = [...Map.groupBy(alike, attackerCount).values()]
+    pathsOf.set(label, [...new Set(columns.flatMap((column) => differingPaths(column, hidden)))])
+  }
+  return ({ settings }) => {
+    const parts = pathsOf.get(settings.label)?.map((path) => formatLabelPart(settings, path)) ?? []
+    return [settings.label || formatSetting(settings.agreement.rule), ...parts].join(', ')
+  }
 }

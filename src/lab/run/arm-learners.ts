@@ -3,10 +3,11 @@
  * The synthetic task `quadratic` has no data: each member's gradient pulls the model towards a random point, the
  * member's center.
  */
-import type { Layout } from '../../model/flatten.ts'
+
 import type { Split } from '../../data/sampling/partition.ts'
 import { createLearner } from '../../model/create/create-learner.ts'
 import { countTrained, learnerMakers } from '../../model/create/create-learners.ts'
+import type { Layout } from '../../model/flatten.ts'
 import type { Learner } from '../../model/learner.ts'
 import { withoutData, wrapLearner } from '../../model/learner.ts'
 import type { LearnerData, LearnerOptions } from '../../model/learner-options.ts'
@@ -16,6 +17,7 @@ import { measureBackdoor } from '../../model/use/backdoor-success.ts'
 import { learnerSettings, learningRateSchedule } from '../../settings/training.ts'
 import { seededRandom } from '../../util/prng.ts'
 import type { ResolvedArm } from '../scenario/resolve-arm.ts'
+import { isSiteMeasured } from '../scenario/same-sites.ts'
 import type { ArmSettings } from '../scenario/scenario-schema.ts'
 import { type ArmPrivacy, armPrivacy } from './arm-privacy.ts'
 import { memberData } from './member-datasets.ts'
@@ -107,7 +109,9 @@ async function datasetLearners(arm: ResolvedArm): Promise<ArmLearners> {
   }
   const learners: Learner[] = []
   for (const position of roles.keys()) learners.push(wrapLearner(await open(position), { close }))
-  const trainers = honest.filter((position) => position >= first)
+  const trainers = honest.filter(
+    (position) => position >= first && isSiteMeasured(settings, position - first),
+  )
   // Servers can be measured at the same time, so each needs learners of its own for that.
   const testers = await Promise.all(protocol.servers.map(() => Promise.all(trainers.map(open))))
   const dimension = learners[0]?.dimension ?? 0

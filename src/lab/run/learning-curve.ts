@@ -10,6 +10,8 @@ export interface LearningCurveOptions {
   readonly swarm: Pick<ArmLearners, 'learners' | 'measure' | 'measureBackdoor' | 'hasOwnTests'>
   /** The indices of the members to measure. They are honest and never crash. */
   readonly honest: readonly number[]
+  /** Whether a member's scores count in the means. @default those of all */
+  readonly isCounted?: (position: number) => boolean
   /** Number of steps from one measurement to the next; 0 for no measurements before the last step. */
   readonly everySteps: number
   /** Number of test samples used in each measurement except the final one. */
@@ -27,6 +29,7 @@ export interface LearningCurveOptions {
 interface Visit {
   readonly models: Float32Array[]
   readonly scores: ModelScore[]
+  backdoor?: number | null
 }
 
 export class LearningCurve {
@@ -37,7 +40,9 @@ export class LearningCurve {
 
   constructor(options: LearningCurveOptions) {
     this.#options = options
-    this.#measured = new Set(options.honest.slice(0, options.members))
+    this.#measured = new Set(
+      options.honest.filter(options.isCounted ?? (() => true)).slice(0, options.members),
+    )
   }
 
   /**
@@ -55,7 +60,7 @@ export class LearningCurve {
 
   /** Measures the current models of the members with the indices `positions`, on all test samples. */
   async measureFinal(positions = this.#options.honest): Promise<FinalMeasurement> {
-    const { swarm } = this.#options
+    const { swarm, isCounted = () => true } = this.#options
     const scores: ModelScore[] = []
     const models: Float32Array[] = []
     const backdoorSuccess: (number | null)[] = []
@@ -64,7 +69,7 @@ export class LearningCurve {
       // Members with equal models and the same test samples have equal scores.
       const alike = swarm.hasOwnTests ? -1 : models.findIndex((other) => areEqual(other, model))
       scores.push(scores[alike] ?? (await swarm.measure(position)))
-      if (swarm.measureBackdoor)
+      if (swarm.measureBackdoor && isCounted(position))
         backdoorSuccess.push(backdoorSuccess[alike] ?? (await swarm.measureBackdoor(position)))
       models.push(model)
     }
@@ -73,7 +78,10 @@ export class LearningCurve {
       accuracy,
     }))
     return {
-      ...summary(scores, models),
+      ...summary(
+        scores.filter((_, i) => isCounted(positions[i] as number)),
+        models,
+      ),
       ...(swarm.hasOwnTests && { byMember }),
       ...(swarm.measureBackdoor && { backdoorSuccess }),
     }
@@ -87,10 +95,14 @@ export class LearningCurve {
     this.#visits.set(step, visit)
     const model = await learner.parameters()
     if (this.#measured.has(position)) visit.scores.push(await swarm.measure(position, samples))
+    // One member stands for all, because this measurement reads all test samples.
+    const [first] = this.#measured
+    if (position === first && swarm.measureBackdoor) visit.backdoor = await swarm.measureBackdoor(position)
     visit.models.push(model)
     if (visit.models.length < honest.length) return
     this.#visits.delete(step)
-    const point = { step, ...summary(visit.scores, visit.models) }
+    const { scores, models, ...backdoor } = visit
+    const point = { step, ...summary(scores, models), ...backdoor }
     this.points.push(point)
     this.#options.onPoint?.(point)
   }

@@ -11,6 +11,7 @@ import { isCodedError } from '../../util/coded-error.ts'
 import { excludeCrashing } from '../crashes.ts'
 import type { CurvePoint, RunOutcome, RunResult } from '../results.ts'
 import { planOfArm, type ResolvedArm, resolveArm } from '../scenario/resolve-arm.ts'
+import { isSiteMeasured } from '../scenario/same-sites.ts'
 import type { ArmSettings } from '../scenario/scenario-schema.ts'
 import { createArmLearners, readDimension } from './arm-learners.ts'
 import { linkOptions, workOptions } from './arm-network.ts'
@@ -67,7 +68,16 @@ export async function runArm(
   const { steps } = training
   const { crashes } = settings
   const steady = excludeCrashing(measured, crashes)
-  const curve = new LearningCurve({ swarm, honest: steady, steps, onStep, onPoint, ...settings.evaluation })
+  const isCounted = (position: number) => isSiteMeasured(settings, position - protocol.servers.length)
+  const curve = new LearningCurve({
+    swarm,
+    honest: steady,
+    isCounted,
+    steps,
+    onStep,
+    onPoint,
+    ...settings.evaluation,
+  })
   const charging = (position: number, learner: Learner) =>
     swarm.privacy?.charging(position, learner) ?? learner
   let counts: Partial<RunCounts> & Pick<ArmResult, 'epsilon'> = {}

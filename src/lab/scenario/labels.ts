@@ -44,7 +44,8 @@ export function formatSetting(value: unknown): string {
 /** Returns the path of every setting, such as `agreement.rule`. An arm's label lists settings in this order. */
 export function settingPaths(): string[] {
   const leaves = scenarioRows().flatMap(({ path, allowed }) => (allowed === undefined ? [] : [path]))
-  return [...new Set([...first, ...leaves])]
+  // medoid sets `evaluation.sites` in some arms to make them like the others (same-sites.ts).
+  return [...new Set([...first, ...leaves])].filter((path) => path !== 'evaluation.sites')
 }
 
 /** Returns the paths of the settings in which `arms` differ, except the paths in `hidden`. */

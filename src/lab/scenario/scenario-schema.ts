@@ -183,6 +183,10 @@ const evaluation = evaluationSchema(25)
       'The number of honest members to evaluate, counted from the first. The final evaluation covers all honest members.',
       wholeSetting(1, maxMembers).default(3),
     ),
+    sites: setting(
+      'The entries of task.datasets whose test data count in the means. Without it, those of the sites that neither attack nor crash in any arm.',
+      describeAllowed('a list of paths', z.array(z.string()).min(1).max(maxMembers)).optional(),
+    ),
   })
   .prefault({})
 

@@ -3,12 +3,14 @@
  * arm for each combination of the listed values (a sweep). Arms can also be written one by one, under `arms`. Every arm
  * runs once for each seed.
  */
+
 import type { AgreementRule } from '../../agreement/rule.ts'
 import type { Attack } from '../../attack/parse-attack.ts'
 import { firstProblem } from '../../util/settings-table.ts'
 import { scenarioError } from '../errors.ts'
 import { checkArm } from './check-arm.ts'
 import { labelArms } from './labels.ts'
+import { measureAtSameSites } from './same-sites.ts'
 import { type ArmInput, type ArmSettings, armSchema } from './scenario-schema.ts'
 import { expandCombinations, isSection, mergeSections, type Section } from './sweep.ts'
 
@@ -92,10 +94,16 @@ export function checkScenario(value: unknown): Scenario {
   const runs = parsed.reduce((sum, { seeds }) => sum + seeds.length, 0)
   if (runs > maxRuns) throw scenarioError({ code: 'SCENARIO_TOO_MANY_RUNS', runs, most: maxRuns })
   const labels = labelArms(parsed.map(({ settings }) => settings))
+  const fair = measureAtSameSites(parsed.map(({ settings }) => settings))
   return {
     name: textOf('name', name, 64),
     about: about === '' ? '' : textOf('about', about, 1000),
-    arms: parsed.map((arm, i) => ({ number: i + 1, label: labels[i] as string, ...arm })),
+    arms: parsed.map((arm, i) => ({
+      number: i + 1,
+      label: labels[i] as string,
+      ...arm,
+      settings: fair[i] as ArmSettings,
+    })),
   }
 }
 

@@ -15,6 +15,7 @@ const plainLists = new Set([
   'crashes',
   'task.datasets',
   'task.sizes',
+  'evaluation.sites',
   'data.classes',
   'data.inputs',
   'data.categories',

@@ -1,0 +1,67 @@
+/**
+ * With `task.datasets`, each site is measured on its own test data. If an attacker's site left the mean in some arms
+ * only, an attack by a site with hard data would seem to improve the model.
+ */
+import { scenarioError } from '../errors.ts'
+import { resolveArm } from './resolve-arm.ts'
+import type { ArmSettings } from './scenario-schema.ts'
+
+/** Returns the data sets of the sites that attack or crash. */
+function unsteadySites(settings: ArmSettings): string[] {
+  const { datasets } = settings.task
+  if (datasets === undefined) return []
+  const { attacks, protocol } = resolveArm(settings)
+  const positions = [...attacks.keys(), ...settings.crashes.flatMap(({ members }) => members)]
+  return positions.flatMap((position) => datasets[position - protocol.servers.length] ?? [])
+}
+
+/** Sets `evaluation.sites` where the user has not, so that all arms are measured at the sites that are steady in all. */
+export function measureAtSameSites(arms: readonly ArmSettings[]): ArmSettings[] {
+  const unsteady = arms.map(unsteadySites)
+  const lists = arms.map(({ task }, i) => task.datasets?.filter((site) => !unsteady[i]?.includes(site)))
+  for (const [i, { evaluation }] of arms.entries()) {
+    const wrong = evaluation.sites?.find((site) => !lists[i]?.includes(site))
+    if (wrong === undefined) continue
+    const allowed = 'a list of entries of task.datasets whose members neither attack nor crash'
+    throw scenarioError({
+      code: 'SCENARIO_BAD_VALUE',
+      field: 'evaluation.sites',
+      value: `"${wrong}"`,
+      allowed,
+    })
+  }
+  const sites = lists.reduce((common, list) =>
+    common && list ? common.filter((site) => list.includes(site)) : (common ?? list),
+  )
+  // Without a common site, each arm keeps its own. The reports then say so.
+  if (!sites?.length || lists.every((list) => list === undefined || list.length === sites.length))
+    return [...arms]
+  return arms.map((arm, i) => {
+    // An unchanged arm keeps its digest, and so its stored results.
+    const isUnchanged =
+      lists[i] === undefined || (lists[i].length === sites.length && arm.crashes.length === 0)
+    return isUnchanged || arm.evaluation.sites ? arm : { ...arm, evaluation: { ...arm.evaluation, sites } }
+  })
+}
+
+/** Whether the test data of the member that trains at `index` count. A server has a negative index, and always counts. */
+export function isSiteMeasured({ task, evaluation: { sites } }: ArmSettings, index: number): boolean {
+  const site = task.datasets?.[index]
+  return sites === undefined || site === undefined || sites.includes(site)
+}
+
+/** Returns the note under a table on where its figures were measured; no line if all members have the same test data. */
+export function describeSites(arms: readonly ArmSettings[]): string[] {
+  const lists = arms.flatMap((arm) => {
+    const unsteady = unsteadySites(arm)
+    const sites = arm.task.datasets?.filter((site, i) => isSiteMeasured(arm, i) && !unsteady.includes(site))
+    return sites?.toSorted().join(', ') ?? []
+  })
+  if (new Set(lists).size > 1)
+    return [
+      'warning: the arms are measured on the test data of different sites, so their figures cannot be compared',
+    ]
+  return arms.some(({ evaluation }) => evaluation.sites)
+    ? [`all arms are measured on the test data of ${lists[0]}`]
+    : []
+}
