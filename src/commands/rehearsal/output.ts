@@ -1,4 +1,5 @@
 /** The output of a rehearsal: its first line, a live table of the members, and the result. */
+import { describeCounts } from '../../attack/attack-log.ts'
 import type { DaemonStatus } from '../../daemon/status/status.ts'
 import { uncheckedLabelLines } from '../../page/label-check-text.ts'
 import { printable } from '../../util/coded-error.ts'
@@ -81,10 +82,21 @@ export function resultLines(report: RehearsalReport, samples?: string): string[]
   const unchecked = uncheckedLabelLines(
     report.peers.map(({ labelCheck }, i) => ({ name: `peer ${i + 1}`, labelCheck })),
   )
+  const attacks = report.peers.flatMap(({ attackCounts }, i) =>
+    attackCounts ? `Peer ${i + 1} ${describeCounts(attackCounts)}.` : [],
+  )
   const isPrivate = report.peers.some(({ epsilon }) => epsilon !== null)
   const outcomes = outcomeLines(new Map(report.peers.map((peer, i) => [`peer ${i + 1}`, peer])), isPrivate)
   return [
-    ...['', ...resultTable(report), '', ...unchecked, ...warnings.values(), resultSentence(report, samples)],
+    ...[
+      '',
+      ...resultTable(report),
+      '',
+      ...unchecked,
+      ...attacks,
+      ...warnings.values(),
+      resultSentence(report, samples),
+    ],
     ...(outcomes.length === 0 ? [] : ['', ...outcomes]),
   ]
 }

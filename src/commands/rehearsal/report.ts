@@ -26,6 +26,8 @@ export interface MemberReport {
   readonly dataset: string | null
   readonly honest: boolean
   readonly attack: string | null
+  /** How many updates an attacker forged and saw. Absent for an honest member. */
+  readonly attackCounts?: DaemonStatus['attackCounts']
   /** Null if the model does not predict classes, or if the script reports no accuracy. */
   readonly accuracy: number | null
   /** Null if the loss is not finite, or if the script reports none. */
@@ -80,6 +82,7 @@ export function reportMember(
       honest: attack === undefined,
       attack: ending.attack ?? null,
     },
+    ...(ending.attackCounts && { attackCounts: ending.attackCounts }),
     accuracy: evaluation?.accuracy ?? null,
     loss: evaluation?.loss ?? null,
     samples: evaluation?.samples ?? 0,

@@ -1,5 +1,6 @@
 /** The lines that `medoid up` prints at the start and at the end of a run. */
 
+import { describeCounts } from '../../attack/attack-log.ts'
 import type { DaemonReport, DaemonStatus } from '../../daemon/status/status.ts'
 import { groupOfUnit } from '../../daemon/swarm/private-swarm.ts'
 import { labelCheckText } from '../../page/label-check-text.ts'
@@ -79,6 +80,7 @@ export function conclusionLines(report: DaemonReport): string[] {
     ...(ending?.step
       ? [`ended   early by the members' vote, after ${ending.step} of ${ending.planned} steps`]
       : []),
+    ...(report.attackCounts ? [`attack  ${describeCounts(report.attackCounts)}`] : []),
     ...(privacy ? [`privacy ${privacyText(privacy)}`] : []),
     ...siteResultLines(report, 'results '),
     ...warnings.map(({ message }) => `warning ${message}`),
