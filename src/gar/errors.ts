@@ -1,5 +1,5 @@
 /** Errors of aggregation rules: for invalid inputs, and for texts that are not valid rules. */
-import { createErrorFactory, printable, type Sentences } from '../util/coded-error.ts'
+import { createErrorFactory, printable, type Sentences, withFullStop } from '../util/coded-error.ts'
 import { badParameterSentence } from '../util/parameter.ts'
 
 export type GarProblem =
@@ -83,7 +83,7 @@ export const garSentences: Sentences<GarProblem> = {
   GAR_BAD_OWN_RESULT: ({ rule, expected }) =>
     `The rule ${printable(rule, 40)} did not return a vector. Return a Float32Array of ${expected} coordinates.`,
   GAR_OWN_RULE_FAILED: ({ rule, reason }) =>
-    `The rule ${printable(rule, 40)} threw an error: ${printable(reason, 200)}. Correct its function.`,
+    `The rule ${printable(rule, 40)} threw an error: ${withFullStop(reason, 200)} Correct its function.`,
   GAR_NEEDS_ROUNDS: ({ rule }) =>
     `${printable(rule, 40)} remembers the rounds of a swarm. Use it as agreement.rule under local-steps, without a pre-aggregator.`,
   GAR_BAD_KEEP: ({ keep, n }) =>
@@ -93,7 +93,7 @@ export const garSentences: Sentences<GarProblem> = {
   GAR_FILE_UNREADABLE: ({ path, reason }) =>
     path.includes('>') && reason.startsWith('ENOENT')
       ? `Cannot load the rule ${printable(path)}: a file cannot be part of a pipeline with ">". Give only the file, and name the other stages in it, as in "export const rule = ownRule({ name, aggregate, after: 'nnm', clamp: true })".`
-      : `Cannot load the rule ${printable(path)}: ${printable(reason, 200)}. Give a .ts or .js module.`,
+      : `Cannot load the rule ${printable(path)}: ${withFullStop(reason, 200)} Give a .ts or .js module.`,
   GAR_FILE_WITHOUT_RULE: ({ path }) =>
     `${printable(path)} exports no rule. Add "export const rule = (vectors, f) => ..." to it, or "export const createRule = (state) => (view) => ...".`,
   GAR_WRONG_PLACE: ({ stage, kind }) => `${stage} ${placeProblems[kind](stage)}.`,

@@ -49,3 +49,6 @@ export async function withChildSignal<T>(
     scope.abort(noLongerNeeded)
   }
 }
+
+/** The abort reason when a scheduler announces a time limit (SIGUSR2). Unlike after Ctrl-C, nobody waits for the exit. */
+export const advanceWarning = new DOMException('This operation was aborted', 'AbortError')

@@ -1,6 +1,6 @@
 /** Detects when a command should stop: on a signal, or when its parent process exits. */
 import { isatty } from 'node:tty'
-import { advanceWarning } from '../../util/advance-warning.ts'
+import { advanceWarning } from '../../util/signal.ts'
 
 /**
  * A second stop request within this time is ignored. One Ctrl-C can arrive twice: once from the terminal, and once
