@@ -4,7 +4,6 @@
  * The log compares the messages that the attacker's protocol code wants to send with those that leave. So it needs no
  * help from the attack, and treats built-in attacks, users' functions and scripts alike.
  */
-import * as z from 'zod'
 import type { Mesh, PeerId, Step, Tag } from '../mesh/mesh.ts'
 import { wrapMesh } from '../mesh/wrap-mesh.ts'
 import type { CodedError } from '../util/coded-error.ts'
@@ -12,20 +11,18 @@ import { sha256, toHex } from '../util/digest.ts'
 import { type BytesOrFile, loadBytes } from '../util/stored-data.ts'
 import { attackError } from './errors.ts'
 
-export const attackCounts = z.object({
+export interface AttackCounts {
   /** The training rounds in which the attacker had an update to send. A closing agreement is no such round. */
-  updates: z.int(),
+  readonly updates: number
   /** The rounds in which it sent something other than its honest update. */
-  forged: z.int(),
+  readonly forged: number
   /** The rounds in which it sent nothing. */
-  withheld: z.int(),
+  readonly withheld: number
   /** The honest updates that the attack saw, summed over the rounds. */
-  honestSeen: z.int(),
+  readonly honestSeen: number
   /** The rounds in which the attack waited for honest updates, and got none. */
-  blind: z.int(),
-})
-
-export type AttackCounts = z.infer<typeof attackCounts>
+  readonly blind: number
+}
 
 interface Round {
   /** The digests of the honest payloads, and of those that left. */

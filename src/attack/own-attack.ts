@@ -1,7 +1,7 @@
 /** User-defined attacks: a function that forges vectors, or a script that controls the attackers. */
 import type { Poison } from '../data/sampling/poison.ts'
 import { isCodedError } from '../util/coded-error.ts'
-import { reasonWithLine } from '../util/user-error.ts'
+import { reasonWithLine } from '../util/module-file.ts'
 import { individualVector, searching } from './attack-row.ts'
 import { attackError } from './errors.ts'
 import { type Attack, attackOfRow } from './parse-attack.ts'

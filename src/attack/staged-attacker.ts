@@ -22,7 +22,7 @@ interface AttackedProtocol {
 
 type Layer = (mesh: Mesh, updates?: UpdateControl) => Mesh
 
-export interface Staging {
+interface Staging {
   readonly attack: Attack
   readonly protocol: AttackedProtocol
   readonly context: AttackContext & { readonly log: AttackLog }

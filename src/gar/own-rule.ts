@@ -1,6 +1,6 @@
 /** Makes rules from a user's own functions, for simulations and for programs that use the library. */
 import { isCodedError } from '../util/coded-error.ts'
-import { reasonWithLine } from '../util/user-error.ts'
+import { reasonWithLine } from '../util/module-file.ts'
 import { atLeast } from './bound.ts'
 import { clampFunction } from './clamp.ts'
 import { garError } from './errors.ts'

@@ -59,7 +59,7 @@ export interface ReadyRule {
    */
   readonly aggregate: AggregateFunction
   /** For a rule from `statefulRule`, which has no result outside a round: starts one member's copy. */
-  readonly startWithState?: (state: RuleState) => RunningRule
+  readonly startWithState?: (state: RuleState) => RunningRule<ReadyRule>
 }
 
 /** A built-in rule that remembers earlier rounds. */

@@ -1,6 +1,5 @@
 /** The interface between local steps and a rule that remembers rounds. `history` and users' factories implement it. */
 import type { ScratchSpace, Vector } from '../util/stored-data.ts'
-import type { ReadyRule } from './pipeline.ts'
 
 /** Everything that a rule carries from round to round. A daemon stores it, so it survives a restart. */
 export type RuleState = Map<string, Vector>
@@ -47,7 +46,7 @@ export interface RuleWork {
 }
 
 /** One member's rule. It adds a round to its state, and returns the rule that combines exactly these updates. */
-export type RunningRule = (view: RuleView<Vector>, work: RuleWork) => Promise<ReadyRule>
+export type RunningRule<Rule> = (view: RuleView<Vector>, work: RuleWork) => Promise<Rule>
 
 /** A rule that never changes: each round gives a new rule. So an attack can try rounds on it. */
 export interface Remembering<Next> {
@@ -67,28 +66,4 @@ export interface Remembering<Next> {
   save?(): ReadonlyMap<string, Vector>
   /** Returns the rule that remembers `state`, a result of `save`. */
   load?(state: ReadonlyMap<string, Vector>): Next
-}
-
-type AnyRule = ReadyRule & Partial<Remembering<AnyRule>>
-
-/** Other work gets a turn after this many blocks of coordinates. */
-const blocksAtOnce = 128
-
-/** Starts one member's copy of a rule, which keeps `state` up to date. */
-export function startRule(first: AnyRule, state: RuleState): RunningRule {
-  if (first.startWithState !== undefined) return first.startWithState(state)
-  let rule = state.size > 0 && first.load ? first.load(new Map(state)) : first
-  return async ({ members, updates, f }, { scratch, pause }) => {
-    const work = rule.withRound?.(new Map(members.map((peer, i) => [peer, updates[i] as Vector])), f, scratch)
-    if (work === undefined) return rule
-    let next = work.next()
-    for (let blocks = 1; !next.done; blocks++) {
-      if (blocks % blocksAtOnce === 0) await pause()
-      next = work.next()
-    }
-    rule = next.value
-    state.clear()
-    for (const [name, vector] of rule.save?.() ?? []) state.set(name, vector)
-    return rule
-  }
 }

@@ -8,7 +8,7 @@
 
 import { appendFile, open, readFile } from 'node:fs/promises'
 import * as z from 'zod'
-import { type AttackCounts, attackCounts } from '../attack/attack-log.ts'
+import type { AttackCounts } from '../attack/attack-log.ts'
 import { writeFileAtomic } from '../util/write-file.ts'
 import { scenarioError } from './errors.ts'
 import type { MeasuredContraction, WorkCounts } from './run-measurements.ts'
@@ -175,7 +175,18 @@ const fields = z.strictObject({
   traceHash: z.string().nullable(),
   epsilon: z.number().exactOptional(),
   attackers: z
-    .array(attackCounts.extend({ member: z.int(), attack: z.string(), warnings: z.array(z.string()) }))
+    .array(
+      z.strictObject({
+        updates: z.int(),
+        forged: z.int(),
+        withheld: z.int(),
+        honestSeen: z.int(),
+        blind: z.int(),
+        member: z.int(),
+        attack: z.string(),
+        warnings: z.array(z.string()),
+      }),
+    )
     .exactOptional(),
 }) satisfies z.ZodType<RunResult>
 

@@ -14,8 +14,7 @@ import { garError } from '../gar/errors.ts'
 import { ownRule, type VectorFunction } from '../gar/own-rule.ts'
 import type { ReadyRule } from '../gar/pipeline.ts'
 import { type RuleFactory, statefulRule } from '../gar/stateful-rule.ts'
-import { importModule, isModulePath } from '../util/module-file.ts'
-import { reasonWithLine } from '../util/user-error.ts'
+import { importModule, isModulePath, reasonWithLine } from '../util/module-file.ts'
 
 export interface ScriptFile {
   /** The attack that the script defines. Its name is the name of the file without the extension. */

@@ -1,8 +1,9 @@
 /** Finds and loads module files: modules that users wrote, and the entry points of threads and child processes. */
 import { type ChildProcess, type ForkOptions, fork } from 'node:child_process'
 import { readFileSync } from 'node:fs'
-import { extname, resolve } from 'node:path'
-import { pathToFileURL } from 'node:url'
+import { basename, extname, resolve, sep } from 'node:path'
+import { fileURLToPath, pathToFileURL } from 'node:url'
+import { reasonOf } from './coded-error.ts'
 
 const extensions = new Set(['.ts', '.mts', '.js', '.mjs'])
 
@@ -17,6 +18,28 @@ export function isModulePath(path: string): boolean {
  */
 export function importModule(path: string): Promise<Readonly<Record<string, unknown>>> {
   return import(pathToFileURL(resolve(path)).href)
+}
+
+/** `src/` or `dist/`. */
+const ownCode = fileURLToPath(new URL('..', import.meta.url))
+
+/** Matches `at f (FILE:3:7)` and `at FILE:3:7`, and the line `FILE:3` that Node.js puts before a syntax error. */
+const place = /(?:^|^\s+at (?:async )?|^\s+at .*? \()(file:\/\/\/\S+?|\/.+?):(\d+)(?::\d+)?\)?$/gm
+
+/** Messages cut long reasons, which must not remove the line. */
+const maxReasonLength = 140
+
+/** Returns the error's message with the user's line that threw it, if the error names one: `no data (rule.ts:12)`. */
+export function reasonWithLine(error: unknown): string {
+  const reason = reasonOf(error)
+  const stack = error instanceof Error ? (error.stack ?? '') : ''
+  for (const [, location = '', line] of stack.matchAll(place)) {
+    const file = location.startsWith('file:') ? fileURLToPath(location) : location
+    if (file.startsWith(ownCode) || file.includes(`${sep}node_modules${sep}`)) continue
+    const brief = reason.length > maxReasonLength ? `${reason.slice(0, maxReasonLength)}...` : reason
+    return `${brief} (${basename(file)}:${line})`
+  }
+  return reason
 }
 
 /**

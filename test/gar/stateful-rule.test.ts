@@ -6,7 +6,8 @@ import { test } from 'node:test'
 import { attackedRule } from '../../src/attack/vector-attack.ts'
 import { readRuleState, ruleStatePath, writeRuleState } from '../../src/daemon/state/rule-state-file.ts'
 import { parseRule } from '../../src/gar/pipeline.ts'
-import { type RuleState, type RuleView, type RunningRule, startRule } from '../../src/gar/rule-state.ts'
+import type { RuleState, RuleView } from '../../src/gar/rule-state.ts'
+import { startRule } from '../../src/gar/start-rule.ts'
 import { type RuleFactory, statefulRule } from '../../src/gar/stateful-rule.ts'
 import { runArm } from '../../src/lab/run/run-arm.ts'
 import { defineScenario, type ScenarioInput } from '../../src/lab/scenario/scenario.ts'
@@ -121,7 +122,7 @@ test("an attacker's trials leave its copy of the state as it is", () => {
 test('history continues from its file, but not from that of another run or rule', async (t) => {
   const data = await mkdtemp(join(tmpdir(), 'medoid-rule-'))
   t.after(() => rm(data, { recursive: true }))
-  const play = async (rule: RunningRule, round: number) => {
+  const play = async (rule: ReturnType<typeof startRule>, round: number) => {
     const updates = gradients(4, readLength + 3, round)
     // Only the first round shows that this member opposes the others.
     if (round === 1) updates[0]?.fill(-1)

@@ -4,7 +4,6 @@
  */
 
 import * as z from 'zod'
-import { attackCounts } from '../../attack/attack-log.ts'
 import { missCauses } from '../../util/format.ts'
 import type { KeptRound } from '../state/best-round.ts'
 
@@ -138,8 +137,10 @@ const currentStatus = z.object({
   outsideProof: z.boolean(),
   /** The attack that this peer runs. Absent for an honest peer. */
   attack: z.string().optional(),
-  /** What the attack has done in this process. */
-  attackCounts: attackCounts.optional(),
+  /** What the attack has done in this process. attack/attack-log.ts explains the counts. */
+  attackCounts: z
+    .object({ updates: z.int(), forged: z.int(), withheld: z.int(), honestSeen: z.int(), blind: z.int() })
+    .optional(),
   /** What this member has spent. Absent if the swarm is not private. */
   privacy: privacy.optional(),
   /** The engine that computes the gradients. */

@@ -1,6 +1,7 @@
 import { firstCoordinates } from '../../agreement/combine-buffers.ts'
 import type { AgreementRule } from '../../agreement/rule.ts'
-import { type RuleState, type RuleView, type RunningRule, startRule } from '../../gar/rule-state.ts'
+import type { RuleState, RuleView, RunningRule } from '../../gar/rule-state.ts'
+import { startRule } from '../../gar/start-rule.ts'
 import { flatLayout } from '../../gar/stateful-rule.ts'
 import type { Mesh, PeerId, Step } from '../../mesh/mesh.ts'
 import type { Learner } from '../../model/learner.ts'
@@ -24,7 +25,7 @@ const lossSamples = 256
 export class RuleMemory {
   readonly #mesh: Mesh
   readonly #options: RunOptions
-  readonly #rule: RunningRule
+  readonly #rule: RunningRule<AgreementRule>
 
   constructor(mesh: Mesh, options: RunOptions) {
     const state: RuleState = options.ruleContext?.state ?? new Map()
