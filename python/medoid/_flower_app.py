@@ -174,7 +174,7 @@ class LocalGrid(Grid):
     def save_state(self) -> None:
         """Keeps `context.state` for a script that starts again."""
         if self._state is not None:
-            new = self._state.with_suffix(".new")
+            new = self._state.with_name("medoid-flower-state.tmp")
             with new.open("wb") as file:
                 file.write(serde.recorddict_to_proto(self.context.state).SerializeToString())
                 file.flush()

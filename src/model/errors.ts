@@ -24,7 +24,31 @@ export type ModelProblem =
   | { readonly code: 'MODEL_TRAINER_LEFT'; readonly isAlone?: boolean }
   | { readonly code: 'MODEL_TRAINER_NO_SOCKET' }
   | { readonly code: 'MODEL_TRAINER_UNGUARDED' }
-  | { readonly code: 'MODEL_TRAINER_OVERWROTE'; readonly files: readonly string[]; readonly copies: string }
+  | {
+      readonly code: 'MODEL_TRAINER_OVERWROTE'
+      readonly files: readonly string[]
+      readonly copies: string
+      readonly isPrivate?: boolean
+    }
+  | {
+      readonly code: 'MODEL_TRAINER_FILES_RESTORED'
+      readonly files: readonly string[]
+      readonly aside: string
+      readonly isPrivate: boolean
+    }
+  | { readonly code: 'MODEL_TRAINER_FILES_NOT_PRIVATE'; readonly files: readonly string[] }
+  | {
+      readonly code: 'MODEL_TRAINER_UNPROTECTED'
+      readonly reason: string
+      readonly remedy: string
+      readonly isSkipped: boolean
+    }
+  | {
+      readonly code: 'MODEL_TRAINER_OTHER_SAMPLES'
+      readonly of: 'training' | 'test'
+      readonly inSwarm: number
+      readonly alone: number
+    }
   | { readonly code: 'MODEL_TRAINER_LOST_ROUND'; readonly round: number }
   | { readonly code: 'MODEL_TRAINER_REPLACED'; readonly text: string }
   | { readonly code: 'MODEL_TRAINER_IGNORES_MODEL'; readonly round: number }
@@ -131,7 +155,17 @@ export const modelSentences: Sentences<ModelProblem> = {
   MODEL_TRAINER_NO_SOCKET: () =>
     'The trainer began to train alone, because its environment lacks MEDOID_SOCKET. A wrapper such as docker, ssh or env -i must pass on all MEDOID_* variables, and share the temporary folder and /dev/shm. Or start medoid itself within that wrapper.',
   MODEL_TRAINER_OVERWROTE: (p) =>
-    `These files changed while the trainer ran outside the swarm, so they may not hold the swarm's results: ${listOf(p.files)}. Their earlier versions, the oldest first, are in ${p.copies}. Let the script save by relative paths within "with medoid.join(model) as swarm", in medoid.state_directory, or only if medoid.phase is "swarm". Rehearse in another folder.`,
+    `These files changed while the trainer ran outside the swarm, so they may not hold the swarm's results: ${listOf(p.files)}. ${p.isPrivate ? 'They are NOT private, because that run adds no noise. ' : ''}Their earlier versions, the oldest first, are in ${p.copies}. Let the script save by relative paths within "with medoid.join(model) as swarm", in medoid.state_directory, or only if medoid.phase is "swarm". Rehearse in another folder.`,
+  MODEL_TRAINER_FILES_RESTORED: (p) =>
+    `These files changed while the trainer ran outside the swarm, and medoid has put them back: ${listOf(p.files)}. The changed versions are in ${p.aside}${p.isPrivate ? ', and are NOT private, because that run adds no noise' : ''}. If you made a change yourself, take it from there. Let the script save only if medoid.phase is "swarm".`,
+  MODEL_TRAINER_FILES_NOT_PRIVATE: (p) =>
+    `These files appeared or grew while the trainer ran alone, without noise: ${listOf(p.files)}. If the script wrote them, they are NOT private. Keep them as secret as the data.`,
+  MODEL_TRAINER_UNPROTECTED: (p) =>
+    p.isSkipped
+      ? `medoid does not start the trainer again, because ${p.reason}. ${p.remedy}. Then repeat the command; for a verdict and an own model, add --baseline.`
+      : `medoid starts the trainer again, although ${p.reason}. ${p.remedy}. --no-baseline skips training alone.`,
+  MODEL_TRAINER_OTHER_SAMPLES: (p) =>
+    `The trainer had ${p.inSwarm} ${p.of} samples in the swarm and ${p.alone} alone, so no verdict on the two models is valid. Let it read the same data in every phase, and repeat the command with --baseline.`,
   MODEL_TRAINER_UNGUARDED: () =>
     'The trainer left its loop early and ran on, so a run alone could overwrite the files that it saves. It runs alone only with --baseline. Put the loop into `with medoid.join(model) as swarm:`, and save after that block.',
   MODEL_TRAINER_NO_FINAL_MODEL: (p) =>

@@ -126,13 +126,14 @@ pathlib.Path("final").write_text(medoid.phase)
 
 def test_no_run_outside_the_swarm_loses_a_file_of_the_script(tmp_path):
     code, output = up_alone(tmp_path, SAVES)
-    assert code == 0 and (tmp_path / "state/own.safetensors").exists() and "TRAINER_OVERWROTE" in output, output
+    assert code == 0 and (tmp_path / "state/own.safetensors").exists() and "FILES_RESTORED" in output, output
     listen = "--listen=/ip4/127.0.0.1/tcp/0"
     done = medoid(tmp_path, "doctor", "--data=state", listen, f"--trainer='{sys.executable}' train.py")
-    assert "TRAINER_OVERWROTE" in done.stdout, done
+    assert "FILES_RESTORED" in done.stdout, done
     done = medoid(tmp_path, "doctor", "--swarm=swarm.yaml", "--data=state", listen)
     assert done.returncode == 0 and "Not tried" in done.stdout, done
-    assert {copy.read_text() for copy in tmp_path.glob("state/overwritten-*/absolute")} == {"swarm", "own"}
+    assert {copy.read_text() for copy in tmp_path.glob("state/medoid-second-run-*/absolute")} == {"own", "doctor"}
+    assert (tmp_path / "absolute").read_text() == "swarm"
     assert (tmp_path / "final").read_text() == (tmp_path / "in-loop").read_text() == "swarm"
 
 
@@ -156,4 +157,4 @@ finally:
 def test_a_script_that_saves_after_leaving_its_run_alone_saves_the_swarms_model_again(tmp_path, escape):
     code, output = up_alone(tmp_path, ESCAPES.replace("ESCAPE", escape))
     assert code == 0 and "no verdict" in output and (tmp_path / "final").read_text() == "[4.0]", output
-    assert not list(tmp_path.glob("state/overwritten-*"))
+    assert not list(tmp_path.glob("state/medoid-second-run-*"))

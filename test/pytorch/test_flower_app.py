@@ -261,7 +261,7 @@ def save(round, arrays):
 
 def step(arrays, context):
     seen.append([Path(name).read_text() for name in ("../data", "large", "out/head", "state/identity.key")])
-    seen.append([Path(name).is_symlink() for name in ("large", "state")])
+    seen.append([Path(name).is_symlink() for name in ("large", "state/identity.key")])
     for path in ("out/head", "linked/head", "new", Path(__file__).parent / "beside"):
         Path(path).write_text("alone")
     return arrays
@@ -283,10 +283,9 @@ def test_a_run_outside_the_swarm_leaves_the_files_of_an_app_alone(daemon, run, t
     monkeypatch.chdir(site / "app")
     monkeypatch.setenv("PWD", str(site / "app"))
     monkeypatch.setenv("MEDOID_PHASE", phase)
-    monkeypatch.setattr("medoid._working_copy._MAX_BYTES", 10_000)
     daemon(request(1), "evaluate", "end")
     app = run(SAVING % final.format(site), folder=Path())
-    assert app.seen[1:] == [["swarm", files["app/large"], "swarm", "swarm"], [True, True]]
+    assert app.seen[1:] == [["swarm", files["app/large"], "swarm", "swarm"], [False, True]]
     assert {name: (site / name).read_text() for name in files} == files
     assert Path("final").read_text() == ("swarm" if phase == "doctor" else "alone")
     assert not (site / "app/new").exists() and not (site / "app/line/beside").exists()

@@ -67,6 +67,7 @@ export const table: readonly Row[] = [
     'test/commands/shared/stop-requests.test.ts': 4,
     'test/commands/shared/terminal.test.ts': 15,
     'test/commands/swarm/{check,choose-state-directory,private,remembered-flags,run-state}.test.ts': 4,
+    'test/commands/verdict/script-files.test.ts': 4,
     'test/daemon/{damaged-state,names,record,return}.test.ts': 15,
     'test/daemon/roster-changes.test.ts': 40,
     'test/daemon/membership/{dishonest-founder,moved-members}.test.ts': 4,
@@ -136,7 +137,7 @@ export const table: readonly Row[] = [
     'test/{model,package,page,peer,privacy,protocols,record,releases,sim,util}/**/*.test.ts': 1,
   }),
 
-  row('rest', 'pytorch', pytest, { 'test/pytorch/test_{daemons,endings,first_model,keras,record}.py': 70 }),
+  row('rest', 'pytorch', pytest, { 'test/pytorch/test_{daemons,endings,first_model,keras,record,second_run}.py': 70 }),
   row('rest', 'pytorch', pytest, { 'test/pytorch/test_*.py': 15 }),
   row('rest', 'pytorch', '"$PYTHON" "$@"', { 'test/model/pytorch_round_trip.py': 15 }),
   row('rest', 'pytorch', 'test/pytorch/device/run --imitate', { 'test/pytorch/device/test_*.py': 70 }),

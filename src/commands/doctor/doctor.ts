@@ -117,13 +117,18 @@ export async function doctor(words: DoctorFlags, { print, signal }: DoctorContex
       found &&
       (await examine('start', () => findDirectory({ ...flags, ...(dataset && { dataset }) }, signal)))
     const data = chosen ?? flags.data ?? founderDirectory
-    const warn = (text: string) => report({ check: 'trainer', verdict: 'warning', text })
-    await using _copies =
-      trainer === undefined
-        ? undefined
-        : await examine('start', () => keepScriptFiles(process.cwd(), data, warn))
+    const protection = await examine('trainer', async (say) => {
+      if (trainer === undefined) return { kept: undefined }
+      const kept = await keepScriptFiles(
+        { folder: process.cwd(), data, datasets: [dataset] },
+        { settings: found?.settings ?? {}, run: 'trial', warn: ({ message }) => say('warning', message) },
+      )
+      return { kept }
+    })
+    await using _kept = protection?.kept
     // A script's model decides what the other checks need. They explain a refusal best, so they report first.
-    const starting = chosen === undefined ? undefined : tryStart(typed, chosen, signal)
+    const starting =
+      chosen === undefined || protection === undefined ? undefined : tryStart(typed, chosen, signal)
     const started = await starting?.catch(() => undefined)
     const fitted = found && isFounder && trainer === undefined ? await withKindOfData(found, dataset) : found
     const swarm =

@@ -18,6 +18,7 @@ import { commandError } from '../shared/errors.ts'
 import { checkOutputFile, writeOutputFile } from '../shared/output-file.ts'
 import { watchRun } from '../shared/page.ts'
 import type { Screen } from '../shared/terminal.ts'
+import type { Warn } from '../verdict/file-backup.ts'
 import { canTrainAlone, type Outcome } from '../verdict/outcome.ts'
 import { ownPath } from '../verdict/own-model.ts'
 import { keepScriptFiles } from '../verdict/script-files.ts'
@@ -84,8 +85,12 @@ export async function runRehearsal(
   await checkOutputFile(rehearsal.report)
   const { path: root, remove } = await makeTemporaryDirectory(`medoid-${kind}-`)
   try {
-    const warn = (text: string) => screen.print(`warning: ${text}`)
-    await using _copies = trainer === undefined ? undefined : await keepScriptFiles(process.cwd(), root, warn)
+    const warn: Warn = ({ message }) => screen.print(`warning: ${message}`)
+    const protection = { settings: swarm.settings, run: 'rehearsal', warn } as const
+    await using _kept =
+      trainer === undefined
+        ? undefined
+        : await keepScriptFiles({ folder: process.cwd(), data: root }, protection)
     const members = await createMembers(root, rehearsal)
     const { model, training, agreement } = swarm.settings
     const rules = `${swarm.plan.rule.text} on gradients and ${agreement.modelRule} on models`
@@ -115,7 +120,7 @@ export async function runRehearsal(
     return report
   } finally {
     // A warning has pointed the user to these copies.
-    const hasCopies = globSync('*/overwritten-*', { cwd: root }).length > 0
+    const hasCopies = globSync('*/{overwritten,medoid-second-run,medoid-backup}-*', { cwd: root }).length > 0
     if (rehearsal.keep || hasCopies) screen.print(`kept: ${root}`)
     else await remove()
   }

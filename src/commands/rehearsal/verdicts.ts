@@ -1,13 +1,18 @@
 /** Compares each member of a rehearsal with itself alone, and gives it a model of its own. */
 import { availableParallelism } from 'node:os'
 import { reasonOf } from '../../util/coded-error.ts'
+import type { Warn } from '../verdict/file-backup.ts'
 import { canTrainAlone, findOutcome, type Outcome, type OutcomeOptions } from '../verdict/outcome.ts'
+import type { LoneScriptOptions } from '../verdict/script-baseline.ts'
+import type { KeptFiles } from '../verdict/script-files.ts'
+import { withResultsProtected } from '../verdict/second-run.ts'
 import { shareGpus } from './gpu-sharing.ts'
 import { sharedEnvironment } from './member-process.ts'
 import type { RehearsalMember } from './members.ts'
 import type { FinalStatus } from './report.ts'
 
-export interface VerdictsOptions extends OutcomeOptions {
+export interface VerdictsOptions extends Omit<OutcomeOptions, 'script'> {
+  readonly script: Pick<LoneScriptOptions, 'command' | 'timeoutMs'> | undefined
   readonly print: (line: string) => void
 }
 
@@ -31,7 +36,7 @@ export async function findVerdicts(
   const outcomes = new Map<RehearsalMember, Outcome>()
   const threads = Math.max(1, Math.floor(availableParallelism() / waiting.length))
   const gpuVariablesOf = shareGpus(members.length)
-  const work = async () => {
+  const work = async (kept?: KeptFiles) => {
     for (let next = waiting.shift(); next !== undefined && !options.signal.aborted; next = waiting.shift()) {
       const { member, ending } = next
       const identity = { member: member.number, name: member.name }
@@ -40,7 +45,8 @@ export async function findVerdicts(
         const own = script && {
           ...script,
           identity,
-          onWarning,
+          kept,
+          onWarning: ({ message }: Error) => onWarning(message),
           environment: { ...(await sharedEnvironment(threads)), ...gpuVariablesOf(member.number) },
         }
         outcomes.set(member, await findOutcome(member, ending, { ...options, threads, script: own }))
@@ -49,6 +55,18 @@ export async function findVerdicts(
       }
     }
   }
-  await Promise.all(Array.from({ length: availableParallelism() }, work))
+  const workAll = (kept?: KeptFiles) =>
+    Promise.all(Array.from({ length: availableParallelism() }, () => work(kept)))
+  const [founder] = members
+  if (script === undefined || founder === undefined || waiting.length === 0) await workAll()
+  else {
+    // All scripts share the working directory, and the founder's has started first. So one backup serves all.
+    const warn: Warn = ({ message }) => print(`warning: ${message}`)
+    await withResultsProtected(
+      { folder: process.cwd(), data: founder.data, datasets: members.map(({ dataset }) => dataset) },
+      { mayDropNoise: true, say: print, warn, signal: options.signal },
+      workAll,
+    ).catch((error) => print(`warning: ${reasonOf(error)}`))
+  }
   return outcomes
 }

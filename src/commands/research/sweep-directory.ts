@@ -1,6 +1,7 @@
 /** The directory of `medoid simulate --out`: the journal of results, tables, pictures, run times, and a lock. */
 
-import { appendFile, mkdir, rm } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
+import { appendFile, mkdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { drawSweep, pictureNames } from '../../lab/report/pictures.ts'
@@ -28,8 +29,14 @@ export const journalPath = (directory: string) => join(directory, 'runs.jsonl')
  */
 const timesPath = (directory: string) => join(directory, 'times.csv')
 
+/** In a directory without a journal, files with the names of the results are the user's. They get other names. */
 export async function makeSweepDirectory(directory: string): Promise<void> {
   await mkdir(directory, { recursive: true })
+  if (existsSync(journalPath(directory))) return
+  const pictures = pictureNames.map((name) => `${name}.svg`)
+  for (const name of ['summary.csv', 'curves.csv', 'times.csv', 'comparison.md', ...pictures])
+    if (existsSync(join(directory, name)))
+      await rename(join(directory, name), join(directory, `medoid-kept-${Date.now()}-${name}`))
 }
 
 async function appendDuration(directory: string, { digest, arm, seed }: Run, seconds: number): Promise<void> {

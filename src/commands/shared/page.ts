@@ -4,6 +4,7 @@ import { existsSync, readdirSync, statSync } from 'node:fs'
 import { mkdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as z from 'zod'
+import { keepForeignJson } from '../../daemon/state/foreign-files.ts'
 import { checkStateFormat } from '../../daemon/state/format.ts'
 import type { PageServer } from '../../page/page-server.ts'
 import { RunRecord } from '../../page/run-record.ts'
@@ -64,6 +65,7 @@ export async function watchRun(
       const { servePage } = await loadServer()
       server = await servePage({ watcher, before: await readAddress(addressPath(directory)) })
       const { port, token } = server
+      keepForeignJson(addressPath(directory), addressSchema)
       await writeFileAtomic(addressPath(directory), JSON.stringify({ port, token }), { mode: 0o600 })
     }
   } catch (error) {

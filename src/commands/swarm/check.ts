@@ -17,6 +17,7 @@ import { locateLedger } from '../../privacy/open-ledger.ts'
 import type { Protocol } from '../../protocols/protocol.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { alignColumns } from '../shared/terminal.ts'
+import type { Warn } from '../verdict/file-backup.ts'
 import {
   budgetLine,
   countParameters,
@@ -58,7 +59,8 @@ export async function check(
   const swarm = stored === undefined ? await readSwarmFile(file) : parseSwarmDescription(stored)
   checkPrivateSwarm(swarm)
   const { model, seed, training, privacy } = swarm.settings
-  const forecast = privacy && forecastPrivacy(swarm, await findSizes(swarm, flags, signal))
+  const warn: Warn = ({ message }) => process.stderr.write(`warning    ${message}\n`)
+  const forecast = privacy && forecastPrivacy(swarm, await findSizes(swarm, flags, signal, warn))
   const isFile = stored === undefined && typeof model === 'string' && isModelFile(model)
   const warnings = isFile ? warningsOfFile(await openModel(model, { seed }), training) : []
   const ledger =
@@ -99,11 +101,12 @@ async function findSizes(
   swarm: ResolvedSwarm,
   { trainer: command, dataset, records }: CheckFlags,
   signal: AbortSignal | undefined,
+  warn: Warn,
 ): Promise<KnownSizes> {
   const sizes =
     command === undefined
       ? { parameters: await countParameters(swarm), records: shareOfMnist(swarm) }
-      : await askScriptSizes(swarm, { command, dataset, signal })
+      : await askScriptSizes(swarm, { command, dataset, signal, warn })
   return { ...sizes, records: records || sizes.records }
 }
 

@@ -3,13 +3,17 @@ import { checkPrivateMember } from '../../daemon/start/privacy-choices.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import { startTrainer } from '../../model/trainer/trainer.ts'
 import { silentLog } from '../../util/log.ts'
+import { founderDirectory } from '../shared/choices.ts'
 import { scriptFacts, withTemporaryScript } from '../shared/script-facts.ts'
+import type { Warn } from '../verdict/file-backup.ts'
+import { keepScriptFiles } from '../verdict/script-files.ts'
 import type { KnownSizes } from './privacy-forecast.ts'
 
 export interface ScriptToAsk {
   readonly command: string
   readonly dataset: string | undefined
   readonly signal: AbortSignal | undefined
+  readonly warn: Warn
 }
 
 /**
@@ -17,11 +21,13 @@ export interface ScriptToAsk {
  *
  * @throws MODEL_TRAINER_*, PRIVACY_UNSUPPORTED
  */
-export function askScriptSizes(
+export async function askScriptSizes(
   swarm: ResolvedSwarm,
-  { command, dataset, signal }: ScriptToAsk,
+  { command, dataset, signal, warn }: ScriptToAsk,
 ): Promise<KnownSizes> {
-  return withTemporaryScript(
+  const places = { folder: process.cwd(), data: founderDirectory, datasets: [dataset] }
+  await using _kept = await keepScriptFiles(places, { settings: swarm.settings, run: 'trial', warn })
+  return await withTemporaryScript(
     scriptFacts(swarm, { member: 1, name: 'check', dataset }, 'check'),
     (run) => startTrainer({ command, run, log: silentLog, signal }),
     (trainer) => {

@@ -5,7 +5,11 @@ import { ownName } from '../../daemon/membership/member-names.ts'
 import { memberNumber } from '../../daemon/membership/member-number.ts'
 import type { DaemonOptions } from '../../daemon/start/options.ts'
 import { openKey } from '../../daemon/state/key.ts'
-import { readMembership, type StoredMembership } from '../../daemon/state/state-directory.ts'
+import {
+  readMembership,
+  type StoredMembership,
+  writingDirectory,
+} from '../../daemon/state/state-directory.ts'
 import { storedTables } from '../../daemon/swarm/choose-tables.ts'
 import { oldestAdmitted } from '../../daemon/swarm/features.ts'
 import { type ResolvedSwarm, resolveSwarm } from '../../daemon/swarm/resolve-swarm.ts'
@@ -13,6 +17,7 @@ import { formatSwarmDescription, parseSwarmDescription } from '../../daemon/swar
 import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
 import { turnTf32Off } from '../../model/engines/cuda/tf32.ts'
 import { startTrainer, type Trainer, type TrainerOptions } from '../../model/trainer/trainer.ts'
+import type { CodedError } from '../../util/coded-error.ts'
 import { commandError } from '../shared/errors.ts'
 import {
   type ScriptSwarm,
@@ -21,6 +26,8 @@ import {
   storedSwarms,
   withTemporaryScript,
 } from '../shared/script-facts.ts'
+import { settleAbandonedBackups } from '../verdict/file-backup.ts'
+import { noteFirstStart } from '../verdict/script-notes.ts'
 import { type ChoiceOptions, chooseStateDirectory, readFoundedRuns } from './choose-state-directory.ts'
 import { awaitsScript, type FoundingModel, foundingModel } from './founding-model.ts'
 
@@ -31,6 +38,8 @@ export interface TrainerFlags extends Pick<TrainerOptions, 'command' | 'timeoutM
   readonly name?: string | undefined
   /** @default swarm */
   readonly phase?: 'doctor' | undefined
+  /** Gets the warnings about the script's files. @default the log */
+  readonly onWarning?: (problem: CodedError) => void
   /** Called with each script that has started. The caller must end the last one. */
   readonly onStart: (trainer: Trainer) => void
 }
@@ -162,7 +171,7 @@ interface KnownRun extends ScriptSwarm {
 }
 
 async function start(
-  { data, dataset, name, phase, onStart, ...options }: TrainerFlags,
+  { data, dataset, name, phase, onStart, onWarning, ...options }: TrainerFlags,
   swarm: KnownRun,
 ): Promise<Trainer> {
   const { settings, isPlain, membership } = swarm
@@ -176,6 +185,9 @@ async function start(
       : memberNumber(membership, peer))
   const own = { member, name: (await ownName(data, settings, peer, name)) ?? peer, dataset }
   const run = { ...scriptFacts(swarm, own, phase ?? 'swarm'), state: resolve(data) }
+  await writingDirectory(data, () => noteFirstStart(data))
+  // The script must not resume from a file that a killed second run has left.
+  await settleAbandonedBackups(data, onWarning ?? (({ message }) => options.log.warn(message)))
   const trainer = await startTrainer({ ...options, isPlain, run, swarms: () => storedSwarms(data) })
   onStart(trainer)
   return trainer

@@ -51,6 +51,8 @@ export class PeerWatch implements AsyncDisposable {
   #outcome: Outcome | undefined
   #reportPath: string | undefined
   #isUnfinished = true
+  /** The warnings of this command, which the daemon does not know. */
+  readonly warnings: Problem[] = []
 
   constructor(output: PeerOutput, screen: Screen) {
     this.#output = output
@@ -91,7 +93,7 @@ export class PeerWatch implements AsyncDisposable {
     // The daemon stores its findings itself, and may have withdrawn one.
     const earlier = (this.#earlier?.status?.warnings ?? []).filter((one) => !one.about && isAboutRounds(one))
     const renewed = new Set(own.filter(isAboutRounds).map(({ code }) => code))
-    const warnings = [...earlier.filter(({ code }) => !renewed.has(code)), ...own]
+    const warnings = [...earlier.filter(({ code }) => !renewed.has(code)), ...own, ...this.warnings]
     // A script that has not trained in this start has no figures of training.
     const { evaluation } = this.#earlier?.status ?? {}
     const isBlank =
@@ -116,6 +118,12 @@ export class PeerWatch implements AsyncDisposable {
 
   set outcome(outcome: Outcome) {
     if (outcome.verdict ?? outcome.ownModel) this.#outcome = outcome
+  }
+
+  /** Logs a warning, and keeps it for the report and for `medoid status`. */
+  readonly warn = (problem: Problem): void => {
+    this.#output.log.warn(problem.message)
+    this.warnings.push(problemOf(problem))
   }
 
   readonly addMeasurement = (evaluation: StepEvaluation): void =>
@@ -161,7 +169,9 @@ const problemOf = ({ code, message }: Problem): Problem => ({ code, message: wit
 /** A restart takes no round again, so these warnings stay true. It does repeat the script's end. */
 function isAboutRounds({ code, message }: Problem): boolean {
   if (code === 'MODEL_TRAINER_REPLACED') return !message.includes('after the last round')
-  return /^(?:DAEMON_|PEER_|MODEL_TRAINER_(?:IGNORES_MODEL|LOST_ROUND|UNCHANGED)$)/.test(code)
+  return /^(?:DAEMON_|PEER_|MODEL_TRAINER_(?:IGNORES_MODEL|LOST_ROUND|UNCHANGED|OVERWROTE|FILES_\w+)$)/.test(
+    code,
+  )
 }
 
 /** Returns the options that the printed command for other peers needs. */

@@ -7,6 +7,7 @@ import { daemonError } from '../../daemon/errors.ts'
 import type { AttackChoice } from '../../daemon/learner/attacker.ts'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import type { DaemonOptions } from '../../daemon/start/options.ts'
+import { keptForeignFiles } from '../../daemon/state/foreign-files.ts'
 import { type RunState, readRunState } from '../../daemon/state/run-state.ts'
 import { makeStateDirectory } from '../../daemon/state/state-directory.ts'
 import { hasUncalibratedModel } from '../../daemon/state/stored-model.ts'
@@ -26,8 +27,10 @@ import { readOwnRule } from '../shared/own-rule-file.ts'
 import { conclusionLines } from '../shared/peer-lines.ts'
 import { openPeerOutput, type PeerOutput } from '../shared/peer-output.ts'
 import { LossyOutput, type LossyStream, Screen } from '../shared/terminal.ts'
+import { type FolderUse, useFolder } from '../verdict/folder-users.ts'
 import { notPrivate, outcomeLines } from '../verdict/outcome.ts'
 import { findOwnVerdict } from '../verdict/own-verdict.ts'
+import { noteSamples } from '../verdict/script-notes.ts'
 import { chooseStateDirectory, rejectDatasetAsStateDirectory } from './choose-state-directory.ts'
 import { type ContinueFlags, readNextOrigin, withRunToContinue } from './continue-run.ts'
 import { type NetworkFlags, readNetwork } from './network-options.ts'
@@ -107,6 +110,8 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
   const output = openPeerOutput(typed, screen, stderr)
   const { log } = output
   await using watch = new PeerWatch(output, screen)
+  const runsScript = typed.trainer !== undefined && phase === undefined
+  await using folderUse = runsScript ? await useFolder(process.cwd(), 'swarm') : undefined
   let trainer: Trainer | undefined
   try {
     const data = await findDirectory(origin, { flags: typed, output, signal })
@@ -119,7 +124,10 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
     const { trainer: command, dataset, name } = flags
     const onStart = (started: Trainer) => (trainer = started)
     const script = { timeoutMs: timeoutOf(flags), log, signal, data, dataset, name, phase, onStart }
-    const run = command === undefined ? { origin } : await prepareScript(origin, { ...script, command })
+    const run =
+      command === undefined
+        ? { origin }
+        : await prepareScript(origin, { ...script, command, onWarning: watch.warn })
     // The report's folder may be the state directory, or one that a founder's script creates.
     await checkOutputFile(flags.report)
     return await daemon({
@@ -129,7 +137,8 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
         rememberFlags(data, status().swarm.id, flags, log)
         watch.start(state, flags, status)
       },
-      onFinished: (ofDaemon) => conclude(ofDaemon, { flags, output, signal, data, trainer, watch, screen }),
+      onFinished: (ofDaemon) =>
+        conclude(ofDaemon, { flags, output, signal, data, trainer, watch, screen, folderUse }),
     })
   } catch (error) {
     output.end(error)
@@ -231,13 +240,14 @@ interface FinishedPeer extends Start {
   readonly data: string
   readonly trainer: Trainer | undefined
   readonly watch: PeerWatch
+  readonly folderUse: FolderUse | undefined
   readonly screen: Screen
 }
 
 /** Continues the stages of `finishRun` with those that concern only this member. @throws the run's failure */
 async function conclude(
   ofDaemon: DaemonReport,
-  { flags, output, signal, data, trainer, watch, screen }: FinishedPeer,
+  { flags, output, signal, data, trainer, watch, screen, folderUse }: FinishedPeer,
 ): Promise<void> {
   const { log, say } = output
   const { trainer: command, dataset, backend, baseline, own = true } = flags
@@ -255,6 +265,10 @@ async function conclude(
   for (const line of conclusionLines(report)) say(line)
 
   // 9. Train alone, for the verdict and the own model. A restart makes only what is missing.
+  await folderUse?.end()
+  if (trainer?.steadySamples !== undefined)
+    await noteSamples(data, trainer.steadySamples).catch((error) => log.warn(reasonOf(error)))
+  const shownWarnings = watch.warnings.length
   const onOutput = (line: string) => log.info(`trainer: ${line}`)
   const outcome = await findOwnVerdict(report, {
     ...{ data, dataset, backend, baseline, own, log, signal },
@@ -263,16 +277,28 @@ async function conclude(
     script:
       command === undefined
         ? undefined
-        : { command, timeoutMs: timeoutOf(flags), onOutput, onWarning: log.warn },
+        : { command, timeoutMs: timeoutOf(flags), onOutput, onWarning: watch.warn },
   })
   watch.outcome = outcome
 
   // 10. Report. A restart repeats this, with the times and counts of its own process.
   const isPrivate = report.privacy !== undefined
-  const whole = { ...report, ...outcome, pooled: pool(sitesIn(report), report.step) }
+  const late = watch.warnings.slice(shownWarnings)
+  const whole = {
+    ...report,
+    ...outcome,
+    ...(late.length > 0 && { warnings: [...(warnings ?? []), ...late] }),
+    pooled: pool(sitesIn(report), report.step),
+  }
   if (flags.json && outcome.ownModel && isPrivate) log.warn(notPrivate, { path: outcome.ownModel.path })
   if (flags.json) screen.print(JSON.stringify(whole))
   else for (const line of outcomeLines(new Map([[watch.name, outcome]]), isPrivate)) say(line)
+  for (const path of keptForeignFiles(data))
+    log.warn(
+      'medoid needed the name of a file that it did not recognise as its own, and has kept that file',
+      { path },
+    )
+  for (const { message } of late) say(`warning ${message}`)
   if (flags.report !== undefined) await writeOutputFile(flags.report, JSON.stringify(whole, undefined, 2))
   if (failure !== undefined) throw new Error(failure.message)
 }

@@ -1,6 +1,7 @@
 /** Trains a built-in or ONNX model without the swarm: from the first model for comparison, and for an own model. */
 import { rename } from 'node:fs/promises'
 import { join } from 'node:path'
+import { keepForeignModel } from '../../daemon/state/foreign-files.ts'
 import { makeWorkFolder, modelPath } from '../../daemon/state/state-directory.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import { onnxName } from '../../model/files/trained-model.ts'
@@ -173,6 +174,7 @@ async function saveOwnModel(
   await using aside = await makeWorkFolder(data)
   await learner.save(aside.path, await ownNotes(data, own, swarm.settings.privacy !== undefined))
   await rename(join(aside.path, onnxName), join(data, ownOnnxName))
+  await keepForeignModel(data, 'own.safetensors')
   await rename(modelPath(aside.path), own.path)
 }
 

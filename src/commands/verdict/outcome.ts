@@ -1,5 +1,6 @@
 /** What a member does after the swarm's last round: it trains alone, makes a model of its own, and compares. */
 import type { DaemonReport } from '../../daemon/status/status.ts'
+import { type CodedError, isCodedError } from '../../util/coded-error.ts'
 import { type BaselineOptions, measureBaseline } from './baseline.ts'
 import { describeOwnModel, type OwnModel } from './own-model.ts'
 import { type LoneScriptOptions, measureScript } from './script-baseline.ts'
@@ -32,11 +33,15 @@ export async function findOutcome(
   { script, ...options }: OutcomeOptions,
 ): Promise<Outcome> {
   const { ownModel, ...baseline } = await (script
-    ? measureScript(member, script, options)
+    ? measureScript(member, script, options, evaluation?.samples)
     : measureBaseline(member, options))
   const isTested = evaluation !== undefined && (script !== undefined || evaluation.samples > 0)
   return { verdict: isTested ? compareWithBaseline(evaluation, baseline) : undefined, ownModel }
 }
+
+/** Whether medoid itself has decided against a script's second run, or against its verdict. */
+export const isWithheld = (error: unknown): error is CodedError =>
+  isCodedError(error, 'MODEL_TRAINER_UNPROTECTED') || isCodedError(error, 'MODEL_TRAINER_OTHER_SAMPLES')
 
 export const notPrivate =
   'An own model is NOT private: it is trained and chosen without noise. Keep it as secret as the data.'

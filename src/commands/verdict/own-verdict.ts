@@ -2,7 +2,8 @@
 import type { DaemonReport } from '../../daemon/status/status.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import type { Log } from '../../util/log.ts'
-import { canTrainAlone, findOutcome, type Outcome, type OutcomeOptions } from './outcome.ts'
+import { canTrainAlone, findOutcome, isWithheld, type Outcome, type OutcomeOptions } from './outcome.ts'
+import { withResultsProtected } from './second-run.ts'
 import { isOwnModelStale, readOwnModel, retireOwnModel } from './stored-own-model.ts'
 import type { MemberVerdict } from './verdict.ts'
 
@@ -78,13 +79,24 @@ async function trainAlone(
     if (baseline) log.warn(`there is no verdict: it needs a member that has trained, and has ${needs}`)
     return {}
   }
-  log.info('training alone, for comparison; --no-baseline skips this')
+  const { script, signal } = options
+  const train = (script: OutcomeOptions['script']) => {
+    log.info('training alone, for comparison; --no-baseline skips this')
+    return findOutcome({ peer: report.peer, data, dataset }, report, { ...options, script })
+  }
   try {
-    const outcome = await findOutcome({ peer: report.peer, data, dataset }, report, options)
+    const outcome = await (script === undefined
+      ? train(undefined)
+      : withResultsProtected(
+          { folder: process.cwd(), data, datasets: [dataset] },
+          { mayDropNoise: asked === true, say: log.info, warn: script.onWarning, signal },
+          (kept) => train({ ...script, kept }),
+        ))
     if (baseline && outcome.verdict === undefined) log.warn('there is no verdict: it needs test samples')
     return outcome
   } catch (error) {
-    log.warn('there is no verdict, because training alone ended early', { reason: reasonOf(error) })
+    if (isWithheld(error)) script?.onWarning(error)
+    else log.warn('there is no verdict, because training alone ended early', { reason: reasonOf(error) })
     return {}
   }
 }

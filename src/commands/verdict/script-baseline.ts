@@ -11,6 +11,7 @@ import { readScriptModel } from '../../daemon/learner/script-model.ts'
 import { ownName } from '../../daemon/membership/member-names.ts'
 import { memberNumber } from '../../daemon/membership/member-number.ts'
 import { readTakenRun } from '../../daemon/membership/next-run.ts'
+import { keepForeignModel } from '../../daemon/state/foreign-files.ts'
 import { modelPath, readMembership } from '../../daemon/state/state-directory.ts'
 import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
 import { modelError } from '../../model/errors.ts'
@@ -19,15 +20,19 @@ import { LeftMark } from '../../model/trainer/left-mark.ts'
 import type { ScriptPhase, ScriptRunFacts, TrainerReport } from '../../model/trainer/messages.ts'
 import { firstModelDigest } from '../../model/trainer/script-tensors.ts'
 import { TrainerScript, type TrainerScriptOptions } from '../../model/trainer/trainer-script.ts'
+import { editionOf } from '../../settings/edition.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { bytesOf } from '../../util/typed-array.ts'
 import { commandError } from '../shared/errors.ts'
 import { scriptFacts, storedSwarms, withTemporaryScript } from '../shared/script-facts.ts'
 import type { BaselineOptions, BaselineResult } from './baseline.ts'
+import type { Warn } from './file-backup.ts'
 import { type Candidate, competes, type OwnModel, ownNotes, ownPath, ownRounds } from './own-model.ts'
-import { keepScriptFiles } from './script-files.ts'
+import type { KeptFiles } from './script-files.ts'
+import { firstStartMs, readSamples } from './script-notes.ts'
 import type { TrainedMember } from './stored-learner.ts'
 import type { Measured } from './verdict.ts'
+import { copyInputs } from './written-files.ts'
 
 export interface LoneScriptOptions {
   readonly command: string
@@ -37,7 +42,9 @@ export interface LoneScriptOptions {
   readonly identity?: Pick<ScriptRunFacts, 'member' | 'name'>
   readonly environment?: NodeJS.ProcessEnv
   readonly onOutput?: (line: string) => void
-  readonly onWarning?: (text: string) => void
+  readonly onWarning: Warn
+  /** The protection under which the script runs. */
+  readonly kept?: KeptFiles | undefined
 }
 
 /** The best model so far. */
@@ -49,7 +56,10 @@ interface Best extends Candidate {
 /** The longest time that a timer can wait. */
 const noLimitMs = 2 ** 31 - 1
 
-/** @throws MODEL_TRAINER_*, MODEL_FILE_FAILED, DAEMON_OTHER_FIRST_MODEL, COMMAND_NO_OWN_MODEL, and the reason of `signal` */
+/**
+ * @param testSamples on how many samples the script has evaluated the swarm's model
+ * @throws MODEL_TRAINER_*, MODEL_FILE_FAILED, DAEMON_OTHER_FIRST_MODEL, COMMAND_NO_OWN_MODEL, and the reason of `signal`
+ */
 export async function measureScript(
   { peer, data, dataset }: TrainedMember,
   {
@@ -58,9 +68,11 @@ export async function measureScript(
     identity,
     environment,
     onOutput = () => {},
-    onWarning = onOutput,
+    onWarning,
+    kept,
   }: LoneScriptOptions,
   { own, signal }: BaselineOptions,
+  testSamples: number | undefined,
 ): Promise<BaselineResult> {
   const membership = await readMembership(data)
   if (membership === undefined) throw commandError({ code: 'COMMAND_NO_RUNS', data })
@@ -75,19 +87,29 @@ export async function measureScript(
     ...identity,
     local,
   })
-  await using copies = await keepScriptFiles(process.cwd(), data, onWarning)
+  const isStrict = editionOf(settings) >= 2
+  const compareSamples = (of: 'training' | 'test', inSwarm?: number | null, alone?: number) => {
+    // A script need not count its samples.
+    if (!inSwarm || !alone || inSwarm === alone) return
+    const problem = modelError({ code: 'MODEL_TRAINER_OTHER_SAMPLES', of, inSwarm, alone })
+    if (isStrict) throw problem
+    onWarning(problem)
+  }
   const repair = async (error: unknown): Promise<never> => {
     const hasLeft = isCodedError(error, 'MODEL_TRAINER_LEFT')
     if (hasLeft) new LeftMark(data).set(true)
     // Most crashes save nothing, and then the script's files are better left as they are.
-    if (hasLeft || (isCodedError(error, 'MODEL_TRAINER_EXITED') && (await copies?.findLost())?.length))
+    if (hasLeft || (isCodedError(error, 'MODEL_TRAINER_EXITED') && (await kept?.findLost())?.length))
       await handOverAgain(data, { ...options, run: { ...factsOf('swarm'), state: resolve(data) } })
     throw hasLeft ? modelError({ code: 'MODEL_TRAINER_LEFT', isAlone: true }) : error
   }
   const withScript = <T>(phase: 'alone' | 'own', steps: number, use: (script: TrainerScript) => Promise<T>) =>
     withTemporaryScript(
       { ...factsOf(phase), steps },
-      (run) => TrainerScript.start({ ...options, run }),
+      async (run) => {
+        if (isStrict) await copyInputs({ data, dataset }, run.state, await firstStartMs(data))
+        return TrainerScript.start({ ...options, run })
+      },
       use,
     ).catch(repair)
 
@@ -98,17 +120,21 @@ export async function measureScript(
   }
   const train = async (script: TrainerScript, model: Float32Array, { from, rounds }: Candidate) => {
     const privacy = withoutNoise(settings, script)
+    const counts = new Set<number>()
     for (let step = 1; step <= rounds * local; step++) {
       const round = Math.ceil(step / local)
       const request = { step, round, last: step === rounds * local, ...privacy }
       const hasLeft = await script.train(model, request, async ({ read, report }) => {
         await read(model)
+        if (!report.left) counts.add(report.samples)
         return report.left
       })
       if (own && script.validates && (hasLeft || (step % local === 0 && competes(round, rounds))))
         await compete(script, model, { from, rounds: hasLeft ? Math.ceil((step - 1) / local) : round })
-      if (hasLeft) return
+      if (hasLeft) break
     }
+    // Counts that vary from step to step may differ by chance.
+    if (from === 'first' && counts.size === 1) compareSamples('training', await readSamples(data), ...counts)
   }
 
   const { alone, validates, tensors } = await withScript('alone', training.steps, async (script) => {
@@ -119,9 +145,10 @@ export async function measureScript(
     if (firstModel !== 'any' && found !== firstModel)
       throw daemonError({ code: 'DAEMON_OTHER_FIRST_MODEL', found, firstModel })
     const alone = await train(script, model, { from: 'first', rounds: training.steps })
-      .then(async () => measured(await script.evaluate(model)))
+      .then(() => script.evaluate(model))
       .catch(unlessDiverged)
-    return { alone, validates: script.validates, tensors: script.tensors }
+    compareSamples('test', testSamples, alone?.samples)
+    return { alone: alone && measured(alone), validates: script.validates, tensors: script.tensors }
   })
   const baseline = { alone: alone ?? null, mostFrequent: null, isScript: true }
   if (!own || !validates) return baseline
@@ -137,6 +164,7 @@ export async function measureScript(
   if (best === undefined) throw commandError({ code: 'COMMAND_NO_OWN_MODEL' })
   const { model, report, ...candidate } = best
   const ownModel: OwnModel = { ...candidate, heldOut: report.samples || null, path: ownPath(data) }
+  await keepForeignModel(data, 'own.safetensors')
   await writeModel(
     ownModel.path,
     shape,

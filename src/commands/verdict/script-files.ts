@@ -1,120 +1,114 @@
 /**
- * A script that saves within its loop does so outside the swarm too, and medoid cannot prevent that. So it first copies the
- * recent files of the working directory, and keeps the copies of those that are overwritten or removed.
+ * Protects the results of a script's run in the swarm while the script runs again.
  *
- * It puts none back: another program or the user may have made the change.
+ * medoid cannot forbid a write without root. So it backs up every file that has changed since the script's first start,
+ * whatever their number and size, and afterwards puts back those that were overwritten or removed. This does not depend
+ * on the script's language, on `with`, or on how a path is spelled. docs/SCRIPT-REFERENCE.md states the limits.
  */
-import { createHash } from 'node:crypto'
-import { constants, createReadStream, existsSync, globSync, statSync } from 'node:fs'
-import { copyFile, mkdir, opendir, rm, stat } from 'node:fs/promises'
-import { dirname, join, resolve } from 'node:path'
-import { keyPath, modelPath, writingDirectory } from '../../daemon/state/state-directory.ts'
-import { rowOf } from '../../daemon/state/state-files.ts'
+import { existsSync, globSync, statSync } from 'node:fs'
+import { homedir } from 'node:os'
+import { dirname, resolve } from 'node:path'
+import { keyPath, modelPath } from '../../daemon/state/state-directory.ts'
 import { modelError } from '../../model/errors.ts'
-import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
+import { type Edition, editionOf } from '../../settings/edition.ts'
+import { isCodedError, reasonOf } from '../../util/coded-error.ts'
+import { makeBackup, settleAbandonedBackups, shownPath, type Warn } from './file-backup.ts'
+import { type FolderUse, isFolderUsed } from './folder-users.ts'
+import { firstStartMs } from './script-notes.ts'
+import { findWrittenFiles, isWithin, realPathOf, type ScriptPlaces } from './written-files.ts'
 
-/** The working directory may hold a data set of any size. */
-const maxEntries = 20_000
-const maxBytes = 2 ** 30
-
-const toolNames = /^(?:\..*|node_modules|__pycache__|site-packages)$/
-
-interface KeptFiles extends AsyncDisposable {
+export interface KeptFiles extends AsyncDisposable {
   /** Returns the files that have been overwritten or removed. */
   findLost(): Promise<string[]>
 }
 
+export interface KeepOptions {
+  readonly settings: { readonly edition?: Edition | undefined; readonly privacy?: unknown }
+  /**
+   * - `second`: a baseline or an own model, which train without noise.
+   * - `trial`: a short start, as by `doctor`.
+   * - `rehearsal`: its files are results too, so they stay in place, and the earlier versions are kept.
+   */
+  readonly run: 'second' | 'trial' | 'rehearsal'
+  /** The caller's own mark on the folder. */
+  readonly turn?: FolderUse | undefined
+  readonly warn: Warn
+}
+
 /**
- * Copies the files of `folder` that are newer than a member's key. Dispose of it after the script's run.
+ * Dispose of the result after the script has ended. If `given.data` has no key, the member with the oldest model in the
+ * working directory takes its place. Without one, no swarm's run has written anything.
  *
- * @param given the member's state directory. Without a key there, it is the one with the oldest model in `folder`
+ * @throws MODEL_TRAINER_UNPROTECTED from edition 2 on. The script must then not start
  */
 export async function keepScriptFiles(
-  folder: string,
-  given: string,
-  warn: (text: string) => void,
+  given: ScriptPlaces,
+  { settings, run, turn, warn }: KeepOptions,
 ): Promise<KeptFiles | undefined> {
-  const trained = () => oldestFirst(folder, modelPath('{*,.medoid/*}')).map(dirname)
-  const hasKey = (data: string) => existsSync(keyPath(data))
-  const data = hasKey(given) ? given : trained().find(hasKey)
+  const folder = realPathOf(given.folder)
+  const data = hasKey(given.data) ? given.data : oldestMemberIn(folder)
   if (data === undefined) return undefined
-  const files = await recentFiles(folder, modifiedAt(keyPath(data)))
-  if (files.length === 0) return undefined
-  const making = writingDirectory(data, () => makeTemporaryDirectory('overwritten-', data))
-  // A directory that the user has not named may be another user's.
-  const copies = await (data === given ? making : making.catch(() => undefined))
-  if (copies === undefined) return undefined
-  const copied: string[] = []
-  for (const name of files) {
-    try {
-      await mkdir(dirname(join(copies.path, name)), { recursive: true })
-      await copyFile(join(folder, name), join(copies.path, name), constants.COPYFILE_FICLONE)
-      copied.push(name)
-    } catch {
-      // The file is unreadable or gone, or the disk is full.
-    }
+  const places = { ...given, data }
+  const isStrict = editionOf(settings) >= 2
+  const isPrivate = run === 'second' && settings.privacy !== undefined
+  const refuseOrWarn = (reason: string, remedy: string) => {
+    const problem = modelError({ code: 'MODEL_TRAINER_UNPROTECTED', reason, remedy, isSkipped: isStrict })
+    if (isStrict) throw problem
+    warn(problem)
   }
-  const findLost = async () => {
-    const lost: string[] = []
-    for (const name of copied)
-      if (!(await beginsWith(join(folder, name), join(copies.path, name)))) lost.push(name)
-    return lost
+  const makeRoom = `Make room in ${data}, or move large files out of ${folder}`
+  const isShared = () =>
+    isWithin(folder, realPathOf(homedir())) ||
+    isFolderUsed(folder, 'swarm') ||
+    isFolderUsed(folder, 'second', turn)
+
+  await settleAbandonedBackups(data, warn)
+  const sinceMs = await firstStartMs(data)
+  const written = await findWrittenFiles(places, sinceMs)
+  if (isPrivate && written.size > 0 && isShared())
+    refuseOrWarn(
+      `${folder} is a home directory or is in use by another training, so no private file could be put back`,
+      'Let that training end, or give the script a folder of its own',
+    )
+  const restores = run !== 'rehearsal' && (isStrict || settings.privacy !== undefined) && !isShared()
+  const backup = await makeBackup(
+    data,
+    written,
+    { folder, restores, isPrivate },
+    ([path, ...more], reason) => {
+      const names = more.length === 0 ? path : `${path} and ${more.length} more`
+      refuseOrWarn(`${names} cannot be backed up (${reason})`, makeRoom)
+    },
+  ).catch((error) => {
+    if (isCodedError(error)) throw error
+    if (written.size > 0) refuseOrWarn(`no backup can be made (${reasonOf(error)})`, makeRoom)
+  })
+  const findLost = async () => (await backup?.findLost()) ?? []
+
+  /** New files and grown ones stay, since they may be another program's. */
+  const warnOfOtherChanges = async () => {
+    const lost = new Set(await findLost())
+    const files = [...(await findWrittenFiles(places, sinceMs))]
+      .filter(([path, { size }]) => !lost.has(path) && size > (written.get(path)?.size ?? 0))
+      .map(([path]) => shownPath(folder, path))
+    if (files.length > 0) warn(modelError({ code: 'MODEL_TRAINER_FILES_NOT_PRIVATE', files }))
   }
   return {
     findLost,
     async [Symbol.asyncDispose]() {
-      const lost = await findLost()
-      for (const name of copied) if (!lost.includes(name)) await rm(join(copies.path, name))
-      if (lost.length === 0) await copies.remove()
-      else {
-        // After a run that was killed, the swarm's version is in that run's folder.
-        const all = oldestFirst(data, 'overwritten-*').join(', ')
-        warn(modelError({ code: 'MODEL_TRAINER_OVERWROTE', files: lost, copies: all }).message)
-      }
+      if (isPrivate) await warnOfOtherChanges()
+      await backup?.settle(warn, isPrivate || !isFolderUsed(folder, 'swarm'))
     },
   }
 }
 
-const modifiedAt = (path: string) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0
+const hasKey = (data: string) => existsSync(keyPath(data))
 
-const oldestFirst = (folder: string, pattern: string) =>
-  globSync(pattern, { cwd: folder })
+function oldestMemberIn(folder: string): string | undefined {
+  const modifiedAt = (path: string) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0
+  return globSync(modelPath('{*,.medoid/*}'), { cwd: folder })
     .map((name) => resolve(folder, name))
     .sort((a, b) => modifiedAt(a) - modifiedAt(b))
-
-/** Searches breadth first, without medoid's own files and links. Returns the newest files that fit into `maxBytes`. */
-async function recentFiles(root: string, sinceMs: number): Promise<string[]> {
-  const found: { name: string; size: number; mtimeMs: number }[] = []
-  const folders = ['.']
-  const isStateDirectory = existsSync(keyPath(root))
-  let entries = 0
-  for (const folder of folders) {
-    for await (const entry of await opendir(join(root, folder)).catch(() => [])) {
-      if (++entries > maxEntries) break
-      const name = join(folder, entry.name)
-      if (toolNames.test(entry.name) || (isStateDirectory && rowOf(root, name))) continue
-      if (entry.isDirectory() && !existsSync(keyPath(join(root, name)))) folders.push(name)
-      const file = entry.isFile() ? await stat(join(root, name)).catch(() => undefined) : undefined
-      if (file?.size && file.mtimeMs >= sinceMs) found.push({ name, size: file.size, mtimeMs: file.mtimeMs })
-    }
-  }
-  let room = maxBytes
-  return found
-    .sort((a, b) => b.mtimeMs - a.mtimeMs)
-    .flatMap(({ name, size }) => {
-      if (size > room) return []
-      room -= size
-      return name
-    })
-}
-
-/** A log that has only grown has lost nothing. */
-async function beginsWith(path: string, copy: string): Promise<boolean> {
-  const { size } = await stat(copy)
-  const digestOf = async (file: string) => {
-    const hash = createHash('sha256')
-    for await (const chunk of createReadStream(file, { end: size - 1 })) hash.update(chunk)
-    return hash.digest('hex')
-  }
-  return size === 0 || (await digestOf(path).catch(() => 'gone')) === (await digestOf(copy))
+    .map(dirname)
+    .find(hasKey)
 }

@@ -27,6 +27,7 @@ import { learnerSettings } from '../../settings/training.ts'
 import { copyVector } from '../../util/block-pass.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import { daemonError } from '../errors.ts'
+import { keepForeignModel } from '../state/foreign-files.ts'
 import { makeWorkFolder, modelPath } from '../state/state-directory.ts'
 import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
 import type { MemberPrivacy } from './private-run.ts'
@@ -193,7 +194,10 @@ function storeParameters(learner: Learner, shape: ModelShape): Pick<OpenedLearne
       ? learner.readParameters(use)
       : use(await learner.parameters())
   return {
-    save: (directory, notes) => read((values) => writeModel(modelPath(directory), shape, values, notes)),
+    async save(directory, notes) {
+      await keepForeignModel(directory, 'model.safetensors')
+      await read((values) => writeModel(modelPath(directory), shape, values, notes))
+    },
     digest: () => read((values) => digestOfTensors(unflatten(values, shape.layout))),
   }
 }

@@ -24,6 +24,7 @@ import { publishReserved } from '../recovery/publish-reserved.ts'
 import { blockSteps, RecoveryRules, type SavedState } from '../recovery/recovery-rules.ts'
 import { RequestedModels } from '../recovery/requested-models.ts'
 import type { PeerContext } from '../start/open-peer.ts'
+import { keepForeignModel } from '../state/foreign-files.ts'
 import { readCheckpoint } from '../state/read-checkpoint.ts'
 import { mergeReservations, stepToResumeAfter } from '../state/reservation.ts'
 import {
@@ -193,12 +194,14 @@ export async function openRecovery(
       latest = model
       kept.latest = model
     },
-    save: () =>
-      writeModel(checkpointPath(data), shape, latest.parameters, {
+    async save() {
+      await keepForeignModel(data, 'checkpoint.safetensors')
+      await writeModel(checkpointPath(data), shape, latest.parameters, {
         run,
         step: `${latest.step}`,
         steps: `${steps}`,
-      }),
+      })
+    },
   }
 }
 

@@ -43,6 +43,7 @@ import { hasOwnData } from '../learner/open-learner.ts'
 import type { GatheredSwarm } from '../membership/gather-members.ts'
 import type { RosterService } from '../membership/roster-service.ts'
 import type { PeerContext } from '../start/open-peer.ts'
+import { keepForeignJson } from '../state/foreign-files.ts'
 import { medoidVersion } from '../state/format.ts'
 import { modelPath } from '../state/state-directory.ts'
 import { type JsonFile, jsonFile } from '../state/stored-file.ts'
@@ -344,8 +345,11 @@ export class RecordKeeper {
     const write = async () => {
       this.#updateJournal()
       const text = this.#own && this.#recordText()
-      if (text && text !== this.#saved)
-        await writeFileAtomic(join(this.#member.peer.data, recordName), text, { mode: 0o600 })
+      if (text && text !== this.#saved) {
+        const path = join(this.#member.peer.data, recordName)
+        keepForeignJson(path, recordSchema)
+        await writeFileAtomic(path, text, { mode: 0o600 })
+      }
       this.#saved = text
       // The schema orders the fields, so a later start writes the same bytes.
       await this.#journalFile.write(journalSchema.safeParse(this.#journal).data ?? this.#journal)

@@ -11,6 +11,7 @@ import { type CodedError, isCodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { keepAddresses, storedAddresses } from '../membership/member-addresses.ts'
 import { logWithNames } from '../membership/member-names.ts'
+import { keepFilesBeforeFirstUse } from '../state/foreign-files.ts'
 import { recordStateFormat } from '../state/format.ts'
 import { openKey } from '../state/key.ts'
 import { localLocksWarning } from '../state/local-locks.ts'
@@ -64,6 +65,7 @@ export async function openPeer(options: CompleteOptions, cleanup: Cleanup): Prom
   const unguarded = localLocksWarning(data)
   if (unguarded) log.warn(unguarded)
   const identity = await openKey(data, log)
+  await writingDirectory(data, () => keepFilesBeforeFirstUse(data))
   await writingDirectory(data, () => recordStateFormat(data))
   const proxy = findProxyProblem()
   if (proxy) log.warn(...logLineOf(proxy.error))

@@ -22,7 +22,7 @@ export interface StateFile {
 
 const result = ['rounds', 'rehearse'] as const
 
-/** In a name, `*` stands for any text. */
+/** In a name, `*` stands for any text. A new name must begin with `medoid-`, which no script would choose. */
 export const stateFiles = {
   'format.json': {
     about:
@@ -95,6 +95,7 @@ export const stateFiles = {
   },
   'patience.json': { about: 'the vote on [how long to wait](WAITING.md#change-the-patience-during-a-run)' },
   'findings.json': { about: 'the [findings](FINDINGS.md) of the run' },
+  'medoid-findings.json': { about: 'takes its place if you have a `findings.json` of your own' },
   'end.json': { about: 'the vote to [end the run early](MEMBERS.md#end-a-run-early)' },
   'floor.json': {
     about:
@@ -102,6 +103,10 @@ export const stateFiles = {
   },
   'addresses.json': {
     about: 'the latest addresses of the members, and those of `--join`',
+    copiedBy: ['doctor'],
+  },
+  'medoid-addresses.json': {
+    about: 'takes its place if you have an `addresses.json` of your own',
     copiedBy: ['doctor'],
   },
   'member-ips.json': { about: 'the IP address from which each member last connected' },
@@ -127,8 +132,25 @@ export const stateFiles = {
     about: 'what [a rule with state](OWN-CODE.md#a-rule), such as `history`, remembers of earlier rounds',
   },
   'medoid-schedules.json': { about: "how far a script's schedules of the learning rate have advanced" },
+  'flower-state.pb': { about: 'the `context.state` of a [Flower app](FLOWER.md)', copiedBy: ['rehearse'] },
+  'flower-partition': {
+    about: 'the part of the data with which that app has trained',
+    copiedBy: ['rehearse'],
+  },
+  'medoid-kept-*': {
+    about: 'a file of yours, or a damaged one, that had a name of this table',
+    copiedBy: ['rehearse'],
+  },
   'script-left': { about: 'empty; marks a script that went on after a `break`' },
   'overwritten-*': { about: "copies of a script's files that its run alone has overwritten" },
+  'medoid-started.json': {
+    about: "the time of the script's first start, which tells its results from its inputs",
+  },
+  'medoid-samples.json': { about: 'the `samples` with which the script has trained in the swarm' },
+  'medoid-backup-*': {
+    about: "a script's files while it [runs outside the swarm](SCRIPT-REFERENCE.md#runs-outside-the-swarm)",
+  },
+  'medoid-second-run-*': { about: 'the versions that such a run wrote over them. They are never private' },
   'data-facts.json': { about: 'the [facts about the data](DATA.md#what-members-agree-on) that all share' },
   'data-facts.json.*.sent': { about: 'what this peer has sent in the agreement on them' },
   'medoid.log*': { about: '[the log](MONITORING.md#what-to-send-for-help)' },

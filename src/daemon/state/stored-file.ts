@@ -1,8 +1,11 @@
 /** Reads and writes the small files of a state directory. */
+import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import type * as z from 'zod'
 import { writeFileAtomic } from '../../util/write-file.ts'
-import { type StateFileName, statePath } from './state-files.ts'
+import { isForeignJson, keepForeignJson } from './foreign-files.ts'
+import { type StateFileName, stateFiles, statePath } from './state-files.ts'
 
 /** Returns undefined if the file does not exist. Every other failure is an error. */
 export async function readIfExists(path: string): Promise<string | undefined> {
@@ -28,20 +31,29 @@ export interface JsonFile<T> {
   write(value: T): Promise<void>
 }
 
-/** A file of the state directory `data` that only its owner may read. */
+/**
+ * A file of the state directory `data` that only its owner may read. If a user's file has the name, medoid uses the spare
+ * name from the table. Without a spare name, it renames the user's file.
+ */
 export function jsonFile<T>(
   data: string,
   name: StateFileName,
   schema: z.ZodType<T>,
   { indent = 0 } = {},
 ): JsonFile<T> {
-  const path = statePath(data, name)
+  const [usual, spare] = [statePath(data, name), join(data, `medoid-${name}`)]
+  const hasSpare = Object.hasOwn(stateFiles, `medoid-${name}`)
+  const choosePath = () => (hasSpare && (existsSync(spare) || isForeignJson(usual, schema)) ? spare : usual)
   let written = Promise.resolve()
   return {
-    read: async () => schema.safeParse(parseJson((await readIfExists(path)) ?? '')).data,
+    read: async () => schema.safeParse(parseJson((await readIfExists(choosePath())) ?? '')).data,
     write(value) {
       const text = JSON.stringify(value, undefined, indent)
-      const write = () => writeFileAtomic(path, text, { mode: 0o600 })
+      const write = () => {
+        const path = choosePath()
+        keepForeignJson(path, schema)
+        return writeFileAtomic(path, text, { mode: 0o600 })
+      }
       written = written.then(write, write)
       return written
     },

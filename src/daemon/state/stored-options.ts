@@ -5,6 +5,7 @@
 import { renameSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import * as z from 'zod'
+import { keepForeignJson } from './foreign-files.ts'
 import { statePath } from './state-files.ts'
 import { readIfExists } from './stored-file.ts'
 
@@ -62,5 +63,6 @@ export function writeOptions(data: string, swarmId: string, flags: RememberedFla
   const temporary = `${file}.${process.pid}.tmp`
   const options = optionsSchema.parse({ swarmId, network: flags, other: flags, sinceEdition2: flags })
   writeFileSync(temporary, JSON.stringify(options, undefined, 2), { mode: 0o600, flush: true })
+  keepForeignJson(file, optionsSchema)
   renameSync(temporary, file)
 }

@@ -91,6 +91,7 @@ export class Trainer implements ExternalLearner {
   #answered: Promise<unknown> = Promise.resolve()
   #lastReport: TrainerReport = { samples: 0, metrics: {}, nanOutput: false }
   #lastStep = 0
+  #steadySamples: number | null | undefined
   /** Whether the latest request to train has had a result. */
   #hasTrained = false
   #hasSkipped = false
@@ -247,6 +248,9 @@ export class Trainer implements ExternalLearner {
     this.#lastReport = report
     this.#lastStep = round
     const { samples, metrics } = report
+    if (!report.left)
+      this.#steadySamples =
+        this.#steadySamples === undefined || this.#steadySamples === samples ? samples : null
     this.#log.debug('trained', { step, samples, metrics: JSON.stringify(metrics) })
     this.warnings.addStep(hasMoved, round)
     this.warnings.addReport(report, round)
@@ -279,6 +283,11 @@ export class Trainer implements ExternalLearner {
   /** Where the model was in the last training, if the script has said so. */
   get device(): string | undefined {
     return this.#lastReport.device
+  }
+
+  /** The `samples` that every training has had; null if they varied, and undefined before the first. */
+  get steadySamples(): number | null | undefined {
+    return this.#steadySamples
   }
 
   /** Returns the `samples` of the script's last training. */

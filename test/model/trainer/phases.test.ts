@@ -177,7 +177,10 @@ test('check and doctor give a script its phase and all variables, and no end', w
 swarm = medoid.join(model, measure)
 save("joined"); swarm.receive(); train(); save("trained")`,
   )
-  await assert.rejects(askScriptSizes(swarm, { command, dataset: undefined, signal }), /adds no noise/)
+  await assert.rejects(
+    askScriptSizes(swarm, { command, dataset: undefined, signal, warn() {} }),
+    /adds no noise/,
+  )
   await checkAlone({ trainer: command }, { say() {}, signal })
   const members = `${swarm.settings.n}`
   assert.deepEqual(await saved(), [['check', members], ['doctor', members], 'joined'])
