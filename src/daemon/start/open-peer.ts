@@ -14,10 +14,10 @@ import { logWithNames } from '../membership/member-names.ts'
 import { keepFilesBeforeFirstUse } from '../state/foreign-files.ts'
 import { recordStateFormat } from '../state/format.ts'
 import { openKey } from '../state/key.ts'
-import { localLocksWarning } from '../state/local-locks.ts'
 import { keepMemberIps } from '../state/member-ips.ts'
 import { makeStateDirectory, readMembership, takeLock, writingDirectory } from '../state/state-directory.ts'
 import { FaultCounter, type PeerFault } from '../status/throttled-warnings.ts'
+import { localLocksWarning } from './local-locks.ts'
 import type { CompleteOptions } from './options.ts'
 
 /** The resources that a peer uses from start to shutdown, such as its state directory, key, log and libp2p host. */

@@ -13,9 +13,9 @@ import type { Log } from '../../util/log.ts'
 import { makeDirectory } from '../../util/write-file.ts'
 import { type MemberPrivacy, PrivateRun } from '../learner/private-run.ts'
 import type { KnownSwarm, SwarmOrigin } from '../membership/find-swarm.ts'
-import { localLocksWarning } from '../state/local-locks.ts'
 import { bookmarkPath, dataFactsPath, firstModelPath } from '../state/state-directory.ts'
 import { privacyTarget, protectedUnit, withoutNoise } from '../swarm/private-swarm.ts'
+import { localLocksWarning } from './local-locks.ts'
 import type { PeerContext } from './open-peer.ts'
 import {
   checkPrivateMember,

@@ -3,7 +3,7 @@ import { mkdtempDisposableSync, realpathSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { localLocksWarning } from '../../../src/daemon/state/local-locks.ts'
+import { localLocksWarning } from '../../../src/daemon/start/local-locks.ts'
 
 test('the innermost mount decides whether other machines see a lock', () => {
   using folder = mkdtempDisposableSync(join(realpathSync(tmpdir()), 'my home'))
