@@ -116,6 +116,9 @@ def _parts_of(value: Any) -> Sequence[object]:
 
 
 def _shapes_output(step: object, name: str, value: object) -> bool:
+    if name in ("vocabulary_", "fixed_vocabulary_"):
+        # A vectoriser with a given vocabulary needs no fit, and sets these at its first use.
+        return getattr(step, "vocabulary", None) is None
     if name.startswith("_") and type(step).__module__.startswith("sklearn."):
         # Most are caches. But TfidfVectorizer keeps its weights in such an estimator, and KNNImputer its samples.
         return hasattr(value, "get_params") or hasattr(value, "shape")

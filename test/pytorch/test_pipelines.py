@@ -9,7 +9,7 @@ from sklearn import preprocessing
 from sklearn.base import BaseEstimator, TransformerMixin, clone
 from sklearn.compose import make_column_transformer
 from sklearn.decomposition import PCA
-from sklearn.feature_extraction.text import TfidfVectorizer
+from sklearn.feature_extraction.text import CountVectorizer, TfidfVectorizer
 from sklearn.feature_selection import SelectFromModel, SelectKBest
 from sklearn.impute import KNNImputer, SimpleImputer
 from sklearn.linear_model import SGDClassifier
@@ -82,3 +82,10 @@ def test_a_loop_that_fits_the_earlier_steps_is_refused(play):
     for model in (make_pipeline(StandardScaler(), SGDClassifier()), fitted(StandardScaler(), X)):
         with pytest.raises(ValueError, match="has fitted or changed pipeline step 1"):
             play(model, train=lambda model=model: model.fit(OTHER, y))
+
+
+def test_a_given_vocabulary_is_the_same_fact_after_its_first_use():
+    model, other = (make_pipeline(CountVectorizer(vocabulary=[word]), SGDClassifier()) for word in ("pain", "no"))
+    before = facts(model)
+    model[0].transform(["no pain"])
+    assert before == facts(model) != facts(other)
