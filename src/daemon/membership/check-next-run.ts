@@ -2,9 +2,9 @@
  * Checks the founder's settings for more rounds against the stored run. A member that has missed a vote cannot derive
  * these settings, and takes their id from the founder. But a vote changes only the members and the last round.
  */
+import { isDeepStrictEqual } from 'node:util'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { editionOf } from '../../settings/edition.ts'
-import { canonicalJson } from '../../util/digest.ts'
 import type { Log } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 import { readRoster } from '../state/run-state.ts'
@@ -53,9 +53,7 @@ export async function checkNextRun(
     continues: settings.continues,
   }
   const keys = Object.keys({ ...expected, ...settings }) as (keyof SwarmSettings)[]
-  const changed = keys.filter(
-    (key) => canonicalJson(settings[key] ?? null) !== canonicalJson(expected[key] ?? null),
-  )
+  const changed = keys.filter((key) => !isDeepStrictEqual(settings[key], expected[key]))
   if (changed.length > 0)
     throw refuse(
       `the founder has changed these settings, which more rounds must keep: ${changed.join(', ')}. Warn the other sites`,
