@@ -1,10 +1,12 @@
 /** Runs the code of `medoid up` until it would ask for admission, on a copy of the state directory. */
+
 import { existsSync } from 'node:fs'
 import { cp, symlink } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { Writable } from 'node:stream'
 import { type CheckedStart, checkStart } from '../../daemon/daemon.ts'
 import { daemonError } from '../../daemon/errors.ts'
+import { describeOthers } from '../../daemon/membership/show-members.ts'
 import type { DaemonOptions } from '../../daemon/start/options.ts'
 import { readRunState } from '../../daemon/state/run-state.ts'
 import {
@@ -157,6 +159,9 @@ export function checkAdmission(
         peer,
         self: hasKey ? self : 'the id that medoid key prints',
       })
+    if (policy === 'listed')
+      for (const line of describeOthers(swarm, [peer, ...peers], self))
+        say('ok', `the swarm lists these other peers: ${line}`)
   }
   say('ok', hasKey ? `as ${self}, in ${data}` : `with a new key, in ${data}`)
 }

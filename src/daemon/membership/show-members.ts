@@ -8,7 +8,7 @@ import type { KnownSwarm } from './find-swarm.ts'
 /** The log cuts a line after 1,024 characters, and a member with its name takes up to 116. */
 const membersPerLine = 8
 
-/** Lists `peers` without `self`, as lines for the log, which adds their names. */
+/** Lists `peers` without `self`, in lines. The log adds their names. */
 export function describeOthers(
   { document, plan }: Pick<KnownSwarm, 'document' | 'plan'>,
   peers: Iterable<PeerId>,
