@@ -12,9 +12,11 @@ function liesIn({ run, peers }: Trace): Conditions[] {
 }
 
 function outcomeOf(trace: Trace, conditions: Conditions) {
-  const { faulty, attacker } = trace.run
+  const { faulty, attacker, mistake } = trace.run
   const found = findingsOf(trace, conditions)
-  const isRight = ({ about }: Found) => about === (faulty[0] ?? attacker?.site)
+  // A false finding about a column must not count as the detection of wrong labels.
+  const isRight = ({ about, code }: Found) =>
+    about === (faulty[0] ?? attacker?.site) && (code !== 'FINDING_UNITS' || mistake === 'units')
   const unsound = [...faulty, attacker?.site, conditions.liar?.site]
   return {
     'site told': found.some((one) => isRight(one) && one.by === one.about),
