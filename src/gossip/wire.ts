@@ -27,6 +27,7 @@ export type ProtocolName =
   | 'packed-pull'
   | 'process'
   | 'pull'
+  | 'record'
   | 'results'
   | 'roster'
   | 'statement'

@@ -7,6 +7,8 @@ import type { Milliseconds, PeerId } from '../mesh/mesh.ts'
 import { timeoutSignal } from '../peer/base/own-time.ts'
 import type { Host } from '../peer/host/host.ts'
 import { callTimeoutMs, maxStatementBytes, statementGraceMs } from '../peer/limits.ts'
+import { call, serveCalls } from '../peer/membership/json-call.ts'
+import { peerIdSchema } from '../peer/membership/swarm-document.ts'
 import { type Sharing, shareWithMembers } from '../peer/services/share-with-members.ts'
 import { type DsseEnvelope, envelopeSchema, openEnvelope, signerOf } from './envelope.ts'
 import { parseStatement, type RunId, type Statement } from './statement.ts'
@@ -15,6 +17,14 @@ const message = z.object({ envelope: envelopeSchema.optional() })
 export const statementProtocol = {
   name: 'statement',
   request: message,
+  answer: message,
+  maxBytes: maxStatementBytes,
+} as const
+
+/** Asks for the statement of any signer. So one member can prove to another what the absent ones have saved. */
+export const recordProtocol = {
+  name: 'record',
+  request: z.object({ signer: peerIdSchema }),
   answer: message,
   maxBytes: maxStatementBytes,
 } as const
@@ -38,15 +48,31 @@ export class StatementExchange {
     })
   }
 
-  serve(): Promise<void> {
-    return this.#sharing.serve()
+  async serve(): Promise<void> {
+    await this.#sharing.serve()
+    await serveCalls(this.#host, recordProtocol, ({ signer }) => ({ envelope: this.envelopes.get(signer) }))
+  }
+
+  /**
+   * Asks `holder` for the statement of `signer`, and returns it if it is valid. It replaces no statement that this peer
+   * has, because the holder may pass on an outdated one.
+   */
+  async fetch(holder: PeerId, signer: PeerId): Promise<Statement | undefined> {
+    const connection = this.connected().get(holder)
+    const { envelope } = (connection && (await call(connection, recordProtocol, { signer }))) ?? {}
+    // This peer's own statement must describe the file that it is about to save.
+    if (signer !== this.#host.self && !this.envelopes.has(signer)) this.add(envelope, signer)
+    return envelope && this.#open(envelope, signer)
+  }
+
+  #open(envelope: DsseEnvelope, signer: PeerId): Statement | undefined {
+    return signerOf(envelope) === signer ? parseStatement(openEnvelope(envelope) ?? '', this.#run) : undefined
   }
 
   /** Keeps an envelope if `from` has signed it, and it holds a statement about this run. Returns whether it did. */
   add(envelope: DsseEnvelope | undefined, from: PeerId): boolean {
-    if (envelope === undefined || signerOf(envelope) !== from) return false
-    const statement = parseStatement(openEnvelope(envelope) ?? '', this.#run)
-    if (statement === undefined) return false
+    const statement = envelope && this.#open(envelope, from)
+    if (envelope === undefined || statement === undefined) return false
     this.statements.set(from, statement)
     this.envelopes.set(from, envelope)
     return true

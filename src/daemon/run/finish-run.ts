@@ -3,6 +3,7 @@ import type { Step } from '../../mesh/mesh.ts'
 import { waitForFinish } from '../../protocols/rendezvous.ts'
 import { saveWhenPossible } from '../state/save-model.ts'
 import { logMissing, rendezvousOptions } from './rendezvous-options.ts'
+import { stayForLateMembers } from './stay-for-late-members.ts'
 import type { TrainOptions, TrainSignals } from './train-options.ts'
 
 interface LastStep {
@@ -32,8 +33,9 @@ export async function finishRun(
   // 3. Sign, before the others hear that this member has finished. A restart signs only under a new roster.
   if (hasModel && isSaved) await record.sign(step)
 
-  // 4. Deliver the published metrics, and wait for the others. A restart has no other messages that they need.
-  if (isRepeated) await tracker.published?.settle()
+  // 4. Deliver the published metrics, and wait for the others. A restart waits only for those that lack the model.
+  if (isRepeated) await stayForLateMembers(options, signal)
+  if (isRepeated || options.recovery?.source.isFromRestartedMember) await tracker.published?.settle()
   else await stayForOthers(options, step, untilOutdated)
 
   // 5. On a full disk, make up for stages 2 and 3. The others must not wait for that.

@@ -23,6 +23,8 @@ import type { ModelSource, StepModel } from '../recovery/model-source.ts'
 import { publishReserved } from '../recovery/publish-reserved.ts'
 import { blockSteps, RecoveryRules, type SavedState } from '../recovery/recovery-rules.ts'
 import { RequestedModels } from '../recovery/requested-models.ts'
+import { VouchedModels } from '../recovery/vouched-models.ts'
+import type { RecordKeeper } from './record-keeper.ts'
 import type { PeerContext } from '../start/open-peer.ts'
 import { keepForeignModel } from '../state/foreign-files.ts'
 import { readCheckpoint } from '../state/read-checkpoint.ts'
@@ -46,7 +48,7 @@ export interface Recovery {
   readonly mesh: Mesh
   readonly greeter: Greeter
   readonly rules: RecoveryRules
-  readonly source: ModelSource
+  readonly source: VouchedModels
   /**
    * The final model, if this peer had already finished training before the roster changed. The peer then repeats the
    * last step, to help slower members reach their quorum.
@@ -87,6 +89,9 @@ export interface OpenRecoveryOptions {
   readonly kept: KeptState
   readonly fetchFile: FetchFile
   readonly combine: Combine
+  readonly record: RecordKeeper
+  /** Returns the digest of the learner's weights, as statements name them. */
+  readonly digest: () => Promise<string>
   /** The number of membership changes since the founder's roster. */
   readonly changes: number
   /** Whether the members have ended the run early. */
@@ -185,7 +190,10 @@ export async function openRecovery(
     mesh: publishReserved(mesh, rules, (floor) => (recording = record(floor))),
     greeter,
     rules,
-    source: createSource(options, log),
+    source: withVouchedModels(createSource(options, log), options, {
+      isWaiting: () => rules.mode === 'WAIT' && result === undefined,
+      log,
+    }),
     result,
     firstModel,
     latestModel: () => latest.parameters,
@@ -225,6 +233,29 @@ function createRules({ swarm, mesh }: OpenRecoveryOptions, saved: SavedState): R
     },
     saved,
   )
+}
+
+function withVouchedModels(
+  usual: ModelSource,
+  { swarm, mesh, greeter, fetchFile, record, learner, kept, digest }: OpenRecoveryOptions,
+  { isWaiting, log }: { readonly isWaiting: () => boolean; readonly log: Log },
+): VouchedModels {
+  return new VouchedModels({
+    ...{ usual, mesh, greeter, fetchFile, isWaiting, log, ...record.signers },
+    statements: record.exchange,
+    steps: swarm.settings.training.steps,
+    dimension: swarm.plan.dimension,
+    isConnected: (peer) => record.exchange.connected().has(peer),
+    // Only the learner knows the file that a vector gives, with its frozen tensors. It must not keep an unchecked model.
+    async digestOf(parameters) {
+      try {
+        await learner.load(parameters)
+        return await digest()
+      } finally {
+        if (kept.latest !== undefined) await learner.load(kept.latest.parameters, { isLent: true })
+      }
+    },
+  })
 }
 
 function createSource(

@@ -179,6 +179,16 @@ export class RecordKeeper {
     await this.#store()
   }
 
+  get exchange(): Pick<StatementExchange, 'statements' | 'connected' | 'fetch'> {
+    return this.#exchange
+  }
+
+  /** The members whose model is the run's result, and how many of them may lie. */
+  get signers() {
+    const { members, recordF } = this.#fellows(this.#member.swarm.protocol.resultRole)
+    return { signers: members, f: recordF }
+  }
+
   /** Yields the signed weights, for members that compare models. */
   async *weights(offset: number): AsyncGenerator<Uint8Array> {
     if (this.#own === undefined) throw new Error('this peer has signed no model')
@@ -259,13 +269,13 @@ export class RecordKeeper {
     }
   }
 
-  /** The members with this peer's role, and how many of them may lie. Servers and workers can end with different models. */
-  #fellows() {
-    const { swarm, history, tracker } = this.#member
+  /** The members with a role, and how many of them may lie. Servers and workers can end with different models. */
+  #fellows(role = this.#member.tracker.role) {
+    const { swarm, history } = this.#member
     const { members, f } = history.current
-    const inRole = (f: number) => maxAttackersByRole(swarm.protocol, f - swarm.protocol.serverF)(tracker.role)
+    const inRole = (f: number) => maxAttackersByRole(swarm.protocol, f - swarm.protocol.serverF)(role)
     return {
-      members: members.filter(({ role }) => role === tracker.role),
+      members: members.filter((member) => member.role === role),
       f: inRole(f),
       recordF: inRole(recordF(swarm, history.current)),
     }

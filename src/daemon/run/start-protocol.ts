@@ -176,7 +176,7 @@ function recoveryReports(
         ? 'the members have ended the run early'
         : 'the run may have ended without this peer'
       log.warn(
-        `${end}. If medoid status says "finished" at another member, stop this peer and take that member's model`,
+        `${end}. If medoid status says "finished" at another member, start that member again and leave this peer running: it then receives the final model`,
       )
     },
   }

@@ -375,6 +375,8 @@ async function trainAndSave(
       kept,
       fetchFile,
       combine,
+      record: run.record,
+      digest: () => digest(data),
       changes,
       isEnded,
     },

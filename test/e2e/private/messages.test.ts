@@ -29,6 +29,7 @@ const protocols: Readonly<Record<ProtocolName, string | null>> = {
   hello: `step numbers: ${noRecord}, apart from computing time`,
   note: `missed steps, the name and the operator's vote, but no size: ${noRecord}, apart from computing time`,
   statement: `has the settings, the limit on epsilon and the steps of the notes; the rest ${noise}`,
+  record: 'passes on such statements',
   direct: carrier,
   pull: carrier,
   file: carrier,

@@ -19,6 +19,7 @@ import { helloSchema } from '../../../src/peer/messages/greeter.ts'
 import { dialableAddresses } from '../../../src/peer/network/addresses.ts'
 import { parseInvitation } from '../../../src/peer/network/invitation.ts'
 import { blocksProtocol } from '../../../src/peer/services/file-blocks.ts'
+import { recordProtocol } from '../../../src/record/exchange.ts'
 import { fileProtocol } from '../../../src/peer/services/member-files.ts'
 import { noteSchema } from '../../../src/peer/services/member-notes.ts'
 import { measurementSchema, resultsSchema } from '../../../src/peer/services/published-metrics.ts'
@@ -85,4 +86,6 @@ export const fuzz = oneOf(
   frame(resultsSchema),
   frame(sharedFactsSchema),
   frame(blocksProtocol.answer),
+  frame(recordProtocol.request),
+  frame(recordProtocol.answer),
 )

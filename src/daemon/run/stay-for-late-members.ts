@@ -1,0 +1,38 @@
+/** A finished member that is started again serves the final model to members that have missed the end of the run. */
+import type { Milliseconds } from '../../mesh/mesh.ts'
+import { fileTimeoutMs, modelBytes } from '../recovery/handover.ts'
+import type { TrainOptions } from './train-options.ts'
+
+const checkEveryMs: Milliseconds = 200
+
+/**
+ * Waits for the members without a statement in the record: `limits.lingerMs` for them to connect, and then for the time of
+ * their downloads. Nothing that they send prolongs this.
+ */
+export async function stayForLateMembers(
+  { mesh, swarm, record, tracker, log }: TrainOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  const { protocol, settings, plan } = swarm
+  const { exchange } = record
+  const withModel = mesh.members.filter(({ role }) => role === protocol.resultRole || role === protocol.trainer)
+  const findLate = () => withModel.map(({ peer }) => peer).filter((peer) => !exchange.statements.has(peer))
+  // Late members take only a model that enough members vouch for.
+  const { signers = [], needed = 1 } = tracker.status().record ?? {}
+  let late = findLate()
+  if (late.length === 0 || signers.length < needed) return
+
+  log.info('offering the final model to the members that may lack it', { members: late.join(',') })
+  tracker.enterPhase('done', 'offering the final model')
+  const connectBy = mesh.clock.now() + settings.limits.lingerMs
+  const finishBy = connectBy + fileTimeoutMs(late.length * modelBytes(plan.dimension))
+  for (; late.length > 0; late = findLate()) {
+    const connected = exchange.connected()
+    const deadline = late.some((peer) => connected.has(peer)) ? finishBy : connectBy
+    if (mesh.clock.now() >= deadline) break
+    tracker.setWaitingFor(late)
+    await mesh.clock.sleep(checkEveryMs, { signal })
+    signal.throwIfAborted()
+  }
+  tracker.setWaitingFor([])
+}
