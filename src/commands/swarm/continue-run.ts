@@ -8,7 +8,7 @@ import { beganWith, type NextRunChoice, planNextRun } from '../../daemon/members
 import { firstReleaseError } from '../../daemon/state/first-release.ts'
 import { keepFinishedRun } from '../../daemon/state/kept-results.ts'
 import { openKey } from '../../daemon/state/key.ts'
-import { type RunState, readRunState, type StoredRun } from '../../daemon/state/run-state.ts'
+import { type AdmittedRun, readRunState, type StoredRunState } from '../../daemon/state/run-state.ts'
 import { takeLock, writingDirectory } from '../../daemon/state/state-directory.ts'
 import { formatSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
 import { RunRecord } from '../../page/run-record.ts'
@@ -80,7 +80,7 @@ export async function readNextOrigin(typed: ContinueFlags & Partial<NetworkFlags
   return origin
 }
 
-type MemberState = Extract<RunState, { run: StoredRun }>
+type MemberState = Extract<StoredRunState, { run: AdmittedRun }>
 type NextRunFlags = NextRunChoice & OriginFlags & NetworkFlags
 
 /** Whether this is the command that began the stored run. A service manager repeats it, also after the run's end. */

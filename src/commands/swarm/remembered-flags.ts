@@ -1,13 +1,17 @@
 /** Completes the command line of `up` and `doctor` with the options that the state directory remembers. */
 import { resolve } from 'node:path'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
-import type { RunState } from '../../daemon/state/run-state.ts'
-import { type RememberedFlags, type StoredOptions, writeOptions } from '../../daemon/state/stored-options.ts'
+import type { StoredRunState } from '../../daemon/state/run-state.ts'
+import {
+  type RememberedFlags,
+  type RememberedOptions,
+  writeOptions,
+} from '../../daemon/state/stored-options.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import type { Log } from '../../util/log.ts'
 import { commandError } from '../shared/errors.ts'
 
-type Network = StoredOptions['network']
+type Network = RememberedOptions['network']
 
 export function rememberFlags(data: string, swarmId: string, flags: RememberedFlags, log: Log): void {
   try {
@@ -24,7 +28,7 @@ export function rememberFlags(data: string, swarmId: string, flags: RememberedFl
  */
 export function recallFlags<Flags extends RememberedFlags>(
   typed: Flags,
-  state: RunState,
+  state: StoredRunState,
   origin: SwarmOrigin,
 ): Flags {
   const named = origin.kind === 'found' ? origin.swarm.dataset : undefined
@@ -50,7 +54,7 @@ export function recallFlags<Flags extends RememberedFlags>(
  */
 export function recallInterfaces<Flags extends RememberedFlags>(
   typed: Flags,
-  state: RunState,
+  state: StoredRunState,
   origin: SwarmOrigin,
 ): Flags {
   const { listen = [], dialOnly } = usableOptions(typed, state, origin)?.network ?? {}
@@ -60,7 +64,7 @@ export function recallInterfaces<Flags extends RememberedFlags>(
 }
 
 /** An admitted member can start only in its swarm, or in one that continues it. The daemon refuses any other. */
-function isReturn({ run }: RunState, { swarmId }: StoredOptions, origin: SwarmOrigin): boolean {
+function isReturn({ run }: StoredRunState, { swarmId }: RememberedOptions, origin: SwarmOrigin): boolean {
   if (run !== undefined || origin.kind === 'resume') return true
   return origin.kind === 'join' && swarmId !== undefined && origin.swarmId === swarmId
 }
@@ -74,7 +78,7 @@ function mergeNetwork(typed: Network, remembered: Network): Partial<Network> {
 }
 
 /** Only a complete command line replaces damaged options. Any other could open a port that the operator kept closed. */
-function usableOptions(typed: Network, { options, directory }: RunState, origin: SwarmOrigin) {
+function usableOptions(typed: Network, { options, directory }: StoredRunState, origin: SwarmOrigin) {
   if (!(options instanceof Error)) return options
   if (origin.kind !== 'resume' && choosesInterfaces(typed)) return undefined
   const allowed =

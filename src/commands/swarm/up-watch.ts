@@ -1,7 +1,7 @@
 /** Shows the peer of `medoid up` on the terminal and the page, and records it for `medoid status`. */
 import { spawn } from 'node:child_process'
 import { lstatSync } from 'node:fs'
-import type { RunState } from '../../daemon/state/run-state.ts'
+import type { StoredRunState } from '../../daemon/state/run-state.ts'
 import type { DaemonStatus } from '../../daemon/status/status.ts'
 import type { StepEvaluation } from '../../page/figures.ts'
 import type { WatchedPeer } from '../../page/page-state.ts'
@@ -60,7 +60,7 @@ export class PeerWatch implements AsyncDisposable {
   }
 
   /** @param state the state directory as this start has found it. `watchRun` reports a damaged `runs.sqlite` */
-  start(state: RunState, flags: WatchFlags, read: () => DaemonStatus): void {
+  start(state: StoredRunState, flags: WatchFlags, read: () => DaemonStatus): void {
     const { directory: data, kind, run, lastStart } = state
     const { json, page = true } = flags
     const { log, say, show, isTerminal } = this.#output

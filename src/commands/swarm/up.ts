@@ -8,7 +8,7 @@ import type { AttackChoice } from '../../daemon/learner/attacker.ts'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import type { DaemonOptions } from '../../daemon/start/options.ts'
 import { keptForeignFiles } from '../../daemon/state/foreign-files.ts'
-import { type RunState, readRunState } from '../../daemon/state/run-state.ts'
+import { readRunState, type StoredRunState } from '../../daemon/state/run-state.ts'
 import { makeStateDirectory } from '../../daemon/state/state-directory.ts'
 import { hasUncalibratedModel } from '../../daemon/state/stored-model.ts'
 import type { DaemonReport } from '../../daemon/status/status.ts'
@@ -167,13 +167,18 @@ async function checkCommandLine(flags: UpFlags, origin: SwarmOrigin): Promise<vo
   await readNetwork(flags, flags.swarm)
 }
 
-async function completeFlags(typed: UpFlags, state: RunState, origin: SwarmOrigin): Promise<UpFlags> {
+async function completeFlags(typed: UpFlags, state: StoredRunState, origin: SwarmOrigin): Promise<UpFlags> {
   if (typed.from === undefined || state.options !== undefined) return recallFlags(typed, state, origin)
   return recallInterfaces(typed, await readRunState(typed.from), origin)
 }
 
 /** Repeats the check of `--swarm-id` for a return without `--join`, in which no member is asked for its swarm. */
-function checkSwarmId(typed: UpFlags, { directory, run }: RunState, origin: SwarmOrigin, log: Log): void {
+function checkSwarmId(
+  typed: UpFlags,
+  { directory, run }: StoredRunState,
+  origin: SwarmOrigin,
+  log: Log,
+): void {
   const { swarmId: given, rounds } = typed
   if (origin.kind !== 'resume' || rounds !== undefined) return
   if (run === undefined || given === undefined || given === run.swarmId) return

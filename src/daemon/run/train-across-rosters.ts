@@ -39,7 +39,7 @@ import { openMesh } from '../start/open-mesh.ts'
 import type { PeerContext } from '../start/open-peer.ts'
 import { checkBeforeStart, modelMetadata } from '../start/preflight.ts'
 import type { BestRound } from '../state/best-round.ts'
-import { type RunState, readRunState } from '../state/run-state.ts'
+import { readRunState, type StoredRunState } from '../state/run-state.ts'
 import { logFailedSave, tolerateFullDisk } from '../state/save-model.ts'
 import { ScratchFiles } from '../state/scratch-files.ts'
 import {
@@ -83,7 +83,7 @@ interface Run extends AdmittedPeer, OpenedAggregator {
   readonly fetchFile: FetchFile
   readonly scratch: ScratchSpace | undefined
   /** The state directory as earlier processes have left it. */
-  readonly stored: RunState
+  readonly stored: StoredRunState
   /** Closes the learner that the daemon has opened. */
   readonly learnerCleanup: Cleanup
   opened?: OpenedLearner

@@ -27,10 +27,10 @@ import {
   type StoredMembership,
 } from './state-directory.ts'
 import { statePath } from './state-files.ts'
-import { readOptions, type StoredOptions } from './stored-options.ts'
+import { type RememberedOptions, readOptions } from './stored-options.ts'
 
 /** The run to which a swarm has admitted this member. */
-export interface StoredRun {
+export interface AdmittedRun {
   readonly membership: StoredMembership
   readonly swarmId: string
   readonly edition: Edition
@@ -52,14 +52,14 @@ type Progress =
   /** A run of the release 8ddb182, which cannot resume. */
   | { readonly kind: 'preview'; readonly run?: undefined; readonly preview: FirstReleaseRun }
   /** The roster is complete, and this member has published nothing yet. */
-  | { readonly kind: 'admitted'; readonly run: StoredRun }
-  | { readonly kind: 'training'; readonly run: StoredRun }
+  | { readonly kind: 'admitted'; readonly run: AdmittedRun }
+  | { readonly kind: 'training'; readonly run: AdmittedRun }
   /** The members have voted for an early end, and must still agree on the final model. */
-  | { readonly kind: 'closing'; readonly run: StoredRun }
+  | { readonly kind: 'closing'; readonly run: AdmittedRun }
   /** This member has taken the last step. `lastStart` tells whether the work after it has succeeded. */
   | {
       readonly kind: 'finished'
-      readonly run: StoredRun
+      readonly run: AdmittedRun
       /** Whether `model.safetensors` has the final model. Attackers and some servers save none. */
       readonly hasModel: boolean
       /** Whether the checkpoint has it. More rounds begin from there. */
@@ -74,9 +74,9 @@ export interface LastStart {
 }
 
 /** A damaged `options.json` or `runs.sqlite` appears as its error, because only some commands need these files. */
-export type RunState = Progress & {
+export type StoredRunState = Progress & {
   readonly directory: string
-  readonly options: StoredOptions | Error | undefined
+  readonly options: RememberedOptions | Error | undefined
   readonly lastStart: LastStart | Error | undefined
 }
 
@@ -85,7 +85,7 @@ export type RunState = Progress & {
  *
  * @throws DAEMON_UNKNOWN_FORMAT
  */
-export async function readRunState(directory: string): Promise<RunState> {
+export async function readRunState(directory: string): Promise<StoredRunState> {
   await checkStateFormat(directory)
   const options = await readOptions(directory).catch((error: Error) => error)
   const lastStart = await readLastStart(directory).catch((error: Error) => error)

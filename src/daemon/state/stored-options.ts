@@ -43,13 +43,13 @@ const optionsSchema = z.object({
     .default({}),
 })
 
-export type StoredOptions = z.infer<typeof optionsSchema>
+export type RememberedOptions = z.infer<typeof optionsSchema>
 export type RememberedFlags = Readonly<
-  StoredOptions['network'] & StoredOptions['other'] & StoredOptions['sinceEdition2']
+  RememberedOptions['network'] & RememberedOptions['other'] & RememberedOptions['sinceEdition2']
 >
 
 /** Returns undefined if there is no such file, and rejects if it is damaged. */
-export async function readOptions(data: string): Promise<StoredOptions | undefined> {
+export async function readOptions(data: string): Promise<RememberedOptions | undefined> {
   const text = await readIfExists(statePath(data, 'options.json'))
   return text === undefined ? undefined : optionsSchema.parse(JSON.parse(text))
 }
