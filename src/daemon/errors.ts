@@ -7,6 +7,7 @@ import { medoidCommand } from '../util/shell-command.ts'
 export type DaemonProblem =
   | { readonly code: 'SWARM_UNREADABLE'; readonly path: string; readonly reason: string }
   | { readonly code: 'SWARM_FILE_EXISTS'; readonly path: string }
+  | { readonly code: 'SWARM_FILE_EMPTY' }
   | { readonly code: 'SWARM_NOT_YAML'; readonly reason: string }
   | { readonly code: 'SWARM_UNKNOWN_FIELD'; readonly field: string; readonly known: readonly string[] }
   | {
@@ -46,6 +47,12 @@ export type DaemonProblem =
       readonly protocol: string
     }
   | { readonly code: 'DAEMON_FEW_FINAL_MODELS'; readonly received: number }
+  | {
+      readonly code: 'DAEMON_INTERRUPTED'
+      readonly step: number
+      readonly steps: number
+      readonly endsLoop: boolean
+    }
   | { readonly code: 'DAEMON_LOST_FLOOR'; readonly data: string }
   | {
       readonly code: 'DAEMON_CANNOT_RECORD'
@@ -158,6 +165,7 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   SWARM_UNREADABLE: ({ path, reason }) =>
     `Cannot read the swarm file ${path}: ${reason}. To create one, run: ${medoidCommand('init', path)}`,
   SWARM_FILE_EXISTS: ({ path }) => `${path} already exists. Remove it, or choose another name.`,
+  SWARM_FILE_EMPTY: () => 'The swarm file is empty. Remove it, and write one with medoid init.',
   SWARM_NOT_YAML: ({ reason }) =>
     `The swarm file is not a valid YAML mapping: ${printable(reason)}. Correct it there.`,
   SWARM_UNKNOWN_FIELD: ({ field, known }) =>
@@ -184,6 +192,8 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `The peer in ${data} already took part in run ${run} of swarm ${swarm}, and the protocol ${protocol} cannot take back a member that was away. Found or join a new swarm from a new directory with --data.`,
   DAEMON_FEW_FINAL_MODELS: ({ received }) =>
     `This peer missed the last step, and only ${received} members sent their final model. If an attacker is among them, the model of this peer may be outdated. Compare its accuracy with that of another member.`,
+  DAEMON_INTERRUPTED: ({ step, steps, endsLoop }) =>
+    `This member was stopped after round ${step} of ${steps}, so ${endsLoop ? 'a model that its script saves after the loop is NOT the final one' : 'its script gets no final model'}. Start the member again to finish the run.`,
   DAEMON_LOST_FLOOR: ({ data }) =>
     `${data}/floor.json is missing or damaged, so this peer does not know which steps it took part in. It listens, and takes part again when another member shows it one of its own messages. If none can, join from a new directory and ask the members to run: ${medoidCommand('members', 'replace', 'OLD', 'NEW')}`,
   DAEMON_LOST_MESSAGES: ({ path, reason }) =>

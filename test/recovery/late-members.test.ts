@@ -14,7 +14,11 @@ const weightsOf = (machine: Machine) => decodeSafetensors(fileOf(machine, 'model
 
 /** Kills the last member in step 4, and starts it when all others have left. */
 async function missTheEnd(swarm: VirtualSwarm, settings: SwarmInput = {}, { endsEarly = false } = {}) {
-  const machines = await swarm.gather({ ...settings, training: { steps: endsEarly ? 100 : steps }, saveEverySteps: 1 })
+  const machines = await swarm.gather({
+    ...settings,
+    training: { steps: endsEarly ? 100 : steps },
+    saveEverySteps: 1,
+  })
   const [late, others] = [swarm.at(-1), machines.slice(0, -1)]
   for (const machine of machines) machine.gradientMs = 1_000
   await swarm.until(() => late.life.gradients.length >= steps)
@@ -84,7 +88,8 @@ test('the statements of f members do not suffice', () =>
   simulateDaemons(1, async (swarm) => {
     const [late, liar] = [await missTheEnd(swarm), swarm.at(0)]
     const files = liar.disk.backUp()
-    for (const name of ['checkpoint.safetensors', 'model.safetensors']) files.set(name, forged(fileOf(liar, name)))
+    for (const name of ['checkpoint.safetensors', 'model.safetensors'])
+      files.set(name, forged(fileOf(liar, name)))
     // Without its first statement, the liar signs the forged model.
     const record = JSON.parse(`${fileOf(liar, 'record.json')}`)
     record.envelopes = record.envelopes.filter((one: object) => !JSON.stringify(one).includes(liar.id))

@@ -11,7 +11,7 @@ import { keptForeignFiles } from '../../daemon/state/foreign-files.ts'
 import { readRunState, type StoredRunState } from '../../daemon/state/run-state.ts'
 import { makeStateDirectory } from '../../daemon/state/state-directory.ts'
 import { hasUncalibratedModel } from '../../daemon/state/stored-model.ts'
-import type { DaemonReport } from '../../daemon/status/status.ts'
+import type { DaemonReport, DaemonStatus } from '../../daemon/status/status.ts'
 import type { Kernels } from '../../gar/kernels/kernels.ts'
 import type { BackendChoice } from '../../model/learner-options.ts'
 import type { Trainer } from '../../model/trainer/trainer.ts'
@@ -113,10 +113,12 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
   const runsScript = typed.trainer !== undefined && phase === undefined
   await using folderUse = runsScript ? await useFolder(process.cwd(), 'swarm') : undefined
   let trainer: Trainer | undefined
+  let directory: string | undefined
   try {
     const data = await findDirectory(origin, { flags: typed, output, signal })
     await makeStateDirectory(data)
     output.keepIn(data)
+    directory = data
     const state = await readRunState(data)
     const flags = await completeFlags(typed, state, origin)
     checkSwarmId(typed, state, origin, log)
@@ -143,13 +145,35 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
   } catch (error) {
     output.end(error)
     watch.noteFailure(error)
-    // After Ctrl-C in a run that has begun, the script may save the swarm's last model.
-    const hasModel = signal.aborted && (watch.status()?.step ?? 0) > 0
-    if (!hasModel) await trainer?.abort(reasonOf(error))
+    const status = watch.status()
+    if (signal.aborted && trainer && directory && status && status.step > 0)
+      await interruptScript(trainer, directory, status, log)
+    else await trainer?.abort(reasonOf(error))
     throw error
   } finally {
     await trainer?.close()
   }
+}
+
+/** Ends the script of a member that was stopped. The code after its loop takes any model for the final one. */
+async function interruptScript(
+  trainer: Trainer,
+  data: string,
+  status: DaemonStatus,
+  log: Log,
+): Promise<void> {
+  if (status.phase === 'done') return trainer.close()
+  const { run } = await readRunState(data)
+  // In edition 1, scripts rely on that code to save the latest model.
+  const endsLoop = run?.edition === 1
+  const notice = daemonError({
+    code: 'DAEMON_INTERRUPTED',
+    step: status.step,
+    steps: status.swarm.steps,
+    endsLoop,
+  })
+  log.warn(...logLineOf(notice))
+  await (endsLoop ? trainer.close() : trainer.abort(notice.message))
 }
 
 const datasetOf = ({ dataset }: UpFlags, origin: SwarmOrigin) =>

@@ -77,10 +77,14 @@ export class VouchedModels implements ModelSource {
     const { holder, digest, bytes } = offer
     const { parameters } = decodeModel(bytes, dimension) ?? {}
     if (parameters === undefined || (await digestOf(parameters)) !== digest) {
-      log.warn('a member has sent a final model that the signed statements do not cover; it is ignored', { member: holder })
+      log.warn('a member has sent a final model that the signed statements do not cover; it is ignored', {
+        member: holder,
+      })
       return own
     }
-    log.info('the run has ended without this peer, which has now received the final model', { member: holder })
+    log.info('the run has ended without this peer, which has now received the final model', {
+      member: holder,
+    })
     this.isFromRestartedMember = !greeter.states.get(holder)?.isGreeted
     return { step, parameters }
   }

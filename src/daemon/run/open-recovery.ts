@@ -24,7 +24,6 @@ import { publishReserved } from '../recovery/publish-reserved.ts'
 import { blockSteps, RecoveryRules, type SavedState } from '../recovery/recovery-rules.ts'
 import { RequestedModels } from '../recovery/requested-models.ts'
 import { VouchedModels } from '../recovery/vouched-models.ts'
-import type { RecordKeeper } from './record-keeper.ts'
 import type { PeerContext } from '../start/open-peer.ts'
 import { keepForeignModel } from '../state/foreign-files.ts'
 import { readCheckpoint } from '../state/read-checkpoint.ts'
@@ -38,6 +37,7 @@ import {
 } from '../state/state-directory.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import { pausesInOutage } from '../swarm/pausing.ts'
+import type { RecordKeeper } from './record-keeper.ts'
 
 /** Lets a peer save its progress while it trains, and rejoin the run after an interruption. */
 export interface Recovery {

@@ -15,7 +15,9 @@ export async function stayForLateMembers(
 ): Promise<void> {
   const { protocol, settings, plan } = swarm
   const { exchange } = record
-  const withModel = mesh.members.filter(({ role }) => role === protocol.resultRole || role === protocol.trainer)
+  const withModel = mesh.members.filter(
+    ({ role }) => role === protocol.resultRole || role === protocol.trainer,
+  )
   const findLate = () => withModel.map(({ peer }) => peer).filter((peer) => !exchange.statements.has(peer))
   // Late members take only a model that enough members vouch for.
   const { signers = [], needed = 1 } = tracker.status().record ?? {}
