@@ -4,7 +4,7 @@ import type { DaemonStatus } from './status.ts'
 
 type Stall = Pick<
   DaemonStatus,
-  'stalled' | 'waitingFor' | 'members' | 'roster' | 'swarm' | 'step' | 'privacy'
+  'phase' | 'stalled' | 'waitingFor' | 'members' | 'roster' | 'swarm' | 'step' | 'privacy'
 >
 type Members = Stall['members']
 
@@ -16,13 +16,18 @@ export function stallAdvice(stall: Stall): string | undefined {
   const staying = members.filter((member) => member.connected && !missing.includes(member))
   const [first] = missing
   if (first === undefined || staying.every(({ evaluatesOnly }) => evaluatesOnly)) return undefined
-  const hint = missing.some(({ connected }) => connected)
-    ? ' A connected member may only be slow, so ask its operator first.'
-    : ''
-  const goal = `Training is paused.${hint} To go on without the missing ${missing.length === 1 ? 'member' : 'members'}`
+  const goal = `${describePause(stall, missing)} To go on without the missing ${missing.length === 1 ? 'member' : 'members'}`
   if (staying.length < roster.needed) return `${goal}, ${foundNewSwarm(stall, staying)}`
   const each = missing.length === 1 ? '' : ', and likewise for the other missing ones'
   return `${goal} for good, run at ${roster.needed} members${each}: ${medoidCommand('members', 'remove', first.peer)}`
+}
+
+/** Going on without a member is final, so the operator must know what this peer cannot tell. */
+function describePause({ phase }: Stall, missing: Members): string {
+  if (missing.some(({ connected }) => connected))
+    return 'Training is paused. A connected member may only be slow, so ask its operator first.'
+  if (phase === 'learning') return 'Training is paused.'
+  return 'Training is paused here. The others may have finished or moved, so ask their operators first.'
 }
 
 /** A minority must not change the roster, or both sides of a partition could finish the same run. */
