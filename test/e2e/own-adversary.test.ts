@@ -102,6 +102,6 @@ test('a script that fails ends its daemon with a sentence that says so', async (
   assert.equal(await failing?.ended(), 2)
   assert.match(
     failing?.errors ?? '',
-    /^ATTACK_SCRIPT_FAILED: The adversary's script failing-script failed: it lost heart\. Correct the script\.$/m,
+    /^ATTACK_SCRIPT_FAILED: The adversary's script failing-script failed: it lost heart \(failing-script\.\w+:\d+\)\. Correct the script\.$/m,
   )
 })

@@ -51,7 +51,7 @@ export function startProtocol(options: TrainOptions, signal: AbortSignal): Async
 
 /** Returns a function that runs the protocol from a given step. Recovery calls it again after each interruption. */
 function protocolRunner(
-  { learner, swarm, tracker, log, combine, recovery, pace, unreached, isHonest }: TrainOptions,
+  { learner, swarm, tracker, log, combine, recovery, pace, unreached, isHonest, ruleContext }: TrainOptions,
   wait: AgreementWait,
   heldTensors: RunOptions['heldTensors'],
 ): RecoveryOptions['run'] {
@@ -77,6 +77,7 @@ function protocolRunner(
       wait,
       combine,
       heldTensors,
+      ruleContext,
       worksInBlocks: isHonest && plan.dimension >= leastBlockwiseDimension,
       onProgress(progress) {
         if (adaptive !== undefined) recovery?.rules.setRoundMs(adaptive.stallMs)

@@ -62,3 +62,11 @@ test("the text after the log is the member's error", () => {
   logs.add(a, 'DATA_MISSING: no file.')
   assert.deepEqual([logs.errorOf(a), logs.errorOf(b)], ['DATA_MISSING: no file.', ''])
 })
+
+test("an honest member's stall is shown, and an attacker's is not", () => {
+  const { logs, first } = open()
+  const write = (line: string) => logs.add({ ...b, attack: 'silent' }, line)
+  for (const log of [first, createLog({ level: 'debug', format: 'json', write })])
+    log.warn('stalled', { code: 'DAEMON_STALLED' })
+  assert.deepEqual(logs.takeLines(), ['peer 1: warning: DAEMON_STALLED: stalled'])
+})

@@ -27,6 +27,7 @@ test('finds the strength from which an attack breaks plain averaging, and no suc
   assert.match(text, /1 of 2 attacks break average; the worst is ipm/)
   const robust = await search({ attack: ['ipm', 'zero'] })
   assert.match(robust.text, /nothing breaks median/)
+  assert.match(robust.text, /used the protocol learn/)
 })
 
 test('the harm of an attack is relative to a run without attackers', async () => {
