@@ -8,6 +8,7 @@ import { basename, join } from 'node:path'
 import { createInterface } from 'node:readline'
 
 const { MEDOID_SOCKET = '', MEDOID_STATE = '', MEDOID_MEMBER, MEDOID_DATASET, OMP_NUM_THREADS } = process.env
+const firstGpu = /^MIG-(\d+),/.exec(process.env.CUDA_VISIBLE_DEVICES ?? '')?.[1]
 const data = basename(MEDOID_DATASET ?? '')
 const [heldOut] = process.argv.slice(2)
 const socket = connect(MEDOID_SOCKET)
@@ -38,7 +39,8 @@ for await (const line of createInterface({ input: socket })) {
   }
   if (request.kind === 'evaluate') {
     const metrics = { x, member: Number(MEDOID_MEMBER), data: Number(data) || 0 }
-    send({ kind: 'evaluated', samples: 1, metrics: { ...metrics, threads: Number(OMP_NUM_THREADS) } })
+    const share = { threads: Number(OMP_NUM_THREADS), ...(firstGpu && { gpu: Number(firstGpu) }) }
+    send({ kind: 'evaluated', samples: 1, metrics: { ...metrics, ...share } })
     continue
   }
   if (data === 'broken') throw new RangeError('no such column')

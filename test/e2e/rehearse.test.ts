@@ -37,7 +37,9 @@ async function start(directory: string, settings: string[], datasets: string[], 
 const readReport = async (directory: string): Promise<RehearsalReport> =>
   JSON.parse(await readFile(join(directory, 'r.json'), 'utf8'))
 
-test('each script gets its number and its data, and the rehearsal ends with its metrics and a model', async () => {
+test('each script gets its number and its data, and the rehearsal ends with its metrics and a model', async (t) => {
+  // Unlike numbers, the names of MIG instances are not compared with this machine's GPUs.
+  t.mock.property(process, 'env', { ...process.env, CUDA_VISIBLE_DEVICES: 'MIG-1,MIG-2,MIG-3' })
   const directory = await temporaryDirectory()
   const flags = [...trainer, '--attack', 'sign-flip:scale=10', '--no-page', '--baseline']
   const rehearsal = await start(directory, ['training.steps=8'], ['10', '11', '12', '11'], ...flags)
@@ -57,11 +59,12 @@ test('each script gets its number and its data, and the rehearsal ends with its 
     peers,
     peers.toSorted((a, b) => (a.peer < b.peer ? -1 : 1)),
   )
-  for (const { modelPath, metrics } of peers.slice(0, 3)) {
+  for (const { modelPath, metrics, verdict } of peers.slice(0, 3)) {
     const x = (await readTensorFile(join(directory, modelPath ?? ''))).tensors[0]?.values[0] ?? 0
     assert.equal(x, metrics.x)
     assert.ok(x > 9 && x < 12, `${x}`)
     assert.ok(Number(metrics.threads) >= 1)
+    assert.deepEqual([metrics.gpu, verdict?.alone?.metrics?.gpu], [metrics.member, metrics.member])
   }
   assert.deepEqual(
     peers.map(({ verdict }) => verdict?.alone?.metrics?.x),

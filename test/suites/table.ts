@@ -137,7 +137,9 @@ export const table: readonly Row[] = [
     'test/{model,package,page,peer,privacy,protocols,record,releases,sim,util}/**/*.test.ts': 1,
   }),
 
-  row('rest', 'pytorch', pytest, { 'test/pytorch/test_{daemons,endings,first_model,keras,record,second_run}.py': 70 }),
+  row('rest', 'pytorch', pytest, {
+    'test/pytorch/test_{daemons,endings,first_model,keras,record,second_run}.py': 70,
+  }),
   row('rest', 'pytorch', pytest, { 'test/pytorch/test_*.py': 15 }),
   row('rest', 'pytorch', '"$PYTHON" "$@"', { 'test/model/pytorch_round_trip.py': 15 }),
   row('rest', 'pytorch', 'test/pytorch/device/run --imitate', { 'test/pytorch/device/test_*.py': 70 }),
