@@ -113,6 +113,7 @@ const subfolders: Readonly<Record<string, readonly string[]>> = {
     'doctor',
     'support',
     'swarm',
+    'stress',
     'rehearsal',
     'models',
     'research',
@@ -339,7 +340,11 @@ test('only the table of protocols imports the published protocols', () => {
 })
 
 test('only the commands for scenarios and conformance load lab/', () => {
-  const fromLab = (file: string) => [...loadedBy(file)].filter((loaded) => loaded.startsWith('src/lab/'))
+  // A stress test draws a chart, which needs no other part of lab/.
+  const fromLab = (file: string) =>
+    [...loadedBy(file)].filter(
+      (loaded) => loaded.startsWith('src/lab/') && loaded !== 'src/lab/report/charts.ts',
+    )
   assert.notDeepEqual(fromLab('src/commands/research/simulate.ts'), [])
   const product = files.filter((file) =>
     /^src\/commands\/(?!research\/)|\/research\/aggregate\.ts$/.test(file),

@@ -6,7 +6,7 @@
 import type { Poison } from '../data/sampling/poison.ts'
 import type { Mesh, Step } from '../mesh/mesh.ts'
 import { wrapMesh } from '../mesh/wrap-mesh.ts'
-import { type ParameterSet, readParameters, splitName, whole } from '../util/parameter.ts'
+import { oneOf, type ParameterSet, readParameters, splitName, whole } from '../util/parameter.ts'
 import type { NoEffectReason } from './attack-conditions.ts'
 import { type AttackContext, rankOf } from './attack-context.ts'
 import { type AttackRow, claimParameter } from './attack-row.ts'
@@ -99,7 +99,8 @@ export function attackOfRow(name: string, row: AttackRow, parameters: string): A
         updates?.claim((step, recipient) =>
           attacksAt(step) ? claimedSize(claim, step, recipient) : undefined,
         )
-      if (row.sharesView === 'always' || (row.sharesView && updates?.weighsSizes)) updates?.shareHonestView()
+      const needsSwarmView = row.sharesView === 'always' || (row.sharesView && updates?.weighsSizes)
+      if (needsSwarmView || (values.view === 'swarm' && forgeAtLearner)) updates?.shareHonestView()
       const attacking =
         attack.wrapMesh?.(
           mesh,
@@ -137,6 +138,9 @@ const timingParameters = {
   rush: whole(0, 1_000_000_000, 0),
 }
 
+/** With `swarm`, any forging attack takes the view of `UpdateControl.shareHonestView`. */
+const viewParameter = oneOf('auto', 'swarm')
+
 interface ParsedAttackParameters {
   readonly values: Readonly<Record<string, unknown>>
   /** The steps at which to attack. Undefined if none were specified, in which case the attack runs at every step. */
@@ -152,7 +156,12 @@ interface ParsedAttackParameters {
 }
 
 function parseAttackParameters(attack: string, row: AttackRow, text: string): ParsedAttackParameters {
-  const all = { ...row.parameters, ...(row.changesMessages && timingParameters), claim: claimParameter }
+  const all = {
+    ...row.parameters,
+    ...(row.changesMessages && timingParameters),
+    claim: claimParameter,
+    ...(row.changesMessages && { view: viewParameter }),
+  }
   const { values, given } = readParameters<ParameterSet>(all, text, (problem) => {
     if (problem.kind !== 'value')
       throw attackError({

@@ -126,7 +126,7 @@ const broken: readonly [value: unknown, message: RegExp][] = [
   ],
   [
     { name: 'x', traning: {} },
-    /^SCENARIO_UNKNOWN_FIELD: .*"traning"\. Choose one of name, about, arms, label, n,/,
+    /^SCENARIO_UNKNOWN_FIELD: .*"traning"\. Choose one of name, about, arms, label, edition, n,/,
   ],
   [{ name: 'x', arms: [{ task: { spilt: 'iid' } }] }, /"arms\.1\.task\.spilt"\. Choose one of data, split,/],
   [{ name: 'x', seed: [] }, /: seed is \[\] and must be one value or a list/],

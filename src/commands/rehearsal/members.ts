@@ -15,7 +15,7 @@ import { commandError } from '../shared/errors.ts'
 
 export interface RehearsalMember {
   readonly peer: PeerId
-  /** The place in the roster, counted from 1. The founder is 1. */
+  /** The site, counted from 1. Members are in the roster in this order, and the first is the founder. */
   readonly number: number
   /** The display name, such as `peer 1`. */
   readonly name: string
@@ -33,11 +33,19 @@ export interface MemberChoices {
   readonly swarm: ResolvedSwarm
   /** The data of each member, or none. */
   readonly datasets: readonly string[]
-  /** The attack of each attacker. The attackers are the last members. */
+  /** The attack of each attacker. */
   readonly attacks: readonly string[]
+  /** The number of the first attacker. @default such that the last members attack */
+  readonly firstAttacker?: number | undefined
+  /** A site that has an entry in `datasets`, but takes no part. The others keep their numbers. */
+  readonly leftOut?: number | undefined
   /** The command of the training script, if there is one. */
   readonly trainer?: string | undefined
 }
+
+/** Returns the number of the site at `place` in the roster, which counts from 0. */
+export const siteAt = (place: number, leftOut: number | undefined): number =>
+  leftOut !== undefined && place + 1 >= leftOut ? place + 2 : place + 1
 
 /**
  * Creates a state directory and a key for each member under `root`. A roster is sorted by peer id, and data are dealt
@@ -45,7 +53,7 @@ export interface MemberChoices {
  */
 export async function createMembers(
   root: string,
-  { swarm, datasets, attacks, trainer }: MemberChoices,
+  { swarm, datasets, attacks, firstAttacker, leftOut, trainer }: MemberChoices,
 ): Promise<RehearsalMember[]> {
   const roles = listRosterRoles(swarm.roles)
   const keys = await Promise.all(
@@ -54,20 +62,21 @@ export async function createMembers(
       return { directory, peer: (await createIdentity(keyPath(directory))).peer }
     }),
   )
-  const honest = roles.length - attacks.length
+  const attacksFrom = firstAttacker ?? roles.length - attacks.length + 1
   return Promise.all(
     keys
       .sort((a, b) => (a.peer < b.peer ? -1 : 1))
       .map(async ({ directory, peer }, i) => {
-        const number = i + 1
+        const number = siteAt(i, leftOut)
+        const dataset = datasets[number - 1]
         const data = join(root, `peer-${number}`)
         await rename(directory, data)
-        const attack = i < honest ? undefined : attacks[i - honest]
+        const attack = attacks[number - attacksFrom]
         const skipsNoise = attack !== undefined && !isScriptPath(attack) && parseAttack(attack).skipsNoise
         const needsLedger =
           trainer !== undefined &&
           swarm.settings.privacy !== undefined &&
-          datasets[i] === undefined &&
+          dataset === undefined &&
           !skipsNoise
         return {
           peer,
@@ -75,7 +84,7 @@ export async function createMembers(
           name: `peer ${number}`,
           role: roles[i] ?? '',
           data,
-          dataset: datasets[i],
+          dataset,
           ...(needsLedger && { ledger: publicLedgerPath(data) }),
           attack,
         }

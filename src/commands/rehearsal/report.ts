@@ -34,6 +34,10 @@ export interface MemberReport {
   readonly loss: number | null
   /** The number of test samples; 0 if a script does not count them. */
   readonly samples: number
+  /** The round after which the model was last measured. */
+  readonly measuredStep?: number | undefined
+  /** The number of training samples, if the rule weighs members by it. */
+  readonly trainingSamples?: number | undefined
   /** The metrics that fit the task, such as `auc`, or the script's own metrics. */
   readonly metrics: Readonly<Record<string, number>>
   /** When the script measured: in an `evaluation`, or in its last `training`. Null without a script. */
@@ -86,6 +90,8 @@ export function reportMember(
     accuracy: evaluation?.accuracy ?? null,
     loss: evaluation?.loss ?? null,
     samples: evaluation?.samples ?? 0,
+    measuredStep: evaluation?.step,
+    trainingSamples: ending.members.find(({ self }) => self)?.size,
     metrics: evaluation?.metrics ?? {},
     fromScript: evaluation?.fromScript ?? null,
     warnings: ending.warnings ?? [],

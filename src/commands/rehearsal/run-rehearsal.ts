@@ -113,7 +113,8 @@ export async function runRehearsal(
     })
     const report = await reportOf(rehearsal, { members, endings, seconds, kept, hasBackdoor, verdicts })
     const samples = kind === 'demo' ? 'the test images' : undefined
-    for (const line of resultLines(report, samples)) screen.print(line)
+    // The table numbers its rows by their place in the roster, which would misname the sites after a gap.
+    if (rehearsal.leftOut === undefined) for (const line of resultLines(report, samples)) screen.print(line)
     if (rehearsal.report !== undefined)
       await writeOutputFile(rehearsal.report, JSON.stringify(report, undefined, 2))
     signal.throwIfAborted()
@@ -132,7 +133,7 @@ export async function runRehearsal(
  *
  * @throws COMMAND_BAD_OPTION for an attack that only poisons data, if the user's script reads them
  */
-async function poisonsOf({ attacks, trainer }: Rehearsal): Promise<Poison[]> {
+export async function poisonsOf({ attacks, trainer }: Rehearsal): Promise<Poison[]> {
   const poisons: Poison[] = []
   for (const text of new Set(attacks)) {
     const { poison, forgeAtLearner } = isScriptPath(text)

@@ -38,6 +38,8 @@ export type CommandProblem =
       readonly members: number
       readonly servers: number
     }
+  | { readonly code: 'COMMAND_INPUTS_CHANGED'; readonly changed: string; readonly out: string }
+  | { readonly code: 'COMMAND_STRESS_FAILED'; readonly reason: string; readonly log: string }
   | { readonly code: 'COMMAND_OUT_IN_USE'; readonly out: string }
   | { readonly code: 'COMMAND_NOT_WRITTEN'; readonly file: string; readonly reason: string }
   | { readonly code: 'COMMAND_NO_OWN_MODEL' }
@@ -66,6 +68,10 @@ export const commandSentences: Sentences<CommandProblem> = {
     `${file} has ${vectors} vectors and must have one, such as [1, 2].`,
   COMMAND_DATASET_COUNT: ({ given, members, servers }) =>
     `The number of data sets is ${given}, and the number of members is ${members}. Repeat --dataset once for each member${servers === 0 ? ', or change n in the swarm file' : `. The servers come first (${servers}), and only measure the model on theirs`}.`,
+  COMMAND_INPUTS_CHANGED: ({ changed, out }) =>
+    `The runs in ${out} cannot be compared with new ones, because ${printable(changed)} has changed. Start a new stress test with another --out.`,
+  COMMAND_STRESS_FAILED: ({ reason, log }) =>
+    `The stress test stopped, because a run without attack gave no model. ${reason}\nIts output is in ${log}.`,
   COMMAND_OUT_IN_USE: ({ out }) =>
     `Another process writes to ${out}. Wait for it, or choose another directory with --out.`,
   COMMAND_NOT_WRITTEN: ({ file, reason }) =>

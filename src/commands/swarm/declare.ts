@@ -401,6 +401,21 @@ export function declareRehearse(program: Command, { screen, signal, setGraceMs }
         'an attack or a script for each attacker, separated by commas; the last members attack',
       )
       .option('--byzantine <b>', 'number of members that attack (default: one for each attack)', wholeNumber)
+      .addOption(
+        new Option(
+          '--stress',
+          'measure how much one site can hurt the model, beside FedAvg; tries the strongest attacks, or each of --attack',
+        ).conflicts(['byzantine', 'baseline']),
+      )
+      .option(
+        '--attacker <k>',
+        'with --stress: number of the site that attacks (default: the largest)',
+        wholeNumber,
+      )
+      .option(
+        '--metric <name>',
+        'with --stress: metric to compare, such as auc or max:iou (default: accuracy, or else loss)',
+      )
       .addOption(trainingOptions().rule)
       .addOption(trainingOptions().outsideProof)
       .option('--threads <n>', 'threads of each member (default: its share of the processors)', wholeNumber)
@@ -420,9 +435,10 @@ export function declareRehearse(program: Command, { screen, signal, setGraceMs }
       ),
     )
     .action(async (flags: RehearseFlags) => {
-      const { rehearse } = await import('./rehearse.ts')
+      const { rehearse, rehearseStress } = await import('./rehearse.ts')
       setGraceMs(60_000)
-      await rehearse(flags, { screen, signal })
+      if (flags.stress) await rehearseStress(flags, { screen, signal })
+      else await rehearse(flags, { screen, signal })
     })
 }
 

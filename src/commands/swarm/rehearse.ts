@@ -16,11 +16,15 @@ import {
 import { stateRoot } from '../shared/choices.ts'
 import { commandError } from '../shared/errors.ts'
 import { readOwnRule } from '../shared/own-rule-file.ts'
+import { checkStressOptions, refuseStressOptions, type StressFlags } from '../stress/options.ts'
+import { reportName } from '../stress/report.ts'
+import { stress } from '../stress/stress.ts'
 import { requireScript } from './up-trainer.ts'
 
 export interface RehearseFlags
   extends RehearsalFlags,
     AttackFlags,
+    StressFlags,
     Pick<Rehearsal, 'trainer' | 'trainerTimeout' | 'outsideProof' | 'threads' | 'baseline' | 'own'> {
   /** The swarm file. */
   readonly swarm: string
@@ -37,6 +41,29 @@ export interface RehearseFlags
  * @throws the error of a member whose training diverged, after the result is printed and the report is written
  */
 export async function rehearse(flags: RehearseFlags, context: RehearsalContext): Promise<RehearsalReport> {
+  refuseStressOptions(flags)
+  const rehearsal = await prepare(flags, context)
+  const out = await makeOutDirectory(flags.out)
+  try {
+    const report = await runRehearsal({ ...rehearsal, out }, context)
+    if (report.failure) throw new Error(report.failure.message)
+    return report
+  } finally {
+    // This removes the directory only if no model was saved in it.
+    if (flags.out === undefined) await rmdir(out).catch(() => {})
+  }
+}
+
+/** `medoid rehearse --stress`. It resumes the test that `flags.out` holds, if there is one. */
+export async function rehearseStress(flags: RehearseFlags, context: RehearsalContext): Promise<void> {
+  const rehearsal = { ...(await prepare(flags, context)), baseline: false, page: false }
+  await checkStressOptions(rehearsal, flags)
+  const { out: given } = flags
+  const isResumed = given !== undefined && existsSync(join(given, reportName))
+  await stress({ ...rehearsal, out: isResumed ? given : await makeOutDirectory(given) }, flags, context)
+}
+
+async function prepare(flags: RehearseFlags, context: RehearsalContext): Promise<Rehearsal> {
   const { rule: ruleFile, dataset: datasets } = flags
   if (flags.threads === 0)
     throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--threads', value: '0', allowed: 'at least 1' })
@@ -45,7 +72,7 @@ export async function rehearse(flags: RehearseFlags, context: RehearsalContext):
   requireScript(swarm, flags.trainer)
   checkDatasets(swarm, flags)
   const { n, f } = swarm.settings
-  const attacks = attacksOfMembers(flags, n)
+  const attacks = flags.stress ? [] : attacksOfMembers(flags, n)
   if (attacks.length > f)
     context.screen.print(
       `warning: the swarm is set to withstand f = ${f} attackers, and has ${attacks.length}. It may learn nothing, or wait for ever.`,
@@ -54,18 +81,7 @@ export async function rehearse(flags: RehearseFlags, context: RehearsalContext):
     context.screen.print(
       'note: a rehearsal charges no ledger. Keep its models and figures on this machine, and remember that settings tuned on real records tell something about them.',
     )
-  const out = await makeOutDirectory(flags.out)
-  try {
-    const report = await runRehearsal(
-      { ...flags, kind: 'rehearsal', swarm, datasets, attacks, ruleFile, out },
-      context,
-    )
-    if (report.failure) throw new Error(report.failure.message)
-    return report
-  } finally {
-    // This removes the directory only if no model was saved in it.
-    if (flags.out === undefined) await rmdir(out).catch(() => {})
-  }
+  return { ...flags, kind: 'rehearsal', swarm, datasets, attacks, ruleFile }
 }
 
 function checkDatasets({ settings, roles }: ResolvedSwarm, { dataset, trainer }: RehearseFlags): void {

@@ -1,0 +1,75 @@
+/** The runs of a stress test: what the chosen site does, and under which rule. */
+import { splitAttacks } from '../../attack/parse-attack.ts'
+import { resizeSwarm } from '../../daemon/swarm/resize-swarm.ts'
+import { type ResolvedSwarm, resolveUncheckedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
+import { predictsClass } from '../../data/data-settings.ts'
+
+export const methods = ['medoid', 'FedAvg'] as const
+export type Method = (typeof methods)[number]
+
+/** What the site does if it does not attack. `repeat` equals `honest`, and so shows how much chance matters. */
+export const references = ['honest', 'repeat', 'left-out'] as const
+
+export interface StressCase {
+  /** `medoid` stands for the rule of the swarm file. */
+  readonly method: Method
+  /** One of `references`, or an attack. */
+  readonly behaviour: string
+}
+
+export const firstCase: StressCase = { method: 'medoid', behaviour: 'honest' }
+
+export const isMisbehaviour = (behaviour: string): boolean => !references.some((one) => one === behaviour)
+
+export const isSameCase = (a: StressCase, b: StressCase): boolean =>
+  a.method === b.method && a.behaviour === b.behaviour
+
+/** Returns the attacks of `--attack`, or else those that do the most harm in docs/RESULTS.md. */
+export function attacksToTry(
+  { settings }: ResolvedSwarm,
+  { attack, trainer }: { readonly attack?: string; readonly trainer?: string },
+): string[] {
+  if (attack !== undefined)
+    return [...new Set(splitAttacks(attack).map((text) => text.trim()))].filter((text) => text !== 'silent')
+  // Members of a private swarm claim no sizes.
+  const forging = settings.privacy
+    ? ['oppose:target=all', 'sideways', 'ipm:tau=0.5']
+    : ['oppose:target=all,claim=huge', 'sideways:claim=huge', 'sign-flip:scale=10']
+  // medoid cannot change the labels that a script reads.
+  const hasLabels = trainer === undefined && predictsClass(settings.data)
+  return hasLabels ? [...forging, 'label-flip'] : forging
+}
+
+export function planCases({ settings }: ResolvedSwarm, attacks: readonly string[]): StressCase[] {
+  const underBoth = (behaviour: string) => methods.map((method) => ({ method, behaviour }))
+  // With f = 0 a swarm waits for a silent site. FedAvg goes on without it, which is the case `left-out`.
+  const silent: StressCase[] = settings.f > 0 ? [{ method: 'medoid', behaviour: 'silent' }] : []
+  return [
+    ...underBoth('honest'),
+    { method: 'medoid', behaviour: 'repeat' },
+    ...underBoth('left-out'),
+    ...silent,
+    ...attacks.flatMap(underBoth),
+  ]
+}
+
+export function swarmOfCase(swarm: ResolvedSwarm, { method, behaviour }: StressCase): ResolvedSwarm {
+  const whole = method === 'FedAvg' ? asFedAvg(swarm) : swarm
+  return behaviour === 'left-out' ? resizeSwarm(whole, whole.settings.n - 1) : whole
+}
+
+function asFedAvg(swarm: ResolvedSwarm): ResolvedSwarm {
+  const { settings } = swarm
+  // With f = 0, `lenient` is the mean by size. Sizes are secret in a private swarm.
+  const rule = settings.privacy ? 'average' : 'lenient'
+  const averaging = resolveUncheckedSwarm({
+    ...settings,
+    // Like a server of FedAvg, this edition goes on without an update that is invalid or missing.
+    edition: 1,
+    f: 0,
+    lookupTables: 'none',
+    agreement: { ...settings.agreement, rule },
+    synchrony: { ...settings.synchrony, late: 0 },
+  })
+  return { ...swarm, ...averaging }
+}

@@ -1,0 +1,44 @@
+/** The inputs that all runs of one stress test must have in common, also when it is resumed. */
+import { readdir, stat } from 'node:fs/promises'
+import { join, relative, resolve } from 'node:path'
+import { canonicalJson, type Json, sha256, toHex } from '../../util/digest.ts'
+import { commandError } from '../shared/errors.ts'
+import type { ProjectEntry } from './project-copy.ts'
+
+/** A digest of each input, by a name that the user knows. Digests keep credentials in a command out of the report. */
+export type Inputs = Readonly<Record<string, string>>
+
+/** Other files of the working directory, such as logs and notebooks, change while a test runs. */
+const codeOrConfiguration = /\.(?:py|sh|[cm]?[jt]s|toml|ya?ml|cfg|ini)$/
+
+export async function describeInputs(
+  values: Readonly<Record<string, Json>>,
+  paths: readonly string[],
+  project: readonly ProjectEntry[],
+): Promise<Inputs> {
+  const code = project.flatMap(({ path, kind }) =>
+    kind === 'file' && codeOrConfiguration.test(path) ? path : [],
+  )
+  const described = Object.entries(values)
+  for (const path of [...paths, ...code])
+    described.push([relative('.', resolve(path)), await versionOf(path)])
+  return Object.fromEntries(described.map(([name, value]) => [name, toHex(sha256(canonicalJson(value)))]))
+}
+
+/** Sizes and times stand for the contents, which may be too large to read before each run. */
+async function versionOf(path: string): Promise<Json> {
+  const stats = await stat(path).catch(() => undefined)
+  if (!stats?.isDirectory()) return stats ? [stats.size, stats.mtimeMs] : null
+  const versions: Json[] = []
+  for (const name of (await readdir(path, { recursive: true })).sort()) {
+    const inner = await stat(join(path, name)).catch(() => undefined)
+    if (inner?.isFile()) versions.push([name, inner.size, inner.mtimeMs])
+  }
+  return versions
+}
+
+/** Compares the inputs that both have, so a resumed test may list other attack files. @throws COMMAND_INPUTS_CHANGED */
+export function requireSameInputs(earlier: Inputs, present: Inputs, out: string): void {
+  const changed = Object.keys(earlier).find((name) => name in present && earlier[name] !== present[name])
+  if (changed !== undefined) throw commandError({ code: 'COMMAND_INPUTS_CHANGED', changed, out })
+}

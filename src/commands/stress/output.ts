@@ -1,0 +1,101 @@
+/** The table and the plot of a stress test. */
+import { drawBars } from '../../lab/report/charts.ts'
+import { printable } from '../../util/coded-error.ts'
+import { alignColumns } from '../shared/terminal.ts'
+import { isMisbehaviour, isSameCase, type Method, methods } from './cases.ts'
+import type { StressRun } from './report.ts'
+import type { Summary, SummaryCell } from './summary.ts'
+
+const caution = 'These are the attacks that were tried, not a bound: another attack may do more harm.'
+
+/** A ruined model's loss can be in the millions. Values that differ by this factor get a logarithmic axis. */
+const widestLinearRatio = 100
+
+export function describeBehaviour(behaviour: string, attacker: number | undefined): string {
+  if (behaviour === 'honest') return 'nobody attacks'
+  if (behaviour === 'repeat') return 'nobody attacks, repeated'
+  if (behaviour === 'left-out') return `without site ${attacker}`
+  if (behaviour === 'silent') return `site ${attacker} is silent`
+  return `attack ${printable(behaviour, 200)}`
+}
+
+const formatCell = (cell: SummaryCell) => (typeof cell === 'number' ? cell.toPrecision(4) : cell)
+
+const heading = ({ metric, honestSites }: Summary) =>
+  `${printable(metric.name)} of the final model, as the mean of the honest sites (${honestSites.join(', ')})`
+
+export function summaryLines(summary: Summary, runs: readonly StressRun[]): string[] {
+  const { rows, attacker } = summary
+  const table = alignColumns([
+    ['run', ...methods],
+    ...rows.map((row) => [
+      describeBehaviour(row.behaviour, attacker),
+      ...methods.map((method) => formatCell(row[method])),
+    ]),
+  ])
+  const warnings = runs.flatMap(({ method, behaviour, notes }) =>
+    notes.map(
+      (note) => `warning: ${method}, ${describeBehaviour(behaviour, attacker)}: ${printable(note, 1024)}`,
+    ),
+  )
+  const worst = methods.flatMap((method) => worstAttack(summary, method) ?? [])
+  return [
+    '',
+    heading(summary),
+    '',
+    ...table,
+    '',
+    ...warnings,
+    ...worst,
+    ...methodNotes(summary, runs),
+    caution,
+  ]
+}
+
+/** An attack is compared with the run without the site, so that it is not blamed for the loss of that site's data. */
+function worstAttack({ rows, metric, attacker }: Summary, method: Method): string | undefined {
+  const quality = (cell: SummaryCell) => (typeof cell === 'number' ? metric.sign * cell : -Number.MAX_VALUE)
+  const [worst] = rows
+    .filter(({ behaviour }) => isMisbehaviour(behaviour))
+    .toSorted((a, b) => quality(a[method]) - quality(b[method]))
+  const without = rows.find(({ behaviour }) => behaviour === 'left-out')
+  if (worst === undefined || without === undefined) return undefined
+  const result = `${formatCell(worst[method])} (${printable(worst.behaviour, 200)})`
+  return `Worst under ${method}: ${result}, against ${formatCell(without[method])} without site ${attacker}.`
+}
+
+function methodNotes({ attacker }: Summary, runs: readonly StressRun[]): string[] {
+  const [whole] = runs
+  const without = runs.find((run) => isSameCase(run, { method: 'medoid', behaviour: 'left-out' }))
+  return [
+    `medoid is the rule ${whole?.rule} with f = ${whole?.f}. Without site ${attacker}, it has f = ${without?.f}.`,
+    whole?.f === 0
+      ? 'With f = 0 a swarm cannot finish while a site is silent, so that case was not run.'
+      : 'FedAvg drops a silent site, so that cell repeats the run without the site.',
+    'Each figure is one run. The repeated run gives an idea of how much they differ by chance.',
+  ]
+}
+
+/** Returns the plot as SVG. */
+export function drawSummary(summary: Summary): Promise<string> {
+  const { rows, attacker } = summary
+  const groups = rows.map((row) => {
+    const gaps = methods.flatMap((method) =>
+      typeof row[method] === 'number' ? [] : `${method}: ${row[method]}`,
+    )
+    return {
+      label: describeBehaviour(row.behaviour, attacker) + (gaps.length > 0 ? ` (${gaps.join(', ')})` : ''),
+      values: methods.map((method) => row[method]).map((cell) => (typeof cell === 'number' ? cell : null)),
+    }
+  })
+  const values = groups.flatMap((group) => group.values.filter((value) => value !== null))
+  const least = Math.min(...values)
+  const isWide = least > 0 && Math.max(...values) > widestLinearRatio * least
+  return drawBars({
+    title: `How much can site ${attacker} hurt the model?`,
+    subtitle: caution,
+    value: { title: heading(summary), scale: isWide ? 'log' : 'linear' },
+    series: methods,
+    groups,
+  })
+}

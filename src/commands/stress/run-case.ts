@@ -1,0 +1,150 @@
+/** One run of a stress test: an ordinary rehearsal, with its output in a log. */
+import { appendFileSync, existsSync } from 'node:fs'
+import { mkdir } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { basename, join } from 'node:path'
+import { parseAttack } from '../../attack/parse-attack.ts'
+import { isScriptPath, readScriptFile } from '../../settings/script-file.ts'
+import { isCodedError } from '../../util/coded-error.ts'
+import { quoteWord } from '../../util/shell-command.ts'
+import { makeConfidentialDirectory } from '../../util/temporary-directory.ts'
+import { siteAt } from '../rehearsal/members.ts'
+import type { MemberReport } from '../rehearsal/report.ts'
+import { type Rehearsal, type RehearsalContext, runRehearsal } from '../rehearsal/run-rehearsal.ts'
+import { Screen } from '../shared/terminal.ts'
+import { isMisbehaviour, type StressCase, swarmOfCase } from './cases.ts'
+import { copyProject, listProject, type ProjectEntry } from './project-copy.ts'
+import type { StressRun, StressSite } from './report.ts'
+
+/** The rehearsal in which all sites are honest. `out` is the directory of the whole test. */
+export type StressSetup = Rehearsal & { readonly out: string }
+
+export const logName = 'rehearsal.log'
+
+/** Warnings after which a figure does not show what its row says. */
+const doubtfulCodes = /^(?:ATTACK_|MODEL_TRAINER_)/
+
+export async function projectOf({ trainer, datasets, out }: StressSetup): Promise<ProjectEntry[]> {
+  return trainer === undefined ? [] : listProject(process.cwd(), [...datasets, out, tmpdir()])
+}
+
+/** A member's failure is a result, because an attack can crash an honest script. */
+export async function runStressCase(
+  setup: StressSetup,
+  one: StressCase,
+  attacker: number | undefined,
+  { screen, signal }: RehearsalContext,
+): Promise<StressRun> {
+  const startedAt = performance.now()
+  const swarm = swarmOfCase(setup.swarm, one)
+  const out = await makeRunFolder(setup.out, one)
+  await using scratch = await makeConfidentialDirectory('medoid-rehearsal-')
+  const rehearsal: Rehearsal = {
+    ...setup,
+    swarm,
+    out,
+    report: join(out, 'report.json'),
+    attacks: isMisbehaviour(one.behaviour) ? [await attackOf(one, swarm.settings.training.steps)] : [],
+    firstAttacker: attacker,
+    leftOut: one.behaviour === 'left-out' ? attacker : undefined,
+    ruleFile: one.method === 'FedAvg' ? undefined : setup.ruleFile,
+    ...(setup.trainer !== undefined && { trainer: await commandInCopy(setup, scratch.path, signal) }),
+  }
+  const logged = new LoggedScreen(join(out, logName), screen)
+  const result = await measure(rehearsal, { screen: logged, signal })
+  return {
+    ...one,
+    rule: swarm.plan.rule.text,
+    f: swarm.settings.f,
+    folder: basename(out),
+    seconds: (performance.now() - startedAt) / 1000,
+    ...result,
+  }
+}
+
+async function measure(
+  rehearsal: Rehearsal,
+  context: RehearsalContext,
+): Promise<Pick<StressRun, 'outcome' | 'notes' | 'sites'>> {
+  try {
+    const { failure, peers } = await runRehearsal(rehearsal, context)
+    if (failure?.code === 'AGREEMENT_DIVERGED') return { outcome: 'diverged', notes: [], sites: [] }
+    if (failure) return { outcome: 'failed', notes: [failure.message], sites: [] }
+    const doubts = peers.flatMap(({ warnings }) => warnings).filter(({ code }) => doubtfulCodes.test(code))
+    return {
+      outcome: 'finished',
+      notes: [...new Set(doubts.map(({ message }) => message))],
+      sites: peers.flatMap((peer, i) => (peer.honest ? resultOf(peer, siteAt(i, rehearsal.leftOut)) : [])),
+    }
+  } catch (error) {
+    // Ctrl-C also reaches the members, whose end is then no result.
+    context.signal.throwIfAborted()
+    if (!isCodedError(error, 'COMMAND_PEER_FAILED')) throw error
+    return { outcome: 'failed', notes: [error.message], sites: [] }
+  }
+}
+
+function resultOf(member: MemberReport, site: number): StressSite {
+  const { accuracy, loss, metrics, fromScript, measuredStep, steps } = member
+  // Figures of training describe the local model, and an earlier round may precede the attack's effect.
+  const isFinal = fromScript !== 'training' && measuredStep === steps
+  const finite = Object.entries({ ...metrics, accuracy, loss }).filter((entry): entry is [string, number] =>
+    Number.isFinite(entry[1]),
+  )
+  return {
+    site,
+    trainingSamples: member.trainingSamples ?? null,
+    testSamples: member.samples,
+    metrics: isFinal ? Object.fromEntries(finite) : {},
+  }
+}
+
+/**
+ * The attacker starts each round from the swarm's model, as a client of FedAvg does. FedAvg has no closing agreement,
+ * and an attack on it would overstate the harm. So there the attack ends with the last round.
+ */
+async function attackOf({ method, behaviour }: StressCase, rounds: number): Promise<string> {
+  const withDefault = (text: string, name: string, value: string | number) =>
+    text.includes(`${name}=`) ? text : `${text}${text.includes('=') ? ',' : ':'}${name}=${value}`
+  const following = withDefault(behaviour, 'view', 'swarm')
+  const staged = method === 'FedAvg' ? withDefault(following, 'until', rounds) : following
+  try {
+    if (isScriptPath(staged)) await readScriptFile(staged)
+    else parseAttack(staged)
+    return staged
+  } catch (error) {
+    // Attacks on data, and scripts that control the messages themselves, have no such parameters.
+    if (isCodedError(error, 'ATTACK_BAD_PARAMETER')) return behaviour
+    throw error
+  }
+}
+
+/** Scripts that cut one data set by the number of members must get the same parts when a site is left out. */
+async function commandInCopy(setup: StressSetup, root: string, signal: AbortSignal): Promise<string> {
+  const copy = await copyProject(process.cwd(), await projectOf(setup), root, signal)
+  const sameParts = `export MEDOID_MEMBERS=${setup.swarm.settings.n}; unset MEDOID_SHARES`
+  return `cd ${quoteWord(copy)} || exit; ${sameParts}; ${setup.trainer}`
+}
+
+/** The files of an interrupted or failed attempt stay, so a second one gets a number. */
+async function makeRunFolder(out: string, { method, behaviour }: StressCase): Promise<string> {
+  const name = `${method}-${basename(behaviour)}`.toLowerCase().replace(/\W+/g, '-').slice(0, 64)
+  let folder = join(out, name)
+  for (let attempt = 2; existsSync(folder); attempt++) folder = join(out, `${name}-${attempt}`)
+  await mkdir(folder)
+  return folder
+}
+
+/** Writes permanent lines to a file, and shows the live table on the terminal. */
+class LoggedScreen extends Screen {
+  readonly #terminal: Screen
+
+  constructor(path: string, terminal: Screen) {
+    super({ isTTY: terminal.isLive, write: (text) => appendFileSync(path, text) })
+    this.#terminal = terminal
+  }
+
+  override show(lines: readonly string[]): void {
+    this.#terminal.show(lines)
+  }
+}

@@ -1,0 +1,123 @@
+/** `medoid rehearse --stress`: measures how much one site can hurt the model, under the swarm's rule and FedAvg. */
+import { join } from 'node:path'
+import { parseBestMetric } from '../../daemon/state/best-round.ts'
+import { formatSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
+import { isScriptPath } from '../../settings/script-file.ts'
+import { lockFile } from '../../util/file-lock.ts'
+import { formatDuration } from '../../util/format.ts'
+import { quoteWord } from '../../util/shell-command.ts'
+import type { RehearsalContext } from '../rehearsal/run-rehearsal.ts'
+import { commandError } from '../shared/errors.ts'
+import { writeOutputFile } from '../shared/output-file.ts'
+import { attacksToTry, firstCase, isMisbehaviour, isSameCase, planCases, type StressCase } from './cases.ts'
+import { describeInputs, type Inputs, requireSameInputs } from './inputs.ts'
+import { type StressFlags, unknownSizes } from './options.ts'
+import { describeBehaviour, drawSummary, summaryLines } from './output.ts'
+import { readStressReport, reportName, type StressReport, type StressRun } from './report.ts'
+import { logName, projectOf, runStressCase, type StressSetup } from './run-case.ts'
+import { largestSite, summariseStress } from './summary.ts'
+
+/**
+ * Runs the cases that `setup.out` has no result for, and prints the table of all.
+ *
+ * @throws COMMAND_OUT_IN_USE, COMMAND_INPUTS_CHANGED, COMMAND_STRESS_FAILED, COMMAND_BAD_OPTION
+ */
+export async function stress(
+  setup: StressSetup,
+  flags: StressFlags,
+  context: RehearsalContext,
+): Promise<void> {
+  const { out, swarm } = setup
+  const { screen } = context
+  using _lock = lockDirectory(out)
+  const report = await openReport(out, flags)
+  const metric = flags.metric === undefined ? undefined : parseBestMetric(flags.metric)
+  const attacks = attacksToTry(swarm, flags)
+  const cases = planCases(swarm, attacks)
+  const plannedRuns = () => cases.flatMap((one) => report.runs.filter((run) => isSameCase(run, one)))
+
+  const runIfMissing = async (one: StressCase): Promise<void> => {
+    requireSameInputs(report.inputs, await inputsOf(setup, attacks), out)
+    if (report.runs.some((run) => isSameCase(run, one))) return
+    const what = `${one.method}, ${describeBehaviour(one.behaviour, report.attacker)}`
+    screen.print(
+      `run ${plannedRuns().length + 1} of ${cases.length}: ${what}${timeLeft(plannedRuns(), cases)}`,
+    )
+    const run = await runStressCase(setup, one, report.attacker, context)
+    requireReference(run, out)
+    report.runs.push(run)
+    // Inputs count from the end of the first run, in which a script may download or cache its data.
+    report.inputs = { ...(await inputsOf(setup, attacks)), ...report.inputs }
+    await writeJson(join(out, reportName), report)
+  }
+
+  screen.print(`Stress test in ${out}. To resume it, repeat this command with --out ${quoteWord(out)}`)
+  await runIfMissing(firstCase)
+  const attacker = report.attacker ?? largestSite(report.runs[0]?.sites ?? [])
+  if (attacker === undefined) throw unknownSizes('the script passes no samples to send')
+  if (report.attacker === undefined)
+    screen.print(`Site ${attacker} attacks: no site has more training samples. --attacker chooses another.`)
+  report.attacker = attacker
+  // A missing metric is reported now, and not after all runs.
+  summariseStress(report.runs, cases, attacker, metric)
+  for (const one of cases) await runIfMissing(one)
+
+  const summary = summariseStress(report.runs, cases, attacker, metric)
+  for (const line of summaryLines(summary, plannedRuns())) screen.print(line)
+  const plot = join(out, 'medoid-stress.svg')
+  await writeOutputFile(plot, await drawSummary(summary))
+  await writeJson(join(out, reportName), { summary, ...report })
+  if (flags.report !== undefined) await writeJson(flags.report, { summary, ...report })
+  screen.print(`\nplot    ${plot}\nreport  ${flags.report ?? join(out, reportName)}`)
+}
+
+const writeJson = (file: string, value: object) => writeOutputFile(file, JSON.stringify(value, undefined, 2))
+
+function lockDirectory(out: string): Disposable {
+  const lock = lockFile(join(out, 'lock'))
+  if (lock === undefined) throw commandError({ code: 'COMMAND_OUT_IN_USE', out })
+  return { [Symbol.dispose]: () => lock.release() }
+}
+
+async function openReport(out: string, { attacker }: StressFlags): Promise<StressReport> {
+  const stored = await readStressReport(out)
+  if (stored === undefined) {
+    const empty = { inputs: {}, runs: [] }
+    await writeJson(join(out, reportName), empty)
+    return { ...empty, attacker }
+  }
+  if (attacker !== undefined && stored.attacker !== undefined && attacker !== stored.attacker)
+    throw commandError({ code: 'COMMAND_INPUTS_CHANGED', changed: '--attacker', out })
+  // A failure may have had another cause than the attack, such as a full disk, so such runs are repeated.
+  const runs = stored.runs.filter(({ outcome }) => outcome !== 'failed')
+  return { ...stored, runs, attacker: stored.attacker ?? attacker }
+}
+
+async function inputsOf(setup: StressSetup, attacks: readonly string[]): Promise<Inputs> {
+  const { swarm, trainer = null, datasets, backend } = setup
+  const { model, weights } = swarm.settings
+  const values = {
+    'the swarm file': formatSwarmDescription(swarm.settings),
+    '--trainer': trainer,
+    '--dataset': datasets,
+    '--backend': backend,
+  }
+  const attackFiles = attacks.filter(isScriptPath).map((text) => text.replace(/:\w+=.*/, ''))
+  const scripts = trainer?.match(/[^\s'"=]+\.py\b/g) ?? []
+  const paths = [...datasets, `${model}`, weights, ...attackFiles, ...scripts]
+  return describeInputs(values, paths, await projectOf(setup))
+}
+
+/** Without attack, a failure is a fault of the script or its data. And nothing can be compared if the first run diverges. */
+function requireReference(run: StressRun, out: string): void {
+  const isUseless = run.outcome === 'failed' || (run.outcome === 'diverged' && isSameCase(run, firstCase))
+  if (isMisbehaviour(run.behaviour) || !isUseless) return
+  const reason = run.notes[0] ?? 'Training diverged. Lower the learning rate.'
+  throw commandError({ code: 'COMMAND_STRESS_FAILED', reason, log: join(out, run.folder, logName) })
+}
+
+function timeLeft(finished: readonly StressRun[], cases: readonly StressCase[]): string {
+  if (finished.length === 0) return ''
+  const meanSeconds = finished.reduce((sum, { seconds }) => sum + seconds, 0) / finished.length
+  return ` (about ${formatDuration(1000 * meanSeconds * (cases.length - finished.length))} left)`
+}
