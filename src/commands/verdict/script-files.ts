@@ -14,7 +14,7 @@ import { type Edition, editionOf } from '../../settings/edition.ts'
 import { isCodedError, reasonOf } from '../../util/coded-error.ts'
 import { makeBackup, settleAbandonedBackups, shownPath, type Warn } from './file-backup.ts'
 import { type FolderUse, isFolderUsed } from './folder-users.ts'
-import { firstStartMs } from './script-notes.ts'
+import { firstStartMs, hasScriptStarted } from './script-notes.ts'
 import { findWrittenFiles, isWithin, realPathOf, type ScriptPlaces } from './written-files.ts'
 
 export interface KeptFiles extends AsyncDisposable {
@@ -65,6 +65,10 @@ export async function keepScriptFiles(
   await settleAbandonedBackups(data, warn)
   const sinceMs = await firstStartMs(data)
   const written = await findWrittenFiles(places, sinceMs)
+  // Data often arrive after the key was made. Before the first start, they cannot be results.
+  if (run === 'trial' && !hasScriptStarted(data))
+    for (const dataset of given.datasets?.flatMap((path) => (path ? realPathOf(path) : [])) ?? [])
+      for (const path of written.keys()) if (isWithin(dataset, path)) written.delete(path)
   if (isPrivate && written.size > 0 && isShared())
     refuseOrWarn(
       `${folder} is a home directory or is in use by another training, so no private file could be put back`,

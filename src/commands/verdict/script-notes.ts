@@ -8,10 +8,12 @@ import { jsonFile } from '../../daemon/state/stored-file.ts'
 const samplesFile = (data: string) => jsonFile(data, 'medoid-samples.json', z.int().nullable())
 const startFile = (data: string) => jsonFile(data, 'medoid-started.json', z.number())
 
+export const hasScriptStarted = (data: string): boolean =>
+  existsSync(statePath(data, 'medoid-started.json')) || existsSync(statePath(data, 'swarm.json'))
+
 /** Notes the time of the script's first start. Restarts and further rounds keep it. */
 export async function noteFirstStart(data: string): Promise<void> {
-  const marks = ['medoid-started.json', 'swarm.json'] as const
-  if (!marks.some((name) => existsSync(statePath(data, name)))) await startFile(data).write(Date.now())
+  if (!hasScriptStarted(data)) await startFile(data).write(Date.now())
 }
 
 /** Returns a time before the script wrote its first file. For a run of 0.4.0, that is when the key was made. */

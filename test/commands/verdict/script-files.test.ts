@@ -56,6 +56,11 @@ test('results are put back, wherever they lie and however they were changed', as
   assert.deepEqual(fs.globSync(at('state/medoid-backup-*')), [])
 })
 
+test("a trial before the script's first start does not back up the data set", async (t) => {
+  const { read, during } = await site(t, ['../scans/1.png', 'plot.png'])
+  await during(() => assert.equal(read('state/medoid-backup-*/**/*.png').length, 1), { run: 'trial' })
+})
+
 test('no file is too large to be put back', async (t) => {
   const { at, write, during } = await site(t, ['large.pt'])
   fs.truncateSync(at('large.pt'), 2 ** 31)
