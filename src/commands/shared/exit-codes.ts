@@ -48,12 +48,14 @@ const failures = new Set([
 ])
 /** The prefix of the error codes with which the guard refuses a swarm. */
 const refusalPrefix = 'AGREEMENT_'
+/** Its other refusals. An empty swarm file stands for the defaults, for which nothing is proven. */
+const refusals = new Set(['DAEMON_WEAKER_ROSTER', 'SWARM_FILE_EMPTY'])
 
 export function exitCodeOf(error: unknown): ExitCode {
   if (error instanceof DOMException && error.name === 'AbortError') return exitCodes.interrupted
   if (!isCodedError(error) || failures.has(error.code)) return exitCodes.failed
+  if (refusals.has(error.code)) return exitCodes.refused
   const isUsage = usageCodes.has(error.code) || usagePrefixes.some((prefix) => error.code.startsWith(prefix))
   if (isUsage) return exitCodes.usage
-  const isRefusal = error.code.startsWith(refusalPrefix) || error.code === 'DAEMON_WEAKER_ROSTER'
-  return isRefusal ? exitCodes.refused : exitCodes.failed
+  return error.code.startsWith(refusalPrefix) ? exitCodes.refused : exitCodes.failed
 }

@@ -12,7 +12,7 @@ import type { PeerId, Step } from '../../mesh/mesh.ts'
 import { isExternal } from '../../model/learner.ts'
 import { Trainer } from '../../model/trainer/trainer.ts'
 import { attackConditionsFor } from '../../protocols/attack-conditions.ts'
-import { CodedError } from '../../util/coded-error.ts'
+import type { CodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 import { checkLearner, dataSource, requiredBackend } from '../learner/open-learner.ts'
@@ -92,6 +92,7 @@ export function momentumWarning({ settings }: ResolvedSwarm): CodedError | undef
  * Returns what is proven for the swarm.
  *
  * @throws AGREEMENT_* if the swarm is impossible, or if nothing is proven and `outsideProof` is not set
+ * @throws SWARM_FILE_EMPTY in place of these, for the defaults of an empty file
  */
 export function requireGuarantee(
   { protocol, plan, isFileEmpty }: ResolvedSwarm,
@@ -100,11 +101,7 @@ export function requireGuarantee(
   const guarantee = protocol.assess(plan)
   if (guarantee.standing === 'proven') return guarantee
   if (guarantee.standing === 'outside-proof' && outsideProof) return guarantee
-  if (!isFileEmpty) throw guarantee.error
-  throw new CodedError(
-    guarantee.error.problem,
-    'The swarm file is empty. Remove it, and write one with medoid init.',
-  )
+  throw isFileEmpty ? daemonError({ code: 'SWARM_FILE_EMPTY' }) : guarantee.error
 }
 
 /**

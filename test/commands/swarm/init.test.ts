@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { parse } from 'yaml'
+import { exitCodeOf, exitCodes } from '../../../src/commands/shared/exit-codes.ts'
 import { init, newSwarm } from '../../../src/commands/swarm/init.ts'
 import { requireGuarantee } from '../../../src/daemon/start/preflight.ts'
 import { resolveSwarm } from '../../../src/daemon/swarm/resolve-swarm.ts'
@@ -189,7 +190,13 @@ test('a new file is read alike without its comments, also by a program that pars
 
 test('too few members, and an empty file, get the remedy that fits', async () => {
   assert.match((await run('three.yaml', ['n=3'])).printed, /--set f=0/)
-  assert.throws(() => requireGuarantee(parseSwarmFile('\n'), false), /file is empty/)
+  assert.throws(
+    () => requireGuarantee(parseSwarmFile('\n'), false),
+    (error) => {
+      assert.match(`${error}`, /SWARM_FILE_EMPTY: The swarm file is empty/)
+      return exitCodeOf(error) === exitCodes.refused
+    },
+  )
 })
 
 test('--admit closes the swarm, and has one place for each named peer and for the founder', async () => {
