@@ -117,7 +117,7 @@ export type ModelProblem =
 const afterNanLoss =
   ", so the model may be useless. Check the script's data for NaN, and lower its learning rate."
 const afterNanMetric =
-  ". An AUC, a sensitivity or a similar metric is undefined if a class has no samples, so count the labels of each class. Otherwise check the data and the model's output for NaN."
+  ". An AUC, a sensitivity or a similar metric has no value if a class has no samples, so count the labels of each class. Otherwise check the data and the model's output for NaN."
 const afterStop = 'The run is not finished. Start the member again to continue it.'
 const afterBadEnd =
   'Its own files may be missing, but model.safetensors in the state directory is complete. Start the member again to hand it to the script.'
