@@ -7,7 +7,7 @@ import { medoidCommand } from '../util/shell-command.ts'
 export type DaemonProblem =
   | { readonly code: 'SWARM_UNREADABLE'; readonly path: string; readonly reason: string }
   | { readonly code: 'SWARM_FILE_EXISTS'; readonly path: string }
-  | { readonly code: 'SWARM_FILE_EMPTY' }
+  | { readonly code: 'DAEMON_EMPTY_SWARM_FILE' }
   | { readonly code: 'SWARM_NOT_YAML'; readonly reason: string }
   | { readonly code: 'SWARM_UNKNOWN_FIELD'; readonly field: string; readonly known: readonly string[] }
   | {
@@ -165,7 +165,7 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   SWARM_UNREADABLE: ({ path, reason }) =>
     `Cannot read the swarm file ${path}: ${reason}. To create one, run: ${medoidCommand('init', path)}`,
   SWARM_FILE_EXISTS: ({ path }) => `${path} already exists. Remove it, or choose another name.`,
-  SWARM_FILE_EMPTY: () => 'The swarm file is empty. Remove it, and write one with medoid init.',
+  DAEMON_EMPTY_SWARM_FILE: () => 'The swarm file is empty. Remove it, and write one with medoid init.',
   SWARM_NOT_YAML: ({ reason }) =>
     `The swarm file is not a valid YAML mapping: ${printable(reason)}. Correct it there.`,
   SWARM_UNKNOWN_FIELD: ({ field, known }) =>

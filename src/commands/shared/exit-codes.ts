@@ -49,7 +49,7 @@ const failures = new Set([
 /** The prefix of the error codes with which the guard refuses a swarm. */
 const refusalPrefix = 'AGREEMENT_'
 /** Its other refusals. An empty swarm file stands for the defaults, for which nothing is proven. */
-const refusals = new Set(['DAEMON_WEAKER_ROSTER', 'SWARM_FILE_EMPTY'])
+const refusals = new Set(['DAEMON_WEAKER_ROSTER', 'DAEMON_EMPTY_SWARM_FILE'])
 
 export function exitCodeOf(error: unknown): ExitCode {
   if (error instanceof DOMException && error.name === 'AbortError') return exitCodes.interrupted

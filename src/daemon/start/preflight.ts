@@ -92,7 +92,7 @@ export function momentumWarning({ settings }: ResolvedSwarm): CodedError | undef
  * Returns what is proven for the swarm.
  *
  * @throws AGREEMENT_* if the swarm is impossible, or if nothing is proven and `outsideProof` is not set
- * @throws SWARM_FILE_EMPTY in place of these, for the defaults of an empty file
+ * @throws DAEMON_EMPTY_SWARM_FILE in place of these, for the defaults of an empty file
  */
 export function requireGuarantee(
   { protocol, plan, isFileEmpty }: ResolvedSwarm,
@@ -101,7 +101,7 @@ export function requireGuarantee(
   const guarantee = protocol.assess(plan)
   if (guarantee.standing === 'proven') return guarantee
   if (guarantee.standing === 'outside-proof' && outsideProof) return guarantee
-  throw isFileEmpty ? daemonError({ code: 'SWARM_FILE_EMPTY' }) : guarantee.error
+  throw isFileEmpty ? daemonError({ code: 'DAEMON_EMPTY_SWARM_FILE' }) : guarantee.error
 }
 
 /**

@@ -193,7 +193,7 @@ test('too few members, and an empty file, get the remedy that fits', async () =>
   assert.throws(
     () => requireGuarantee(parseSwarmFile('\n'), false),
     (error) => {
-      assert.match(`${error}`, /SWARM_FILE_EMPTY: The swarm file is empty/)
+      assert.match(`${error}`, /DAEMON_EMPTY_SWARM_FILE: The swarm file is empty/)
       return exitCodeOf(error) === exitCodes.refused
     },
   )

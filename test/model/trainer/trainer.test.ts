@@ -458,7 +458,7 @@ test('an AUC that is NaN points to the labels, and samples without a change are 
   const { trainer } = await open(normalisedTrainer({ change: 0, trained }))
   await trainer.gradient({ step: 1 })
   await trainer.close()
-  assert.match(trainer.warnings.all[1]?.message ?? '', /undefined if a class has no samples/)
+  assert.match(trainer.warnings.all[1]?.message ?? '', /has no value if a class has no samples/)
   assert.equal(trainer.hasSkipped, false)
 })
 
