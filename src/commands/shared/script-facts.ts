@@ -56,8 +56,6 @@ export async function withTemporaryScript<Script extends { abort(): Promise<void
   }
 }
 
-export { storedSwarms } from '../../daemon/state/local-tensors.ts'
-
 export function scriptProtocol({ privacy, agreement: { protocol } }: SwarmSettings): string {
   return privacy ? protocol : withTrainerDefaults(protocol)
 }

@@ -5,6 +5,7 @@ import { ownName } from '../../daemon/membership/member-names.ts'
 import { memberNumber } from '../../daemon/membership/member-number.ts'
 import type { DaemonOptions } from '../../daemon/start/options.ts'
 import { openKey } from '../../daemon/state/key.ts'
+import { storedSwarms } from '../../daemon/state/local-tensors.ts'
 import {
   readMembership,
   type StoredMembership,
@@ -19,13 +20,7 @@ import { turnTf32Off } from '../../model/engines/cuda/tf32.ts'
 import { startTrainer, type Trainer, type TrainerOptions } from '../../model/trainer/trainer.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { commandError } from '../shared/errors.ts'
-import {
-  type ScriptSwarm,
-  scriptFacts,
-  scriptProtocol,
-  storedSwarms,
-  withTemporaryScript,
-} from '../shared/script-facts.ts'
+import { type ScriptSwarm, scriptFacts, scriptProtocol, withTemporaryScript } from '../shared/script-facts.ts'
 import { settleAbandonedBackups } from '../verdict/file-backup.ts'
 import { noteFirstStart } from '../verdict/script-notes.ts'
 import { type ChoiceOptions, chooseStateDirectory, readFoundedRuns } from './choose-state-directory.ts'
