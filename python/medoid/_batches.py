@@ -2,17 +2,39 @@
 
 from __future__ import annotations
 
-from typing import Any, Mapping, Sequence
+from typing import Any, Callable, Mapping, Sequence
 
 import torch
 
+from ._edition import edition
 
-def size_of(batch: object) -> int:
-    """The number of records in a batch, or 0 if the batch has no tensor that shows it."""
-    if isinstance(batch, torch.Tensor):
+
+def size_of(batch: Any) -> int:
+    """The number of records in a batch, or 0 if the batch has no tensor or array that shows it."""
+    # All members must count alike, and those of earlier releases know only tensors.
+    if edition() < 2:
+        return _rows_in(batch, torch.is_tensor)
+    if _is_detection_batch(batch):
+        return len(batch[0])
+    return _rows_in(batch, torch.is_tensor) or _rows_in(batch, lambda part: hasattr(part, "ndim"))
+
+
+def _rows_in(batch: Any, is_array: Callable[[object], bool]) -> int:
+    if is_array(batch):
         return len(batch) if batch.ndim > 0 else 1
     parts = batch.values() if isinstance(batch, Mapping) else batch if isinstance(batch, (tuple, list)) else ()
-    return max(_packed_in(batch), next((size for size in map(size_of, parts) if size > 0), 0))
+    sizes = (_rows_in(part, is_array) for part in parts)
+    return max(_packed_in(batch), next((size for size in sizes if size > 0), 0))
+
+
+def _is_detection_batch(batch: object) -> bool:
+    """torchvision's detectors take a list of single images, and a list with a dict of targets for each."""
+    if not isinstance(batch, (tuple, list)) or len(batch) != 2:
+        return False
+    images, targets = batch
+    if not isinstance(images, (tuple, list)) or not isinstance(targets, (tuple, list)):
+        return False
+    return len(images) == len(targets) and all(isinstance(one, Mapping) and "boxes" in one for one in targets)
 
 
 def size_of_step(batches: Sequence[object], loader: Any, ranks: int) -> int:
