@@ -23,6 +23,7 @@ import { canTrainAlone, type Outcome } from '../verdict/outcome.ts'
 import { ownPath } from '../verdict/own-model.ts'
 import { keepScriptFiles } from '../verdict/script-files.ts'
 import { showVerdict } from '../verdict/verdict.ts'
+import { dominantSiteAdvice } from './dominant-site.ts'
 import { LocalSwarm } from './local-swarm.ts'
 import { createMembers, type MemberChoices, type RehearsalMember, withMembers } from './members.ts'
 import { introduction, resultLines } from './output.ts'
@@ -113,8 +114,11 @@ export async function runRehearsal(
     })
     const report = await reportOf(rehearsal, { members, endings, seconds, kept, hasBackdoor, verdicts })
     const samples = kind === 'demo' ? 'the test images' : undefined
+    const claims = endings.find(({ attack }) => attack === undefined)?.members ?? []
+    const advice = trainer === undefined ? [] : dominantSiteAdvice(report.swarm.f, report.peers, claims)
     // The table numbers its rows by their place in the roster, which would misname the sites after a gap.
-    if (rehearsal.leftOut === undefined) for (const line of resultLines(report, samples)) screen.print(line)
+    if (rehearsal.leftOut === undefined)
+      for (const line of [...advice, ...resultLines(report, samples)]) screen.print(line)
     if (rehearsal.report !== undefined)
       await writeOutputFile(rehearsal.report, JSON.stringify(report, undefined, 2))
     signal.throwIfAborted()
