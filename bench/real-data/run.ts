@@ -2,6 +2,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { parseRule, type ReadyRule } from '../../src/gar/pipeline.ts'
 import { defineScenario, initSettings, runArm, type ScenarioInput } from '../../src/lab.ts'
 import type { Evaluation } from '../../src/model/learner.ts'
 
@@ -16,10 +17,26 @@ export interface RealRun {
   readonly isFedAvg: boolean
   /** How many honest members to measure. @default all */
   readonly measured?: number
+  /** The sites that are offline for the whole run. */
+  readonly offline?: readonly number[]
+  /** Further settings of the scenario. */
+  readonly scenario?: Partial<ScenarioInput>
 }
 
 /** With f = 0, `lenient` is the mean by size. FedAvg has no closing agreement, so the median keeps attackers out of it. */
 const fedAvg = ['f=0', 'agreement.rule=lenient', 'agreement.modelRule=median']
+
+const lenient = parseRule('lenient')
+
+/** The mean by size, whatever f the swarm has. */
+const meanBySize: ReadyRule = {
+  text: 'fedavg',
+  bound: lenient.bound,
+  sameForAll: 'always',
+  weighsSizes: true,
+  minimum: (f) => lenient.minimum(f),
+  aggregate: (vectors, _, extra) => lenient.aggregate(vectors, 0, extra),
+}
 
 /** Returns each honest member's result on its own test samples. */
 export async function simulateSites({
@@ -29,10 +46,19 @@ export async function simulateSites({
   attack,
   isFedAvg,
   measured = Infinity,
+  offline = [],
+  scenario,
 }: RealRun): Promise<Evaluation[]> {
   const own = ['task.data=own', ...set]
+  // A swarm with f = 0 would wait for its offline sites, so there only the rule changes.
+  const keepsF = offline.length > 0
+  const swarm = initSettings(isFedAvg && !keepsF ? [...own, ...fedAvg] : own)
   const { arms } = defineScenario({
-    ...initSettings(isFedAvg ? [...own, ...fedAvg] : own),
+    ...swarm,
+    ...(isFedAvg && keepsF && { agreement: { ...swarm.agreement, rule: meanBySize } }),
+    crashes: offline.map((site) => ({ members: [site], atMs: 0 })),
+    // Otherwise those sites would finish their first round at the moment of the crash.
+    workMs: offline.length > 0 ? 1 : 0,
     byzantine: initSettings(own).f,
     outsideProof: isFedAvg,
     name: 'real data',
@@ -40,6 +66,7 @@ export async function simulateSites({
     task,
     evaluation: { everySteps: 0 },
     backend: 'cpu',
+    ...scenario,
   })
   const results: Evaluation[] = []
   for (const { settings } of arms) {
@@ -70,4 +97,10 @@ export function overSamples(results: readonly Evaluation[], figure: (result: Eva
   const known = results.filter((result) => Number.isFinite(figure(result)))
   const total = known.reduce((sum, result) => sum + Number(figure(result)) * result.samples, 0)
   return total / known.reduce((sum, { samples }) => sum + samples, 0)
+}
+
+/** Returns the mean of one figure for each seed, and those figures, as text. */
+export function describeSeeds(figures: readonly number[]): string {
+  const mean = figures.reduce((sum, figure) => sum + figure, 0) / figures.length
+  return `${mean.toFixed(3)}; by seed ${figures.map((figure) => figure.toFixed(3)).join(' ')}`
 }

@@ -1,15 +1,22 @@
 /**
- * Leeway of the clamp in look-up tables. The clamp alone never moves a row that at most f members use.
+ * Leeway of the clamp, in the two cases in which it would remove much of what honest members have learned.
  *
+ * In embedding tables, the clamp alone never moves a row that at most f members use.
  * - Formula: in each table, widen the clamp's interval at both ends by M / n. M is the (f+1)-th largest of the inputs'
  *   largest absolute values in that table. This equals moving the clamped result towards the unclamped one by at most M / n.
  * - Cost: two more passes over the tables.
  * - Bound: f attackers cannot raise M above every honest input's largest value (docs/PROOFS.md 14).
+ *
+ * During an outage the clamp's interval shrinks, and among 2f+1 inputs it holds only their median.
+ * - Formula: in each coordinate, widen the interval at both ends by three times the (f+1)-th largest absolute value.
+ * - Cost: one more pass over the parameters.
+ * - Bound: in each coordinate, the result is at most four times as large as an honest input (docs/PROOFS.md 15).
  */
 import { type BlockPass, finishPass } from '../util/block-pass.ts'
 import type { Vector } from '../util/stored-data.ts'
 import { largestSize } from '../util/typed-array.ts'
 import type { AggregateFunction } from './gar.ts'
+import { blockMemory } from './kernels/block-memory.ts'
 import { squaredDistanceInRange } from './kernels/reference-loops.ts'
 import type { Pipeline, ReadyRule } from './pipeline.ts'
 import type { CombinationPass, Plan } from './plan.ts'
@@ -30,10 +37,12 @@ export interface ClampedRound extends Pick<StoredInputs, 'origins' | 'start'> {
   readonly result: Float32Array
 }
 
-interface Leeway {
+export interface Leeway {
   readonly tables: readonly TensorRange[]
   /** The number of members, however many inputs have arrived. */
   readonly n: number
+  /** The number of leading coordinates whose interval is widened because members are absent. @default 0 */
+  readonly widened?: number
 }
 
 type Rule = ReadyRule & Partial<Pick<Pipeline, 'prepare' | 'prepareStored'>>
@@ -65,11 +74,23 @@ export function watchClamp<R extends Rule>(rule: R) {
   return { rule: { ...rule, ...methods } as R, roundOf }
 }
 
-/** Changes `result` in the tables. Returns by how much that changes each input's squared distance from it. */
+/** Gives `result` its leeway. Returns by how much that changes each input's squared distance from it. */
 export const leewayPass: BlockPass<ClampedRound & Leeway, Float64Array> = {
   name: 'leeway',
-  *run({ tables, n, f, result, ...round }) {
+  *run({ tables, n, widened = 0, f, result, ...round }) {
     let changes = new Float64Array(round.origins.length)
+    function* widen(range: Omit<TensorRange, 'name'>, roomOf: (rows: Float32Array[]) => Room) {
+      for (const { from, rows, combined } of combineRange(round, range)) {
+        const block = result.subarray(from, from + combined.length)
+        const distance = (j: number) =>
+          squaredDistanceInRange(rows[j] as Float32Array, block, 0, block.length)
+        changes = changes.map((sum, j) => sum - distance(j))
+        approach(block, combined, roomOf(rows))
+        changes = changes.map((sum, j) => sum + distance(j))
+        yield
+      }
+    }
+    yield* widen({ start: 0, end: widened }, (rows) => outageRoom(rows, f))
     for (const table of tables) {
       let largest = new Float64Array(changes.length)
       for (const { rows } of combineRange(round, table)) {
@@ -77,27 +98,46 @@ export const leewayPass: BlockPass<ClampedRound & Leeway, Float64Array> = {
         yield
       }
       const room = (largest.sort().at(-f - 1) as number) / n
-      for (const { from, rows, combined } of combineRange(round, table)) {
-        const block = result.subarray(from, from + combined.length)
-        const distance = (j: number) =>
-          squaredDistanceInRange(rows[j] as Float32Array, block, 0, block.length)
-        changes = changes.map((sum, j) => sum - distance(j))
-        approach(block, combined, room)
-        changes = changes.map((sum, j) => sum + distance(j))
-        yield
-      }
+      yield* widen(table, () => room)
     }
     return changes
   },
 }
 
+/** How far values may move: one limit for all coordinates, or one for each. */
+type Room = number | Float32Array
+
+/**
+ * With the factor 1, the result could hardly take the sign of a site that opposes all others. But a site does that in
+ * the weights of a class that it alone has.
+ */
+const outageFactor = 3
+
+/** Returns the room of each coordinate of a block during an outage. It is valid until the next pause. */
+function outageRoom(rows: readonly Float32Array[], f: number): Float32Array {
+  const memory = blockMemory()
+  const [m, length] = [rows.length, rows[0]?.length ?? 0]
+  // `combineRange` keeps its result in row 0, and the inputs in the rows 1 to m.
+  const result = memory.row(m + 1, length)
+  const vectors = rows.map((row, j) => {
+    const magnitudes = memory.row(m + 2 + j, length)
+    for (let k = 0; k < length; k++) magnitudes[k] = Math.abs(row[k] as number)
+    return magnitudes
+  })
+  const rank = { kind: 'rank-mean', from: m - f - 1, to: m - f } as const
+  memory.kernels.combine(rank, { vectors, mixes: [], checked: true, isCached: true }, 0, length, result)
+  for (let k = 0; k < length; k++) result[k] = outageFactor * (result[k] as number)
+  return result
+}
+
 /** Moves each value towards its goal, by at most `room`. A goal that is NaN moves nothing. */
-function approach(values: Float32Array, goals: Float32Array, room: number): void {
+function approach(values: Float32Array, goals: Float32Array, room: Room): void {
   for (let k = 0; k < values.length; k++) {
     const value = values[k] as number
     const goal = goals[k] as number
-    if (goal > value) values[k] = Math.min(goal, value + room)
-    else if (goal < value) values[k] = Math.max(goal, value - room)
+    const most = typeof room === 'number' ? room : (room[k] as number)
+    if (goal > value) values[k] = Math.min(goal, value + most)
+    else if (goal < value) values[k] = Math.max(goal, value - most)
   }
 }
 

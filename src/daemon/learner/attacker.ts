@@ -10,11 +10,11 @@ import type { AttackContext } from '../../attack/attack-context.ts'
 import type { Attack } from '../../attack/parse-attack.ts'
 import { createAttackLog, StagedAttacker } from '../../attack/staged-attacker.ts'
 import { attackedRule } from '../../attack/vector-attack.ts'
-import { withLeeway } from '../../gar/leeway.ts'
 import { fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
 import type { Mesh, PeerId } from '../../mesh/mesh.ts'
 import { type Learner, wrapLearner } from '../../model/learner.ts'
 import { attackConditionsFor } from '../../protocols/attack-conditions.ts'
+import { asInRounds } from '../../protocols/local-steps/round-rule.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
@@ -93,9 +93,11 @@ function whileOthersTrain(
   }
 }
 
-function attackContext(colluders: ReadonlySet<PeerId>, { settings, plan }: ResolvedSwarm): AttackContext {
-  const { n, tables } = plan
-  const rule = tables ? { ...plan.rule, aggregate: withLeeway(plan.rule, { tables, n }) } : plan.rule
+function attackContext(
+  colluders: ReadonlySet<PeerId>,
+  { settings, protocol, plan }: ResolvedSwarm,
+): AttackContext {
+  const rule = protocol.localSteps === undefined ? plan.rule : asInRounds(plan)
   return {
     colluders,
     // How long the attacker waits for honest vectors before it sends its own. It must still meet the honest

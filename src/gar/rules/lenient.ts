@@ -69,7 +69,8 @@ function filledCafWeights(distances: Matrix, active: readonly number[], f: numbe
 }
 
 /** Returns the (f+1)-th largest value. f members cannot raise it above all honest values. */
-const belowLargest = (values: Float64Array, f: number) => values.toSorted()[values.length - f - 1] as number
+export const belowLargest = (values: Float64Array, f: number) =>
+  values.toSorted()[values.length - f - 1] as number
 
 /** Raises each weight of `strict` towards `wanted`, as far as its input agrees with the result of `strict`. */
 function addBack(strict: Float64Array, wanted: Float64Array, gram: Matrix, lengths: Float64Array) {
@@ -90,7 +91,7 @@ function addBack(strict: Float64Array, wanted: Float64Array, gram: Matrix, lengt
 }
 
 /** A size of 0 is unknown, and counts as the median of the others. */
-function completeSizes(sizes: readonly number[] | undefined, n: number): Float64Array {
+export function completeSizes(sizes: readonly number[] | undefined, n: number): Float64Array {
   const known = Float64Array.from(sizes?.filter((size) => size > 0) ?? []).sort()
   const typical = known[Math.floor((known.length - 1) / 2)] ?? 1
   return Float64Array.from({ length: n }, (_, j) => sizes?.[j] || typical)

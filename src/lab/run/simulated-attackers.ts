@@ -12,6 +12,7 @@ import { attackedRule } from '../../attack/vector-attack.ts'
 import type { Mesh, Milliseconds, PeerId } from '../../mesh/mesh.ts'
 import type { Learner } from '../../model/learner.ts'
 import { wrapLearner } from '../../model/learner.ts'
+import { asInRounds } from '../../protocols/local-steps/round-rule.ts'
 import type { Protocol, ProtocolPlan } from '../../protocols/protocol.ts'
 import { wiretap } from '../../sim/wiretap.ts'
 import type { SimWorld } from '../../sim/world.ts'
@@ -64,13 +65,14 @@ export function startAttackers(world: SimWorld, options: SimulatedAttackerOption
   const attacks = new Map([...options.attacks, ...(adversary ? attacksOf(adversary) : [])])
   const colluders = new Set<PeerId>(meshes.filter((_, i) => attacks.has(i)).map(({ self }) => self))
   const failure = Promise.withResolvers<never>()
+  const rule = protocol.localSteps === undefined ? options.rule : asInRounds(options.plan)
   const conspiracy: AttackContext = {
     colluders,
     rushMs: deadlineMs / 2,
     rounds: options.steps,
     sharedVectors: new SharedVectors(),
     eavesdrop: (pattern, options) => wiretap(network, pattern, options),
-    aggregateOf: (phase) => attackedRule(phase === 'gradient' ? options.rule : options.modelRule, options.f),
+    aggregateOf: (phase) => attackedRule(phase === 'gradient' ? rule : options.modelRule, options.f),
     fail: failure.reject,
   }
   const staged = meshes.map((mesh, position) => {

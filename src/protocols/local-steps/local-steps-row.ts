@@ -17,6 +17,7 @@ import { updateTags, updateWindow } from './positions.ts'
 import type { Bits } from './quantisation.ts'
 import { omitRepeatedModels } from './repeated-models.ts'
 import type { LocalStepsOptions } from './round.ts'
+import { isOutage } from './round-rule.ts'
 import { updateBytes, updateFormatOf } from './updates.ts'
 
 export const localStepsRow = protocolRow(
@@ -96,12 +97,16 @@ function assessTrainers(plan: ProtocolPlan, assess: (trainers: ProtocolPlan) => 
 }
 
 /** Returns what is known about the training rounds. docs/PROOFS.md has the proof of the honest range. */
-function describeRounds({ rule, tables }: ProtocolPlan): string {
+function describeRounds(plan: ProtocolPlan): string {
+  const { f, rule, tables } = plan
+  const outage = isOutage(plan, rule.minimum(f))
+    ? '; during an outage, a step is only proven to be no longer than an honest one'
+    : ''
   const leeway = tables ? ', or in a look-up table within an n-th of the largest honest step of them' : ''
   const [relative] = /\b(?:history|lenient)\b/.exec(rule.text) ?? ['arc>caf']
   const measured = `is not proven, and was measured with the rule ${relative}`
   return rule.isInHonestRange
-    ? `in every round, each coordinate of an honest model provably stays between honest members' values${leeway}; that the model learns under attack ${measured}>clamp`
+    ? `in every round, each coordinate of an honest model provably stays between honest members' values${leeway}${outage}; that the model learns under attack ${measured}>clamp`
     : `that the rounds withstand attackers ${measured}`
 }
 

@@ -6,7 +6,8 @@
  *   update.
  * Guarantees: after the last step, peers exchange and aggregate whole models. This brings the honest models closer
  *   together; the guard says by how much. With a clamp after the rule, each coordinate of w stays between honest
- *   positions in every step, up to the leeway of look-up tables. That the model learns under attack is measured, not proven.
+ *   positions in every step, except in embedding tables and during an outage (round-rule.ts).
+ *   That the model learns under attack is measured, not proven.
  * Terms: a member's position is the model that it has published so far: the initial model plus all its updates. Every
  *   peer keeps track of all positions (positions.ts).
  * How, in each step, for a peer with the model w:

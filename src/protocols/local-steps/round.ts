@@ -23,6 +23,7 @@ import { type PublishedPositions, updateTags } from './positions.ts'
 import type { Bits } from './quantisation.ts'
 import { omitRepeatedModels } from './repeated-models.ts'
 import { roundQuorum } from './round-quorum.ts'
+import { type RoundRule, roundRule } from './round-rule.ts'
 import type { RoundStore } from './round-store.ts'
 import type { RuleMemory } from './rule-memory.ts'
 import type { Position } from './updates.ts'
@@ -184,7 +185,7 @@ async function waitUntilLeftBehind(
  * is the new model.
  *
  * @param memory absent while catching up. Such differences span many rounds, so they are neither judged by earlier
- *   rounds nor remembered, and give the clamp no leeway
+ *   rounds nor remembered, and get neither leeway nor the rule for outages
  */
 export function approachOthers(
   run: LocalStepsRun,
@@ -201,7 +202,7 @@ async function applyRule(
   w: Float32Array,
   memory?: RoundMemory,
 ): Promise<AgreementReport> {
-  const { n, f, rule, combine, buffers = 0, tables = [], onProgress, signal } = options
+  const { f, rule, combine, buffers = 0, onProgress, signal } = options
   const moved = await timer.exchange(() => positions.after(step, rule.minimum(f), signal))
   const present = new Set(moved.map(({ peer }) => peer))
   // Buffers are measured from 0, because `w - (w - position)` would round them.
@@ -214,20 +215,21 @@ async function applyRule(
   reportWork(onProgress, { step, phase: updateTags.phase, doing: 'rule' })
   const { rule: past, held } = memory ?? {}
   const sizes = rule.weighsSizes ? moved.map(({ peer, size }) => options.sizes?.get(peer) ?? size) : undefined
+  const { rule: chosen, leeway }: RoundRule = memory ? roundRule(options, moved.length) : { rule }
   // A user's rule with state has no result outside its rounds.
-  const stateless = rule.startWithState ? fallbackRule : rule
+  const stateless = rule.startWithState ? fallbackRule : chosen
   const current = past
     ? await timer.rule(() => past.ruleFor({ ...differences, step, sizes, model: w }))
     : stateless
-  const clamp = held || (memory && tables.length > 0) ? watchClamp(current) : undefined
+  const clamp = held || leeway ? watchClamp(current) : undefined
   const used = clamp?.rule ?? current
   const change = await timer.rule(() =>
     combineGathered(mesh, differences, { rule: used, f, own: w, sizes, combine, into: store.models.take(w) }),
   )
   const vectors = differences.received.map(({ value }) => value)
   const round = clamp?.roundOf(vectors, change.vector, w)
-  if (round && tables.length > 0) {
-    const added = await timer.rule(() => store.run(leewayPass, { ...round, tables, n }))
+  if (round && leeway) {
+    const added = await timer.rule(() => store.run(leewayPass, { ...round, ...leeway }))
     change.distances?.set(change.distances.map((squared, j) => Math.max(0, squared + (added[j] as number))))
   }
   if (round && held) await timer.rule(() => held(store, step, round, [...present].indexOf(mesh.self)))

@@ -21,7 +21,7 @@ import { loadBytes, loadVector, type ScratchSpace, storeBytes } from '../../../s
 import { bytesOf, declareFrozen } from '../../../src/util/typed-array.ts'
 import { swarm } from '../../sim/small-swarm.ts'
 import { createAttackers } from '../attackers.ts'
-import { type ProtocolSwarm, runProtocol } from '../protocol-swarm.ts'
+import { type ProtocolSwarm, runProtocol, silent } from '../protocol-swarm.ts'
 
 const files = new ScratchFiles(tmpdir(), assert.ifError)
 after(() => files.close())
@@ -85,6 +85,11 @@ const cases: Record<string, () => Partial<ProtocolSwarm>> = {
   'a look-up table, and buffers': () => ({
     rule: 'lenient>clamp',
     options: { buffers: 7, combine, tables: [{ name: 'rows', start: 5, end: 293 }] },
+  }),
+  'an outage, an embedding table, and buffers': () => ({
+    rule: 'lenient>clamp',
+    attackers: new Map([[3, silent]]),
+    options: { edition: 2, buffers: 7, combine, tables: [{ name: 'rows', start: 5, end: 100 }] },
   }),
   ...Object.fromEntries(
     Object.keys(localStepsRow.parameters).map((name) => {

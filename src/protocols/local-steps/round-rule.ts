@@ -1,0 +1,59 @@
+/** Chooses the rule of a training round, and the leeway of its clamp. Both differ during an outage. */
+import type { AgreementRule } from '../../agreement/rule.ts'
+import { honestMajority } from '../../gar/bound.ts'
+import { type Leeway, withLeeway } from '../../gar/leeway.ts'
+import { joinStages } from '../../gar/pipeline.ts'
+import { rule as ruleRow } from '../../gar/rule-row.ts'
+import { clippedMean } from '../../gar/rules/clipped-mean.ts'
+import type { ProtocolPlan } from '../protocol.ts'
+
+/** A swarm that has chosen another rule than these keeps it during an outage. */
+const lenientRules = ['lenient>clamp', 'lenient:sizes=equal>clamp']
+
+function outageRule({ weighsSizes = false }: AgreementRule): AgreementRule {
+  const row = ruleRow({}, () => ({
+    bound: honestMajority,
+    sameForAll: 'always',
+    weighsSizes,
+    run: clippedMean,
+  }))
+  return joinStages([{ name: 'clipped-mean', text: 'clipped-mean', row, values: {} }], true)
+}
+
+/**
+ * Whether a round with that many updates counts as an outage. Two conditions must hold:
+ * - The absent members use up all faults that the swarm has declared. So attackers cannot weaken the rule by staying
+ *   silent, and still attack it.
+ * - Fewer updates are left than the 3f+1 of the smallest complete swarm.
+ */
+export function isOutage(
+  { edition = 1, n, f, late, evaluators, rule }: ProtocolPlan,
+  updates: number,
+): boolean {
+  const absent = n - (evaluators?.size ?? 0) - updates
+  return edition >= 2 && lenientRules.includes(rule.text) && absent >= f + late && updates <= 3 * f
+}
+
+export interface RoundRule {
+  readonly rule: AgreementRule
+  /** Absent if the clamp is strict. */
+  readonly leeway?: Leeway
+}
+
+export function roundRule(plan: ProtocolPlan, updates: number): RoundRule {
+  const { n, rule, dimension, buffers = 0, tables = [] } = plan
+  if (isOutage(plan, updates))
+    return { rule: outageRule(rule), leeway: { n, tables, widened: dimension - buffers } }
+  return tables.length > 0 ? { rule, leeway: { n, tables } } : { rule }
+}
+
+/** Returns the rule as training rounds apply it, for attackers that try their updates on it. */
+export function asInRounds(plan: ProtocolPlan): AgreementRule {
+  return {
+    ...plan.rule,
+    aggregate(vectors, ...others) {
+      const { rule, leeway } = roundRule(plan, vectors.length)
+      return leeway ? withLeeway(rule, leeway)(vectors, ...others) : rule.aggregate(vectors, ...others)
+    },
+  }
+}

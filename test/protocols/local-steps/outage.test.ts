@@ -1,0 +1,100 @@
+/** Rounds from which f members are absent. docs/PROOFS.md 15 has the bounds. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import fc from 'fast-check'
+import { initSettings } from '../../../src/commands/swarm/init-settings.ts'
+import { runArm } from '../../../src/lab/run/run-arm.ts'
+import { defineScenario } from '../../../src/lab/scenario/scenario.ts'
+import { asInRounds, isOutage } from '../../../src/protocols/local-steps/round-rule.ts'
+import type { ProtocolPlan } from '../../../src/protocols/protocol.ts'
+import { dimension, planOf, runProtocol } from '../protocol-swarm.ts'
+
+const base = { protocol: 'local-steps:local=2', n: 4, f: 1, steps: 4, rule: 'lenient>clamp' }
+const planWith = (changed: Partial<ProtocolPlan>): ProtocolPlan => ({
+  ...planOf(base),
+  edition: 2,
+  ...changed,
+})
+
+const vectorUpTo = (max: number) =>
+  fc
+    .array(fc.oneof(fc.constant(0), fc.integer({ min: -max, max })), {
+      minLength: dimension,
+      maxLength: dimension,
+    })
+    .map((values) => Float32Array.from(values, (value) => value / 7))
+const huge = vectorUpTo(100).map((vector) => vector.map((value) => value * 1e37))
+const outages = fc.integer({ min: 1, max: 3 }).chain((f) =>
+  fc.record({
+    honest: fc.array(vectorUpTo(100), { minLength: f + 1, maxLength: 2 * f }),
+    forged: fc.array(fc.oneof(vectorUpTo(200), vectorUpTo(2 ** 30), huge), { minLength: f, maxLength: f }),
+    sizes: fc.array(fc.oneof(fc.nat(100), fc.nat()), { minLength: 3 * f, maxLength: 3 * f }),
+  }),
+)
+
+test('with f absent and f attacking, a step has at most an honest norm, and four times an honest coordinate', () => {
+  const rounding = 1 + 1e-5
+  fc.assert(
+    fc.property(outages, ({ honest, forged, sizes }) => {
+      const [all, f] = [[...forged, ...honest], forged.length]
+      const rule = asInRounds(planWith({ n: all.length + f, f }))
+      const step = rule.aggregate(all, f, { sizes: sizes.slice(0, all.length) })
+      assert.ok(Math.hypot(...step) <= rounding * Math.max(...honest.map((one) => Math.hypot(...one))))
+      for (const [k, value] of step.entries())
+        assert.ok(
+          Math.abs(value) <= rounding * 4 * Math.max(...honest.map((one) => Math.abs(Number(one[k])))),
+        )
+    }),
+    { numRuns: 300 },
+  )
+})
+
+test('each of three sites that oppose each other keeps its part of the step', () => {
+  // The median is -1 in each coordinate. The vectors span several blocks of a pass.
+  const length = 90_000
+  const updates = [0, 1, 2].map((site) => Float32Array.from({ length }, (_, k) => (k % 3 === site ? 5 : -1)))
+  const valuesIn = (edition: 1 | 2) =>
+    new Set(asInRounds(planWith({ edition, dimension: length })).aggregate(updates, 1))
+  assert.deepEqual([valuesIn(1), valuesIn(2)], [new Set([-1]), new Set([1])])
+})
+
+test('the rule changes only when the declared faults are used up, and few updates are left', () => {
+  const evaluators = new Set(['p004'])
+  const strict = planOf({ ...base, rule: 'arc>fill>caf>clamp' }).rule
+  const unweighted = planOf({ ...base, rule: 'lenient:sizes=equal>clamp' }).rule
+  const cases: [Partial<ProtocolPlan>, updates: number, expected: boolean][] = [
+    [{}, 3, true],
+    [{ rule: unweighted }, 3, true],
+    [{ rule: strict }, 3, false],
+    [{ edition: undefined }, 3, false],
+    [{ n: 3 }, 3, false],
+    [{ n: 5 }, 4, false],
+    [{ n: 4, evaluators }, 3, false],
+    [{ n: 5, evaluators }, 3, true],
+    [{ n: 7, f: 2 }, 6, false],
+    [{ n: 7, f: 2 }, 5, true],
+    [{ n: 8, f: 2, late: 1 }, 6, false],
+    [{ f: 0 }, 1, false],
+  ]
+  for (const [i, [changed, updates, expected]] of cases.entries())
+    assert.equal(isOutage(planWith(changed), updates), expected, `case ${i}`)
+})
+
+test('with all members present, both editions give the same bits', async () => {
+  const second = await runProtocol({ ...base, options: { edition: 2 } })
+  assert.deepEqual(second.models, (await runProtocol(base)).models)
+})
+
+test('in a scenario from initSettings, a silent member costs less than in edition 1', async () => {
+  const lossWith = async (...set: string[]) => {
+    const { arms } = defineScenario({
+      ...initSettings(['training.steps=8', 'training.learningRate.rate=0.2', ...set]),
+      name: 'outage',
+      task: { data: 'quadratic', apart: 1 },
+      attack: 'silent',
+    })
+    const { final } = await runArm({ ...(arms[0] ?? assert.fail()).settings, seed: 1 })
+    return final?.loss ?? assert.fail()
+  }
+  assert.ok((await lossWith()) < 0.9 * (await lossWith('edition=1')))
+})
