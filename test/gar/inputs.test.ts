@@ -254,6 +254,7 @@ it('a test triggers every error code of the module', () => {
   /** Codes with tests in other files. */
   const elsewhere: readonly string[] = [
     'GAR_NO_SIMD', // kernels/simd-missing.test.ts
+    'GAR_NEEDS_ROUNDS', // stateful-rule.test.ts
     'GAR_BAD_OWN_RESULT', // own-rule.test.ts
     'GAR_OWN_RULE_FAILED', // own-rule.test.ts
     'GAR_FILE_UNREADABLE', // ../lab/script-file.test.ts

@@ -35,7 +35,7 @@ const recordSchema = z.object({ metric: z.string(), step: z.int(), value: z.numb
 const storedSchema = recordSchema.extend({ sign: z.literal([1, -1]).optional() })
 
 /** A round, its value on this many test samples, and the folder with its model. */
-export type KeptRound = Readonly<z.infer<typeof recordSchema> & { path: string }>
+type KeptRound = Readonly<z.infer<typeof recordSchema> & { path: string }>
 
 /** Writes the files of the model that was measured last. */
 type SaveTo = (directory: string) => Promise<void>

@@ -5,7 +5,6 @@
 
 import * as z from 'zod'
 import { missCauses } from '../../util/format.ts'
-import type { KeptRound } from '../state/best-round.ts'
 
 /** This peer's statistics on an agreement: one or more rounds in which members exchange and aggregate vectors. */
 const agreement = z.object({
@@ -380,7 +379,9 @@ export interface DaemonReport extends DaemonStatus {
    */
   readonly pooled?: (ResultSummary & { evaluators?: ResultSummary }) | undefined
   /** The best round by the option `best`. */
-  readonly best?: KeptRound | undefined
+  readonly best?:
+    | Readonly<{ metric: string; step: number; value: number; samples: number; path: string }>
+    | undefined
   /** True if the script of `medoid up --trainer` asks for a model of its own. */
   readonly validates?: boolean
   /** The duration of the whole run, in seconds, from the call of `runDaemon`. */

@@ -175,7 +175,7 @@ test('a new file is read alike without its comments, also by a program that pars
       {
         file,
         script,
-        set: ['agreement.protocol=learn', 'agreement.rule=median', 'training.momentum=0'],
+        set: ['edition=1', 'agreement.protocol=learn', 'agreement.rule=median', 'training.momentum=0'],
         data: join(directory, 'bare'),
       },
       () => {},
