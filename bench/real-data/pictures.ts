@@ -7,9 +7,11 @@
  * - `labels`: each class is divided among the sites by a draw from Dirichlet(0.1). The test has all 10,000 pictures.
  * - `features`: all sites have all classes, and each changes its pictures in its own way, like another scanner. The
  *   first five sites, which are always honest, are tested on 2,000 pictures each, with their own change.
+ *
+ * The attack `left-out` keeps the last two sites offline.
  */
 import { parseArgs } from 'node:util'
-import { inTemporaryFolder, overSamples, type RealRun, simulateSites } from './run.ts'
+import { describeSeeds, inTemporaryFolder, overSamples, type RealRun, simulateSites } from './run.ts'
 import { writeScannerSites } from './scanners.ts'
 
 const { values, positionals } = parseArgs({
@@ -39,16 +41,13 @@ async function measure(split: string, task: RealRun['task']): Promise<void> {
         task,
         set,
         seed,
-        attack,
+        ...(attack === 'left-out' ? { attack: 'none', offline: [honestSites, honestSites + 1] } : { attack }),
         isFedAvg: values.fedavg,
         measured: split === 'labels' ? 1 : honestSites,
       })
       accuracies.push(overSamples(results, ({ accuracy }) => accuracy))
     }
-    const mean = accuracies.reduce((sum, accuracy) => sum + accuracy, 0) / accuracies.length
-    console.log(
-      `${split}, ${attack}: ${mean.toFixed(3)}; by seed ${accuracies.map((x) => x.toFixed(3)).join(' ')}`,
-    )
+    console.log(`${split}, ${attack}: ${describeSeeds(accuracies)}`)
   }
 }
 

@@ -1,10 +1,12 @@
 /**
  * Trains on real tables by the recipe of docs/DATA.md. docs/RESULTS.md has the figures, and says where the tables come from.
  *
- *     npx node bench/real-data/tables.ts PATH... [--seeds 11,12,13] [--set SETTING=VALUE]... [--attack ATTACK] [--fedavg]
+ *     npx node bench/real-data/tables.ts PATH... [--seeds 11,12,13] [--set SETTING=VALUE]... [--attack ATTACK] [--site NUMBER] [--fedavg]
  *
  * A PATH is the folder of Fed-Heart-Disease, or a CSV file without a header whose last column is the target. With
  * `--attack`, each site of a swarm of four attacks in turn. Figures are over the honest sites' own test rows.
+ * `--site` names the one site that attacks, and leaves its test rows out even if nobody does. The attack `left-out`
+ * trains without that site.
  */
 import { stat } from 'node:fs/promises'
 import { basename, join } from 'node:path'
@@ -20,6 +22,7 @@ const { values, positionals } = parseArgs({
     fedavg: { type: 'boolean', default: false },
     set: { type: 'string', multiple: true, default: [] },
     attack: { type: 'string', default: 'none' },
+    site: { type: 'string' },
   },
   allowPositionals: true,
 })
@@ -38,7 +41,11 @@ async function dealtRows(file: string, seed: number): Promise<Row[]> {
 async function train(path: string, seed: number, attacker: number | undefined): Promise<Evaluation[]> {
   const rows = (await stat(path)).isDirectory() ? await heartRows(path) : await dealtRows(path, seed)
   const sites = [...Map.groupBy(rows, ({ site }) => site).values()]
-  if (attacker !== undefined) sites.push(...sites.splice(attacker, 1))
+  const attacking = attacker === undefined ? [] : sites.splice(attacker, 1)
+  const measured = sites.length
+  const isLeftOut = values.attack === 'left-out'
+  if (!isLeftOut) sites.push(...attacking)
+  const attack = isLeftOut ? 'none' : values.attack
   const isNumber = new Set(rows.map(({ cells }) => cells.at(-1))).size > 20
   const recipe = [
     'model=table',
@@ -50,12 +57,17 @@ async function train(path: string, seed: number, attacker: number | undefined): 
   const set = [...recipe, ...(isNumber ? ['data.predict=number'] : []), ...values.set]
   return inTemporaryFolder(async (folder) => {
     const datasets = await Promise.all(sites.map((own, i) => writeSite(join(folder, `${i}`), own)))
-    return simulateSites({ task: { datasets }, set, seed, attack: values.attack, isFedAvg: values.fedavg })
+    return simulateSites({ task: { datasets }, set, seed, attack, measured, isFedAvg: values.fedavg })
   })
 }
 
+function attackers(): (number | undefined)[] {
+  if (values.site !== undefined) return [Number(values.site) - 1]
+  return values.attack === 'none' ? [undefined] : [0, 1, 2, 3]
+}
+
 for (const path of positionals)
-  for (const attacker of values.attack === 'none' ? [undefined] : [0, 1, 2, 3]) {
+  for (const attacker of attackers()) {
     const runs: Evaluation[][] = []
     for (const seed of values.seeds.split(',')) runs.push(await train(path, Number(seed), attacker))
     const figures = Object.entries<(result: Evaluation) => unknown>({
@@ -75,7 +87,7 @@ for (const path of positionals)
     )
     const bySeed = runs.map((run) => overSamples(run, ({ accuracy }) => accuracy))
     const list = (numbers: readonly number[]) => numbers.map((value) => value.toFixed(3)).join(' ')
-    const name = `${basename(path)}${attacker === undefined ? '' : `, site ${attacker + 1} attacks`}`
+    const name = `${basename(path)}${attacker === undefined ? '' : `, site ${attacker + 1}, ${values.attack}`}`
     const details = bySeed.some(Number.isNaN) ? '' : `; by site ${list(bySite)}; by seed ${list(bySeed)}`
     console.log(`${name}: ${texts.join(', ')}${details}`)
   }

@@ -2,7 +2,8 @@
 
     python bench/fedavg/five/compare.py movielens DATA --results runs.jsonl [--attacks none rare-rows] [--seeds 1]
 
-Prints the mean score of the honest sites. The fifth site is the attacker. docs/RESULTS.md has the figures.
+Prints the mean score of the honest sites. The fifth site is the attacker. With --no-daemons, the attack `left-out`
+trains without it. docs/RESULTS.md has the figures.
 """
 
 from __future__ import annotations
@@ -61,6 +62,8 @@ def main(options: argparse.Namespace) -> None:
             results = [measure(options, method, attack, seed) for seed in options.seeds]
             scores = [mean(result["scores"][: SITES if attack == "none" else -1]) for result in results]
             notes = [f"{score:.3f}" for score in scores] + sorted({one for each in results for one in each["warnings"]})
+            if attack == "none":
+                notes.append(f"at the first four sites {mean(mean(one['scores'][:-1]) for one in results):.3f}")
             if method == "alone":
                 notes.append(f"at other sites {mean(result['elsewhere'] for result in results):.3f}")
             print(f"{method:10} {attack:44} mean {mean(scores):.3f}  ", *notes, flush=True)

@@ -16,14 +16,15 @@ const count = dimension - buffers
 function rule(vectors: readonly Float32Array[]): Float32Array {
   const result = new Float32Array(dimension)
   const part = (from: number, to: number) => vectors.map((vector) => vector.subarray(from, to))
-  result.set(ofParameters(part(0, count), f, { sizes }))
+  result.set(ofParameters(part(0, count), f, { sizes: sizes.slice(0, vectors.length) }))
   if (buffers > 0) result.set(ofBuffers.aggregate(part(count, dimension), f), count)
   return result
 }
 
 const aggregate = roundingAggregate(rule)
-const forge = attack === 'none' ? undefined : parseAttack(attack).forge?.()
-if (attack !== 'none' && forge === undefined) throw new Error(`${attack} needs daemons`)
+const isAttacking = attack !== 'none' && attack !== 'left-out'
+const forge = isAttacking ? parseAttack(attack).forge?.() : undefined
+if (isAttacking && forge === undefined) throw new Error(`${attack} needs daemons`)
 
 const all = new Float32Array(n * dimension)
 const honest = Array.from({ length: n - 1 }, (_, j) => all.subarray(j * dimension, (j + 1) * dimension))
@@ -42,5 +43,7 @@ let filled = 0
 for await (const piece of process.stdin) {
   bytesOf(all).set(piece, filled)
   filled = (filled + piece.length) % all.byteLength
-  if (filled === 0) process.stdout.write(bytesOf(rule([...honest, forge?.(view) ?? own])))
+  if (filled > 0) continue
+  const updates = attack === 'left-out' ? honest : [...honest, forge?.(view) ?? own]
+  process.stdout.write(bytesOf(rule(updates)))
 }

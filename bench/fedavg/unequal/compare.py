@@ -25,7 +25,7 @@ HERE = Path(__file__).resolve().parent
 MEDOID = [str(HERE.parents[2] / path) for path in ("node_modules/.bin/node", "bin/medoid.js")]
 #: The settings by which each of medoid's methods differs from `medoid init`.
 RULES = {"strict": ["agreement.rule=arc>caf>clamp"], "default": []}
-METHODS = ["flower", "alone", *RULES]
+METHODS = ["flower", "alone", "left-out", *RULES]
 #: These attacks replace the attacker's update without reading it, so its script need not train.
 IGNORE_OWN_UPDATE = ["sign-flip", "ipm", "alie", "opt-ipm", "opt-alie", "oppose", "drift"]
 
@@ -46,6 +46,27 @@ def alone(task: Task, decoded: Path, run: Run) -> float:
     for _ in range(task.rounds):
         site.train_one_epoch()
     return site.evaluate()["accuracy"]
+
+
+def left_out(task: Task, decoded: Path, run: Run) -> float:
+    """FedAvg without the attacker's site, in this process."""
+    sites, random_states = [], []
+    for index in range(len(task.sizes)):
+        if index + 1 != run.attacker:
+            sites.append(Site(task, decoded, run.seed, index))
+            random_states.append(torch.get_rng_state())
+    total = sum(len(site.y) for site in sites)
+    for _ in range(task.rounds):
+        for index, site in enumerate(sites):
+            # Each site draws the batches that it would draw in a process of its own.
+            torch.set_rng_state(random_states[index])
+            site.train_one_epoch()
+            random_states[index] = torch.get_rng_state()
+        for copies in zip(*(site.shared_tensors() for site in sites)):
+            mean = sum(copy * (len(site.y) / total) for copy, site in zip(copies, sites))
+            for copy in copies:
+                copy.copy_(mean)
+    return sites[0].evaluate()["accuracy"]
 
 
 def flower(task: Task, decoded: Path, run: Run) -> float:
@@ -87,7 +108,8 @@ def measure(task: Task, decoded: Path, run: Run, results: Path) -> dict:
     if run.method in RULES:
         result = rehearse(task, decoded, run)
     else:
-        result = {"accuracy": (flower if run.method == "flower" else alone)(task, decoded, run)}
+        train = {"flower": flower, "alone": alone, "left-out": left_out}[run.method]
+        result = {"accuracy": train(task, decoded, run)}
     with results.open("a") as file:
         print(json.dumps({"run": asdict(run), **result}), file=file)
     return result
@@ -126,7 +148,7 @@ def main(options: argparse.Namespace, cache: Path) -> None:
     for attack in options.attacks:
         attackable = [*RULES, "flower"] if re.fullmatch(r"oppose:target=all(,rush=\d+)?", attack) else RULES
         for method in (method for method in options.methods if method in attackable or attack == "none"):
-            attacker = 1 if attack == "none" else options.attacker
+            attacker = 1 if attack == "none" and method != "left-out" else options.attacker
             settings = " ".join(options.set) if method in RULES else ""
             runs = [Run(options.task, method, seed, attack, attacker, settings) for seed in options.seeds]
             print_row(method, attack, [measure(task, decoded, run, cache / "results.jsonl") for run in runs])

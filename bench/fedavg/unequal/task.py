@@ -68,6 +68,11 @@ class Site:
         self.optimizer = torch.optim.AdamW(trained, task.learning_rate, fused=True)
         self.autocast = task.autocast
 
+    def shared_tensors(self) -> list[Tensor]:
+        """The trained parameters and the floating-point buffers, in the model's own memory."""
+        trained = [parameter.data for parameter in self.model.parameters() if parameter.requires_grad]
+        return trained + [buffer for buffer in self.model.buffers() if buffer.is_floating_point()]
+
     def logits(self, x: Tensor) -> Tensor:
         with torch.autocast("cpu", enabled=self.autocast):
             return self.model(x).float()
