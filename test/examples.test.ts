@@ -40,6 +40,7 @@ const scenarios = [
   'lying-server',
   'non-iid',
   'own-adversary',
+  'own-code/compare',
   'own-rule',
   'robust-local-steps',
   'split-brain',
