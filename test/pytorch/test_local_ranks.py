@@ -23,7 +23,7 @@ distributed.destroy_process_group()
 
 
 def test_every_rank_gets_its_shard_of_the_stored_tensors(daemon, tmp_path, monkeypatch):
-    path = tmp_path / "local.safetensors"
+    path = tmp_path / "medoid-local.safetensors"
     save_file({"bias": numpy.float32([1, 2, 3])}, path, {"swarm": "id"})
     (tmp_path / "train.py").write_text(SCRIPT)
     monkeypatch.setenv("MEDOID_STATE", str(tmp_path))

@@ -230,7 +230,7 @@ def test_two_machines_with_ddp_or_fsdp_are_one_member_like_a_single_process(daem
     requests.append(("end", lambda x: x + 0.2))
 
     def local_file(mock):
-        return Path(mock.path).with_name("local.safetensors")
+        return Path(mock.path).with_name("medoid-local.safetensors")
 
     def restarted():
         mock = daemon(*requests)
