@@ -23,7 +23,7 @@ from ._ranks import end_with_torchrun as _end_with_torchrun
 from ._swarm import Swarm, join
 
 #: The package's version. `VERSION` is that of the protocol.
-__version__ = "0.4.0"
+__version__ = "0.5.0"
 
 __all__ = ["VERSION", "AbortedError", "Swarm", "dataset", "join", "member", "name", "phase", "state_directory"]
 
