@@ -63,8 +63,10 @@ function checkCard(life: Life, card: string): void {
     [...site.epsilons.values()].map(({ spent }) => spent),
   )
   const stated = [...card.matchAll(/([\d.]+) at delta/g)].map(([, epsilon]) => Number(epsilon))
+  // After `init --from`, the record cannot know what the first weights have cost. It must then state no bound at all.
+  const isUnknown = card.includes('began with the weights') && /unknown \\?\(the last run alone/.test(card)
   life.expect(
-    Math.max(0, ...stated) >= Math.max(0, ...spent) - 0.01,
+    isUnknown ? stated.length === 0 : Math.max(0, ...stated) >= Math.max(0, ...spent) - 0.01,
     "the card's epsilon covers all runs",
     `${stated} after ${spent}`,
   )
