@@ -47,6 +47,7 @@ export type DaemonProblem =
       readonly protocol: string
     }
   | { readonly code: 'DAEMON_FEW_FINAL_MODELS'; readonly received: number }
+  | { readonly code: 'DAEMON_MODEL_OVERWRITTEN'; readonly path: string }
   | {
       readonly code: 'DAEMON_INTERRUPTED'
       readonly step: number
@@ -192,6 +193,8 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `The peer in ${data} already took part in run ${run} of swarm ${swarm}, and the protocol ${protocol} cannot take back a member that was away. Found or join a new swarm from a new directory with --data.`,
   DAEMON_FEW_FINAL_MODELS: ({ received }) =>
     `This peer missed the last step, and only ${received} members sent their final model. If an attacker is among them, the model of this peer may be outdated. Compare its accuracy with that of another member.`,
+  DAEMON_MODEL_OVERWRITTEN: ({ path }) =>
+    `The script has saved its own file over ${path}, so that may not be the swarm's model. Let the script use another name or a subfolder, and run medoid up again to restore the file.`,
   DAEMON_INTERRUPTED: ({ step, steps, endsLoop }) =>
     `This member was stopped after round ${step} of ${steps}, so ${endsLoop ? 'a model that its script saves after the loop is NOT the final one' : 'its script gets no final model'}. Start the member again to finish the run.`,
   DAEMON_LOST_FLOOR: ({ data }) =>

@@ -37,7 +37,7 @@ import {
   privateRule,
   privateTableModel,
 } from './private-defaults.ts'
-import { continuedSettings, copyKeyAndModel, readEarlierRun } from './take-over.ts'
+import { continuedSettings, copyKeyAndModel, readEarlierRun, takeOverOptions } from './take-over.ts'
 
 export interface InitFlags {
   /** The swarm file to create. */
@@ -146,7 +146,13 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   const dataset = withDirectory(swarm).task.data === 'own' ? ['--dataset', 'PATH'] : []
   const trainer = flags.script || continuesScript ? ['--trainer', 'python train.py'] : []
   const code = [...trainer, ...(flags.rule === undefined ? [] : ['--rule', flags.rule])]
-  const up = medoidCommand('up', '--swarm', file, ...directory, ...dataset, ...code)
+  const kept = earlier === undefined ? [] : takeOverOptions(earlier, settings, data)
+  const options = kept.includes('--dataset') ? kept : [...kept, ...dataset]
+  const up = medoidCommand('up', '--swarm', file, ...directory, ...options, ...code)
+  if (earlier?.options?.network.dialOnly && settings.n > 1)
+    print(
+      'note         this member had --dial-only, but a founder opens a port. Choose its address with --listen',
+    )
   if (standing !== 'proven' || missing.length > 0) print(`next         ${medoidCommand('check', file)}`)
   else if (settings.privacy === undefined) print(`next         ${up}`)
   else {

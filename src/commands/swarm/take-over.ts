@@ -17,11 +17,13 @@ import {
   writingDirectory,
 } from '../../daemon/state/state-directory.ts'
 import { filesFor } from '../../daemon/state/state-files.ts'
+import { type RememberedOptions, writeOptions } from '../../daemon/state/stored-options.ts'
 import { type SwarmSettings, swarmSchema } from '../../daemon/swarm/swarm-schema.ts'
 import { readWeights } from '../../model/files/weight-files.ts'
 import { isModelFile } from '../../model/training/open-model.ts'
 import { readIdentity } from '../../peer/identity.ts'
 import { readBookmark } from '../../privacy/bookmarks.ts'
+import { editionOf } from '../../settings/edition.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { commandError } from '../shared/errors.ts'
 import { chooseStateDirectory } from './choose-state-directory.ts'
@@ -33,6 +35,8 @@ export interface RunToTakeOver {
   readonly peer: string | undefined
   /** Absent if the run stopped before it saved a model. */
   readonly model: { readonly step: number } | undefined
+  /** The options of the member's last start, if they are known. */
+  readonly options?: RememberedOptions | undefined
 }
 
 /** @throws COMMAND_BAD_OPTION, and the error of a damaged directory */
@@ -63,6 +67,7 @@ export async function readEarlierRun(data: string): Promise<RunToTakeOver> {
       membership: { ...settings.membership, peers, roles: Object.fromEntries(reserved) },
     }),
     peer: (await readIdentity(keyPath(data)))?.peer,
+    options: state.options instanceof Error ? undefined : state.options,
     model: { step: Number((await readWeights(modelPath(data), new Set())).metadata.step) },
   }
 }
@@ -98,6 +103,23 @@ export async function copyKeyAndModel(run: RunToTakeOver, data: string, file: st
   if (path !== undefined) throw daemonError({ code: 'SWARM_FILE_EXISTS', path })
   await copyMember(run, data)
   for (const { source, path } of copies) await copyFile(source, path)
+}
+
+/**
+ * Returns the options of `up` with which the new founder goes on as before. From edition 2 on, the directory also
+ * remembers the interfaces, so that a command without `--listen` opens no further ones.
+ */
+export function takeOverOptions({ options }: RunToTakeOver, settings: SwarmSettings, data: string): string[] {
+  if (options === undefined) return []
+  const { network, other } = options
+  // A founder must listen, but nobody dials one that has no other members.
+  const listen = network.dialOnly && settings.n === 1 ? ['/ip4/127.0.0.1/tcp/0'] : network.listen
+  if (editionOf(settings) >= 2) writeOptions(data, undefined, { listen, announce: [], outsideProof: false })
+  return [
+    ...listen.flatMap((address) => ['--listen', address]),
+    ...(other.dataset === undefined ? [] : ['--dataset', other.dataset]),
+    ...(other.best === undefined ? [] : ['--best', other.best]),
+  ]
 }
 
 /**

@@ -7,7 +7,7 @@ import { daemonError } from '../../daemon/errors.ts'
 import type { AttackChoice } from '../../daemon/learner/attacker.ts'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import type { DaemonOptions } from '../../daemon/start/options.ts'
-import { keptForeignFiles } from '../../daemon/state/foreign-files.ts'
+import { isForeignModel, keptForeignFiles } from '../../daemon/state/foreign-files.ts'
 import { readRunState, type StoredRunState } from '../../daemon/state/run-state.ts'
 import { makeStateDirectory } from '../../daemon/state/state-directory.ts'
 import { hasUncalibratedModel } from '../../daemon/state/stored-model.ts'
@@ -298,6 +298,8 @@ async function conclude(
   if (trainer?.steadySamples !== undefined)
     await noteSamples(data, trainer.steadySamples).catch((error) => log.warn(reasonOf(error)))
   const shownWarnings = watch.warnings.length
+  if (report.modelPath !== undefined && (await isForeignModel(data, 'model.safetensors')))
+    watch.warn(daemonError({ code: 'DAEMON_MODEL_OVERWRITTEN', path: report.modelPath }))
   const onOutput = (line: string) => log.info(`trainer: ${line}`)
   const outcome = await findOwnVerdict(report, {
     ...{ data, dataset, backend, baseline, own, log, signal },

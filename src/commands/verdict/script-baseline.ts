@@ -79,6 +79,7 @@ export async function measureScript(
   if (membership === undefined) throw commandError({ code: 'COMMAND_NO_RUNS', data })
   const { settings, protocol } = await readTakenRun(data, membership)
   const { training, scriptModel, firstModel } = settings
+  const { everySteps } = settings.evaluation
   const { localSteps: local = 1 } = protocol
   const name = (await ownName(data, settings, peer)) ?? peer
   const member = { member: memberNumber(membership, peer), name, dataset }
@@ -133,6 +134,9 @@ export async function measureScript(
       if (own && script.validates && (hasLeft || (step % local === 0 && competes(round, rounds))))
         await compete(script, model, { from, rounds: hasLeft ? Math.ceil((step - 1) / local) : round })
       if (hasLeft) break
+      // A script may act on its evaluations, so the baseline must get the same ones as the swarm's run.
+      const isDue = everySteps > 0 && step % (everySteps * local) === 0 && round < rounds
+      if (isStrict && from === 'first' && isDue && script.evaluates) await script.evaluate(model)
     }
     // Counts that vary from step to step may differ by chance.
     if (from === 'first' && counts.size === 1) compareSamples('training', await readSamples(data), ...counts)

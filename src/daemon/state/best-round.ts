@@ -9,7 +9,7 @@ import { printable, reasonOf } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { daemonError } from '../errors.ts'
-import { copyLocalTensors } from './local-tensors.ts'
+import { copyLocalTensors, lacksLocalTensors } from './local-tensors.ts'
 import { replaceFolder, settleFolder } from './replace-folder.ts'
 import { jsonFile, parseJson, readIfExists } from './stored-file.ts'
 
@@ -79,6 +79,11 @@ export async function openBestRound(data: string, { name, sign }: BestMetric, lo
       : 'best.json is missing or damaged'
     warnOnce('aside', `${cause}, so the earlier rounds no longer compete. Their best model is in ${aside}`)
   }
+  if (best !== undefined && (await lacksLocalTensors(data, path)))
+    warnOnce(
+      'local',
+      `${path} lacks the local tensors of round ${best.step}, so it is not the model that was measured. Move it away to let only later rounds compete`,
+    )
   return {
     async consider(step, { loss, accuracy, samples, figures, fromScript }, save) {
       if (!existsSync(path)) best = undefined

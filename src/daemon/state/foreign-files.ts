@@ -43,12 +43,17 @@ const modelMarks = {
   'own.safetensors': ['ownFrom'],
 } as const
 
+export async function isForeignModel(data: string, name: keyof typeof modelMarks): Promise<boolean> {
+  const path = statePath(data, name)
+  if (!isFile(path)) return false
+  const metadata = (await readWeights(path, new Set()).catch(() => undefined))?.metadata ?? {}
+  return !modelMarks[name].every((key) => key in metadata)
+}
+
 /** @throws MODEL_FILE_FAILED */
 export async function keepForeignModel(data: string, name: keyof typeof modelMarks): Promise<void> {
+  if (!(await isForeignModel(data, name))) return
   const path = statePath(data, name)
-  if (!isFile(path)) return
-  const metadata = (await readWeights(path, new Set()).catch(() => undefined))?.metadata ?? {}
-  if (modelMarks[name].every((key) => key in metadata)) return
   try {
     renameSync(path, keptPath(path))
   } catch (cause) {

@@ -35,6 +35,11 @@ export async function copyLocalTensors(data: string, folder: string): Promise<vo
   if (found !== undefined) await copyFile(found.path, statePath(folder, 'local.safetensors'))
 }
 
+/** Whether the member has local tensors, and the model in `folder` was kept without them. */
+export async function lacksLocalTensors(data: string, folder: string): Promise<boolean> {
+  return !existsSync(statePath(folder, 'local.safetensors')) && (await findLocalTensors(data)) !== undefined
+}
+
 /** For `--from`: lets the new swarm in `data` go on with the local tensors that are copied from `from`. */
 export async function inheritLocalTensors(from: string, data: string): Promise<void> {
   const found = await findLocalTensors(from)

@@ -58,7 +58,7 @@ export async function readOptions(data: string): Promise<RememberedOptions | und
  * Stores the options, with absolute paths. This blocks, so that a peer which has said that it runs cannot be killed with
  * the options of an earlier start.
  */
-export function writeOptions(data: string, swarmId: string, flags: RememberedFlags): void {
+export function writeOptions(data: string, swarmId: string | undefined, flags: RememberedFlags): void {
   const file = statePath(data, 'options.json')
   const temporary = `${file}.${process.pid}.tmp`
   const options = optionsSchema.parse({ swarmId, network: flags, other: flags, sinceEdition2: flags })
