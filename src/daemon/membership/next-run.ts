@@ -6,6 +6,7 @@ import type { Member, PeerId } from '../../mesh/mesh.ts'
 import { isPeerId } from '../../peer/identity.ts'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
+import { editionOf } from '../../settings/edition.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { daemonError } from '../errors.ts'
 import { readRoster } from '../state/run-state.ts'
@@ -45,7 +46,7 @@ export async function beganWith(
 }
 
 /**
- * Returns the next swarm, and its founder: the remaining member with the lowest number.
+ * Returns the next swarm, and its founder: the remaining member with the lowest number, if possible one that trains.
  *
  * @throws DAEMON_CANNOT_CONTINUE, DAEMON_WEAKER_ROSTER, SWARM_*
  */
@@ -82,7 +83,10 @@ export async function planNextRun(
   const peers = membersByShare(current, changes).filter((peer) => peer !== undefined)
   const n = peers.length - protocol.servers.length
   const numbered = [...new Set([...numberedMembers(current), ...added])]
-  const founder = numbered.find((peer) => kept.some((member) => member.peer === peer))
+  const candidates = numbered.filter((peer) => kept.some((member) => member.peer === peer))
+  // In edition 1, members of earlier releases must derive the same founder.
+  const passedOver = editionOf(settings) >= 2 ? settings.membership.evaluators : undefined
+  const founder = candidates.find((peer) => !passedOver?.includes(peer)) ?? candidates[0]
   if (founder === undefined || n < 1) throw refuse(`no member would be left. ${anew}`)
   const { f, membership: remaining } = resizeSwarm(swarm, n, [...removed.keys(), ...drop]).settings
   if (f < sized.settings.f && !outsideProof)
