@@ -226,9 +226,9 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   DAEMON_KEY_IN_USE: ({ self }) =>
     `Another process already takes part with the key of ${self}. Stop that process before you start this one. If it is not yours, the key was stolen: ask the members to run ${medoidCommand('members', 'replace', self, 'NEW')}`,
   DAEMON_RETURNED: ({ step, missed }) =>
-    `This peer takes part again from step ${step} on, with ${missed > 0 ? 'the model of the others' : 'its own model'}.`,
+    `This peer takes part again from step ${step} on, with ${missed > 0 ? 'the model of the others' : 'the last model that it has'}.`,
   DAEMON_SKIPPED: ({ step, from }) =>
-    `Step ${step} cannot end, because too many members take part again only later. The swarm goes on at step ${from}.`,
+    `Step ${step} cannot end, because too many members take part again only later. The swarm ${from > step ? `goes on at step ${from}` : 'takes it again'}.`,
   DAEMON_WRONG_BACKEND: ({ protocol, backend }) =>
     `Under ${protocol} members compare gradients bit by bit, and the backend ${backend} gives other bits than wasm, which all members use. Leave out --backend, or set it to wasm.`,
   DAEMON_NO_LEARNER: ({ dimension }) =>

@@ -8,7 +8,7 @@ import { namesIn, vouchText } from '../../page/member-view.ts'
 import { privacyText } from '../../page/privacy-text.ts'
 import { resultsTable, sitesIn } from '../../page/site-results.ts'
 import { formatAddresses } from '../../peer/network/invitation.ts'
-import { shortStanding } from '../../util/format.ts'
+import { shortStanding, shownStep } from '../../util/format.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { evaluationText, swarmLine } from './progress-line.ts'
 import { alignColumns } from './terminal.ts'
@@ -55,27 +55,25 @@ export function siteResultLines(status: DaemonStatus, label: string): string[] {
   )
 }
 
+/** Restarts skip step numbers, so the number of the last step is not always a count. */
+function stepsText(report: DaemonReport): string {
+  const last = shownStep(report)
+  const observed = report.step - (report.record?.unobservedSteps ?? 0)
+  return observed < last ? `${observed} of ${last} steps on record` : `${last} steps`
+}
+
 export function conclusionLines(report: DaemonReport): string[] {
-  const {
-    evaluation,
-    modelPath,
-    step,
-    seconds,
-    privacy,
-    record,
-    failure,
-    ending,
-    best,
-    warnings = [],
-  } = report
-  const took = `${step} steps, ${seconds.toFixed(0)} s after the start`
+  const { evaluation, modelPath, seconds, privacy, record, failure, ending, best, warnings = [] } = report
+  const took = `${stepsText(report)}, ${seconds.toFixed(0)} s after the start`
   const lastLines = [
     ...(record
       ? [`record  ${record.path}: ${record.signers.length} vouch for this model, ${record.needed} needed`]
       : []),
     ...(record?.takeFrom?.length ? [`warning this model is ${vouchText(record, namesIn(report))}`] : []),
     ...(best
-      ? [`best    ${best.path}: step ${best.step}, ${best.metric} ${Number(best.value.toPrecision(4))}`]
+      ? [
+          `best    ${best.path}: step ${shownStep({ ...report, step: best.step })}, ${best.metric} ${Number(best.value.toPrecision(4))}`,
+        ]
       : []),
     ...(ending?.step
       ? [`ended   early by the members' vote, after ${ending.step} of ${ending.planned} steps`]

@@ -14,7 +14,9 @@ export function progressLine(status: DaemonStatus): string {
     ...(status.stallAdvice === undefined ? [] : ['medoid status says how to go on']),
     ...(members.length === 0 ? [] : [`${members.length - away}/${members.length} connected`]),
     ...(model === undefined ? [] : [`spread ${(model.after ?? model.before).toPrecision(3)}`]),
-    ...(evaluation === undefined ? [] : [`${evaluationText(evaluation, 1)} at step ${evaluation.step}`]),
+    ...(evaluation === undefined
+      ? []
+      : [`${evaluationText(evaluation, 1)} at step ${shownStep({ step: evaluation.step, swarm })}`]),
     ...(status.unprovenRounds === 0 ? [] : [`${status.unprovenRounds} rounds beyond the proof`]),
     ...(count === 0 ? [] : [`${count} faults`]),
   ].join(' | ')

@@ -166,7 +166,7 @@ export function formatStatus(directory: string, status: ShownStatus): string[] {
     ...(evaluation === undefined
       ? []
       : [
-          `measured   ${evaluationText(evaluation)} at step ${evaluation.step}${evaluation.samples === 0 ? '' : `, on ${evaluation.samples} samples`}`,
+          `measured   ${evaluationText(evaluation)} at step ${shownStep({ ...status, step: evaluation.step })}${evaluation.samples === 0 ? '' : `, on ${evaluation.samples} samples`}`,
         ]),
     ...(evaluation?.common === undefined
       ? []

@@ -42,6 +42,7 @@ export function nameLister({ lineage }: RecordFindings): (peers: readonly PeerId
 export function describeRecord(findings: RecordFindings, isPinned: boolean): Section[] {
   const { settings, members, rosters, f, step, firstWeights, setAside, unobservedRounds } = findings
   const { continues } = settings
+  const { steps } = settings.training
   const { agreement } = effectiveSettings(settings)
   const rule = agreement.rule ?? agreement.modelRule
   const names = nameLister(findings)
@@ -84,9 +85,12 @@ export function describeRecord(findings: RecordFindings, isPinned: boolean): Sec
   ]
   const observed = [
     tallied.length > 0 && `The names ${names(tallied)} are those that more than f members report.`,
-    step !== undefined && `The run ended after round ${step} of ${settings.training.steps}.`,
+    step !== undefined && `The run ended after round ${Math.min(step, steps)} of ${steps}.`,
+    step !== undefined &&
+      step > steps &&
+      `After a restart, the last round was signed under the number ${step}.`,
     unobservedRounds.length > 0 &&
-      `Who trained in the rounds ${roundsText(unobservedRounds)} is unknown: too few signers have observed them.`,
+      `Who trained in the rounds ${roundsText(unobservedRounds)} is unknown: too few signers have observed them. If a restart has skipped them, nobody did.`,
     firstWeights && `The first weights were ${firstWeights}.`,
     ...sorted.map(
       ({ peer, observed: { waitedMs = 0 } }) =>

@@ -221,6 +221,8 @@ function createRules({ swarm, mesh }: OpenRecoveryOptions, saved: SavedState): R
   const deadlineMs = fixedDeadlineMs(synchrony.deadlineMs)
   // DRACO takes steps with n - f workers even if these are fewer than 2f + 1.
   const quorum = servers.members.length > 0 ? settings.n - f : minVectors(settings)
+  // All members then skip what a restarted one has reserved, so it reserves as little as possible.
+  const isEveryoneNeeded = f === 0 && pausesInOutage(settings)
   return new RecoveryRules(
     {
       ...{ self: mesh.self, members: mesh.members.map(({ peer }) => peer), servers, f, window, deadlineMs },
@@ -229,7 +231,7 @@ function createRules({ swarm, mesh }: OpenRecoveryOptions, saved: SavedState): R
       readyTimeoutMs: startTimeoutMs(settings, mesh.members.length),
       // With `handover`, a member gets the newest model before it takes part, and never needs to sit out.
       saveEverySteps: recovery?.kind === 'handover' ? Number.POSITIVE_INFINITY : saveEverySteps,
-      ...(recovery?.kind === 'catch-up' && { blockSteps: recovery.blockSteps }),
+      ...(recovery?.kind === 'catch-up' && { blockSteps: isEveryoneNeeded ? 1 : recovery.blockSteps }),
     },
     saved,
   )

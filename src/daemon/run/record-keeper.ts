@@ -21,7 +21,7 @@ import {
   noteWeight,
   observationsIn,
 } from '../../record/journal.ts'
-import { setRound } from '../../record/rounds.ts'
+import { countRounds, setRound } from '../../record/rounds.ts'
 import {
   findVouchers,
   isFirstForm,
@@ -34,7 +34,7 @@ import {
   statementTypes,
   weightsOf,
 } from '../../record/statement.ts'
-import { watchedBy } from '../../record/summarise-run.ts'
+import { unobservedRounds, watchedBy } from '../../record/summarise-run.ts'
 import { digestOfFile, digestsOfOnnx, openWeightFile, type WeightFile } from '../../record/weights.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { sha256, toHex } from '../../util/digest.ts'
@@ -293,12 +293,20 @@ export class RecordKeeper {
     const { statements } = this.#exchange
     const signers = findVouchers(digest, statements, members)
     const summary = { path: join(this.#member.peer.data, recordName), digest, signers, needed: recordF + 1 }
-    if (signers.length > recordF) return summary
+    if (signers.length > recordF) return { ...summary, ...this.#countUnobserved(recordF) }
     const takeFrom = members.flatMap(({ peer }) => {
       const theirs = statements.get(peer)
       return theirs && findVouchers(weightsOf(theirs), statements, members).length > recordF ? peer : []
     })
     return { ...summary, takeFrom }
+  }
+
+  #countUnobserved(f: number): { readonly unobservedSteps: number } | undefined {
+    const { swarm, tracker } = this.#member
+    const first = (swarm.settings.continues?.step ?? 0) + 1
+    const gaps = unobservedRounds(this.#exchange.statements.values(), first, tracker.step, f)
+    const unobservedSteps = countRounds(gaps)
+    return unobservedSteps > 0 ? { unobservedSteps } : undefined
   }
 
   #noteChecks(): void {

@@ -95,7 +95,8 @@ function protocolRunner(
         )
           tracker.histories.addUntrained(progress.step, 'behind')
         tracker.updateProgress(progress)
-        logStall(progress)
+        // An exchange that recovery has just given up still reports the returning member as missing.
+        if (!signal.aborted) logStall({ ...progress, step: Math.min(progress.step, settings.training.steps) })
       },
       signal,
     })
@@ -146,6 +147,8 @@ function recoveryReports(
     () => tracker.status().stallAdvice,
   )
   const first = (swarm.settings.continues?.step ?? 0) + 1
+  // A last step that is taken again needs a new number for its messages. To users, it is still the last step.
+  const shown = (step: Step) => Math.min(step, swarm.settings.training.steps)
   let from: Step = first
   let hasExplained = false
   return {
@@ -155,20 +158,24 @@ function recoveryReports(
       from = next
       const step = tracker.step + 1
       if ((why === 'joined' || why === 'stalled') && from > step)
-        log.warn(...logLineOf(daemonError({ code: 'DAEMON_SKIPPED', step, from })))
-      if (why === 'old-state') log.warn(...logLineOf(daemonError({ code: 'DAEMON_OLD_STATE', data, from })))
-      tracker.enterPhase('ready', from === first ? 'waiting for all to be ready' : `waiting for step ${from}`)
+        log.warn(...logLineOf(daemonError({ code: 'DAEMON_SKIPPED', step: shown(step), from: shown(from) })))
+      if (why === 'old-state')
+        log.warn(...logLineOf(daemonError({ code: 'DAEMON_OLD_STATE', data, from: shown(from) })))
+      tracker.enterPhase(
+        'ready',
+        from === first ? 'waiting for all to be ready' : `waiting for step ${shown(from)}`,
+      )
     },
     onLearn(step: Step, catchUps: number) {
       if (wait.policy === 'synchronous') wait.adaptive?.resume(mesh.clock.now())
       pace.patience.resume()
       if (from > first)
-        log.info(...logLineOf(daemonError({ code: 'DAEMON_RETURNED', step, missed: catchUps })))
+        log.info(...logLineOf(daemonError({ code: 'DAEMON_RETURNED', step: shown(step), missed: catchUps })))
       tracker.enterPhase('learning', 'starting')
     },
     onMissing(waitingFor: readonly PeerId[], stalled: boolean) {
       tracker.setWaitingFor(waitingFor, stalled)
-      const step = Math.min(Math.max(from, tracker.step + 1), swarm.settings.training.steps)
+      const step = shown(Math.max(from, tracker.step + 1))
       logStall({ step, waitingFor, stalled })
       if (!stalled || from === first || hasExplained) return
       hasExplained = true

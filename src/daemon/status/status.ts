@@ -345,6 +345,8 @@ export const statusSchema = currentStatus.extend({
       needed: z.number(),
       /** If too few vouch: the members for whose model enough do. */
       takeFrom: z.array(z.string()).optional(),
+      /** How many step numbers were skipped after restarts, or observed by too few signers. Absent if none. */
+      unobservedSteps: z.number().optional(),
     })
     .optional(),
 })

@@ -193,8 +193,10 @@ export class TrainerScript {
     return this.#inTurn(async () => {
       const { run } = this.#options
       const facts = run && { steps: run.steps, member: run.member, name: run.name }
+      // After a restart, the last round may have a later number. A script's schedule ends with the planned rounds.
+      const round = Math.min(request.round, run?.steps ?? request.round)
       const startedAt = performance.now()
-      const report = await this.#ask(model, { kind: 'train', ...request, ...facts }, 'trained')
+      const report = await this.#ask(model, { kind: 'train', ...request, ...facts, round }, 'trained')
       this.#longestTrainingMs = Math.max(this.#longestTrainingMs ?? 0, performance.now() - startedAt)
       const { hasMoved, start, result } = await this.#checkModel(model)
       const ignoresModel = hasMoved && this.#discardWatch.add(start, result, request.round)

@@ -98,13 +98,19 @@ export async function* localSteps(
       const trained = async () =>
         u && u !== round.after ? u : learner.parameters(store.models.take(round.after))
       // A member that is alone has nothing to combine, so it need not accept the rounding of its update.
-      w = mesh.members.length === 1 ? await trained() : await chooseModel(run, step, trained, round)
+      const isAlone = mesh.members.length === 1
+      const aggregate = isAlone ? await trained() : round.after
+      w = isAlone ? aggregate : await chooseModel(run, step, trained, round)
 
       const model = await agreeIfDue(run, step, w)
       w = model?.after ?? w
-      await loadModel(run, w)
-      store.models.report(w)
-      yield { step, gradient: round, model, parameters: w, times: timer.take() }
+      // After a restart, `w` may be this member's local model. It may train on from that, but the caller evaluates and
+      // saves the reported model as the swarm's.
+      const reported = model?.after ?? aggregate
+      await loadModel(run, reported)
+      store.models.report(reported)
+      yield { step, gradient: round, model, parameters: reported, times: timer.take() }
+      if (w !== reported) await loadModel(run, w)
     }
   } finally {
     end.abort(new DOMException('the protocol has ended', 'AbortError'))

@@ -121,3 +121,28 @@ test('the log says that it waits for a script with a leftover thread', withPytho
   await release('thread')
   assert.deepEqual([await Promise.race([said, finished]), await finished], ['said', undefined])
 })
+
+test('a script sees no round past the planned ones after a restart near the end', withPython, async (t) => {
+  const state = await mkdtemp(join(tmpdir(), 'medoid-test-'))
+  t.after(() => rm(state, { recursive: true }))
+  const reportsRound = `
+import medoid
+with medoid.join({"w": [7.0]}) as swarm:
+    while swarm.receive():
+        swarm.send(swarm.round)
+`
+  await writeFile(join(state, 'train.py'), reportsRound)
+  const facts = scriptFacts(initSwarm({}), { member: 1, name: 'a', dataset: undefined }, 'swarm')
+  const trainer = await startTrainer({
+    command: `${process.env.PYTHON ?? 'python3'} ${join(state, 'train.py')}`,
+    log: silentLog,
+    run: { ...facts, steps: 8, state },
+  })
+  const seen: number[] = []
+  for (const step of [7, 10]) {
+    await trainer.gradient({ step })
+    seen.push(trainer.size())
+  }
+  await trainer.close()
+  assert.deepEqual(seen, [7, 8])
+})

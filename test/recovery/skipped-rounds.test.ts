@@ -1,0 +1,75 @@
+/** What a restart of more than f members costs, and which models and round numbers users see afterwards. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { conclusionLines } from '../../src/commands/shared/peer-lines.ts'
+import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
+import { wrapLearner } from '../../src/model/learner.ts'
+import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
+import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
+
+const steps = 8
+
+/** Runs a swarm in which f + 1 members are killed while they train for `round`, and return once it has stalled. */
+async function restartIn(swarm: VirtualSwarm, round: number, settings: SwarmInput = {}): Promise<void> {
+  const { f = 0 } = settings
+  const machines = await swarm.gather({ n: 2, f, training: { steps }, ...settings })
+  const away = machines.slice(-(f + 1))
+  for (const machine of machines) machine.gradientMs = 1000
+  await swarm.until(() => away.every(({ life }) => life.gradients.length === round))
+  for (const machine of away) machine.kill()
+  // Without deadlines, a swarm reports no stall.
+  if (settings.synchrony?.policy !== 'quorum') await swarm.until(() => swarm.at(0).status?.stalled)
+  for (const machine of away) machine.start()
+  await swarm.finish()
+}
+
+for (const [name, settings] of [
+  ['f = 0', {}],
+  ['f = 1', { n: 4, f: 1 }],
+  ['edition 1', { edition: 1, synchrony: { policy: 'quorum' } }],
+] as const)
+  test(`after a restart, members evaluate the aggregate and not their local models (${name})`, () =>
+    simulateDaemons(1, async (swarm) => {
+      const evaluated = new Map<unknown, Float32Array[]>()
+      swarm.createLearner = () => {
+        // The members' optima differ by less than the rounding of 0.5 to 4 bits, which is 1/14.
+        const center = Float32Array.of(1, 0.5 + evaluated.size / 100, 0.5, 0.5, 0.5, 0.5, 0.5, 0.5)
+        const inner = quadraticLearner({ center, schedule: { kind: 'constant', rate: 0.5 } })
+        const models: Float32Array[] = []
+        const learner = wrapLearner(inner, {
+          async evaluate(options) {
+            models.push(await inner.parameters())
+            return inner.evaluate(options)
+          },
+        })
+        evaluated.set(learner, models)
+        return learner
+      }
+      await restartIn(swarm, 4, { ...settings, evaluation: { everySteps: 1 } })
+      const [stayed = [], returned = []] = [0, -1].map((i) => evaluated.get(swarm.at(i).life.learner))
+      assert.equal(returned.length, 5, 'the checkpoint, and rounds 5 to 8')
+      // With f > 0, members may aggregate different updates.
+      if (!('f' in settings)) assert.deepEqual(returned.slice(1), stayed.slice(-4))
+      for (const { life } of swarm.machines) {
+        const startOf = (round: number) => Number(life.gradients.find(({ step }) => step === round)?.model[2])
+        const local = (startOf(5) + 0.5) / 2
+        const measured = Number(evaluated.get(life.learner)?.at(-4)?.[2])
+        assert.ok(Math.abs(measured - local) > 0.01, 'round 5 has evaluated the local model')
+        assert.ok(Math.abs(startOf(6) - local) < 1e-6, 'training has taken over the rounding error')
+      }
+    }))
+
+for (const round of [3, 4, 7, 8])
+  test(`with f = 0, a restart in round ${round} of ${steps} costs at most that round`, () =>
+    simulateDaemons(1, async (swarm) => {
+      await restartIn(swarm, round)
+      assert.equal(swarm.at(1).life.gradients.length, Math.max(1, steps - round))
+      for (const { status = assert.fail() } of swarm.machines) {
+        const [done = ''] = conclusionLines({ ...status, seconds: 1, stepMs: [] })
+        assert.match(done, round === steps ? /^done +8 steps,/ : /^done +7 of 8 steps on record,/)
+      }
+      const { log } = swarm.at(0).life
+      assert.equal(log.match(/continue in a new swarm/g)?.length, 1)
+      for (const [text, step] of log.matchAll(/(?:Step|at step|from step) (\d+)/g))
+        assert.ok(Number(step) <= steps, text)
+    }))
