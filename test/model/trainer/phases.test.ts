@@ -51,7 +51,8 @@ async function script(t: TestContext, body: string, prefix = '') {
       return text.split('\n').flatMap((line) => (line ? [JSON.parse(line)] : []))
     },
     async inSwarm(steps: number[], swarms = ['first']) {
-      const options = { command, run: facts('swarm'), swarms: async () => swarms }
+      const run = { ...facts('swarm'), steps: Math.max(swarm.settings.training.steps, ...steps) }
+      const options = { command, run, swarms: async () => swarms }
       const trainer = await startTrainer({ ...options, log: silentLog, pauseMs: 1 })
       t.after(() => trainer.abort())
       for (const step of steps) await trainer.descend({ step }, () => false)
