@@ -139,7 +139,7 @@ test('every script behind a figure of the defaults gets its settings from medoid
     if (seen.has(file) || file.startsWith(join(root, 'src'))) return false
     const text = await readFile(file, 'utf8')
     if (/\b(?:initSettings|newSwarm)\(|\[["']init["']|\('init'/.test(text)) return true
-    for (const [, path = ''] of text.matchAll(/'(\.\.?\/[^']+\.ts)'/g))
+    for (const [, path = ''] of text.matchAll(/["'](\.\.?\/[^"']+\.ts)["']/g))
       if (await usesInit(join(file, '..', path), seen.add(file))) return true
     return false
   }

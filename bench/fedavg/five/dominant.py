@@ -83,7 +83,6 @@ def learning_curve(train: Samples, test: Samples, f: int, alpha: float, seed: in
     weights = [random.uniform(-1, 1, shape) / shape[0] ** 0.5 for shape in SHAPES]
     model = numpy.concatenate(weights, axis=None).astype("float32")
     settings = {
-        "rule": "lenient>clamp",
         "f": f,
         "attack": "none",
         "tables": [],
@@ -91,7 +90,7 @@ def learning_curve(train: Samples, test: Samples, f: int, alpha: float, seed: in
         "dimension": len(model),
         "buffers": 0,
     }
-    command = [str(HERE.parents[2] / "node_modules/.bin/node"), str(HERE / "rule.ts"), json.dumps(settings)]
+    command = [str(HERE.parents[2] / "node_modules/.bin/node"), str(HERE / "./rule.ts"), json.dumps(settings)]
     curve = []
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as rule:
         assert rule.stdin and rule.stdout

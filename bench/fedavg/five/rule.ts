@@ -1,6 +1,7 @@
 /** For run.py: reads each round's five updates as float32, lets the last site attack, and writes the rule's result. */
 import { parseAttack } from '../../../src/attack/parse-attack.ts'
 import { roundingAggregate } from '../../../src/attack/vector-attack.ts'
+import { initSettings } from '../../../src/commands/swarm/init-settings.ts'
 import { withLeeway } from '../../../src/gar/leeway.ts'
 import { parseRule } from '../../../src/gar/pipeline.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
@@ -9,7 +10,7 @@ import { bytesOf } from '../../../src/util/typed-array.ts'
 const { rule: text, f, attack, tables, sizes, dimension, buffers } = JSON.parse(process.argv[2] ?? '')
 const n = sizes.length
 if (attack.includes('claim=huge')) sizes[n - 1] = 2 ** 31
-const ofParameters = withLeeway(parseRule(text), { tables, n })
+const ofParameters = withLeeway(parseRule(text ?? initSettings().agreement.rule), { tables, n })
 const ofBuffers = parseRule('trmean')
 const count = dimension - buffers
 
