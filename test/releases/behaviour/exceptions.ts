@@ -51,6 +51,14 @@ export const corrections: readonly Correction[] = [
       'status --data fails-late --json > output > ended: was "finished", is "failed"',
     ],
   },
+  ...['f7370257', 'c2db4067', 'bcc3c1fb', 'b1114abd'].map((release) => ({
+    release,
+    probe: 'stop-and-return',
+    reason: 'After a restart, a new swarm trained four of its five rounds, and reported five.',
+    differences: [
+      'the script returns > events: was "train 3.0, end 4.0", is "train 3.0, train 4.0, end 5.0"',
+    ],
+  })),
 ]
 
 /** Returns the differences that no correction names, and the corrections' lines that match nothing. */
