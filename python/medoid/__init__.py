@@ -17,6 +17,7 @@ After the block, training is over, and `model` is the final one.
 This package needs nothing but Python 3.8, and the libraries of your model. docs/TRAINER.md is its manual.
 """
 
+from ._config import config
 from ._connection import VERSION, AbortedError
 from ._environment import dataset, member, name, phase, state_directory
 from ._ranks import end_with_torchrun as _end_with_torchrun
@@ -25,6 +26,17 @@ from ._swarm import Swarm, join
 #: The package's version. `VERSION` is that of the protocol.
 __version__ = "0.5.0"
 
-__all__ = ["VERSION", "AbortedError", "Swarm", "dataset", "join", "member", "name", "phase", "state_directory"]
+__all__ = [
+    "VERSION",
+    "AbortedError",
+    "Swarm",
+    "config",
+    "dataset",
+    "join",
+    "member",
+    "name",
+    "phase",
+    "state_directory",
+]
 
 _end_with_torchrun()

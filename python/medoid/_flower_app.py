@@ -28,6 +28,7 @@ from flwr.serverapp import Grid
 from flwr.serverapp.strategy import Strategy
 
 from . import _environment
+from ._config import config
 from ._connection import planned_steps
 from ._flower_rounds import MessageRounds, Options, ProxyRounds
 
@@ -46,7 +47,7 @@ def run_app(arguments: Sequence[str]) -> None:
     if not (folder / "pyproject.toml").is_file():
         sys.exit(f"{flags.app} is neither a script nor a folder with a pyproject.toml. Name one of them.")
     components = get_project_config(folder)["tool"]["flwr"]["app"]["components"]
-    run_config = get_fused_config_from_dir(folder, parse_config_args(flags.run_config))
+    run_config = _run_config(folder, parse_config_args(flags.run_config))
     steps = planned_steps(is_private=False)
     if steps > 0 and run_config.get("num-server-rounds", steps) != steps:
         _environment.say(f"num-server-rounds is {steps}, as in the swarm, and not {run_config['num-server-rounds']}.")
@@ -69,6 +70,17 @@ def run_app(arguments: Sequence[str]) -> None:
         server(grid, Context(_RUN_ID, _SERVER_ID, {}, RecordDict(), run_config))
     if not grid.has_run:
         raise RuntimeError("The ServerApp has ended without training. Let it call start of a strategy, such as FedAvg.")
+
+
+def _run_config(folder: Path, flags: dict[str, Any]) -> dict[str, Any]:
+    """Overrides the app's defaults by `--run-config` and `config`. As in Flower, only declared keys count."""
+    declared = get_fused_config_from_dir(folder, flags)
+    run_config = {key: config.get(key, default) for key, default in declared.items()}
+    for key, value in flags.items():
+        # The record would otherwise state a value with which this member has not trained.
+        if key in config and config[key] != value:
+            sys.exit(f"The swarm has config.{key} = {config[key]!r}, not {value!r}. Remove {key} from --run-config.")
+    return run_config
 
 
 def _partition(members: int) -> dict[str, Any]:

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Callable, Mapping, Sequence, SupportsFloa
 from . import _environment
 from ._arguments import local_names, optimizer_list, positive_count, scheduler_list, tensor_names
 from ._checkpoints import checkpoint_watch
+from ._config import config
 from ._connection import Report, Request, map_memory, planned_steps, say_alone
 from ._device import with_device
 from ._ending import watch_final
@@ -373,6 +374,9 @@ class Swarm:
             self.__checkpoints.end_loop()
         self.__local.warn_of_missing(is_first_round=False)
         self.__local.save(has_trained=self.__facts.round > 0)
+        # A script may read a key in any round. One that has not trained, as at an evaluator, needs few of them.
+        if self.__is_leader and self.__facts.round > 0:
+            config.warn_of_unread()
         self.__connection.close()
         self.__watch = None
         if self.__is_leader and not self.__model.is_sharded and os.environ.get("MEDOID_PHASE") == "swarm":

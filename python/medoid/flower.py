@@ -22,7 +22,7 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Callable, Mapping, Protocol, Sequence, SupportsFloat
 
-from . import _environment
+from . import _config, _environment
 from ._flower_arrays import ClientArrays, copies, guess_roles, numbers_in
 from ._model import Model, is_instance
 from ._swarm import Swarm
@@ -123,8 +123,7 @@ def _run_script(arguments: list[str]) -> None:
         if client is None:
             from flwr.common import Context, RecordDict
 
-            # `start_client` gives a `client_fn` no configuration either.
-            client = named["client_fn"](Context(0, _environment.member, {}, RecordDict(), {}))
+            client = named["client_fn"](Context(0, _environment.member, {}, RecordDict(), _config.config))
         clients.append(client)
         run(client)
 

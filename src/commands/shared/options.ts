@@ -66,12 +66,37 @@ export async function readOrigin({
 export function parseAssignment(text: string, example: string): { name: string; value: unknown } {
   const at = text.indexOf('=')
   const name = text.slice(0, at)
-  if (at < 1 || name.endsWith('.'))
-    throw commandError({
-      code: 'COMMAND_BAD_OPTION',
-      option: '--set',
-      value: text,
-      allowed: `SETTING=VALUE, as in ${example}`,
-    })
-  return { name, value: parse(text.slice(at + 1)) }
+  const refuse = (allowed: string) =>
+    commandError({ code: 'COMMAND_BAD_OPTION', option: '--set', value: text, allowed })
+  if (at < 1 || name.endsWith('.')) throw refuse(`SETTING=VALUE, as in ${example}`)
+  try {
+    return { name, value: parse(text.slice(at + 1)) }
+  } catch {
+    throw refuse('SETTING=VALUE with a value in YAML. Put quotes around a text with special characters')
+  }
+}
+
+type Section = Record<string, unknown>
+
+/** Turns assignments such as `training.steps=200` into nested settings, which override `base`. */
+export function applyAssignments(assignments: readonly string[], base: object = {}): Section {
+  // Objects without a prototype, so that a name such as `__proto__` is an ordinary key.
+  const section = (): Section => Object.create(null)
+  const settings = Object.assign(section(), base)
+  for (const text of assignments) {
+    const { name: path, value } = parseAssignment(text, 'n=7')
+    const names = path.split('.')
+    const last = names.pop() as string
+    let inner = settings
+    for (const name of names) {
+      inner[name] = Object.assign(section(), isSection(inner[name]) && inner[name])
+      inner = inner[name] as Section
+    }
+    inner[last] = value
+  }
+  return settings
+}
+
+function isSection(value: unknown): value is Section {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }

@@ -31,6 +31,7 @@ export function scriptFacts(
     name,
     ...chosenIdentity(),
     edition: editionOf(settings),
+    config: settings.config,
     members: settings.n,
     shares: sharesVariable(settings, membership).MEDOID_SHARES,
     steps: settings.training.steps,

@@ -389,6 +389,12 @@ export function declareRehearse(program: Command, { screen, signal, setGraceMs }
       .description('run the whole swarm of a swarm file on this machine, with your own data or script')
       .requiredOption('--swarm <file>', 'the swarm file')
       .option(
+        '--set <setting=value>',
+        'override a setting of the file, such as config.lr=0.1; repeatable',
+        collectValues,
+        [],
+      )
+      .option(
         '--dataset <path>',
         "a member's data; repeat it for each member, the founder first",
         collectValues,

@@ -21,7 +21,7 @@ import { splitName } from '../../util/parameter.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { commandError } from '../shared/errors.ts'
-import { parseAssignment } from '../shared/options.ts'
+import { applyAssignments } from '../shared/options.ts'
 import { readOwnRule } from '../shared/own-rule-file.ts'
 import { optimiserNote } from './check.ts'
 import { chooseStateDirectory } from './choose-state-directory.ts'
@@ -90,7 +90,7 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   const swarm =
     earlier === undefined
       ? newSwarm(assignments, records)
-      : resolveOwnSwarm(nested(assignments, continuedSettings(earlier, file)))
+      : resolveOwnSwarm(applyAssignments(assignments, continuedSettings(earlier, file)))
   checkPrivateSettings(swarm)
   const missing = missingFacts(swarm.settings)
   const { settings, modelKind, protocol, plan } = swarm
@@ -216,10 +216,10 @@ export function newSwarm(set: readonly string[], records?: number): ResolvedSwar
     ...defaultsFor(stated),
     ...stated,
   ]
-  const draft = resolveOwnSwarm(nested(assignments))
+  const draft = resolveOwnSwarm(applyAssignments(assignments))
   const rate = privateRate(draft, records)
   return resolveOwnSwarm(
-    nested([
+    applyAssignments([
       `evaluation.everySteps=${Math.ceil(draft.settings.training.steps / curvePoints)}`,
       ...(rate === undefined ? [] : [`training.learningRate.rate=${rate}`]),
       ...assignments,
@@ -239,7 +239,7 @@ function defaultsFor(set: readonly string[]): string[] {
   const given = (name: string) => set.findLast((text) => text.startsWith(`${name}=`))?.slice(name.length + 1)
   const fallback = given('synchrony.policy') === 'reliable' ? 'learn' : 'local-steps'
   const named = set.filter((text) => text.startsWith('agreement.protocol='))
-  const { protocol } = resolveUncheckedSwarm(nested([`agreement.protocol=${fallback}`, ...named]))
+  const { protocol } = resolveUncheckedSwarm(applyAssignments([`agreement.protocol=${fallback}`, ...named]))
   const training = isPrivate(set) ? privateDefaults : localStepsDefaults
   return [
     // A momentum that the user chooses applies to scripts too.
@@ -302,31 +302,6 @@ function ownDataDefaults(given: (name: string) => string | undefined, isSgd: boo
       ? ['data.normalise=arrays']
       : []),
   ]
-}
-
-type Section = Record<string, unknown>
-
-/** Turns assignments such as `training.steps=200` into nested settings, which override `base`. */
-function nested(assignments: readonly string[], base: object = {}): Section {
-  // Objects without a prototype, so that a name such as `__proto__` is an ordinary key.
-  const section = (): Section => Object.create(null)
-  const settings = Object.assign(section(), base)
-  for (const text of assignments) {
-    const { name: path, value } = parseAssignment(text, 'n=7')
-    const names = path.split('.')
-    const last = names.pop() as string
-    let inner = settings
-    for (const name of names) {
-      inner[name] = Object.assign(section(), isSection(inner[name]) && inner[name])
-      inner = inner[name] as Section
-    }
-    inner[last] = value
-  }
-  return settings
-}
-
-function isSection(value: unknown): value is Section {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
 async function exists(path: string): Promise<boolean> {

@@ -15,6 +15,7 @@ import {
 } from '../rehearsal/run-rehearsal.ts'
 import { stateRoot } from '../shared/choices.ts'
 import { commandError } from '../shared/errors.ts'
+import { applyAssignments } from '../shared/options.ts'
 import { readOwnRule } from '../shared/own-rule-file.ts'
 import { checkStressOptions, refuseStressOptions, type StressFlags } from '../stress/options.ts'
 import { reportName } from '../stress/report.ts'
@@ -28,6 +29,8 @@ export interface RehearseFlags
     Pick<Rehearsal, 'trainer' | 'trainerTimeout' | 'outsideProof' | 'threads' | 'baseline' | 'own'> {
   /** The swarm file. */
   readonly swarm: string
+  /** Settings that override those of the file, such as `config.lr=0.1`. */
+  readonly set?: readonly string[]
   /** The data of each member, the founder's first. */
   readonly dataset: readonly string[]
   /** The file with the user's own rule for gradients. */
@@ -68,7 +71,8 @@ async function prepare(flags: RehearseFlags, context: RehearsalContext): Promise
   if (flags.threads === 0)
     throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--threads', value: '0', allowed: 'at least 1' })
   const ownRule = ruleFile === undefined ? undefined : await readOwnRule(ruleFile)
-  const swarm = withOwnRule(await readSwarmFile(flags.swarm), ownRule)
+  const override = (written: object) => applyAssignments(flags.set ?? [], written)
+  const swarm = withOwnRule(await readSwarmFile(flags.swarm, undefined, override), ownRule)
   requireScript(swarm, flags.trainer)
   checkDatasets(swarm, flags)
   const { n, f } = swarm.settings

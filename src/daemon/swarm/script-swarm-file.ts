@@ -11,6 +11,7 @@ const comments: Readonly<Record<string, string>> = {
   name: 'shown on the page',
   n: 'members, the founder included',
   f: 'how many of them may fail or attack',
+  config: 'such as {lr: 0.1}; the script reads it from medoid.config',
   'training.steps': "rounds: passes through the script's loop",
   'training.scriptMomentum': "the swarm adds none to the script's optimiser",
   'agreement.protocol': 'who sends what in a round',

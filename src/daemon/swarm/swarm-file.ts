@@ -23,15 +23,22 @@ import { scriptFileTitle } from './script-swarm-file.ts'
 import { withReadingOf, withSignedReading } from './signed-reading.ts'
 import { type SwarmSettings, settingRows } from './swarm-schema.ts'
 
+/** Changes the unchecked settings of a file, as `--set` does. */
+type Override = (written: object) => object
+
 /**
  * @param oldestMember see `ResolvedSwarm`. By default, it is the release that wrote the file
  * @throws SWARM_UNREADABLE, SWARM_NOT_YAML, and the errors of `resolveSwarm`
  */
-export async function readSwarmFile(path: string, oldestMember?: EarlierRelease): Promise<ResolvedSwarm> {
+export async function readSwarmFile(
+  path: string,
+  oldestMember?: EarlierRelease,
+  override?: Override,
+): Promise<ResolvedSwarm> {
   const text = await readFile(path, 'utf8').catch((cause: Error) => {
     throw daemonError({ code: 'SWARM_UNREADABLE', path, reason: cause.message }, { cause })
   })
-  return withModelBeside(path, parseSwarmFile(text, oldestMember))
+  return withModelBeside(path, parseSwarmFile(text, oldestMember, override))
 }
 
 /**
@@ -51,7 +58,11 @@ function withModelBeside(path: string, swarm: ResolvedSwarm): ResolvedSwarm {
 }
 
 /** @throws SWARM_NOT_YAML, and the errors of `resolveSwarm` */
-export function parseSwarmFile(text: string, oldestMember?: EarlierRelease): ResolvedSwarm {
+export function parseSwarmFile(
+  text: string,
+  oldestMember?: EarlierRelease,
+  override?: Override,
+): ResolvedSwarm {
   let value: unknown
   try {
     // Aliases are forbidden, because a short file with aliases could describe a huge value.
@@ -63,8 +74,9 @@ export function parseSwarmFile(text: string, oldestMember?: EarlierRelease): Res
   }
   const { input, format } = withoutFormat(value ?? {})
   const isForScript = format === undefined ? text.includes(scriptFileTitle) : format === 'script-1'
+  const isMapping = typeof input === 'object' && input !== null && !Array.isArray(input)
   const swarm = {
-    ...resolveOwnSwarm(input),
+    ...resolveOwnSwarm(override && isMapping ? override(input) : input),
     ...(format && { fileFormat: format }),
     ...(value === null && { isFileEmpty: true }),
     ...(isForScript && { isForScript }),

@@ -11,6 +11,7 @@ import { nameRule, nameSchema } from '../../peer/membership/names.ts'
 import { rolePattern } from '../../peer/membership/roster.ts'
 import { peerIdSchema } from '../../peer/membership/swarm-document.ts'
 import { agreementSchema, synchronySchema } from '../../settings/agreement.ts'
+import { configSetting } from '../../settings/config.ts'
 import { editionSetting } from '../../settings/edition.ts'
 import { lookupTablesSchema } from '../../settings/lookup-tables.ts'
 import { aboutPrivacy, privacySettings } from '../../settings/privacy.ts'
@@ -224,6 +225,7 @@ export const swarmSchema = z.strictObject({
     continues,
     '0.3.0',
   ),
+  config: configSetting,
   training: setting('The training.', training),
   privacy: setting(aboutPrivacy, privacySettings.optional(), '0.2.0'),
   agreement: setting('How members agree on gradients and models.', agreementSchema.prefault({})),

@@ -3,6 +3,7 @@
  * describes them.
  */
 import * as z from 'zod'
+import type { Config } from '../../settings/config.ts'
 import { labelledSchema } from './script-labels.ts'
 import { statedFactsSchema } from './stated-facts.ts'
 
@@ -108,6 +109,8 @@ export interface ScriptRunFacts {
   readonly frozen: readonly string[]
   /** The edition of the swarm. @default 1 */
   readonly edition?: number
+  /** The swarm's setting `config`. */
+  readonly config?: Config | undefined
   /** The oldest release that a founder wants to admit. */
   readonly oldestMember: string | undefined
   /** The absolute path of the state directory. */

@@ -38,6 +38,7 @@ export function scriptEnvironment(
     MEDOID_SHARES: run?.shares,
     MEDOID_OLDEST_MEMBER: run?.oldestMember ?? process.env.MEDOID_OLDEST_MEMBER,
     MEDOID_EDITION: run?.edition?.toString(),
+    MEDOID_CONFIG: run?.config && asciiJson(run.config),
     MEDOID_NAME: run?.name,
     MEDOID_STEPS: run && `${run.steps * run.local}`,
     MEDOID_FROZEN: run?.frozen.join(' '),
@@ -47,6 +48,12 @@ export function scriptEnvironment(
     PYTHONPATH: PYTHONPATH ? `${pythonFolder}${delimiter}${PYTHONPATH}` : pythonFolder,
     PYTHONUNBUFFERED: '1',
   }
+}
+
+/** A script decodes its environment by its locale, which differs between sites. */
+function asciiJson(value: object): string {
+  const escaped = (unit: string) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
+  return JSON.stringify(value).replaceAll(/[^ -~]/g, escaped)
 }
 
 /** Returns the member's number and name, if the operator has chosen them in medoid's own environment. */

@@ -1,0 +1,52 @@
+/**
+ * The setting `config`: values for the training script, such as its learning rate. They come from the founder, so they
+ * must stay data. No value may enter a command, a path or the name of a variable.
+ */
+import * as z from 'zod'
+import { describeAllowed, setting } from '../util/settings-table.ts'
+
+export type ConfigValue = number | boolean | string
+export type Config = Readonly<Record<string, ConfigValue>>
+
+/** With these limits, the JSON fits into one environment variable, which holds 128 KiB on Linux. */
+const maxKeys = 64
+const maxTextLength = 256
+
+/** A key has no dot, so that the path `config.KEY` has one meaning. */
+export const configKeyPattern = /^[A-Za-z][\w-]{0,63}$/
+
+export const configValueSchema = z.union([
+  // The parser has already rounded a larger whole number, such as a seed of 64 bits.
+  z.number().min(Number.MIN_SAFE_INTEGER).max(Number.MAX_SAFE_INTEGER),
+  z.boolean(),
+  z
+    .string()
+    .max(maxTextLength)
+    .regex(/^\P{C}*$/u),
+])
+
+function isSmallMapping(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return false
+  const isPlain = [null, Object.prototype].includes(Object.getPrototypeOf(value))
+  return isPlain && Object.keys(value).length <= maxKeys
+}
+
+// `z.record` would drop the key `__proto__` in silence.
+const configSchema = z
+  .custom<Config>(isSmallMapping)
+  .superRefine((config, context) => {
+    for (const [key, value] of Object.entries(config)) {
+      if (!configKeyPattern.test(key)) context.addIssue({ code: 'custom' })
+      else if (!configValueSchema.safeParse(value).success) context.addIssue({ code: 'custom', path: [key] })
+    }
+  })
+  .overwrite((config) => ({ ...config }))
+
+export const configSetting = setting(
+  'Values for the training script, such as {lr: 0.1, net: small}. Python reads them from medoid.config. They are no secret: anyone who reaches the founder can read the settings.',
+  describeAllowed(
+    `a number within ±9e15, true, false or a line of up to ${maxTextLength} characters for each of at most ${maxKeys} keys; a key starts with a letter, and has up to 64 letters, digits, _ and -`,
+    configSchema,
+  ).optional(),
+  '0.5.0',
+)
