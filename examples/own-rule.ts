@@ -1,5 +1,5 @@
 /**
- * A rule and an attack of your own. docs/RESEARCH.md says what to expect.
+ * A rule and an attack of your own. docs/reference/RESEARCH.md says what to expect.
  *
  *     npx node examples/own-rule.ts [directory for results]
  *     medoid aggregate vectors.json --f 1 --rule ./examples/own-rule.ts

@@ -1,6 +1,6 @@
 /**
  * Eight members of very different sizes, each with its own mix of classes. The smallest one may send its update a thousandfold.
- * docs/RESULTS.md says what to expect.
+ * docs/reference/RESULTS.md says what to expect.
  *
  *     npx node examples/unequal-sizes.ts [directory for results]
  */

@@ -1,5 +1,5 @@
 /**
- * Plays schedules of failures with whole daemons in virtual time (docs/TESTING.md). Exits with 1 if a schedule
+ * Plays schedules of failures with whole daemons in virtual time (docs/reference/TESTING.md). Exits with 1 if a schedule
  * violates an invariant. Without `--protocol`, half of the seeds play `default`, the settings of `medoid init`.
  * With `LOG=1`, prints the logs of all daemons.
  *

@@ -1,4 +1,4 @@
-"""Prints docs/PYTHON.md. It reads the package's sources, because importing them would need every framework."""
+"""Prints docs/reference/PYTHON.md. It reads the sources, because importing them would need every framework."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from typing import Iterator
 PACKAGE = Path(__file__).parent.parent / "python" / "medoid"
 INTRODUCTION = """# The Python package
 
-`scripts/python_reference.py` writes this page from the docstrings. [TRAINER.md](TRAINER.md) is the guide."""
+`scripts/python_reference.py` writes this page from the docstrings. [TRAINER.md](../guides/TRAINER.md) is the guide."""
 
 
 class Source:

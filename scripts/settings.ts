@@ -1,5 +1,5 @@
 /**
- * Writes the tables of docs/SETTINGS.md, CLI.md and FILES.md from the code that they describe: `npx node scripts/settings.ts`. What stands between
+ * Writes the tables of docs/reference/SETTINGS.md, CLI.md and FILES.md from the code that they describe: `npx node scripts/settings.ts`. What stands between
  * them is written by hand. test/docs.test.ts fails while the page differs from what this would write.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -18,14 +18,14 @@ import { type Command, readUsage } from './usage.ts'
 /** Returns each page's path from the root, and its text with every table as the code has it now. */
 export function renewedPages(usage: readonly Command[]): [path: string, text: string][] {
   const tablesByPage = {
-    'docs/SETTINGS.md': {
+    'docs/reference/SETTINGS.md': {
       swarm: settingsTable(settingRows(), newSwarm([]).settings),
       scenario: settingsTable(withoutRows(scenarioRows(), settingRows())),
       protocols: protocolsTable(),
       attacks: attacksTable(),
     },
-    'docs/CLI.md': { commands: commandsText(usage) },
-    'docs/FILES.md': { files: stateFilesTable() },
+    'docs/reference/CLI.md': { commands: commandsText(usage) },
+    'docs/reference/FILES.md': { files: stateFilesTable() },
   }
   return Object.entries(tablesByPage).map(([path, tables]) => [
     path,

@@ -2,7 +2,7 @@
 /**
  * `medoid/lab`: simulate whole swarms in virtual time, with attackers in them, from one seed.
  *
- * docs/SCENARIOS.md explains scenarios, sweeps and their results.
+ * docs/reference/SCENARIOS.md explains scenarios, sweeps and their results.
  */
 
 export { runComparison, runScenario } from './commands/research/run-scenario.ts'

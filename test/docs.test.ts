@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { existsSync, globSync, readFileSync } from 'node:fs'
-import { dirname, join, normalize } from 'node:path'
+import { basename, dirname, join, normalize } from 'node:path'
 import { test } from 'node:test'
 import { renewedPages } from '../scripts/settings.ts'
 import { readUsage } from '../scripts/usage.ts'
@@ -26,7 +26,7 @@ import {
 } from './markdown.ts'
 import { withPython } from './model/trainer/line-trainer.ts'
 
-const errors = pageOf('docs/ERRORS.md')
+const errors = pageOf('docs/reference/ERRORS.md')
 const codePattern = /^[A-Z]+(?:_[A-Z]+)+$/
 const unquoted = (cell: string) => cell.replaceAll('`', '')
 
@@ -45,33 +45,37 @@ async function errorCodes(): Promise<string[]> {
 const codes = await errorCodes()
 const usage = await readUsage()
 
-test('docs/ERRORS.md has one row for each error code and each fault', () => {
+test('docs/reference/ERRORS.md has one row for each error code and each fault', () => {
   const documented = tableRows(errors)
     .map(([code = '']) => unquoted(code))
     .filter((code) => codePattern.test(code))
   const known = [...codes, ...Object.keys(faultKinds)]
   assert.ok(codes.length > 50, `only ${codes.length} codes were found in src`)
   const missing = known.filter((code) => !documented.includes(code))
-  assert.deepEqual(missing, [], `add a row to docs/ERRORS.md for each of these codes: ${missing.join(', ')}`)
+  assert.deepEqual(
+    missing,
+    [],
+    `add a row to docs/reference/ERRORS.md for each of these codes: ${missing.join(', ')}`,
+  )
   const extra = documented.filter((code, i) => !known.includes(code) || documented.indexOf(code) !== i)
   assert.deepEqual(
     extra,
     [],
-    `docs/ERRORS.md has rows for unknown codes, or two for one: ${extra.join(', ')}`,
+    `docs/reference/ERRORS.md has rows for unknown codes, or two for one: ${extra.join(', ')}`,
   )
 })
 
-test('every row of docs/ERRORS.md is complete, and every fault has its verdict', () => {
+test('every row of docs/reference/ERRORS.md is complete, and every fault has its verdict', () => {
   for (const [code = '', ...cells] of tableRows(errors))
     assert.ok(
       cells.every((cell) => cell.length > 3),
-      `fill in all cells of the row for ${code} in docs/ERRORS.md`,
+      `fill in all cells of the row for ${code} in docs/reference/ERRORS.md`,
     )
   const rows = ['Faults', 'Refused connections'].flatMap((title) => tableRows(section(errors, title)))
   const documented = new Map(rows.map(([code = '', verdict]) => [unquoted(code), verdict]))
   const faults = Object.entries(faultKinds).map(([kind, [verdict]]) => [kind, verdict] as const)
   for (const [code, verdict] of [...faults, ...Object.entries(refusalVerdicts)])
-    assert.equal(documented.get(code), verdict, `the verdict of ${code} in docs/ERRORS.md`)
+    assert.equal(documented.get(code), verdict, `the verdict of ${code} in docs/reference/ERRORS.md`)
 })
 
 test('the exit codes are those of the program, and each error ends it with the one that ERRORS.md says', () => {
@@ -101,14 +105,14 @@ test('no document names a code that does not exist', () => {
 
 test('PYTHON.md has the signatures and docstrings of the package', withPython, () => {
   const written = execFileSync('python3', ['scripts/python_reference.py'], { cwd: root, encoding: 'utf8' })
-  const advice = 'run: python3 scripts/python_reference.py > docs/PYTHON.md'
-  assert.equal(pageOf('docs/PYTHON.md').text, written, advice)
+  const advice = 'run: python3 scripts/python_reference.py > docs/reference/PYTHON.md'
+  assert.equal(pageOf('docs/reference/PYTHON.md').text, written, advice)
 })
 
 test('the reference lists every setting, command, option, attack and state file as the code has them', () => {
   for (const [path, text] of renewedPages(usage))
     assert.ok(pageOf(path).text === text, `${path} is out of date. Run: npx node scripts/settings.ts`)
-  const { text } = pageOf('docs/CLI.md')
+  const { text } = pageOf('docs/reference/CLI.md')
   for (const { name, options } of usage)
     for (const { flags } of options) assert.ok(text.includes(`\`${flags}\``), `${name} ${flags}`)
 })
@@ -130,6 +134,30 @@ test('every relative link leads to a file that exists, and to a heading in it', 
     }
 })
 
+test('every path of the manual that the product names exists, with its heading', () => {
+  const files = globSync(['src/**/*.ts', 'python/**/*.{py,toml}', 'deploy/*.*', 'deploy/Dockerfile'], {
+    cwd: root,
+  })
+  const mentions = files.flatMap((file) => {
+    const found = readFileSync(join(root, file), 'utf8').matchAll(
+      /(?<![\w-])(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g,
+    )
+    return [...found].map(([, path = '', anchor]) => ({ file, path, anchor }))
+  })
+  assert.ok(mentions.length > 50, `only ${mentions.length} paths were found`)
+  for (const { file, path, anchor } of mentions) {
+    assert.ok(existsSync(join(root, path)), `${file} names ${path}. docs/README.md lists all pages`)
+    if (anchor !== undefined)
+      assert.ok(anchorsIn(pageOf(path)).includes(anchor), `${file} names ${path}#${anchor}`)
+  }
+})
+
+test('docs/README.md lists every page of the manual by its file name', () => {
+  const { text } = pageOf('docs/README.md')
+  for (const path of globSync('*/**/*.md', { cwd: join(root, 'docs') }))
+    assert.ok(text.includes(`[${basename(path)}](${path})`), `add ${path} to docs/README.md`)
+})
+
 test('every command in the documents can be run: npm scripts, commands, options, attacks, rules and files exist', () => {
   const commands = pages.flatMap((page) => shellCommands(page).map((command) => ({ page, command })))
   assert.ok(commands.length > 30, `${commands.length} commands were found`)
@@ -140,7 +168,7 @@ test('every command in the documents can be run: npm scripts, commands, options,
 })
 
 test('ARCHITECTURE.md has a row for every folder of src', () => {
-  const rows = tableRows(section(pageOf('docs/ARCHITECTURE.md'), 'Who may import whom'))
+  const rows = tableRows(section(pageOf('docs/reference/ARCHITECTURE.md'), 'Who may import whom'))
   const folders = new Set(globSync('src/*/**/*.ts', { cwd: root }).map((file) => file.split(/[\\/]/)[1]))
   assert.deepEqual(new Set(rows.map(([folder = '']) => unquoted(folder))), folders)
 })

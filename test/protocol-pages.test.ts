@@ -1,4 +1,4 @@
-/** Each protocol has a page in docs/protocols. The commands under its heading "Try it" must start a swarm as they claim. */
+/** Each protocol has a page in docs/reference/protocols. The commands under its heading "Try it" must start a swarm as they claim. */
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -25,7 +25,7 @@ const exampleForm = `Each example under "Try it" must consist of these three com
 If nothing is proven for the swarm, both check and up must end with --outside-proof. Otherwise neither may.`
 
 for (const [name, protocols] of protocolsOf) {
-  const path = `docs/protocols/${name}.md`
+  const path = `docs/reference/protocols/${name}.md`
 
   test(`${path} exists and has all sections`, () => {
     const names = protocols.join(', ')

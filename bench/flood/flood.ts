@@ -2,7 +2,7 @@
  * Floods a swarm on this machine, as a stranger and as a member: `npm run bench:flood -- [SECONDS] [PATTERN]`.
  * Each flood whose name matches the pattern runs for the given seconds. The pattern `UDP` selects a swarm with datagrams.
  * Three daemons train the demo's model with LEARN. The fourth member is the attacker, so every step needs the victim.
- * Exits with 1 if the step rate falls to half, if the victim's memory grows by more than the bound of docs/LIMITS.md, or
+ * Exits with 1 if the step rate falls to half, if the victim's memory grows by more than the bound of docs/reference/LIMITS.md, or
  * if an honest member is blamed.
  */
 import { setMaxListeners } from 'node:events'

@@ -1,4 +1,4 @@
-"""Runs Flower's quickstarts in swarms of daemons, on small local data. docs/FLOWER.md has the results.
+"""Runs Flower's quickstarts in swarms of daemons, on small local data. docs/guides/FLOWER.md has the results.
 
 python bench/flower/quickstarts.py FLOWER_CHECKOUT pytorch sklearn jax
 """

@@ -46,7 +46,7 @@ def train_on_digits(name: str, model: nn.Module, channels: int, pixels: int) -> 
 
 def train_on_manual(name: str, pretrained: str) -> None:
     """The model learns on which page a line stands."""
-    pages = sorted(ROOT.glob("docs/*.md"))
+    pages = sorted(ROOT.glob("docs/*/*.md"))
     lines = [(line, page) for page, path in enumerate(pages) for line in path.read_text().splitlines() if line]
     tokenizer = AutoTokenizer.from_pretrained(pretrained)
     model = AutoModelForSequenceClassification.from_pretrained(pretrained, num_labels=len(pages))

@@ -1,9 +1,9 @@
 /**
- * What a round costs with medoid, Flower, NVFlare and hivemind. docs/BENCHMARKS.md has the method.
+ * What a round costs with medoid, Flower, NVFlare and hivemind. docs/reference/BENCHMARKS.md has the method.
  *
  *     npm run bench:peers -- [--parameters 10e6,100e6] [--rounds 6] [--only medoid,hivemind] [--python PATH] [--verbose]
  *       [--sites 4,8] [--lines 50@30,400@150] [--tcp bbr] [--earlier CLONE]
- *     npm run bench:peers -- --tables [--earlier CLONE]     # the tables on lines of docs/BENCHMARKS.md
+ *     npm run bench:peers -- --tables [--earlier CLONE]     # the tables on lines of docs/reference/BENCHMARKS.md
  *
  * `--lines` takes Mbit/s @ milliseconds of a round trip, and `--tcp` their congestion control. Without it: loopback.
  * `--only` takes parts of the rows' names, without commas.

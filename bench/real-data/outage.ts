@@ -1,5 +1,5 @@
 /**
- * Measures what an outage costs: f sites are offline for the whole run. docs/RESULTS.md has the figures.
+ * Measures what an outage costs: f sites are offline for the whole run. docs/reference/RESULTS.md has the figures.
  *
  *     npx node bench/real-data/outage.ts FASHION HEART [--seeds 11,12,13] [--task TASK]... [--attack ATTACK]... [--method METHOD]... [--offline COUNT] [--selective] [--set SETTING=VALUE]...
  *

@@ -1,5 +1,5 @@
 /**
- * Trains `mlp` on Fashion-MNIST with the defaults for own data, at seven sites of which two may attack. docs/RESULTS.md
+ * Trains `mlp` on Fashion-MNIST with the defaults for own data, at seven sites of which two may attack. docs/reference/RESULTS.md
  * has the figures.
  *
  *     npx node bench/real-data/pictures.ts FOLDER [--seeds 11,12,13] [--split labels|features]... [--attack ATTACK]... [--set SETTING=VALUE]... [--fedavg]

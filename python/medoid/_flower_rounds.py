@@ -142,7 +142,8 @@ def _check_aggregation(strategy: object, plain: type, training: str, *functions:
     name = type(strategy).__name__
     if any(kind.__name__.startswith(("DifferentialPrivacy", "DPFedAvg")) for kind in type(strategy).__mro__):
         raise ValueError(
-            f"{name} adds its noise at a server, and a swarm has none. Write a private script: see docs/TRAINER.md."
+            f"{name} adds its noise at a server, and a swarm has none. Write a private script: see "
+            "docs/guides/PRIVACY.md."
         )
     if getattr(type(strategy), training) is not getattr(plain, training):
         warn(f"The swarm's rule combines the models, so the code in {name}.{training} does not run.")

@@ -11,7 +11,7 @@
  * Guarantees: each round shrinks the differences between honest vectors by a factor that depends on the rule
  *   (contraction.ts). With a rule such as trimmed mean, each coordinate also stays within the range of honest values.
  * Source: the algorithms MDA and RB-TM of LEARN (El-Mhamdi et al., NeurIPS 2021).
- * Proofs: docs/PROOFS.md 2 to 4, 10, 11.
+ * Proofs: docs/reference/PROOFS.md 2 to 4, 10, 11.
  */
 
 import { streamedF32 } from '../mesh/codec.ts'
@@ -165,7 +165,7 @@ function assessExchange(
   { missing, invalid }: ExchangeResult<Vector>,
 ): ExchangeReport {
   // A silent attacker looks like a late honest member, so both count. Reliable broadcast has its own proof, in which
-  // missing members do not matter (docs/PROOFS.md 10).
+  // missing members do not matter (docs/reference/PROOFS.md 10).
   const late = policy === 'reliable' ? 0 : missing.length - invalid.length
   return { late, factor: trimmedMeanFactor(n, f, late) }
 }

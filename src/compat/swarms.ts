@@ -72,7 +72,7 @@ export interface AnyDaemonOptions extends Omit<DaemonOptions, 'origin' | 'attack
  * Runs a peer until its model is trained and no other member needs this peer any more. If training diverges, `failure`
  * in the report contains the error.
  *
- * @throws the reason of `signal`, and AGREEMENT_*, PEER_*, SWARM_*, DAEMON_*, MODEL_* and DATA_* errors (docs/ERRORS.md)
+ * @throws the reason of `signal`, and AGREEMENT_*, PEER_*, SWARM_*, DAEMON_*, MODEL_* and DATA_* errors (docs/reference/ERRORS.md)
  */
 export async function runAnyDaemon({ origin, attack, ...rest }: AnyDaemonOptions): Promise<DaemonReport> {
   const options = { ...rest, attack: attack && { ...attack, kind: runnableAttack(attack.kind) } }

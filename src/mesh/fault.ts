@@ -1,6 +1,6 @@
 /**
  * The kinds of faults: everything that a member can do wrong, each with a verdict and a sentence for the log. Users see
- * these codes in the log and in `medoid status`; docs/ERRORS.md explains each.
+ * these codes in the log and in `medoid status`; docs/reference/ERRORS.md explains each.
  */
 
 /**

@@ -7,7 +7,7 @@
  *
  * So a member stops waiting soon after it is *overtaken*: f + 1 members have published for the next exchange. One of
  * them is honest, and has already waited for all honest values. Those are therefore on their way to this member too.
- * docs/PROOFS.md 6 has the argument.
+ * docs/reference/PROOFS.md 6 has the argument.
  */
 import { delayBudgetMs, exchangeKind, fixedDeadlineMs } from './adaptive-deadline.ts'
 import type { Mesh, Milliseconds, PeerId, Tag, TagPattern } from './mesh.ts'

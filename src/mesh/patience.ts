@@ -3,7 +3,7 @@
  *
  * A member gets this *extension* only while it keeps saying that it works. So a dead member gets none, and an attacker
  * gets at most that of the largest honest site. Sizes set the extension, unless more than f members vote for a duration.
- * The pacemaker still ends the wait of a peer that the others have overtaken. docs/PROOFS.md 6 has the bounds.
+ * The pacemaker still ends the wait of a peer that the others have overtaken. docs/reference/PROOFS.md 6 has the bounds.
  */
 import { delayBudgetMs } from './adaptive-deadline.ts'
 import type { Clock, Milliseconds, PeerId } from './mesh.ts'

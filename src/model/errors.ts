@@ -133,7 +133,7 @@ export const modelSentences: Sentences<ModelProblem> = {
   MODEL_TRAINER_TOO_SLOW: (p) =>
     `The trainer has not sent "${p.awaited}" within ${p.seconds} s. If it needs longer, set --trainer-timeout.`,
   MODEL_TRAINER_BAD_MESSAGE: (p) =>
-    `The trainer broke its protocol: ${printable(p.reason)}. Compare it with docs/TRAINER-PROTOCOL.md.`,
+    `The trainer broke its protocol: ${printable(p.reason)}. Compare it with docs/reference/TRAINER-PROTOCOL.md.`,
   MODEL_TRAINER_NOT_FINITE: (p) =>
     `The trainer's model has a number that is not finite, in ${printable(p.tensor)}. Lower its learning rate, or clip its gradients.`,
   MODEL_TRAINER_OTHER_MODEL: () =>

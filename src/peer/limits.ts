@@ -1,6 +1,6 @@
 /**
  * Limits on the resources that other peers can make this peer spend: connections, streams, memory and time. Operators
- * find an overview in docs/LIMITS.md. The size limits of frames are defined in `gossip/`.
+ * find an overview in docs/reference/LIMITS.md. The size limits of frames are defined in `gossip/`.
  *
  * A stranger is a peer that is not a member of the swarm.
  */

@@ -76,7 +76,7 @@ export function synchronySchema({ maxMembers, late, deadlineMs }: SynchronyDefau
       ).default(late),
     ),
     deadlineMs: setting(
-      'How long a round waits for missing members, counted from its start, in milliseconds. It must cover the lag between members. Against attackers it must be four times the time to compute once and send twice. auto: the deadline follows the pace of the swarm. A peer may take about four times as long as the others, and a worker one and a half times. A script with more records gets longer (docs/WAITING.md). Protocols under which a member cannot return (liubei, two-server, btard, allreduce, the profile single) wait 10 s.',
+      'How long a round waits for missing members, counted from its start, in milliseconds. It must cover the lag between members. Against attackers it must be four times the time to compute once and send twice. auto: the deadline follows the pace of the swarm. A peer may take about four times as long as the others, and a worker one and a half times. A script with more records gets longer (docs/guides/WAITING.md). Protocols under which a member cannot return (liubei, two-server, btard, allreduce, the profile single) wait 10 s.',
       describeAllowed(
         `auto or a whole number from 10 to ${day}`,
         z.union([z.literal('auto'), z.int().min(10).max(day)]),

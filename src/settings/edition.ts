@@ -11,7 +11,7 @@ export type Edition = 1 | 2
 export const newestEdition: Edition = 2
 
 export const editionSetting = setting(
-  'Which checks and defaults apply. Edition 2 refuses or prevents mistakes that edition 1 only warns of, and its members need medoid 0.5.0. docs/UPGRADING.md lists the differences. If this setting is absent, the edition is 1.',
+  'Which checks and defaults apply. Edition 2 refuses or prevents mistakes that edition 1 only warns of, and its members need medoid 0.5.0. docs/reference/UPGRADING.md lists the differences. If this setting is absent, the edition is 1.',
   describeAllowed('1 or 2', z.literal([1, 2])).optional(),
   '0.5.0',
 )

@@ -1,5 +1,5 @@
 /**
- * Errors with a code that users can look up in docs/ERRORS.md and programs can compare.
+ * Errors with a code that users can look up in docs/reference/ERRORS.md and programs can compare.
  *
  * Each module has an `errors.ts`, which defines the module's problems and a sentence for each code. A problem is an
  * object with the code and the values that the sentence needs.

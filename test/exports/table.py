@@ -1,4 +1,4 @@
-"""Builds the table of docs/EXPORTS.md, and fails if an entry is worse than documented.
+"""Builds the table of docs/reference/EXPORTS.md, and fails if an entry is worse than documented.
 
     python test/exports/table.py [ARCHITECTURE...]
 
@@ -25,7 +25,7 @@ from safetensors.torch import load_file
 from torch import Tensor, nn
 
 HERE = Path(__file__).resolve().parent
-PAGE = (HERE.parents[1] / "docs" / "EXPORTS.md").read_text()
+PAGE = (HERE.parents[1] / "docs" / "reference" / "EXPORTS.md").read_text()
 RECIPE, OLDER_RECIPE = re.findall(r"```python\n(.*?)```", PAGE, re.DOTALL)[:2]
 #: The code of each column. It sees `model`, in training mode, and the tuple `example`.
 COLUMNS = {

@@ -163,8 +163,8 @@ describe('the minimum n of a rule', () => {
   })
 })
 
-it('docs/RULES.md has the bound of every rule and the default of every parameter', () => {
-  const page = readFileSync(new URL('../../docs/RULES.md', import.meta.url), 'utf8')
+it('docs/reference/RULES.md has the bound of every rule and the default of every parameter', () => {
+  const page = readFileSync(new URL('../../docs/reference/RULES.md', import.meta.url), 'utf8')
   for (const [name, { kind, parameters }] of ruleTable) {
     const row = page.split('\n').find((line) => line.startsWith(`| \`${name}\` |`))
     assert.ok(row, `no row for ${name}`)
@@ -177,16 +177,16 @@ it('docs/RULES.md has the bound of every rule and the default of every parameter
   }
 })
 
-it('docs/RULES.md has the weaknesses and the invariances of every rule', () => {
+it('docs/reference/RULES.md has the weaknesses and the invariances of every rule', () => {
   for (const heading of ['Known weaknesses', 'What every rule guarantees']) {
-    const listed = tableRows(section(pageOf('docs/RULES.md'), heading)).flatMap(([text = '']) =>
+    const listed = tableRows(section(pageOf('docs/reference/RULES.md'), heading)).flatMap(([text = '']) =>
       inlineCode({ text }),
     )
     // A variant, such as `median-nan`, may rely on the row of its parent.
     for (const [name, { kind }] of ruleTable)
       assert.ok(
         kind !== 'rule' || listed.some((one) => name === one || name.startsWith(`${one}-`)),
-        `add ${name} to the table under "${heading}" in docs/RULES.md`,
+        `add ${name} to the table under "${heading}" in docs/reference/RULES.md`,
       )
   }
 })

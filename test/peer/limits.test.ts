@@ -1,4 +1,4 @@
-/** docs/LIMITS.md lists every limit with its value. */
+/** docs/reference/LIMITS.md lists every limit with its value. */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
@@ -13,7 +13,7 @@ import { maxTagLength } from '../../src/mesh/tag.ts'
 import * as peer from '../../src/peer/limits.ts'
 import { isCodedError } from '../../src/util/coded-error.ts'
 
-const rows = readFileSync(new URL('../../docs/LIMITS.md', import.meta.url), 'utf8')
+const rows = readFileSync(new URL('../../docs/reference/LIMITS.md', import.meta.url), 'utf8')
   .split('\n')
   .filter((line) => line.startsWith('|'))
 
@@ -35,7 +35,7 @@ const limits = Object.entries({
 /** Sizes that belong to a format. They limit nothing. */
 const formatSizes = new Set(['keyIdBytes', 'datagramKeyBytes'])
 
-test('docs/LIMITS.md has a row with the value of every limit', () => {
+test('docs/reference/LIMITS.md has a row with the value of every limit', () => {
   for (const [name, limit] of limits) {
     if (formatSizes.has(name)) continue
     const value = limit.toLocaleString('en')
@@ -44,7 +44,7 @@ test('docs/LIMITS.md has a row with the value of every limit', () => {
       const hasValue = cells.some((cell) => cell === value || cell.split(', ').includes(value))
       return row.includes(`\`${name}\``) && hasValue
     })
-    assert.ok(isDocumented, `add a row to docs/LIMITS.md: the limit \`${name}\` is ${value}`)
+    assert.ok(isDocumented, `add a row to docs/reference/LIMITS.md: the limit \`${name}\` is ${value}`)
   }
 })
 

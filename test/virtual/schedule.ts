@@ -100,7 +100,7 @@ const slowestMs = 1_000
 const hugeSize = 3_000
 
 /**
- * The most that a silent attacker's claimed size may add to `exchanges` exchanges (docs/PROOFS.md 6). It is waited for
+ * The most that a silent attacker's claimed size may add to `exchanges` exchanges (docs/reference/PROOFS.md 6). It is waited for
  * twice, and then in one exchange of nine.
  */
 function provenDelayMs({ machines }: VirtualSwarm, exchanges: number): number {

@@ -39,7 +39,7 @@ export interface CheckResult {
   readonly verdict: 'ok' | 'warning' | 'error'
   /** The finding, and what to do about it. */
   readonly text: string
-  /** The code of the error, as in docs/ERRORS.md. */
+  /** The code of the error, as in docs/reference/ERRORS.md. */
   readonly code?: string
 }
 

@@ -104,7 +104,7 @@ export function reportRound(
 }
 
 /**
- * Says whether the other members wait for one whose round takes `ms` (docs/WAITING.md).
+ * Says whether the other members wait for one whose round takes `ms` (docs/guides/WAITING.md).
  *
  * @param size the number of records by which they wait for it; 0 if they know none
  */

@@ -23,7 +23,7 @@ export function declareAggregate(program: Command, { print }: CommandContext): v
     .argument('[file]', 'vectors as JSON, such as [[1, 2], [3, 4]], or as .npy (default: standard input)')
     .requiredOption(
       '--rule <rule>',
-      'a rule such as median, a pipeline such as "nnm>trmean", or a file that exports a rule; see docs/RULES.md',
+      'a rule such as median, a pipeline such as "nnm>trmean", or a file that exports a rule; see docs/reference/RULES.md',
     )
     .requiredOption('--f <f>', 'how many of the vectors may come from attackers', wholeNumber)
     .option('--param <name=value>', 'a parameter of the rule; repeatable', collectValues, [])
@@ -111,7 +111,7 @@ export function declareSimulate(program: Command, { screen, signal }: CommandCon
     .description(
       'simulate the swarms and attacks of a scenario file, and show the results as tables and pictures',
     )
-    .argument('<file>', 'scenario file (.ts, .js or .yaml); see docs/SCENARIOS.md')
+    .argument('<file>', 'scenario file (.ts, .js or .yaml); see docs/reference/SCENARIOS.md')
     .addOption(scenarioOptions.seed)
     .addOption(scenarioOptions.arm)
     .addOption(scenarioOptions.out)
@@ -138,7 +138,7 @@ export function declareCompare(program: Command, { screen, signal }: CommandCont
   program
     .command('compare')
     .description('simulate a scenario file, and compare its protocols by accuracy under attack and by cost')
-    .argument('<file>', 'scenario file (.ts, .js or .yaml); see docs/SCENARIOS.md')
+    .argument('<file>', 'scenario file (.ts, .js or .yaml); see docs/reference/SCENARIOS.md')
     .addOption(scenarioOptions.seed)
     .addOption(scenarioOptions.arm)
     .addOption(scenarioOptions.out)

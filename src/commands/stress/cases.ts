@@ -24,7 +24,7 @@ export const isMisbehaviour = (behaviour: string): boolean => !references.some((
 export const isSameCase = (a: StressCase, b: StressCase): boolean =>
   a.method === b.method && a.behaviour === b.behaviour
 
-/** Returns the attacks of `--attack`, or else those that do the most harm in docs/RESULTS.md. */
+/** Returns the attacks of `--attack`, or else those that do the most harm in docs/reference/RESULTS.md. */
 export function attacksToTry(
   { settings }: ResolvedSwarm,
   { attack, trainer }: { readonly attack?: string; readonly trainer?: string },

@@ -277,7 +277,7 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
     .optionsGroup('Options for experiments:')
     .option(
       '--attack <attack>',
-      'attack the swarm, to test it: sign-flip, label-flip, ipm:tau=0.5, another attack of docs/SETTINGS.md, or a script such as ./script.ts',
+      'attack the swarm, to test it: sign-flip, label-flip, ipm:tau=0.5, another attack of docs/reference/SETTINGS.md, or a script such as ./script.ts',
     )
     .option(
       '--colluders <peers>',

@@ -289,7 +289,7 @@ function localStepsDefaults(given: (name: string) => string | undefined): string
   ]
 }
 
-/** Returns the assignments that were chosen on real tables and pictures. docs/RESULTS.md has the measurements. */
+/** Returns the assignments that were chosen on real tables and pictures. docs/reference/RESULTS.md has the measurements. */
 function ownDataDefaults(given: (name: string) => string | undefined, isSgd: boolean): string[] {
   const kind = given('data.kind') ?? 'images'
   // A user's own model or weights expect the pixels that they were made for.

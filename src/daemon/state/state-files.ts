@@ -11,7 +11,7 @@ import { basename, dirname, join } from 'node:path'
 export type Copier = 'doctor' | 'rounds' | 'from' | 'rehearse'
 
 export interface StateFile {
-  /** Markdown, with links relative to docs/. */
+  /** Markdown, with links relative to docs/reference. */
   readonly about: string
   readonly copiedBy?: readonly Copier[]
   /** It is large, and is replaced but never changed in place. So a link can stand for a copy. */
@@ -40,11 +40,14 @@ export const stateFiles = {
   },
   'model.onnx': { about: 'the same for ONNX Runtime; absent with `--trainer`', copiedBy: result },
   'agreed.safetensors': {
-    about: 'with batch normalisation: the model that [all vouch for](RECORD.md)',
+    about: 'with batch normalisation: the model that [all vouch for](../guides/RECORD.md)',
     copiedBy: result,
   },
   'agreed.onnx': { about: 'the same for ONNX Runtime', copiedBy: result },
-  'own.safetensors': { about: 'the [own model](TRAINED-MODELS.md#a-model-of-ones-own)', copiedBy: result },
+  'own.safetensors': {
+    about: 'the [own model](../guides/TRAINED-MODELS.md#a-model-of-ones-own)',
+    copiedBy: result,
+  },
   'own.onnx': { about: 'the same for ONNX Runtime', copiedBy: result },
   'local.safetensors': {
     about: "a script's tensors under `local=`. Only their own swarm and its continuations use them",
@@ -60,18 +63,21 @@ export const stateFiles = {
     copiedBy: ['rehearse'],
   },
   'calibration.json': {
-    about: "the member's own [class frequencies](TRAINED-MODELS.md#calibrated-probabilities)",
+    about: "the member's own [class frequencies](../guides/TRAINED-MODELS.md#calibrated-probabilities)",
     copiedBy: result,
   },
-  'record.json': { about: "the members' [signed record](RECORD.md) of the finished run", copiedBy: result },
+  'record.json': {
+    about: "the members' [signed record](../guides/RECORD.md) of the finished run",
+    copiedBy: result,
+  },
   'journal.json': { about: 'what this peer has observed for the record', copiedBy: ['rounds'] },
   'best-*': {
-    about: 'the model of the [best round](TRAINED-MODELS.md#the-best-round) by a metric',
+    about: 'the model of the [best round](../guides/TRAINED-MODELS.md#the-best-round) by a metric',
     copiedBy: ['rehearse'],
     holds: 'best.json',
   },
   'round-*': {
-    about: 'the result of a run that was [continued](SWARMS.md#more-rounds) after this round',
+    about: 'the result of a run that was [continued](../guides/SWARMS.md#more-rounds) after this round',
     holds: 'swarm.json',
   },
   'earlier-*': { about: 'models and records that were here when a new swarm began', copiedBy: ['rehearse'] },
@@ -90,13 +96,15 @@ export const stateFiles = {
     copiedBy: ['doctor', 'rounds'],
   },
   'names.json': {
-    about: "the members' [names](MEMBERS.md#names), with their signatures",
+    about: "the members' [names](../guides/MEMBERS.md#names), with their signatures",
     copiedBy: ['doctor', 'from', ...result],
   },
-  'patience.json': { about: 'the vote on [how long to wait](WAITING.md#change-the-patience-during-a-run)' },
-  'findings.json': { about: 'the [findings](FINDINGS.md) of the run' },
+  'patience.json': {
+    about: 'the vote on [how long to wait](../guides/WAITING.md#change-the-patience-during-a-run)',
+  },
+  'findings.json': { about: 'the [findings](../guides/FINDINGS.md) of the run' },
   'medoid-findings.json': { about: 'takes its place if you have a `findings.json` of your own' },
-  'end.json': { about: 'the vote to [end the run early](MEMBERS.md#end-a-run-early)' },
+  'end.json': { about: 'the vote to [end the run early](../guides/MEMBERS.md#end-a-run-early)' },
   'floor.json': {
     about:
       'a step after which the peer has published nothing. It keeps a restarted peer from [signing a step twice](ARCHITECTURE.md#recovery)',
@@ -110,9 +118,13 @@ export const stateFiles = {
     copiedBy: ['doctor'],
   },
   'member-ips.json': { about: 'the IP address from which each member last connected' },
-  'options.json': { about: '[some options](RECOVERY.md) of the last `medoid up`', copiedBy: ['doctor'] },
+  'options.json': {
+    about: '[some options](../guides/RECOVERY.md) of the last `medoid up`',
+    copiedBy: ['doctor'],
+  },
   'privacy.json': {
-    about: "in a [private swarm](PRIVACY.md#the-ledger): where the ledger lies, and the member's own limits",
+    about:
+      "in a [private swarm](../guides/PRIVACY.md#the-ledger): where the ledger lies, and the member's own limits",
     copiedBy: ['doctor', 'from'],
   },
   'privacy.ledger': { about: "the ledger of a private swarm on the demo's data" },
@@ -129,10 +141,14 @@ export const stateFiles = {
   },
   'trial-model.onnx': { about: 'the first model while the founder tries it' },
   'medoid-rule.safetensors': {
-    about: 'what [a rule with state](OWN-CODE.md#a-rule), such as `history`, remembers of earlier rounds',
+    about:
+      'what [a rule with state](../guides/OWN-CODE.md#a-rule), such as `history`, remembers of earlier rounds',
   },
   'medoid-schedules.json': { about: "how far a script's schedules of the learning rate have advanced" },
-  'flower-state.pb': { about: 'the `context.state` of a [Flower app](FLOWER.md)', copiedBy: ['rehearse'] },
+  'flower-state.pb': {
+    about: 'the `context.state` of a [Flower app](../guides/FLOWER.md)',
+    copiedBy: ['rehearse'],
+  },
   'flower-partition': {
     about: 'the part of the data with which that app has trained',
     copiedBy: ['rehearse'],
@@ -153,9 +169,9 @@ export const stateFiles = {
   'medoid-second-run-*': { about: 'the versions that such a run wrote over them. They are never private' },
   'data-facts.json': { about: 'the [facts about the data](DATA.md#what-members-agree-on) that all share' },
   'data-facts.json.*.sent': { about: 'what this peer has sent in the agreement on them' },
-  'medoid.log*': { about: '[the log](MONITORING.md#what-to-send-for-help)' },
+  'medoid.log*': { about: '[the log](../guides/MONITORING.md#what-to-send-for-help)' },
   'runs.sqlite*': {
-    about: 'the curves and the last status, for [the page](MONITORING.md#the-page-of-a-run)',
+    about: 'the curves and the last status, for [the page](../guides/MONITORING.md#the-page-of-a-run)',
   },
   'page.json': { about: "the page's port and token" },
   '.in-use': {

@@ -35,7 +35,7 @@ export function formatScriptSwarmFile(settings: SwarmSettings, stated: readonly 
   const inline = (value: unknown) => stringify(value, { collectionStyle: 'flow', lineWidth: 0 }).trimEnd()
   const lines = [
     `${scriptFileTitle} Start it with: medoid up --swarm <this file> --trainer 'python train.py'`,
-    '# The script chooses data, model and optimiser. docs/SETTINGS.md has all other settings.',
+    '# The script chooses data, model and optimiser. docs/reference/SETTINGS.md has all other settings.',
   ]
   let open: string[] = []
   for (const { path, allowed } of settingRows()) {

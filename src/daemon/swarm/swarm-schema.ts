@@ -1,6 +1,6 @@
 /**
  * The table of the settings in a swarm file, with the type, bounds, default and meaning of each setting. Swarm
- * files are checked against this table. docs/SETTINGS.md and the comments in new swarm files are generated from
+ * files are checked against this table. docs/reference/SETTINGS.md and the comments in new swarm files are generated from
  * the table.
  */
 import * as z from 'zod'

@@ -1,6 +1,6 @@
 /**
  * Defines the settings of one simulated run. Settings that also exist in swarm files have the same meaning here.
- * Checks, error messages and docs/SETTINGS.md are derived from these definitions.
+ * Checks, error messages and docs/reference/SETTINGS.md are derived from these definitions.
  */
 import * as z from 'zod'
 import type { AgreementRule } from '../../agreement/rule.ts'
@@ -258,7 +258,7 @@ export const armSchema = z.strictObject({
     describeAllowed('a list of { members, workMs }', z.array(slow).max(1000)).default([]),
   ),
   crashes: setting(
-    'Honest members that crash at atMs. Positions count from 0. Under learn and local-steps, they can restart at backAtMs, but lose their state. Real daemons can restart under more protocols (docs/RECOVERY.md).',
+    'Honest members that crash at atMs. Positions count from 0. Under learn and local-steps, they can restart at backAtMs, but lose their state. Real daemons can restart under more protocols (docs/guides/RECOVERY.md).',
     describeAllowed('a list of { members, atMs, backAtMs }', z.array(crash).max(1000)).default([]),
   ),
   evaluation: setting('When and how models are evaluated.', evaluation),

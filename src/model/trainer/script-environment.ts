@@ -1,4 +1,4 @@
-/** The environment variables of a training script. docs/SCRIPT-REFERENCE.md lists them. */
+/** The environment variables of a training script. docs/reference/SCRIPT-REFERENCE.md lists them. */
 import { delimiter } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { withoutTelemetry } from '../telemetry.ts'

@@ -96,7 +96,7 @@ function assessTrainers(plan: ProtocolPlan, assess: (trainers: ProtocolPlan) => 
   return { ...guarantee, error: new CodedError(problem, text) }
 }
 
-/** Returns what is known about the training rounds. docs/PROOFS.md has the proof of the honest range. */
+/** Returns what is known about the training rounds. docs/reference/PROOFS.md has the proof of the honest range. */
 function describeRounds(plan: ProtocolPlan): string {
   const { f, rule, tables } = plan
   const outage = isOutage(plan, rule.minimum(f))

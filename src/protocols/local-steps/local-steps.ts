@@ -24,7 +24,7 @@
  *     rounding is part of the next difference.
  *   - An attacker that sends different updates to different peers cannot keep their models apart. In every step, all
  *     peers move towards the honest positions, and those are the same for all.
- * Figures and limits: docs/protocols/local-steps.md.
+ * Figures and limits: docs/reference/protocols/local-steps.md.
  */
 import type { StepReport } from '../../agreement/step-report.ts'
 import { StepTimer } from '../../agreement/step-timer.ts'

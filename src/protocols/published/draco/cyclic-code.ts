@@ -8,7 +8,7 @@
  * The n correct rows together form a codeword. Two different codewords differ in at least 2s+1 rows. So if at most s
  * rows are wrong, the correct codeword is still the nearest one, and the server can find the wrong rows.
  *
- * The weights have a closed form: docs/protocols/draco.md#the-cyclic-code.
+ * The weights have a closed form: docs/reference/protocols/draco.md#the-cyclic-code.
  */
 import {
   type Complex,
@@ -24,7 +24,7 @@ export interface CyclicCode {
   readonly s: number
   /** A worker sends a weighted sum of its gradients. These are the weights, one for each of its batches. */
   readonly weights: readonly Complex[]
-  /** The factor by which encoding can amplify relative rounding errors (docs/protocols/draco.md, "Conditioning"). */
+  /** The factor by which encoding can amplify relative rounding errors (docs/reference/protocols/draco.md, "Conditioning"). */
   readonly gain: number
   /** The worst-case factor by which decoding amplifies rounding errors (cyclic-locate.ts). */
   readonly separation: number

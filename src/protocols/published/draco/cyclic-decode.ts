@@ -3,7 +3,7 @@
  * server gathers the rows and decodes the mean gradient. At most s workers are attackers.
  *
  * The server leaves out rows that are missing, have a huge norm, or contradict the others:
- * - If it leaves out at most s rows, the decoded mean is correct (proof: docs/protocols/draco.md).
+ * - If it leaves out at most s rows, the decoded mean is correct (proof: docs/reference/protocols/draco.md).
  * - If it must leave out more, it refuses the step.
  *
  * So late workers can make the server skip an update, but cannot make it apply a wrong one.
@@ -147,7 +147,7 @@ export function decodeRows(
 /**
  * Returns one weight for each worker, such that the weighted sum of the encoded gradients is n times the mean gradient.
  * `leftOut` must list all workers with a wrong or missing answer; they get the weight 0. Derivation:
- * docs/protocols/draco.md#decoding.
+ * docs/reference/protocols/draco.md#decoding.
  */
 export function decodingWeights(code: CyclicCode, leftOut: ReadonlySet<number>): ComplexVector {
   const { n, s } = code

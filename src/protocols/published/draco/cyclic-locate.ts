@@ -12,7 +12,7 @@
  * Assumes: attackers do not know the random vectors when they send their rows.
  * Guarantees: with at most s wrong rows, `locateErrors` finds every error that is larger than rounding errors, or
  *   returns undefined.
- * Method and proof: docs/protocols/draco.md#locating-errors.
+ * Method and proof: docs/reference/protocols/draco.md#locating-errors.
  */
 import {
   addComplex,
@@ -174,7 +174,7 @@ function mostSuspicious(
 
 /**
  * Returns the coefficients of the error-locator polynomial. Its roots identify the workers that sent wrong data. The
- * coefficients come from a least-squares fit (docs/protocols/draco.md, "Locating errors").
+ * coefficients come from a least-squares fit (docs/reference/protocols/draco.md, "Locating errors").
  *
  * @param syndromes several sequences of checksums, computed from the workers' data
  * @param leftOut the workers that are already excluded. Their effect on the checksums is removed before the fit

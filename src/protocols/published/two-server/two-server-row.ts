@@ -85,7 +85,7 @@ function describeGuarantee({ n, f, rule, fixedPoint = defaultFixedPoint }: TwoSe
   const precision = (2 ** -fixedPoint.fractionBits).toExponential(0)
   return (
     `n = ${n} workers, f = ${f}: each step uses the result of ${rule.text} on the workers' vectors, to ${precision} per coordinate, ` +
-    'and each server and the dealer only learns what docs/protocols/two-server.md lists, unless two of them cooperate'
+    'and each server and the dealer only learns what docs/reference/protocols/two-server.md lists, unless two of them cooperate'
   )
 }
 

@@ -1,4 +1,4 @@
-/** The known weaknesses of BTARD (docs/protocols/btard.md), and what happens if an assumption does not hold. */
+/** The known weaknesses of BTARD (docs/reference/protocols/btard.md), and what happens if an assumption does not hold. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { constant } from '../../../../src/sim/links.ts'
