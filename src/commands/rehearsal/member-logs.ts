@@ -4,6 +4,7 @@ import * as z from 'zod'
 import { printable } from '../../util/coded-error.ts'
 import { asStaged } from '../../util/format.ts'
 import type { RehearsalMember } from './members.ts'
+import { isDetection } from './staged-attack.ts'
 
 const logLine = z.looseObject({
   level: z.string(),
@@ -60,7 +61,11 @@ export class MemberLogs {
     // Honest members may finish without an attacker, which then misses them. They report a real stall themselves.
     if (attack !== undefined && code === 'DAEMON_STALLED') return
     const details = Object.entries(fields).map(([name, value]) => `${name}=${value}`)
-    const isStaged = this.#members.some(({ peer, attack }) => attack && msg.includes(peer))
+    const isStaged = this.#members.some(
+      ({ peer, attack }) => attack && (fields.peer === peer || msg.includes(peer)),
+    )
+    // The result reports these.
+    if (isStaged && code !== undefined && isDetection(code)) return
     const words = [...(code === undefined ? [] : [`${code}:`]), isStaged ? asStaged(msg) : msg, ...details]
     const text = this.#readable(words.join(' '))
     if (restartsInMs !== undefined) failures.push(text)

@@ -1,14 +1,15 @@
 /** The output of a rehearsal: its first line, a live table of the members, and the result. */
-import { describeCounts } from '../../attack/attack-log.ts'
 import type { DaemonStatus } from '../../daemon/status/status.ts'
 import { uncheckedLabelLines } from '../../page/label-check-text.ts'
 import { printable } from '../../util/coded-error.ts'
 import { asStaged, formatEpsilon, shownStep } from '../../util/format.ts'
+import { medoidCommand } from '../../util/shell-command.ts'
 import { describeActivity } from '../shared/progress-line.ts'
 import { alignColumns } from '../shared/terminal.ts'
 import { outcomeLines } from '../verdict/outcome.ts'
 import type { RehearsalMember } from './members.ts'
 import type { MemberReport, RehearsalReport } from './report.ts'
+import { reportAttacks } from './staged-attack.ts'
 
 /** @param training what is trained, such as `mlp for 28 steps` */
 export function introduction(members: number, attacks: readonly string[], training: string): string {
@@ -56,13 +57,14 @@ export function statusSummary(statuses: readonly (DaemonStatus | undefined)[]): 
 /**
  * Returns the lines that end a rehearsal.
  *
- * @param samples what the test samples are called
+ * @param conclusion the lines that state the result
  */
-export function resultLines(report: RehearsalReport, samples?: string): string[] {
+export function resultLines(report: RehearsalReport, conclusion = [resultSentence(report)]): string[] {
+  const attacks = reportAttacks(report.peers)
   // All members name the same absent ones, each with counts of its own. The first count stands for all.
   const warnings = new Map<string, string>()
   for (const [i, member] of report.peers.entries())
-    for (const { code, message, about } of member.warnings) {
+    for (const { code, message, about } of member.warnings.filter((one) => !attacks.explained.has(one))) {
       // The member's own finding says more than the others' line about it.
       if (
         about !== member.peer &&
@@ -82,21 +84,10 @@ export function resultLines(report: RehearsalReport, samples?: string): string[]
   const unchecked = uncheckedLabelLines(
     report.peers.map(({ labelCheck }, i) => ({ name: `peer ${i + 1}`, labelCheck })),
   )
-  const attacks = report.peers.flatMap(({ attackCounts }, i) =>
-    attackCounts ? `Peer ${i + 1} ${describeCounts(attackCounts)}.` : [],
-  )
   const isPrivate = report.peers.some(({ epsilon }) => epsilon !== null)
   const outcomes = outcomeLines(new Map(report.peers.map((peer, i) => [`peer ${i + 1}`, peer])), isPrivate)
   return [
-    ...[
-      '',
-      ...resultTable(report),
-      '',
-      ...unchecked,
-      ...attacks,
-      ...warnings.values(),
-      resultSentence(report, samples),
-    ],
+    ...['', ...resultTable(report), '', ...unchecked, ...attacks.lines, ...warnings.values(), ...conclusion],
     ...(outcomes.length === 0 ? [] : ['', ...outcomes]),
   ]
 }
@@ -132,24 +123,62 @@ export function resultTable({ peers }: RehearsalReport): string[] {
 }
 
 /** Returns the result of a rehearsal in one sentence. */
-export function resultSentence(
-  { swarm, spread, peers, seconds }: RehearsalReport,
-  samples = 'their test samples',
-): string {
-  const attacks = peers.flatMap(({ attack }) => attack ?? [])
-  const who =
-    attacks.length === 0
-      ? `All ${peers.length} peers were honest`
-      : `${attacks.length} of ${peers.length} peers attacked (${attacks.join(', ')})`
-  const rules = `with ${swarm.rule} on gradients and ${swarm.modelRule} on models`
-  const got = describeQuality(peers, samples)
-  const took = `${Math.max(...peers.map(({ honest, steps }) => (honest ? steps : 0)))} steps in ${seconds.toFixed(0)} s`
-  if (spread === null)
+export function resultSentence(report: RehearsalReport, samples = 'their test samples'): string {
+  const { who, rules, got, took } = resultPhrases(report, samples)
+  if (report.spread === null)
     return `${who}; ${rules}, learning diverged after ${took}; when last measured, the ${got}.`
-  if (peers.length === 1) return `The ${got} after ${took}.`
-  const apart = spread === 0 ? 'are equal' : `differ by ${(100 * spread).toPrecision(2)} % of their norm`
-  return `${who}; ${rules}, the ${got} after ${took}, and their models ${apart}.`
+  if (report.peers.length === 1) return `The ${got} after ${took}.`
+  return `${who}; ${rules}, the ${got} after ${took}, and their models ${describeSpread(report.spread)}.`
 }
+
+/** Returns the result of the demo in short lines, and the commands to try next. */
+export function demoConclusion(report: RehearsalReport): string[] {
+  const { spread, peers, swarm } = report
+  const { who, rules, got, took } = resultPhrases(report, 'the test images')
+  const lines = ['']
+  if (spread === null)
+    lines.push(`${who}; learning diverged after ${took}.`, `When last measured, the ${got}.`)
+  else if (peers.length === 1) lines.push(`The ${got} after ${took}.`)
+  else
+    lines.push(
+      `${who}; the honest peers' models ${describeSpread(spread)}.`,
+      `Result: the ${got} after ${took}.`,
+    )
+  lines.push(`The swarm aggregated ${rules}.`, '', 'Next:')
+  const next = (purpose: string, ...words: string[]) =>
+    lines.push(`  ${medoidCommand(...words)}   # ${purpose}`)
+  if (swarm.rule === 'average') next('the demo with the default defence', 'demo')
+  else
+    next(
+      'the demo without a defence',
+      'demo',
+      '--rule',
+      'average',
+      '--model-rule',
+      'average',
+      '--attack',
+      'ipm',
+    )
+  next('a swarm for your own training script', 'init', 'swarm.yaml', '--script')
+  return lines
+}
+
+function resultPhrases({ swarm, peers, seconds }: RehearsalReport, samples: string) {
+  const attacks = peers.flatMap(({ attack }) => attack ?? [])
+  const steps = Math.max(...peers.map(({ honest, steps }) => (honest ? steps : 0)))
+  return {
+    who:
+      attacks.length === 0
+        ? `All ${peers.length} peers were honest`
+        : `${attacks.length} of ${peers.length} peers attacked (${attacks.join(', ')})`,
+    rules: `with ${swarm.rule} on gradients and ${swarm.modelRule} on models`,
+    got: describeQuality(peers, samples),
+    took: `${steps} steps in ${seconds.toFixed(0)} s`,
+  }
+}
+
+const describeSpread = (spread: number) =>
+  spread === 0 ? 'are equal' : `differ by ${(100 * spread).toPrecision(2)} % of their norm`
 
 function describeQuality(peers: readonly MemberReport[], samples: string): string {
   const scored = peers.filter(({ accuracy, loss }) => accuracy !== null || loss !== null)

@@ -44,6 +44,8 @@ export interface MemberReport {
   readonly fromScript: TestResult['fromScript'] | null
   /** What seemed wrong with the script, such as a model that never changed. */
   readonly warnings: NonNullable<DaemonReport['warnings']>
+  /** The faults of other members that this member saw. Absent if there were none. */
+  readonly faults?: readonly Pick<DaemonStatus['faults'][number], 'peer' | 'code' | 'count'>[]
   /** Whether the member's labels were checked, or why not. Absent for an attacker. */
   readonly labelCheck?: DaemonStatus['labelCheck']
   /**
@@ -77,6 +79,7 @@ export function reportMember(
   measured: Pick<MemberReport, 'backdoorSuccess' | 'verdict' | 'modelPath' | 'ownModel'>,
 ): MemberReport {
   const { peer, pid, evaluation, step, bytesIn, bytesOut, rssBytes, stepMs = [] } = ending
+  const faults = ending.faults.map(({ peer, code, count }) => ({ peer, code, count }))
   return {
     ...{
       peer,
@@ -95,6 +98,7 @@ export function reportMember(
     metrics: evaluation?.metrics ?? {},
     fromScript: evaluation?.fromScript ?? null,
     warnings: ending.warnings ?? [],
+    ...(faults.length > 0 && { faults }),
     ...(ending.labelCheck && { labelCheck: ending.labelCheck }),
     epsilon: ending.privacy?.epsilon ?? null,
     ...measured,

@@ -26,7 +26,7 @@ import { showVerdict } from '../verdict/verdict.ts'
 import { dominantSiteAdvice } from './dominant-site.ts'
 import { LocalSwarm } from './local-swarm.ts'
 import { createMembers, type MemberChoices, type RehearsalMember, withMembers } from './members.ts'
-import { introduction, resultLines } from './output.ts'
+import { demoConclusion, introduction, resultLines } from './output.ts'
 import { type FinalStatus, type RehearsalReport, reportMember } from './report.ts'
 import { backdoorSuccessAt, keepModel, modelSpread } from './trained-models.ts'
 import { findVerdicts } from './verdicts.ts'
@@ -113,12 +113,12 @@ export async function runRehearsal(
       if (first !== undefined) screen.print(`models: ${out}, such as ${first}`)
     })
     const report = await reportOf(rehearsal, { members, endings, seconds, kept, hasBackdoor, verdicts })
-    const samples = kind === 'demo' ? 'the test images' : undefined
+    const conclusion = kind === 'demo' ? demoConclusion(report) : undefined
     const claims = endings.find(({ attack }) => attack === undefined)?.members ?? []
     const advice = trainer === undefined ? [] : dominantSiteAdvice(report.swarm.f, report.peers, claims)
     // The table numbers its rows by their place in the roster, which would misname the sites after a gap.
     if (rehearsal.leftOut === undefined)
-      for (const line of [...advice, ...resultLines(report, samples)]) screen.print(line)
+      for (const line of [...advice, ...resultLines(report, conclusion)]) screen.print(line)
     if (rehearsal.report !== undefined)
       await writeOutputFile(rehearsal.report, JSON.stringify(report, undefined, 2))
     signal.throwIfAborted()

@@ -133,18 +133,59 @@ test('a finding about a staged attacker gives no advice', () => {
       const { message } = findingError({ code, ...evidence })
       const warnings = [{ code, message, about: member }]
       const peers = report.peers.map((one, i) =>
-        i === 1 ? { ...one, peer: member, attack: attack ?? null } : { ...one, warnings },
+        i === 1 ? { ...one, peer: member, attack: attack ?? null, honest: !attack } : { ...one, warnings },
       )
       const named = { peer: member, number: 2, name: 'peer 2', attack }
       const logs = new MemberLogs([named])
-      logs.add(named, JSON.stringify({ level: 'warn', time: '', msg: message }))
+      logs.add(named, JSON.stringify({ level: 'warn', time: '', code, msg: message }))
       const view = viewSwarm([
         ...sampleSwarm(40, { warnings }).slice(0, 1),
         { name: 'peer 2', status: { ...statusOf(1, 40), ...(attack && { attack }) } },
       ])
-      for (const lines of [resultLines({ ...report, peers }), logs.takeLines(), view?.findings])
-        assert.match(`${lines?.join('\n')}`, attack ? /\. Its attack is staged\.$/m : /Ask|Compare|remove/)
+      const [result, live] = [resultLines({ ...report, peers }), logs.takeLines()]
+      if (attack) {
+        assert.match(result.join('\n'), /^Peer 2 attacked\.\n {2}Caught: it (?:has|differs) .*\w\.$/m)
+        assert.doesNotMatch(result.join('\n'), /warning|FINDING|Ask|Compare|remove/)
+        assert.deepEqual(live, [])
+        assert.match(`${view?.findings.join('\n')}`, /\. Its attack is staged\.$/m)
+      } else
+        for (const lines of [result, live, view?.findings]) assert.match(`${lines}`, /Ask|Compare|remove/)
     }
+})
+
+test("an attacker's missed rounds are a warning, unless its attack explains them", () => {
+  const missed = (who: string) => [{ code: 'DAEMON_MISSED_STEPS', message: `${who} missed 9 steps.` }]
+  const resultWith = (code: string) => {
+    const seen = { warnings: missed('The member p3'), faults: [{ peer: 'p3', code, count: 9 }] }
+    const peers = report.peers.map((one) => ({
+      ...one,
+      ...(one.honest ? seen : { warnings: missed('This peer') }),
+    }))
+    return resultLines({ ...report, peers }).filter((line) => /caught|warning/i.test(line))
+  }
+  assert.deepEqual(resultWith('CODEC_NOT_FINITE'), [
+    '  Caught: it sent a vector that contains NaN or an infinity.',
+    '  Caught: it missed 9 steps.',
+  ])
+  assert.deepEqual(resultWith('MESH_STALE'), [
+    '  Not caught: no honest peer reports it at the end of the run.',
+    'warning: Peer 3 missed 9 steps.',
+    'peer 3: warning: This peer missed 9 steps.',
+  ])
+})
+
+test('beside a staged attack, the fault of an honest member and other trouble with the attacker still show', () => {
+  const honest = { peer: 'p1', number: 1, name: 'peer 1' }
+  const logs = new MemberLogs([honest, { peer: 'p2', number: 2, name: 'peer 2', attack: 'nan' }])
+  const warn = (code: string, peer: string) =>
+    logs.add(honest, JSON.stringify({ level: 'warn', time: '', msg: 'text', code, peer }))
+  warn('CODEC_NOT_FINITE', 'p2')
+  warn('CODEC_NOT_FINITE', 'p1')
+  warn('PULL_STALLED', 'p2')
+  assert.deepEqual(logs.takeLines(), [
+    'peer 1: warning: CODEC_NOT_FINITE: text peer=peer 1',
+    'peer 1: warning: PULL_STALLED: text peer=peer 2',
+  ])
 })
 
 test('a late return shows no step past the last one', () => {

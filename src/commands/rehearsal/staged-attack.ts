@@ -1,0 +1,64 @@
+/**
+ * Reports a staged attack. The user has asked for it, so its detection is a result and not a warning.
+ * Every other warning remains one, also if it concerns an attacker: its script may fail like anyone's.
+ */
+import { describeCounts } from '../../attack/attack-log.ts'
+import { type FaultKind, faultKinds, verdictOf } from '../../mesh/fault.ts'
+import { printable } from '../../util/coded-error.ts'
+import type { MemberReport } from './report.ts'
+
+type Warning = MemberReport['warnings'][number]
+
+const findingsOfAttacks = ['FINDING_ATTACKER', 'FINDING_LEFT_OUT', 'FINDING_UPDATES']
+const maxEvidenceLength = 256
+
+const isViolation = (code: string): code is FaultKind =>
+  Object.hasOwn(faultKinds, code) && verdictOf(code as FaultKind) === 'reject'
+
+/** Whether a warning with this code about an attacker means that its attack was detected. */
+export const isDetection = (code: string): boolean => findingsOfAttacks.includes(code) || isViolation(code)
+
+/** Returns the lines on each attacker, and the warnings that these lines replace. */
+export function reportAttacks(peers: readonly MemberReport[]): { lines: string[]; explained: Set<Warning> } {
+  const lines: string[] = []
+  const explained = new Set<Warning>()
+  const honest = peers.filter((member) => member.honest)
+  for (const [i, attacker] of peers.entries()) {
+    if (attacker.honest) continue
+    const { peer, attackCounts } = attacker
+    const violations = honest
+      .flatMap(({ faults = [] }) => faults)
+      .flatMap((fault) => (fault.peer === peer && isViolation(fault.code) ? fault.code : []))
+    // An attacker can also miss rounds because its script is slow, which the user must learn.
+    const causedMisses = violations.length > 0 || (attackCounts?.withheld ?? 0) > 0
+    const isExpected = ({ code }: Warning) =>
+      isDetection(code) || (code === 'DAEMON_MISSED_STEPS' && causedMisses)
+    const warningsOf = (observer: MemberReport) =>
+      observer.warnings.filter((one) => isExpected(one) && subjectOf(one, observer, peers) === peer)
+    for (const warning of peers.flatMap(warningsOf)) explained.add(warning)
+
+    // The observers' counts differ slightly, so one message stands for all with its code.
+    const evidence = new Map<string, string>(violations.map((code) => [code, faultKinds[code][1]]))
+    for (const { code, message } of honest.flatMap(warningsOf)) evidence.set(code, observation(message, peer))
+    if (evidence.has('FINDING_ATTACKER')) evidence.delete('MESH_EQUIVOCATION')
+
+    lines.push(`Peer ${i + 1} ${attackCounts ? describeCounts(attackCounts) : 'attacked'}.`)
+    for (const text of evidence.values()) lines.push(`  Caught: it ${text}.`)
+    if (evidence.size === 0) lines.push('  Not caught: no honest peer reports it at the end of the run.')
+  }
+  return { lines, explained }
+}
+
+function subjectOf(
+  { about, message }: Warning,
+  observer: MemberReport,
+  peers: readonly MemberReport[],
+): string {
+  return about ?? (peers.find(({ peer }) => message.includes(peer)) ?? observer).peer
+}
+
+/** Returns the rest of the sentence that names `peer`. The later sentences are advice for a real swarm. */
+function observation(message: string, peer: string): string {
+  const rest = message.slice(message.indexOf(peer) + peer.length)
+  return printable(rest.replace(/\.(?: .*)?$/s, '').trim(), maxEvidenceLength)
+}
