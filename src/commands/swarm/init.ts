@@ -112,7 +112,7 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   if (earlier !== undefined) await copyKeyAndModel(earlier, data, file)
   const { peer } = await writingDirectory(data, () => readOrCreateIdentity(keyPath(data)))
   if (flags.admit?.includes(peer)) throw badAdmission(peer)
-  checkFounder(swarm, peer)
+  checkFounder(swarm, peer, flags.script === true && settings.weights === 'none')
   const stated = assignments.map((text) => text.split('=', 1)[0] ?? '')
   await writeFileAtomic(
     file,

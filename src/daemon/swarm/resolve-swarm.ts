@@ -120,17 +120,30 @@ export function withOwnRule<Swarm extends ResolvedSwarm>(swarm: Swarm, copy: Own
 /**
  * Checks that the swarm can admit both the founder and all peers for which `membership.roles` reserves a role.
  *
+ * @param buildsAlike whether each member's script builds the first model itself
+ * @throws SWARM_BAD_VALUE if the founder only evaluates, but its data can shape the first model
  * @throws SWARM_BAD_ROLES if no role is left for the founder, or if a role is reserved for a peer that is not allowed
  *   to join
  */
-export function checkFounder({ settings, roles }: ResolvedSwarm, founder: PeerId): void {
+export function checkFounder(
+  { settings, roles }: ResolvedSwarm,
+  founder: PeerId,
+  buildsAlike = isBuiltAlike(settings),
+): void {
   const { policy, peers, evaluators } = settings.membership
-  if (evaluators?.includes(founder) && settings.continues === undefined)
-    throw badEvaluators('without the founder, whose data can shape the first model')
+  if (evaluators?.includes(founder) && settings.continues === undefined && !buildsAlike)
+    throw badEvaluators(
+      'without the founder, whose data can shape the first model, unless the swarm is for a script and has no weights',
+    )
   const others = [...roles.named.keys()].filter((peer) => peer !== founder)
   if (others.length > memberCount(roles) - 1) throw badRoles(`no role is left for the founder ${founder}`)
   const unlisted = others.find((peer) => policy === 'listed' && !peers.includes(peer))
   if (unlisted !== undefined) throw badRoles(`${unlisted} is not in membership.peers`)
+}
+
+/** Whether nobody sends the first model, and all members compare their own with its signed digest. */
+function isBuiltAlike({ model, firstModel, modelFile }: SwarmSettings): boolean {
+  return typeof model === 'number' && firstModel !== 'any' && modelFile.bytes === 0
 }
 
 function completeSettings(value: unknown): SwarmSettings {
