@@ -19,6 +19,7 @@ export type ProtocolName =
   | 'dial-back'
   | 'direct'
   | 'facts'
+  | 'statistics'
   | 'file'
   | 'hello'
   | 'metrics'

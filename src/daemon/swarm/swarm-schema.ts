@@ -148,6 +148,11 @@ const scriptModel = z
       describeAllowed('a mapping from names to digests and sketches', sharedFactsSchema.clone()).optional(),
       '0.4.0',
     ),
+    statistics: setting(
+      'If the script asks for common statistics: the SHA-256 digest of the names of its columns.',
+      textSetting('64 hexadecimal digits', /^[0-9a-f]{64}$/).optional(),
+      '0.5.0',
+    ),
   })
   .optional()
 
