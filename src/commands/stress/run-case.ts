@@ -24,6 +24,23 @@ export const logName = 'rehearsal.log'
 /** Warnings after which a figure does not show what its row says. */
 const doubtfulCodes = /^(?:ATTACK_|MODEL_TRAINER_)/
 
+/**
+ * An honest script that undoes a successful attack looks like one that discards the swarm's model. The runs without an
+ * attacker show whether it really does.
+ */
+const discardingCodes = /^MODEL_TRAINER_(?:REPLACED|IGNORES_MODEL)$/
+
+/** Returns the messages of the warnings that cast doubt on a run's figures. */
+export function doubtsAmong(
+  warnings: readonly { readonly code: string; readonly message: string }[],
+  attacks: readonly string[],
+): string[] {
+  const doubts = warnings
+    .filter(({ code }) => doubtfulCodes.test(code))
+    .filter(({ code }) => attacks.length === 0 || !discardingCodes.test(code))
+  return [...new Set(doubts.map(({ message }) => message))]
+}
+
 export async function projectOf({ trainer, datasets, out }: StressSetup): Promise<ProjectEntry[]> {
   return trainer === undefined ? [] : listProject(process.cwd(), [...datasets, out, tmpdir()])
 }
@@ -70,10 +87,10 @@ async function measure(
     const { failure, peers } = await runRehearsal(rehearsal, context)
     if (failure?.code === 'AGREEMENT_DIVERGED') return { outcome: 'diverged', notes: [], sites: [] }
     if (failure) return { outcome: 'failed', notes: [failure.message], sites: [] }
-    const doubts = peers.flatMap(({ warnings }) => warnings).filter(({ code }) => doubtfulCodes.test(code))
+    const warnings = peers.flatMap((peer) => peer.warnings)
     return {
       outcome: 'finished',
-      notes: [...new Set(doubts.map(({ message }) => message))],
+      notes: doubtsAmong(warnings, rehearsal.attacks),
       sites: peers.flatMap((peer, i) => (peer.honest ? resultOf(peer, siteAt(i, rehearsal.leftOut)) : [])),
     }
   } catch (error) {
