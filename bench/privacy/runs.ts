@@ -89,6 +89,11 @@ export class Cells {
     }
     return meanOf(scores).toFixed(3)
   }
+
+  /** Returns one list for each seed, with its score in each of the cells `names`. */
+  bySeed(names: readonly string[]): (number | null)[][] {
+    return this.#seeds.map((seed) => names.map((name) => this.#known.get(`${name}, seed ${seed}`) ?? null))
+  }
 }
 
 export const printRow = (cells: readonly (string | number)[]) => console.log(`| ${cells.join(' | ')} |`)

@@ -2,7 +2,7 @@
  * Predicts death in hospital from the table SUPPORT2, by a logistic model: together, alone, and without privacy. Prints
  * the AUC on 2,000 other patients. docs/reference/RESULTS.md has the table.
  *
- *     npx node bench/privacy/support2.ts FILE [--records N]... [--seed N]... [--keep FILE]
+ *     npx node bench/privacy/support2.ts FILE [--records N]... [--seed N]... [--keep FILE] [--plot FILE.svg]
  *
  * FILE is auton_survival/datasets/support2.csv of https://github.com/autonlab/auton-survival.
  */
@@ -10,6 +10,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { drawLines, type Panel } from '../../src/lab/report/charts.ts'
 import { permutation, seededRandom } from '../../src/util/prng.ts'
 import { Cells, members, printRow, type Run, scoreOf, settingsFor } from './runs.ts'
 
@@ -19,6 +20,7 @@ const { values, positionals } = parseArgs({
     records: { type: 'string', multiple: true, default: ['200', '800'] },
     seed: { type: 'string', multiple: true, default: ['11', '12', '13'] },
     keep: { type: 'string' },
+    plot: { type: 'string' },
   },
 })
 const [file] = positionals
@@ -69,12 +71,26 @@ const shuffled = Array.from(permutation(patients.length, seededRandom(0)), (row)
 const tested = 2000
 const asText = (value: unknown): string => (typeof value === 'string' ? value : JSON.stringify(value))
 
+const epsilons = [8, 3, 1]
+
+/** The columns of the table, and their names in the plot. */
+const legend = {
+  none: 'together',
+  'ipm:tau=0.5': 'two sites attack by ipm',
+  'in-noise': 'two sites attack by in-noise',
+  alone: 'each site alone',
+}
+const columns = Object.keys(legend)
+
+const cellName = (records: number, epsilon: number | undefined, column: string): string =>
+  `${records}, ${epsilon}, ${column}`
+
 async function printRows(folder: string, records: number): Promise<void> {
   const write = (name: string, rows: readonly unknown[]) =>
     writeFileSync(join(folder, name), [header, ...rows].join('\n'))
   write('test.csv', shuffled.slice(0, tested))
   write('train.csv', shuffled.slice(tested, tested + members * records))
-  for (const epsilon of [undefined, 8, 3, 1]) {
+  for (const epsilon of [undefined, ...epsilons]) {
     const stated = Object.entries(data ?? {}).map(([name, value]) => `data.${name}=${asText(value)}`)
     const settings = settingsFor(['model=table:layers=0', ...stated], epsilon, records)
     const task = { data: folder, split: 'dirichlet', alpha: 5 } as const
@@ -83,13 +99,21 @@ async function printRows(folder: string, records: number): Promise<void> {
       const run = column === 'alone' ? { rule: column } : { attack: column }
       const measure = (seed: number) =>
         scoreOf(settings, { task, ...run, seed }, ({ figures }) => figures?.auc ?? Number.NaN)
-      row.push(await cells.mean(`${records}, ${epsilon}, ${column}`, measure))
+      row.push(await cells.mean(cellName(records, epsilon, column), measure))
     }
     printRow(row)
   }
 }
 
-const columns = ['none', 'ipm:tau=0.5', 'in-noise', 'alone']
+function panelOf(records: number): Panel {
+  const series = Object.entries(legend).map(([column, name]) => ({
+    name,
+    x: epsilons,
+    seeds: cells.bySeed(epsilons.map((epsilon) => cellName(records, epsilon, column))),
+  }))
+  return { title: `${records} records at each site`, series }
+}
+
 const cells = new Cells(values.keep, values.seed)
 printRow(['records a member', 'epsilon', ...columns])
 for (const records of values.records) {
@@ -99,4 +123,14 @@ for (const records of values.records) {
   } finally {
     rmSync(folder, { recursive: true })
   }
+}
+if (values.plot !== undefined) {
+  const plot = await drawLines({
+    title: 'What differential privacy costs',
+    subtitle: 'Seven simulated sites predict death in hospital from SUPPORT2.',
+    x: { title: 'epsilon (smaller is more private)' },
+    y: { title: 'AUC' },
+    panels: values.records.map(Number).map(panelOf),
+  })
+  writeFileSync(values.plot, plot)
 }

@@ -3,6 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseRule, type ReadyRule } from '../../src/gar/pipeline.ts'
+import type { ArmSettings } from '../../src/lab/scenario/scenario-schema.ts'
 import { defineScenario, initSettings, runArm, type ScenarioInput } from '../../src/lab.ts'
 import type { Evaluation } from '../../src/model/learner.ts'
 
@@ -38,17 +39,8 @@ const meanBySize: ReadyRule = {
   aggregate: (vectors, _, extra) => lenient.aggregate(vectors, 0, extra),
 }
 
-/** Returns each honest member's result on its own test samples. */
-export async function simulateSites({
-  task,
-  set,
-  seed,
-  attack,
-  isFedAvg,
-  measured = Infinity,
-  offline = [],
-  scenario,
-}: RealRun): Promise<Evaluation[]> {
+/** Returns the simulator's settings for a run. */
+export function armOf({ task, set, seed, attack, isFedAvg, offline = [], scenario }: RealRun): ArmSettings {
   const own = ['task.data=own', ...set]
   // A swarm with f = 0 would wait for its offline sites, so there only the rule changes.
   const keepsF = offline.length > 0
@@ -68,18 +60,20 @@ export async function simulateSites({
     backend: 'cpu',
     ...scenario,
   })
+  const [arm, ...others] = arms
+  if (arm === undefined || others.length > 0) throw new Error('A run must not sweep a setting.')
+  return { ...arm.settings, seed }
+}
+
+/** Returns each honest member's result on its own test samples. */
+export async function simulateSites({ measured = Infinity, ...run }: RealRun): Promise<Evaluation[]> {
   const results: Evaluation[] = []
-  for (const { settings } of arms) {
-    const { outcome, sentence } = await runArm(
-      { ...settings, seed },
-      {
-        onTrained: async (position, learner) => {
-          if (position < measured) results.push(await learner.evaluate())
-        },
-      },
-    )
-    if (outcome !== 'done') throw new Error(`${outcome}: ${sentence}`)
-  }
+  const { outcome, sentence } = await runArm(armOf(run), {
+    onTrained: async (position, learner) => {
+      if (position < measured) results.push(await learner.evaluate())
+    },
+  })
+  if (outcome !== 'done') throw new Error(`${outcome}: ${sentence}`)
   return results
 }
 
