@@ -7,6 +7,8 @@
  * - `medoid/lab`, to simulate whole swarms.
  *
  * The names from `compat/` also serve programs of the release 8ddb182. Names that no entry point exports may change without notice.
+ *
+ * @module medoid
  */
 
 export * from './compat/deprecated.ts'

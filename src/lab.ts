@@ -3,6 +3,8 @@
  * `medoid/lab`: simulate whole swarms in virtual time, with attackers in them, from one seed.
  *
  * docs/reference/SCENARIOS.md explains scenarios, sweeps and their results.
+ *
+ * @module medoid/lab
  */
 
 export { runComparison, runScenario } from './commands/research/run-scenario.ts'

@@ -5,6 +5,8 @@
  * A protocol is one async generator over a `Mesh` (the other members) and a `Learner` (the model and the local data).
  * docs/reference/ARCHITECTURE.md explains `Mesh` and `Learner`. CONTRIBUTING.md lists the files that a new protocol, rule or
  * attack touches.
+ *
+ * @module medoid/protocol
  */
 
 export {

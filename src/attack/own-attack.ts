@@ -90,6 +90,8 @@ function failureOf(name: string, cause: unknown): Error {
  * run of the script controls all attackers. In a daemon the script controls only this daemon.
  *
  * @param name the name in tables, pictures and reports
+ * @param script
+ * @param options
  * @param options.decoded whether the script's intents hold float32 vectors of the kind `value` also under local steps,
  *   instead of quantised messages of the kind `update`. medoid then encodes the vectors that the script publishes
  */

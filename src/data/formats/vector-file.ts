@@ -33,6 +33,8 @@ interface Layout {
  * Opens a file of vectors. The file is a `.npy` file with a vector in each row, or contains only float32 values, vector
  * after vector.
  *
+ * @param path
+ * @param options
  * @param options.n the number of vectors, for a file that contains only float32 values
  * @throws DATA_UNREADABLE, DATA_NPY_*, DATA_RAW_WRONG_LENGTH
  */

@@ -1,0 +1,29 @@
+/** Adapts the manual's pages, which are written for GitHub, to TypeDoc. */
+import { readFileSync, statSync } from 'node:fs'
+import { basename, join } from 'node:path'
+
+/** Matches code first, so that text which only looks like a link or a heading stays as it is. */
+const codeOrLink = /^```[\s\S]*?^```|`[^`\n]*`|\[([^\]]+)\]\(([\w#./-]+)\)/gm
+const codeOrHeading = /^```[\s\S]*?^```|^(#+ .+)/gm
+
+/** Returns the text of the file `page` for the site. `section` is its folder in the navigation. */
+export function sitePage(page: string, section: string): string {
+  const text = readFileSync(page, 'utf8')
+    // TypeDoc would leave code out of a heading's anchor.
+    .replace(codeOrHeading, (code, heading?: string) => heading?.replaceAll('`', '') ?? code)
+    .replace(codeOrLink, (code, label: string, target?: string) =>
+      target ? siteLink(page, label, target) : code,
+    )
+  const heading = /^# (.+)/m.exec(text)?.[1]
+  if (heading === undefined) throw new Error(`${page} has no heading.`)
+  const title = section + heading.replaceAll('/', ' ')
+  return `---\ntitle: ${JSON.stringify(title)}\n---\n${text}`
+}
+
+function siteLink(page: string, label: string, target: string): string {
+  // TypeDoc checks an anchor only if the link names a file.
+  if (target.startsWith('#')) return `[${label}](${basename(page)}${target})`
+  // A static site cannot list a folder.
+  const isFolder = statSync(join(page, '..', target), { throwIfNoEntry: false })?.isDirectory()
+  return isFolder ? label : `[${label}](${target})`
+}
