@@ -1,7 +1,6 @@
 /**
- * Checks bytes before they reach the decoders of libp2p. Each frame starts with its length, as a varint. Without a
- * check, a peer could waste processor time with an endless varint: the decoders accept any number of bytes, and spend
- * about 10 us on each.
+ * Checks bytes before they reach the decoders of libp2p. Each frame starts with its length, as a varint. libp2p limits
+ * neither the number of frames nor the number of protocol proposals, so a peer could waste CPU time with either.
  */
 
 import { maxLengthBytes, maxProposals } from '../limits.ts'

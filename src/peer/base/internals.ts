@@ -156,20 +156,6 @@ export function wrapCiphers(noise: ConnectionEncrypter, wrap: (cipher: NoiseCiph
   for (const name of ['encrypt', 'decrypt']) replaceField(fieldOf(noise, 'crypto'), name, wrap)
 }
 
-/** Makes libp2p skip the updates of its peer store for which `isRedundant` returns true. */
-export function skipPeerUpdates(
-  { peerStore }: Libp2p,
-  isRedundant: (...update: Parameters<Libp2p['peerStore']['merge']>) => boolean,
-): void {
-  replaceField<(...update: Parameters<typeof isRedundant>) => Promise<unknown>>(
-    peerStore,
-    'merge',
-    (merge) =>
-      async (...update) =>
-        isRedundant(...update) ? undefined : merge.apply(peerStore, update),
-  )
-}
-
 /** Returns the messages that `gossip` keeps for requests (IWANT), oldest first. */
 export function cachedMessagesOf(gossip: object): { data: Uint8Array }[] {
   const entries = fieldOf<Map<string, object>>(gossip, 'mcache', 'msgs')

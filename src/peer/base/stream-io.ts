@@ -122,30 +122,12 @@ export async function writeAll(
   const timer = new IdleTimer(timeoutMs, () => stream.abort(new Error('the other side does not read')))
   try {
     for await (const bytes of source) {
-      if (!stream.send(bytes)) await drained(stream)
+      stream.send(bytes)
+      while (stream.writableNeedsDrain) await stream.onDrain()
       timer.reset()
     }
   } finally {
     timer.stop()
-  }
-}
-
-/**
- * Resolves when the stream accepts more data; rejects when the stream closes. This function replaces `stream.onDrain()`
- * of @libp2p/utils 7. That function has a defect: it waits only on the first call.
- */
-async function drained(stream: Stream): Promise<void> {
-  while (stream.writableNeedsDrain) {
-    if (stream.status !== 'open') throw new Error('the stream is closed')
-    const { promise, resolve, reject } = Promise.withResolvers<void>()
-    const onClose = () => reject(new Error('the stream closed'))
-    stream.addEventListener('drain', () => resolve(), { once: true })
-    stream.addEventListener('close', onClose, { once: true })
-    try {
-      await promise
-    } finally {
-      stream.removeEventListener('close', onClose)
-    }
   }
 }
 

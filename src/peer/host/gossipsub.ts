@@ -136,9 +136,6 @@ type Registrar = GossipSubComponents['registrar']
 /**
  * Wraps libp2p's registrar so that gossipsub sees only members. gossipsub learns about all peers and streams from the
  * registrar.
- *
- * The usual way to filter streams would be libp2p's stream middleware. But the middleware has a bug in libp2p 3.3: each
- * incoming stream adds the stream handler to the middleware chain again.
  */
 function membersRegistrar(
   { registrar, connectionManager }: Pick<GossipSubComponents, 'registrar' | 'connectionManager'>,
@@ -160,8 +157,8 @@ function membersRegistrar(
     unregister: (id) => registrar.unregister(id),
     getProtocols: () => registrar.getProtocols(),
     getHandler: (protocol) => registrar.getHandler(protocol),
-    use: (protocol, middleware) => registrar.use(protocol, middleware),
-    unuse: (protocol) => registrar.unuse(protocol),
+    use: registrar.use.bind(registrar),
+    unuse: registrar.unuse.bind(registrar),
     getMiddleware: (protocol) => registrar.getMiddleware(protocol),
     getTopologies: (protocol) => registrar.getTopologies(protocol),
   }

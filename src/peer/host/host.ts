@@ -35,7 +35,7 @@ import { Relay } from '../network/relay.ts'
 import { webSockets } from '../network/websocket-transport.ts'
 import { ConnectionGuard } from './connection-guard.ts'
 import { membersGossipsub } from './gossipsub.ts'
-import { batchWrites, quietLogging, skipProtocolRecords } from './libp2p-tuning.ts'
+import { batchWrites, quietLogging } from './libp2p-tuning.ts'
 
 export interface HostOptions {
   readonly key: Ed25519PrivateKey
@@ -206,7 +206,6 @@ async function createNode(
       gossip: membersGossipsub({ openTopics, gater, gossipTimeoutMs }),
     },
   })
-  skipProtocolRecords(node)
   node.addEventListener('connection:open', ({ detail }) => batchWrites(detail))
   return node
 }

@@ -1,10 +1,9 @@
 /** Removes work that libp2p repeats for every message or stream. */
 import { createSecretKey, type KeyObject } from 'node:crypto'
-import type { ComponentLogger, Connection, ConnectionEncrypter, Libp2p, Logger } from '@libp2p/interface'
+import type { ComponentLogger, Connection, ConnectionEncrypter, Logger } from '@libp2p/interface'
 import type { SendResult } from '@libp2p/utils'
 import type { Uint8ArrayList } from 'uint8arraylist'
-import { wireVersionOf } from '../../gossip/wire.ts'
-import { replaceSendData, skipPeerUpdates, socketOf, transportOf, wrapCiphers } from '../base/internals.ts'
+import { replaceSendData, socketOf, transportOf, wrapCiphers } from '../base/internals.ts'
 import { pieceBytes } from '../limits.ts'
 import { transportFor } from '../network/addresses.ts'
 
@@ -52,17 +51,6 @@ export function batchWrites(connection: Connection): void {
     return { sentBytes, canSendMore: socket.writableLength < socket.writableHighWaterMark }
   }
   replaceSendData(connection, sendData)
-}
-
-/**
- * Keeps libp2p from updating its peer store whenever a stream of a medoid protocol opens. The update is redundant,
- * because libp2p's identify protocol has already stored the protocols that the peer supports.
- */
-export function skipProtocolRecords(node: Libp2p): void {
-  skipPeerUpdates(node, (peer, data) => {
-    const isOwn = data.protocols?.every((id) => wireVersionOf(id) !== undefined) ?? false
-    return isOwn && Object.keys(data).length === 1 && !peer.equals(node.peerId)
-  })
 }
 
 const nothing = () => {}

@@ -8,8 +8,7 @@ import { connect, newKey } from '../loopback.ts'
 
 test('every private field is where internals.ts expects it', async (t) => {
   const start = async () => {
-    // Starting and connecting call wrapCiphers, skipPeerUpdates, inspectFirstBytes, interceptListedIds and
-    // replaceSendData.
+    // Starting and connecting call wrapCiphers, inspectFirstBytes, interceptListedIds and replaceSendData.
     const host = await createHost({ key: (await newKey()).key, listen: ['/ip4/127.0.0.1/tcp/0'] })
     t.after(() => host.close())
     host.setMembers(() => true)
