@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { allowedError, errorOfAverage } from '../bench/peers/average.ts'
+import { accumulatedError, allowedError, errorOfAverage } from '../bench/peers/average.ts'
 
 const models = [
   [11, 21],
@@ -19,4 +19,12 @@ test('the benchmark of peers accepts the mean, and no model that lacks a site or
   assert.equal(errorIfOneGets([10, 20]), 0)
   const [ownModel, meanOfThree, cut] = [[9, 19], [31 / 3, 61 / 3], [10]]
   for (const wrong of [ownModel, meanOfThree, cut]) assert.ok(!(errorIfOneGets(wrong) <= allowedError))
+})
+
+test('the accumulated error adds up the errors of rounds, unless a later round corrects them', () => {
+  const roundFrom = (model: number) =>
+    [9, 11].map((update, site) => ({ site, round: 0, received: [model], trained: [model + update] }))
+  const rounds = [roundFrom(100), roundFrom(110.25)]
+  assert.equal(accumulatedError(rounds, roundFrom(120.5)), 0.5)
+  assert.equal(accumulatedError(rounds, roundFrom(120)), 0)
 })

@@ -6,7 +6,13 @@ import { freemem, totalmem } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Host, TestNetwork } from '../../test/hosts/namespaces.ts'
-import { allowedError, errorOfAverage, type Report } from './average.ts'
+import {
+  type AveragingErrors,
+  accumulatedError,
+  allowedError,
+  errorOfAverage,
+  type Report,
+} from './average.ts'
 import type { Contender } from './contenders.ts'
 import { type Sandbox, startSandbox } from './sandbox.ts'
 
@@ -18,8 +24,8 @@ export interface Task extends Contender {
   readonly environment: string
   readonly sites: number
   readonly parameters: number
-  /** The number of timed rounds. */
-  readonly rounds: number
+  /** The number of measurements behind each median. */
+  readonly samples: number
   /** The framework fails if no site begins a round for this long. */
   readonly silenceMs: number
   readonly directory: string
@@ -33,19 +39,19 @@ export interface Setup {
   /** Of each site, and last of the server. */
   readonly hosts: readonly Host[]
   readonly addresses: readonly string[]
-  /** The rounds in which the sites wait before they send. The last one ends the run. */
-  readonly held: readonly number[]
+  /** The number of rounds that the benchmark will let the sites complete. */
+  readonly rounds: number
 }
 
 export interface Run extends Sandbox {
-  /** Lets the sites go on to the next held round. Returns the seconds until the last one had its model. */
+  /** Lets the sites complete one round. Returns the time until the last one had its next model. */
   advance(): Promise<{ seconds: number; cpuSeconds: number }>
-  /** The largest `errorOfAverage` so far. Throws if a round has not given every site the average. */
-  error(): number
+  /** The errors of all rounds so far. Throws if a round has not given every site the average. */
+  errors(): AveragingErrors
 }
 
-/** Collects the sites' reports. A site waits in the `held` rounds until `release`. */
-function listenToSites(path: string, { sites, silenceMs }: Task, held: readonly number[]) {
+/** Collects the sites' reports. A site waits before it sends, until `release`. */
+function listenToSites(path: string, { sites, silenceMs }: Task) {
   const reports: (Report & { readonly at: number })[] = []
   const waiting: Socket[] = []
   const server = createServer((socket) => {
@@ -54,8 +60,7 @@ function listenToSites(path: string, { sites, silenceMs }: Task, held: readonly 
       .once('line', (line) => {
         const report: (typeof reports)[number] = JSON.parse(line)
         reports.push(report)
-        if (held.includes(report.round)) waiting.push(socket)
-        else socket.end()
+        waiting.push(socket)
         server.emit('report')
       })
   }).listen(path)
@@ -88,10 +93,10 @@ function listenToSites(path: string, { sites, silenceMs }: Task, held: readonly 
 /** Throws if the framework fails. */
 export async function withRun<T>(
   task: Task,
-  { network, hosts, addresses, held }: Setup,
+  { network, hosts, addresses, rounds }: Setup,
   use: (run: Run) => Promise<T>,
 ): Promise<T> {
-  const { command, environment, sites, parameters } = task
+  const { command, environment, parameters } = task
   const directory = mkdtempSync(join(task.directory, 'run-'))
   const socket = join(directory, 'reports')
   const [script, ...words] = command
@@ -114,7 +119,8 @@ export async function withRun<T>(
       PEERS_DTYPE: task.dtype,
       PEERS_ADDRESSES: addresses.join(' '),
       PEERS_PARAMETERS: `${parameters}`,
-      PEERS_ROUNDS: `${held.at(-1)}`,
+      // The sites report a round's result when they begin the next one.
+      PEERS_ROUNDS: `${rounds + 1}`,
       PEERS_SOCKET: socket,
     },
   )
@@ -124,7 +130,7 @@ export async function withRun<T>(
       output = `${output}${text}`.slice(-2000)
       if (task.verbose) process.stderr.write(text)
     })
-  const reports = listenToSites(socket, task, held)
+  const reports = listenToSites(socket, task)
   const { promise: failure, reject: fail } = Promise.withResolvers<never>()
   void sandbox.exit.then(([code]) => fail(new Error(`it ended with ${code}`)))
   failure.catch(() => {})
@@ -133,28 +139,36 @@ export async function withRun<T>(
       fail(new Error(`it fills the machine's ${Math.round(totalmem() / 1e9)} GB of memory`))
   }, 100)
   let round = 0
+  let cpuSoFar = 0
   const advance = async () => {
     await Promise.race([reports.prepare(), failure])
-    const [cpuBefore, start] = [round && sandbox.cpuSeconds(), Date.now() / 1e3]
-    round = Math.min(...held.filter((later) => later > round))
+    // Other work between two rounds counts, such as a checkpoint that is still being written.
+    const cpuBefore = task.hasMatchmaking && round > 0 ? sandbox.cpuSeconds() : cpuSoFar
+    const start = Date.now() / 1e3
+    round += 1
     reports.release()
     await reports.reach(round, failure)
     const seconds = Math.max(...reports.of(round).map(({ at }) => at)) - start
     if (task.verbose)
       console.error(`${Math.round(process.uptime())} s: round ${round} after ${seconds.toFixed(2)} s`)
-    return { seconds, cpuSeconds: sandbox.cpuSeconds() - cpuBefore }
+    cpuSoFar = sandbox.cpuSeconds()
+    return { seconds, cpuSeconds: cpuSoFar - cpuBefore }
   }
-  const error = () => {
-    const errors = Array.from({ length: round - 1 }, (_, i) => {
-      if (reports.of(i + 1).length !== sites) throw new Error(`not all sites have trained in round ${i + 1}`)
-      return errorOfAverage(reports.of(i + 1), reports.of(i + 2))
-    })
-    if (!errors.every((x) => x <= (task.allowedError ?? allowedError)))
-      throw new Error(`the averages are wrong, by ${errors.map((x) => x.toFixed(3))}`)
-    return Math.max(...errors)
+  const errors = (): AveragingErrors => {
+    const completed = Array.from({ length: round - 1 }, (_, i) => reports.of(i + 1))
+    const ofRounds = completed.map((previous, i) => errorOfAverage(previous, reports.of(i + 2)))
+    if (!ofRounds.every((x) => x <= (task.allowedError ?? allowedError)))
+      throw new Error(`the averages are wrong, by ${ofRounds.map((x) => x.toFixed(3))}`)
+    return {
+      ofRound: Math.max(...ofRounds),
+      accumulated: accumulatedError(completed, reports.of(round)),
+      rounds: completed.length,
+    }
   }
   try {
-    return await use({ ...sandbox, advance, error })
+    // The sites start, and train for the first time.
+    await advance()
+    return await use({ ...sandbox, advance, errors })
   } catch (error) {
     throw new Error(`${(error as Error).message}. Its last output:\n${output}`)
   } finally {

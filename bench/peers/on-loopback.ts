@@ -1,11 +1,10 @@
 /** What a round costs all sites together, and their server if they have one, where no line holds them up. */
 import { TestNetwork } from '../../test/hosts/namespaces.ts'
-import { measureFloor } from '../large/floor.ts'
 import { type Task, withRun } from './measure.ts'
-import { printTable, short } from './table.ts'
+import type { Result, Sample } from './results.ts'
 
-/** The first rounds also import, compile and allocate. */
-const warmUpRounds = 2
+/** The first rounds also import, compile and allocate: medoid keeps the messages of eight rounds. */
+const warmUpRounds = 8
 /** Reading the memory takes time, so it has rounds of its own. */
 const memoryRounds = 2
 const memoryEveryMs = 50
@@ -18,74 +17,36 @@ const counter = `counter sites {}
     ip saddr ${address} counter name sites accept
   }`
 
-export async function measureOnLoopback(task: Task) {
+export async function measureOnLoopback(task: Task): Promise<Result> {
+  const { name, sites, parameters } = task
   const network = await TestNetwork.create()
   await network.hub.setTable('ip traffic', counter)
-  const hosts = Array.from({ length: task.sites + 1 }, () => network.hub)
-  const held = [0, task.rounds, task.rounds + memoryRounds].map((rounds) => warmUpRounds + rounds + 1)
-  return withRun(task, { network, hosts, addresses: hosts.map(() => address), held }, async (run) => {
-    const counters = async () => ({
-      trafficBytes: Number(
-        /bytes (\d+)/.exec(await network.hub.run('nft list counter ip traffic sites'))?.[1],
-      ),
-      cpuSeconds: run.cpuSeconds(),
-      nodeCpuSeconds: run.nodeCpuSeconds(),
-      seconds: performance.now() / 1e3,
-    })
-    const before = await run.advance().then(counters)
-    const after = await run.advance().then(counters)
+  const trafficBytes = async () =>
+    Number(/bytes (\d+)/.exec(await network.hub.run('nft list counter ip traffic sites'))?.[1])
+  const hosts = Array.from({ length: sites + 1 }, () => network.hub)
+  const rounds = warmUpRounds + memoryRounds + 2 * task.samples
+  return withRun(task, { network, hosts, addresses: hosts.map(() => address), rounds }, async (run) => {
+    for (let i = 0; i < warmUpRounds; i++) await run.advance()
+
     let peakBytes = 0
     const sampler = setInterval(() => (peakBytes = Math.max(peakBytes, run.memoryBytes())), memoryEveryMs)
-    await run.advance().finally(() => clearInterval(sampler))
-    const each = (key: keyof typeof after) => (after[key] - before[key]) / task.rounds
-    return {
-      ...task,
-      cpuSeconds: each('cpuSeconds'),
-      nodeCpuSeconds: each('nodeCpuSeconds'),
-      seconds: each('seconds'),
-      trafficBytes: each('trafficBytes'),
-      peakBytes,
-      error: run.error(),
+    try {
+      for (let i = 0; i < memoryRounds; i++) await run.advance()
+    } finally {
+      clearInterval(sampler)
     }
+
+    const samples: Sample[] = []
+    while (samples.length < task.samples) {
+      const bytesBefore = await trafficBytes()
+      // medoid writes a checkpoint in every second round, so a sample is the mean of two.
+      const [first, second] = [await run.advance(), await run.advance()]
+      samples.push({
+        seconds: (first.seconds + second.seconds) / 2,
+        cpuSeconds: (first.cpuSeconds + second.cpuSeconds) / 2,
+        bytes: ((await trafficBytes()) - bytesBefore) / 2 / sites,
+      })
+    }
+    return { name, sites, parameters, samples, peakBytes, errors: run.errors() }
   })
-}
-
-type Row = Awaited<ReturnType<typeof measureOnLoopback>>
-
-export function printLoopback(title: string, rows: readonly Row[]): void {
-  const medoid = rows.find(({ name }) => name === 'medoid')
-  const cells = (row: Row) => {
-    const cell = (key: 'cpuSeconds' | 'seconds' | 'peakBytes' | 'trafficBytes', unit = 1) =>
-      `${short(row[key] / unit)}${medoid && row !== medoid ? ` (${short(row[key] / medoid[key])})` : ''}`
-    return [
-      row.name,
-      row.encryption,
-      cell('cpuSeconds'),
-      cell('seconds'),
-      cell('peakBytes', 1e6),
-      cell('trafficBytes', 1e6),
-      row.error.toFixed(3),
-    ]
-  }
-  const head = ['', 'encryption', 'CPU s', 'elapsed s', 'peak MB', 'MB between sites', 'error of the average']
-  printTable(`${title}. Brackets: over medoid.`, head, rows.map(cells))
-  if (medoid) printSummary(rows, medoid)
-}
-
-function printSummary(rows: readonly Row[], medoid: Row): void {
-  const { parameters, sites, directory } = medoid
-  const [cheapest] = rows
-    .filter(({ name }) => !name.startsWith('medoid'))
-    .sort((a, b) => a.cpuSeconds - b.cpuSeconds)
-  if (cheapest)
-    console.log(
-      `medoid / the cheapest peer (${cheapest.name}), CPU: ${short(medoid.cpuSeconds / cheapest.cpuSeconds)}`,
-    )
-  const floor = Object.values(measureFloor(parameters, sites, directory).parts).reduce(
-    (sum, part) => sum + part,
-  )
-  const daemon = medoid.nodeCpuSeconds / sites
-  console.log(
-    `a daemon's round / its floor, CPU: ${short(daemon)} s / ${short(floor)} s = ${short(daemon / floor)}`,
-  )
 }

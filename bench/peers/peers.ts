@@ -1,44 +1,92 @@
 /**
  * What a round costs with medoid, Flower, NVFlare and hivemind. docs/reference/BENCHMARKS.md has the method.
  *
- *     npm run bench:peers -- [--parameters 10e6,100e6] [--rounds 6] [--only medoid,hivemind] [--python PATH] [--verbose]
- *       [--sites 4,8] [--lines 50@30,400@150] [--tcp bbr] [--earlier CLONE]
- *     npm run bench:peers -- --tables [--earlier CLONE]     # the tables on lines of docs/reference/BENCHMARKS.md
+ *     npm run bench:peers -- --tables     # the comparison of BENCHMARKS.md
+ *     npm run bench:peers -- [--sites 4,8] [--parameters 2e6,10e6] [--lines 50@30,400@150] [--all-settings]
  *
- * `--lines` takes Mbit/s @ milliseconds of a round trip, and `--tcp` their congestion control. Without it: loopback.
- * `--only` takes parts of the rows' names, without commas.
- * `--python` names Python 3.11, for which the requirements are pinned.
+ * --lines MBIT@MS  bandwidth and round-trip time of each site's link. Without it: loopback. `--tcp bbr` replaces CUBIC
+ * --only WORDS     parts of the frameworks' names, such as medoid,hivemind
+ * --earlier CLONE  adds medoid from another built clone
+ * --samples N      the number of measurements behind each median
+ * --out FOLDER     gets results.json, tables.md and round-time.svg after each measurement
+ * --resume         keeps the results in that folder, and measures only the missing ones
+ * --python PATH    Python 3.11, for which the requirements are pinned
+ * --plain          also measures plain TCP on each link
+ *
  * Needs Linux with util-linux, iproute2, nftables and `cc`. Exits with 1 if a row is missing, and says why.
  */
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { parseArgs } from 'node:util'
+import { isDeepStrictEqual, parseArgs } from 'node:util'
 import type { Line } from '../../test/hosts/lines.ts'
-import { type Contender, earlier, onLines, onLoopback } from './contenders.ts'
+import { type Contender, earlier, fastest, otherSettings, today } from './contenders.ts'
 import { install } from './environment.ts'
-import type { Task } from './measure.ts'
-import { type Row as LineRow, measureOnLines, printLine } from './on-lines.ts'
-import { measureOnLoopback, printLoopback } from './on-loopback.ts'
+import { measureOnLines } from './on-lines.ts'
+import { measureOnLoopback } from './on-loopback.ts'
 import { measurePlainTcp } from './plain-tcp.ts'
-import { short } from './table.ts'
+import { formatTables, plotRoundTimes, short } from './report.ts'
+import type { Result } from './results.ts'
 
-/** Only each peer's fastest settings run with many sites, so that two cores need less than half an hour. */
-const tables = [
-  {
-    sites: '4',
-    parameters: '2e6',
-    lines: '50@30,200@150,10@30',
-    only: 'medoid,uniform,hivemind float16,start_server,adaquant up',
+const { values } = parseArgs({
+  options: {
+    parameters: { type: 'string', default: '2e6' },
+    samples: { type: 'string', default: '3' },
+    sites: { type: 'string', default: '4' },
+    lines: { type: 'string' },
+    tcp: { type: 'string', default: 'cubic' },
+    earlier: { type: 'string' },
+    tables: { type: 'boolean', default: false },
+    'all-settings': { type: 'boolean', default: false },
+    only: { type: 'string', default: '' },
+    out: { type: 'string', default: 'results/peers' },
+    resume: { type: 'boolean', default: false },
+    plain: { type: 'boolean', default: false },
+    python: { type: 'string', default: 'python3' },
+    verbose: { type: 'boolean', default: false },
   },
-  {
-    sites: '8',
-    parameters: '2e6',
-    lines: '50@30,200@150,10@30',
-    only: 'medoid 4,earlier,uniform,start_server,adaquant up',
-  },
-  { sites: '16', parameters: '1e6', lines: '50@30', only: 'medoid 4,uniform,start_server' },
-].map((table) => ({ ...table, rounds: '2' }))
+})
+const samples = Number(values.samples)
+if (!Number.isInteger(samples) || samples < 1) throw new Error('--samples takes a whole number from 1.')
+const baseline = values.earlier === undefined ? undefined : earlier(values.earlier)
+const serverless = [today, baseline, fastest.hivemind].filter((contender) => contender !== undefined)
+const withServer = [fastest.flower, fastest.nvflare]
+
+interface Comparison {
+  readonly contenders: readonly Contender[]
+  readonly sites: number
+  readonly parameters: number
+  readonly lines?: readonly Line[] | undefined
+}
+
+/** The most important comparisons come first, in case the run is interrupted. */
+function publishedComparisons(): Comparison[] {
+  const [fast, slow] = [parseLine('50@30'), parseLine('10@30')]
+  return [
+    { contenders: serverless, sites: 4, parameters: 2e6, lines: [fast, slow] },
+    { contenders: serverless, sites: 8, parameters: 2e6 },
+    { contenders: serverless, sites: 4, parameters: 10e6 },
+    { contenders: serverless, sites: 16, parameters: 1e6 },
+    { contenders: [today, fastest.hivemind], sites: 8, parameters: 2e6, lines: [fast] },
+    { contenders: [today, fastest.hivemind], sites: 16, parameters: 2e6, lines: [fast] },
+    { contenders: withServer, sites: 4, parameters: 2e6, lines: [fast] },
+    { contenders: withServer, sites: 8, parameters: 2e6, lines: [fast] },
+  ]
+}
+
+function requestedComparisons(): Comparison[] {
+  const sizes = values.parameters.split(',').map(Number)
+  const counts = values.sites.split(',').map(Number)
+  if (!sizes.every((size) => size > 0 && size % 1e6 === 0))
+    throw new Error('--parameters takes whole millions, such as 10e6,100e6.')
+  if (!counts.every((sites) => sites > 0 && sites < 254 && sites % 2 === 0))
+    throw new Error(
+      '--sites takes even numbers up to 252, such as 4,8: half of the updates lie above the mean.',
+    )
+  const lines = values.lines?.split(',').map(parseLine)
+  const contenders = [...serverless, ...withServer, ...(values['all-settings'] ? otherSettings : [])]
+  return counts.flatMap((sites) => sizes.map((parameters) => ({ contenders, sites, parameters, lines })))
+}
 
 function parseLine(text: string): Line {
   const [mbit = 0, roundTripMs = -1] = text.split('@').map(Number)
@@ -46,102 +94,72 @@ function parseLine(text: string): Line {
   throw new Error(`--lines takes Mbit/s and the milliseconds of a round trip, such as 50@30, not "${text}".`)
 }
 
-const { values } = parseArgs({
-  options: {
-    parameters: { type: 'string', default: '10e6,100e6' },
-    rounds: { type: 'string', default: '6' },
-    sites: { type: 'string', default: '4' },
-    lines: { type: 'string' },
-    tcp: { type: 'string', default: 'cubic' },
-    earlier: { type: 'string' },
-    tables: { type: 'boolean', default: false },
-    only: { type: 'string', default: '' },
-    python: { type: 'string', default: 'python3' },
-    verbose: { type: 'boolean', default: false },
-  },
-})
-
-interface Comparison {
-  readonly chosen: readonly Contender[]
-  readonly lines: readonly Line[] | undefined
-  readonly sites: number
-  readonly parameters: number
-  readonly rounds: number
+function isChosen({ name }: Contender): boolean {
+  const parts = values.only.toLowerCase().split(',')
+  return parts.some((part) => name.toLowerCase().replaceAll(',', '').includes(part))
 }
 
-function comparisonsOf(options: typeof values): Comparison[] {
-  const [sizes, counts] = [options.parameters.split(',').map(Number), options.sites.split(',').map(Number)]
-  const [rounds, lines] = [Number(options.rounds), options.lines?.split(',').map(parseLine)]
-  const contenders = [...(lines ? onLines : onLoopback)]
-  if (options.earlier) contenders.splice(1, 0, earlier(options.earlier))
-  const parts = options.only.toLowerCase().split(',')
-  const chosen = contenders.filter(({ name }) =>
-    parts.some((part) => name.toLowerCase().replaceAll(',', '').includes(part)),
-  )
-  if (!sizes.every((size) => size > 0 && size % 1e6 === 0))
-    throw new Error('--parameters takes whole millions, such as 10e6,100e6.')
-  if (!(rounds > 0 && rounds % 2 === 0))
-    throw new Error('--rounds must be even: medoid saves every second round.')
-  if (!counts.every((sites) => sites > 0 && sites < 254 && sites % 2 === 0))
-    throw new Error(
-      '--sites takes even numbers up to 252, such as 4,8: half of the updates lie above the mean.',
-    )
-  if (chosen.length === 0)
-    throw new Error(`--only names none of: ${contenders.map(({ name }) => name).join('; ')}`)
-  return counts.flatMap((sites) => sizes.map((parameters) => ({ chosen, lines, sites, parameters, rounds })))
-}
+const comparisons = values.tables ? publishedComparisons() : requestedComparisons()
+const offered = [...new Set(comparisons.flatMap(({ contenders }) => contenders))]
+if (!offered.some(isChosen))
+  throw new Error(`--only names none of: ${offered.map(({ name }) => name).join('; ')}`)
 
-const silenceMs = values.tables ? 180_000 : 600_000
+mkdirSync(values.out, { recursive: true })
+const resultsPath = join(values.out, 'results.json')
+let results: Result[] = values.resume ? JSON.parse(readFileSync(resultsPath, 'utf8')) : []
 const directory = mkdtempSync(join(tmpdir(), 'medoid-bench-'))
-process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }))
+process.once('exit', () => {
+  console.log(`\nMedians. In brackets: medoid's figure divided by this one.\n\n${formatTables(results)}`)
+  rmSync(directory, { recursive: true, force: true, maxRetries: 3 })
+})
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
 
-async function measureAll<Row>(
-  { chosen, ...size }: Comparison,
-  measure: (task: Task) => Promise<Row>,
-): Promise<Row[]> {
-  const rows: Row[] = []
-  for (const contender of chosen) {
-    console.error(`${Math.round(process.uptime())} s: ${contender.name}`)
-    try {
-      const { folder: environment, version } = install(contender.requirements, values.python)
-      const name = contender.name.startsWith('medoid')
-        ? contender.name
-        : contender.name.replace(/,|$/, ` ${version}$&`)
-      const task = { ...contender, ...size, name, environment, silenceMs, directory, verbose: values.verbose }
-      rows.push(await measure(task))
-    } catch (error) {
-      console.log(`${contender.name} lacks figures: ${(error as Error).message}`)
-      process.exitCode = 1
-    }
-  }
-  return rows
+type Row = Pick<Result, 'name' | 'sites' | 'parameters'> & { readonly line?: Line | undefined }
+
+function isSameRow(a: Row, b: Row): boolean {
+  return isDeepStrictEqual([a.name, a.sites, a.parameters, a.line], [b.name, b.sites, b.parameters, b.line])
 }
 
-async function plainTcp(line: Line, sites: number): Promise<string> {
-  const { mbit, roundTripMs, busyCores } = await measurePlainTcp(line, sites, values.tcp, values.python)
-  return `${short(mbit)} Mbit/s each way, a handshake in ${short(roundTripMs)} ms, ${short(busyCores)} busy cores`
+async function save(result: Result): Promise<void> {
+  results = [...results.filter((other) => !isSameRow(other, result)), result]
+  writeFileSync(resultsPath, JSON.stringify(results, undefined, 2))
+  // The manual shows only the present code.
+  const published = results.filter(({ name }) => name !== baseline?.name)
+  writeFileSync(join(values.out, 'tables.md'), formatTables(published))
+  const plot = await plotRoundTimes(published)
+  if (plot !== undefined) writeFileSync(join(values.out, 'round-time.svg'), plot)
 }
 
-async function compare(comparison: Comparison): Promise<void> {
-  const { sites, parameters, lines } = comparison
-  const title = `A round of ${sites} sites with ${parameters / 1e6} million parameters`
-  if (!lines) return printLoopback(title, await measureAll(comparison, measureOnLoopback))
-  // A server's rounds would take minutes on the slow line of the tables.
-  const linesOf = ({ hasServer }: Task) =>
-    lines.filter(({ mbit }) => !(values.tables && hasServer && mbit < 50))
-  // A framework that fails on one line keeps its rows of the lines before.
-  const rows: LineRow[] = []
-  await measureAll<void>(comparison, (task) => measureOnLines(task, linesOf(task), values.tcp, rows))
+async function measure(contender: Contender, { sites, parameters, lines }: Comparison): Promise<void> {
+  const { folder: environment, version } = install(contender.requirements, values.python)
+  const name = contender.name.startsWith('medoid')
+    ? contender.name
+    : contender.name.replace(',', ` ${version},`)
+  const lastRow = { name, sites, parameters, line: lines?.at(-1) }
+  if (results.some((result) => isSameRow(result, lastRow))) return
+  console.error(`${Math.round(process.uptime())} s: ${name}, ${sites} x ${parameters / 1e6} M`)
+  const silenceMs = values.tables ? 150_000 : 600_000
+  const { verbose } = values
+  const task = { ...contender, name, sites, parameters, samples, environment, silenceMs, directory, verbose }
+  if (lines) await measureOnLines(task, lines, values.tcp, save)
+  else await save(await measureOnLoopback(task))
+}
+
+async function printPlainTcp({ sites, lines = [] }: Comparison): Promise<void> {
   for (const line of lines) {
-    printLine(
-      `${title}, at ${line.mbit} Mbit/s and ${line.roundTripMs} ms.`,
-      rows.filter((row) => row.line === line),
+    const { mbit, roundTripMs, busyCores } = await measurePlainTcp(line, sites, values.tcp, values.python)
+    console.log(
+      `Plain TCP between ${sites} sites: ${short(mbit)} of ${line.mbit} Mbit/s each way, ` +
+        `a handshake in ${short(roundTripMs)} ms, ${short(busyCores)} busy cores.`,
     )
-    if (values.only) continue
-    console.log(`Plain TCP between all sites at once: ${await plainTcp(line, sites).catch(String)}.`)
   }
 }
 
-for (const table of values.tables ? tables : [{}])
-  for (const comparison of comparisonsOf({ ...values, ...table })) await compare(comparison)
+for (const comparison of comparisons) {
+  for (const contender of comparison.contenders.filter(isChosen))
+    await measure(contender, comparison).catch((error: Error) => {
+      console.log(`${contender.name} lacks figures: ${error.message}`)
+      process.exitCode = 1
+    })
+  if (values.plain) await printPlainTcp(comparison)
+}

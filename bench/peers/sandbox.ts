@@ -1,7 +1,7 @@
 /** Runs a program among hosts that reach only each other, and counts what it and all its descendants use. */
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
-import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Host } from '../../test/hosts/namespaces.ts'
 
@@ -48,13 +48,11 @@ export async function startSandbox(
       (sum, [, kibibytes]) => sum + 1024 * Number(kibibytes),
       0,
     )
-  const isNode = (folder: string) => readlinkSync(`${folder}/exe`) === process.execPath
 
   return {
     exit: once(child, 'close'),
     streams: [child.stdout, child.stderr],
     cpuSeconds: () => sumOverProcesses(cpuOf),
-    nodeCpuSeconds: () => sumOverProcesses((folder) => (isNode(folder) ? cpuOf(folder) : 0)),
     memoryBytes: () => sumOverProcesses(memoryOf),
   }
 }

@@ -61,7 +61,7 @@ def cast(arrays: Arrays, dtype: str) -> Arrays:
 
 
 def train(arrays: Arrays, site: int, round: int, meanwhile: Callable[[], Any] = lambda: None) -> Any:
-    """Changes `arrays` in place. Sites count from 0, rounds from 1. The benchmark may hold the site here to measure.
+    """Changes `arrays` in place. Sites count from 0, rounds from 1. The benchmark holds the site here to measure.
 
     `meanwhile` is work that a framework hides behind the training. Returns its result.
     """
@@ -71,11 +71,10 @@ def train(arrays: Arrays, site: int, round: int, meanwhile: Callable[[], Any] = 
     with socket.socket(socket.AF_UNIX) as benchmark:
         benchmark.connect(os.environ["PEERS_SOCKET"])
         benchmark.sendall(f"{json.dumps(report)}\n".encode())
-        is_held = benchmark.recv(1)
+        benchmark.recv(1)
         result = meanwhile()
-        if is_held:
-            benchmark.sendall(b"\n")
-            benchmark.recv(1)
+        benchmark.sendall(b"\n")
+        benchmark.recv(1)
     return result
 
 
