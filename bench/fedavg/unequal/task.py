@@ -31,7 +31,7 @@ class Task:
     decode: Callable[[Path], Decoded]
     split: Callable[[Decoded, numpy.random.Generator], Split]
     model: Callable[[], nn.Module]
-    #: Whether the model computes in bfloat16. Its weights stay float32.
+    #: Whether the model computes in bfloat16, on a CPU that has it. Its weights stay float32.
     autocast: bool = False
 
 
@@ -66,7 +66,8 @@ class Site:
         torch.manual_seed(100 * seed + index)
         trained = [parameter for parameter in self.model.parameters() if parameter.requires_grad]
         self.optimizer = torch.optim.AdamW(trained, task.learning_rate, fused=True)
-        self.autocast = task.autocast
+        # Without AVX-512, bfloat16 is emulated, and many times slower than float32.
+        self.autocast = task.autocast and torch.backends.cpu.get_cpu_capability() == "AVX512"
 
     def shared_tensors(self) -> list[Tensor]:
         """The trained parameters and the floating-point buffers, in the model's own memory."""
