@@ -7,7 +7,7 @@ import { forgingLearner } from '../../src/attack/forging.ts'
 import { parseAttack } from '../../src/attack/parse-attack.ts'
 import type { Mesh } from '../../src/mesh/mesh.ts'
 import { wrapLearner } from '../../src/model/learner.ts'
-import type { AttackedVectors } from '../../src/protocols/protocol.ts'
+import type { AttackedVectors, ProtocolPlan } from '../../src/protocols/protocol.ts'
 import { parseProtocol } from '../../src/protocols/protocol-table.ts'
 import { wiretap } from '../../src/sim/wiretap.ts'
 import { memberName } from '../../src/sim/world.ts'
@@ -20,13 +20,15 @@ export interface AttackersOptions {
   readonly rushMs?: number
   /** The protocol. If it encodes or shares vectors, attackers forge them at the learner. @default learn */
   readonly protocol?: string
+  /** Needed if the format of updates depends on it. */
+  readonly plan?: ProtocolPlan
 }
 
 /** Members at `positions` that attack with `attack`. */
 export function createAttackers(
   attack: string,
   positions: readonly number[],
-  { rushMs = 60, protocol = 'learn' }: AttackersOptions = {},
+  { rushMs = 60, protocol = 'learn', plan }: AttackersOptions = {},
 ): Map<number, Attacker> {
   const colluders = new Set(positions.map((position) => memberName(position)))
   const { forgesAtLearner = false, attackedVectors } = parseProtocol(protocol)
@@ -43,7 +45,7 @@ export function createAttackers(
             ...(forgesAtLearner && { isAttacked: ({ kind }) => kind !== 'word' }),
             eavesdrop: (pattern, options) => wiretap(network, pattern, options),
           })
-        vectors = attackedVectors?.(mesh)
+        vectors = attackedVectors?.(mesh, plan)
         return vectors?.wrapMesh(wrap) ?? wrap(mesh)
       },
       learner: (honest) => {

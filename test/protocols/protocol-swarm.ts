@@ -144,10 +144,11 @@ export async function runProtocol(swarm: ProtocolSwarm): Promise<ProtocolRun> {
     if (roles[position] === protocol.resultRole)
       models.set(position, await (learners[position] as Learner).parameters())
   const trainers = honest.filter((position) => position >= first).map((position) => position - first)
-  const best = Float64Array.from({ length: plan.dimension }, (_, k) => {
-    const centers = trainers.map((worker) => centerOf(swarm, protocol, worker)[k] ?? 0)
-    return centers.reduce((sum, x) => sum + x, 0) / centers.length
-  })
+  const centers = trainers.map((worker) => centerOf(swarm, protocol, worker))
+  const best = Float64Array.from(
+    { length: plan.dimension },
+    (_, k) => centers.reduce((sum, center) => sum + (center[k] ?? 0), 0) / centers.length,
+  )
   return {
     protocol,
     world,

@@ -16,6 +16,7 @@ import { GraphNetwork } from '../../model/training/graph-network.ts'
 import { withMomentumAt } from '../../model/training/momentum.ts'
 import type { PrivacyTarget } from '../../privacy/accountant.ts'
 import type { Protocol } from '../../protocols/protocol.ts'
+import type { Edition } from '../../settings/edition.ts'
 import { observePositions } from './observe.ts'
 import { gaussianEpsilon, momentsOf } from './statistics.ts'
 
@@ -25,6 +26,8 @@ export interface CanaryOptions {
   readonly target: PrivacyTarget
   readonly privacy: RealPrivacy
   readonly protocol: Protocol
+  /** @default 1 */
+  readonly edition?: Edition | undefined
   readonly momentum: number
   readonly signal: AbortSignal
 }
@@ -63,7 +66,7 @@ export async function testCanaries(options: CanaryOptions): Promise<CanaryResult
 /** Returns for each coordinate how far the member's positions have moved against the canary's gradient. */
 async function scoresOf(
   inside: Int32Array,
-  { target, privacy, protocol, momentum, signal }: CanaryOptions,
+  { target, privacy, protocol, edition = 1, momentum, signal }: CanaryOptions,
 ): Promise<Float64Array> {
   const { localSteps: local = 1, updateBits: bits = 4 } = protocol
   const train = memoryDataset({
@@ -93,6 +96,8 @@ async function scoresOf(
       rounds: target.steps / local,
       local,
       bits,
+      // With error feedback, quantisation hides almost nothing from the sum of the positions.
+      isExact: edition >= 2,
       signal,
     }))
       for (let j = 0; j < canaries; j++) scores[j] = (scores[j] as number) - (position[j] as number)

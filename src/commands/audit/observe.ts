@@ -7,6 +7,8 @@ export interface ObservedRounds {
   readonly rounds: number
   readonly local: number
   readonly bits: Bits
+  /** Whether the updates are not quantised. @default false */
+  readonly isExact?: boolean
   readonly signal?: AbortSignal
 }
 
@@ -16,10 +18,10 @@ export interface ObservedRounds {
  */
 export async function* observePositions(
   learner: Learner,
-  { rounds, local, bits, signal }: ObservedRounds,
+  { rounds, local, bits, isExact, signal }: ObservedRounds,
 ): AsyncGenerator<Float32Array> {
   const first = await learner.parameters()
-  const format = { bits }
+  const format = { bits, isExact }
   const decoder = updateDecoder(first.length, format)
   let position = positionAt(first)
   for (let round = 1; round <= rounds; round++) {

@@ -4,13 +4,9 @@ import { parentPort } from 'node:worker_threads'
 import { leewayPass } from '../../gar/leeway.ts'
 import { combineStoredInto, reduceStored, subtractFrom } from '../../gar/threads/stored-passes.ts'
 import { keepsOwnModelPass } from '../../protocols/local-steps/coarse-positions.ts'
+import { encodeUpdatePass } from '../../protocols/local-steps/encode-pass.ts'
 import { heldSharesPass } from '../../protocols/local-steps/held-tensors.ts'
-import {
-  applyUpdatePass,
-  digestPass,
-  encodeUpdatePass,
-  updateFaultPass,
-} from '../../protocols/local-steps/update-passes.ts'
+import { applyUpdatePass, digestPass, updateFaultPass } from '../../protocols/local-steps/update-passes.ts'
 import { type BlockPass, finishPass } from '../../util/block-pass.ts'
 import { readPlace, writeAt } from '../../util/open-file.ts'
 import { type FileReference, type PassReply, type PassRequest, replaceObjects } from './pass-messages.ts'

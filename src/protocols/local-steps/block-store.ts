@@ -13,15 +13,10 @@ import {
   storeWithPauses,
 } from '../../util/stored-data.ts'
 import { declareFrozen } from '../../util/typed-array.ts'
+import { encodeUpdatePass } from './encode-pass.ts'
 import { ModelBuffers } from './model-buffers.ts'
 import { memoryStore, type RoundStore } from './round-store.ts'
-import {
-  applyUpdatePass,
-  digestPass,
-  encodeUpdatePass,
-  type Move,
-  type UpdateFormat,
-} from './update-passes.ts'
+import { applyUpdatePass, digestPass, type Move, type UpdateFormat } from './update-passes.ts'
 import { type Position, updateBytes, withDigests } from './updates.ts'
 
 /**
@@ -55,11 +50,9 @@ export function pausingStore(clock: Clock, dimension: number, format: UpdateForm
 
 type Place = Move['target']
 
-interface Room extends Pick<RoundStore, 'format' | 'run' | 'models'> {
+interface Room extends Pick<RoundStore, 'format' | 'run' | 'models' | 'reserve'> {
   /** Holds this member's latest update. */
   readonly payload: Uint8Array
-  /** Returns a new place for a position. */
-  reserve(): Place
   /** Moves a position to where the others lie. */
   keep(bytes: Uint8Array): Promise<BytesOrFile>
 }
@@ -80,14 +73,15 @@ function blockStore({ format, run, models, payload, reserve, keep }: Room): Roun
     format,
     run,
     models,
+    reserve,
     async adopt(model) {
       const content = contentOf(model)
       const bytes = content instanceof Uint8Array ? await keep(content) : content
       return positionIn(bytes, await run(digestPass, { bytes }))
     },
-    async encode(position, model) {
+    async encode(position, model, feedback) {
       const moved = await fill(position, (move) =>
-        run(encodeUpdatePass, { ...move, model: contentOf(model), payload }),
+        run(encodeUpdatePass, { ...move, model: contentOf(model), payload, feedback }),
       )
       return moved && withDigests(payload, position, moved)
     },

@@ -12,7 +12,8 @@
  *   peer keeps track of all positions (positions.ts).
  * How, in each step, for a peer with the model w:
  *   1. Train a copy of w on H batches, with momentum.
- *   2. Publish an update: the trained model minus the peer's own position, rounded to few bits.
+ *   2. Publish an update: the trained model minus the peer's own position, quantised to few bits. From edition 2, it
+ *      also corrects the quantisation error of the previous update (error-feedback.ts).
  *   3. Add each update that arrives in time to its sender's position. Each such position, including the peer's own, is
  *      now close to that member's trained model.
  *   4. Move w towards these positions p_1, p_2, ...: w = w - rule(w - p_1, w - p_2, ...). So the peer's own training
@@ -20,8 +21,7 @@
  *   After the last step, the peers run LEARN's averaging agreement on their models. The option `every` adds such
  *   agreements during the run.
  * Why an update is relative to the position, and not to w:
- *   - Rounding errors never add up. The position is the sum of the rounded updates, so whatever one update loses by
- *     rounding is part of the next difference.
+ *   - Peers may have different models w, but all know the same position of an honest member.
  *   - An attacker that sends different updates to different peers cannot keep their models apart. In every step, all
  *     peers move towards the honest positions, and those are the same for all.
  * Figures and limits: docs/reference/protocols/local-steps.md.
@@ -33,6 +33,7 @@ import type { Learner } from '../../model/learner.ts'
 import type { RunOptions } from '../protocol.ts'
 import { diskStore, pausingStore } from './block-store.ts'
 import { catchUp } from './catch-up.ts'
+import { errorFeedback } from './error-feedback.ts'
 import { watchHeldTensors } from './held-tensors.ts'
 import { PublishedPositions } from './positions.ts'
 import {
@@ -71,6 +72,7 @@ export async function* localSteps(
     rule: options.rule.withRound && new RuleMemory(mesh, options),
     held: options.heldTensors && watchHeldTensors(options.heldTensors),
   }
+  const feedbackFor = errorFeedback(store, options)
   const run: LocalStepsRun = { mesh, learner, positions, timer, first, store, options }
   // If `follow` fails, the mesh is closed, and the next exchange fails too.
   positions.follow(signal).catch(() => {})
@@ -89,7 +91,7 @@ export async function* localSteps(
       const u = start.isInHurry ? w : await takeLocalSteps(run, step, w)
 
       // 2. and 3. Publish an update, and add those of the others to their positions.
-      isBehind = !(await exchangePositions(run, step, u))
+      isBehind = !(await exchangePositions(run, step, u, feedbackFor(step, w)))
       if (isBehind) continue
 
       // 4. Move towards the positions.

@@ -14,6 +14,7 @@ import type { FaultKind } from '../../mesh/fault.ts'
 import type { Mesh, PeerId, Step, TagPattern } from '../../mesh/mesh.ts'
 import { abortable } from '../../util/signal.ts'
 import type { StoredBytes, Vector } from '../../util/stored-data.ts'
+import type { Feedback } from './encode-pass.ts'
 import { fetchPosition, positionTags } from './fetch-position.ts'
 import type { RoundStore } from './round-store.ts'
 import { updateFaultPass } from './update-passes.ts'
@@ -97,10 +98,14 @@ export class PublishedPositions {
   }
 
   /** Returns this member's update towards `model`, which is valid until the next call; undefined if it is not finite. */
-  encodeMove(model: Float32Array | StoredBytes, size = 0): Promise<Uint8Array | undefined> {
+  encodeMove(
+    model: Float32Array | StoredBytes,
+    size = 0,
+    feedback?: Feedback,
+  ): Promise<Uint8Array | undefined> {
     return this.#inTurn(async () => {
       const base = this.#positionOf(this.#mesh.self)
-      const update = await this.#store.encode(base, model)
+      const update = await this.#store.encode(base, model, feedback)
       this.#encoded = update && { base, moved: update.moved }
       return update && withSize(update.payload, size, this.#store.format)
     })
@@ -255,7 +260,8 @@ export class PublishedPositions {
     }
     // A fetched position may have overtaken the update.
     if (step <= this.#positionOf(peer).step) return false
-    this.#move(peer, { ...next, step, size: update.size, isCoarse: base === this.#first && step > 1 })
+    const isCoarse = base === this.#first && step > 1 && !this.#store.format.isExact
+    this.#move(peer, { ...next, step, size: update.size, isCoarse })
     return true
   }
 

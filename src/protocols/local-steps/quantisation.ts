@@ -44,15 +44,19 @@ export function quantisedRanges(dimension: number, from: number, length: number,
   ]
 }
 
-/** Encodes a vector with few bits for each value. The values must be finite. */
-export function quantise(vector: Float32Array, bits: Bits): Uint8Array {
+/**
+ * Encodes a vector with few bits for each value. The values must be finite.
+ *
+ * @param minScales a lower bound on the scale of each block, for 4 or 8 bits. Larger scales use fewer of the levels
+ */
+export function quantise(vector: Float32Array, bits: Bits, minScales?: Float32Array): Uint8Array {
   const payload = new Uint8Array(quantisedBytes(vector.length, bits))
   const scales = new DataView(payload.buffer)
   const packed = payload.subarray(scaleBytes * countBlocks(vector.length))
   const mask = (1 << bits) - 1
   for (let from = 0; from < vector.length; from += blockLength) {
     const block = vector.subarray(from, from + blockLength)
-    const scale = bits === 1 ? meanSize(block) : Math.fround(largestSize(block) / largestLevel(bits))
+    const scale = scaleOf(block, bits, minScales?.[from / blockLength])
     scales.setFloat32((scaleBytes * from) / blockLength, scale, true)
     for (let i = 0; i < block.length; i++) {
       const value = block[i] as number
@@ -63,6 +67,22 @@ export function quantise(vector: Float32Array, bits: Bits): Uint8Array {
     }
   }
   return payload
+}
+
+function scaleOf(block: Float32Array, bits: Bits, minScale: number | undefined): number {
+  if (bits === 1) return meanSize(block)
+  const smallest = Math.fround(largestSize(block) / largestLevel(bits))
+  return minScale === undefined ? smallest : roundScaleUp(Math.max(smallest, minScale))
+}
+
+/** All but the first three bits of a float32's mantissa. Without them, a scale compresses to a third. */
+const droppedScaleBits = 0xfffff
+const scaleView = new DataView(new ArrayBuffer(scaleBytes))
+
+function roundScaleUp(scale: number): number {
+  scaleView.setFloat32(0, scale)
+  scaleView.setUint32(0, (scaleView.getUint32(0) + droppedScaleBits) & ~droppedScaleBits)
+  return scaleView.getFloat32(0)
 }
 
 export function dequantise(payload: Uint8Array, length: number, bits: Bits): Decoded<Float32Array> {
@@ -90,19 +110,42 @@ export function dequantise(payload: Uint8Array, length: number, bits: Bits): Dec
 /**
  * Like `quantise`, into `payload`. Returns false if a value is not finite.
  *
- * Here and in the next two functions, the arrays must lie in the memory of `simd`. Without `simd`, or with a last block
- * of fewer than 256 values, the functions above do the work.
+ * Here and in the next three functions, the arrays must lie in the memory of `simd`. Without `simd`, or with a last block
+ * of fewer than 256 values, plain loops do the work.
  */
 export function quantiseInto(
   vector: Float32Array,
   bits: Bits,
   payload: Uint8Array,
   simd: Kernel | undefined,
+  minScales?: Float32Array,
 ): boolean {
   if (simd !== undefined && vector.length % blockLength === 0)
-    return simd.packLevels(vector.byteOffset, ...levelsIn(payload, vector.length, bits)) !== 0
-  payload.set(quantise(vector, bits))
+    return (
+      simd.packLevels(
+        vector.byteOffset,
+        ...levelsIn(payload, vector.length, bits),
+        minScales?.byteOffset ?? 0,
+      ) !== 0
+    )
+  payload.set(quantise(vector, bits, minScales))
   return allFinite(vector)
+}
+
+/** Writes the sum of the squares of each block into `sums`. It adds in float32, in the four lanes of the SIMD function. */
+export function sumGroupSquares(vector: Float32Array, sums: Float32Array, simd: Kernel | undefined): void {
+  if (simd !== undefined && vector.length % blockLength === 0) {
+    simd.sumGroupSquares(vector.byteOffset, sums.length, sums.byteOffset)
+    return
+  }
+  const lanes = new Float32Array(4)
+  for (let group = 0; group < sums.length; group++) {
+    lanes.fill(0)
+    vector.subarray(group * blockLength, (group + 1) * blockLength).forEach((value, k) => {
+      lanes[k % 4] = (lanes[k % 4] as number) + Math.fround(value * value)
+    })
+    sums[group] = lanes.reduce((sum, lane) => Math.fround(sum + lane))
+  }
 }
 
 /** Adds the values of a valid `payload` to `vector`. Returns whether the sums are finite. */

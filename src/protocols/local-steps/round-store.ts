@@ -5,7 +5,8 @@
 import type { Learner } from '../../model/learner.ts'
 import { type BlockPass, finishPass } from '../../util/block-pass.ts'
 import { loadVector, type StoredBytes, storedVector } from '../../util/stored-data.ts'
-import type { UpdateFormat } from './update-passes.ts'
+import type { Feedback } from './encode-pass.ts'
+import type { Move, UpdateFormat } from './update-passes.ts'
 import {
   type EncodedUpdate,
   encodeUpdate,
@@ -19,10 +20,16 @@ export interface RoundStore {
   readonly format: UpdateFormat
   run<Input, Output>(pass: BlockPass<Input, Output>, input: Input): Promise<Output>
 
+  /** Returns new room for one vector, where the positions lie. Its content is arbitrary. */
+  reserve(): Move['target']
   /** Returns `model` as a position. The caller must not change `model` afterwards. */
   adopt(model: Float32Array | StoredBytes): Promise<Position>
   /** Like `encodeUpdate`. The next call may overwrite the payload. */
-  encode(position: Position, model: Float32Array | StoredBytes): Promise<EncodedUpdate | undefined>
+  encode(
+    position: Position,
+    model: Float32Array | StoredBytes,
+    feedback?: Feedback,
+  ): Promise<EncodedUpdate | undefined>
   /** Like `movePosition`. Also returns undefined if a value of the update is invalid. */
   move(position: Position, update: Update, digest?: string): Promise<Position | undefined>
   /** Keeps `position` unchanged for good, because another member may download it. */
@@ -50,9 +57,10 @@ export function memoryStore(dimension: number, format: UpdateFormat): RoundStore
   return {
     format,
     run: async (pass, input) => finishPass(pass, input),
+    reserve: () => new Uint8Array(4 * dimension),
     adopt: async (model) =>
       positionAt(model instanceof Float32Array ? model : loadVector(storedVector(model))),
-    encode: async (position, model) => encodeUpdate(position, model, format),
+    encode: async (position, model, feedback) => encodeUpdate(position, model, format, feedback),
     move: async (position, update, digest) => movePosition(position, update, format, digest),
     share() {},
     release() {},

@@ -18,6 +18,7 @@ import { learnerSize } from '../learner-size.ts'
 import type { RunOptions } from '../protocol.ts'
 import { difference } from '../vectors.ts'
 import { keepsOwnModelPass } from './coarse-positions.ts'
+import type { Feedback } from './encode-pass.ts'
 import type { watchHeldTensors } from './held-tensors.ts'
 import { type PublishedPositions, updateTags } from './positions.ts'
 import type { Bits } from './quantisation.ts'
@@ -109,9 +110,11 @@ export async function exchangePositions(
   run: LocalStepsRun,
   step: Step,
   u: Float32Array | undefined,
+  feedback: Feedback | undefined,
 ): Promise<boolean> {
   const { learner, positions, timer } = run
-  const encode = (model: Float32Array | StoredBytes) => positions.encodeMove(model, learnerSize(learner))
+  const encode = (model: Float32Array | StoredBytes) =>
+    positions.encodeMove(model, learnerSize(learner), feedback)
   const update = await (u ? encode(u) : learner.readInPlace?.(encode))
   if (update === undefined) throw agreementError({ code: 'AGREEMENT_DIVERGED', step, phase: 'model' })
   return (

@@ -1,7 +1,6 @@
 /**
- * The passes that encode, check and apply an update (updates.ts has the format). Each takes a block through all its
- * steps while the block is in the processor's cache: difference, rounding, moving the position, the check for finite
- * values, and the digest.
+ * The passes that check and apply an update (updates.ts has the format). Each takes a block through all its steps while
+ * the block is in the processor's cache: moving the position, the check for finite values, and the digest.
  */
 import { blockMemory, rowLength } from '../../gar/kernels/block-memory.ts'
 import type { FaultKind } from '../../mesh/fault.ts'
@@ -15,7 +14,6 @@ import {
   quantisedBytes,
   quantisedFault,
   quantisedRanges,
-  quantiseInto,
   scaleGroupLength,
 } from './quantisation.ts'
 
@@ -26,6 +24,13 @@ export interface UpdateFormat {
   readonly buffers?: number | undefined
   /** Whether an update ends with its sender's size. @default false */
   readonly hasSize?: boolean | undefined
+  /** Whether the parameters travel like buffers, as their float32 values. @default false */
+  readonly isExact?: boolean | undefined
+}
+
+/** Returns how many of a model's first coordinates are quantised. The others travel as their float32 values. */
+export function quantisedLength(dimension: number, { buffers = 0, isExact }: UpdateFormat): number {
+  return isExact ? 0 : dimension - buffers
 }
 
 /** An update begins with two digests. */
@@ -46,34 +51,25 @@ export interface Move {
  */
 export const applyUpdatePass: BlockPass<Move & { readonly payload: BytesOrFile }, string | undefined> = {
   name: 'apply update',
-  run: ({ payload, ...move }) =>
-    moveBlocks(move, (block) => readBlock(payload, block, move.format) === undefined),
-}
-
-/** Writes the update that moves the position to `model` into `payload`, except its header. Returns like `applyUpdatePass`. */
-export const encodeUpdatePass: BlockPass<
-  Move & { readonly model: BytesOrFile; readonly payload: Uint8Array },
-  string | undefined
-> = {
-  name: 'encode update',
-  run: ({ model, payload, ...move }) =>
-    moveBlocks(move, ({ from, length, isBuffers, content, ranges }, position) => {
-      if (isBuffers) {
-        readInto(model, 4 * from, content)
-        if (!allFinite(blockMemory().row(0, length))) return false
-      } else {
-        const difference = blockMemory().row(2, length)
-        readInto(model, 4 * from, bytesOf(difference))
-        blockMemory().subtract(difference, position, difference)
-        if (!quantiseInto(difference, move.format.bits, content, blockMemory().simd)) return false
+  *run({ payload, position, format, target, digest }) {
+    const memory = blockMemory()
+    const hash = sha256OfPieces()
+    for (const block of blocksOf(position.byteLength / 4, format)) {
+      const { from, length, isExact, content } = block
+      if (readBlock(payload, block, format) !== undefined) return undefined
+      // The content of an exact block is its new value.
+      const moved = memory.row(isExact ? 0 : 1, length)
+      if (!isExact) {
+        readInto(position, 4 * from, bytesOf(moved))
+        if (!addQuantised(moved, content, format.bits, memory.simd)) return undefined
       }
-      for (const { vectorOffset, sliceOffset, size } of ranges)
-        copyInto(
-          content.subarray(sliceOffset, sliceOffset + size),
-          payload.subarray(updateHeaderBytes + vectorOffset),
-        )
-      return true
-    }),
+      if (digest === undefined) hash.update(bytesOf(moved))
+      if (target instanceof Uint8Array) copyInto(bytesOf(moved), target.subarray(4 * from))
+      else target.write(4 * from, bytesOf(moved))
+      yield
+    }
+    return digest ?? toHex(hash.digest())
+  },
 }
 
 /** Returns the digest of a position, or of any other bytes. */
@@ -108,65 +104,44 @@ export const updateFaultPass: BlockPass<
   },
 }
 
-/** Consecutive coordinates that are all parameters or all buffers. */
-interface UpdateBlock {
+/** Consecutive coordinates that are all quantised or all exact. */
+export interface UpdateBlock {
   readonly from: number
   readonly length: number
-  readonly isBuffers: boolean
+  readonly isExact: boolean
   /** The memory for the block's part of the update, at the start of row 0. */
   readonly content: Uint8Array
   /** Where the parts of `content` lie in the update, after its header. */
   readonly ranges: ReturnType<typeof quantisedRanges>
 }
 
-function* blocksOf(dimension: number, { bits, buffers = 0 }: UpdateFormat): Generator<UpdateBlock, void> {
-  const parameters = dimension - buffers
+export function* blocksOf(dimension: number, format: UpdateFormat): Generator<UpdateBlock, void> {
+  const { bits } = format
+  const parameters = quantisedLength(dimension, format)
   const row = bytesOf(blockMemory().row(0, rowLength))
   // A last, shorter group is a block of its own, because the SIMD functions take only whole groups.
   const whole = parameters - (parameters % scaleGroupLength)
   for (let from = 0, length = 0; from < parameters; from += length) {
     length = from < whole ? Math.min(rowLength, whole - from) : parameters - from
     const content = row.subarray(0, quantisedBytes(length, bits))
-    yield { from, length, isBuffers: false, content, ranges: quantisedRanges(parameters, from, length, bits) }
+    yield { from, length, isExact: false, content, ranges: quantisedRanges(parameters, from, length, bits) }
   }
   for (let from = parameters; from < dimension; from += rowLength) {
     const length = Math.min(rowLength, dimension - from)
     const vectorOffset = quantisedBytes(parameters, bits) + 4 * (from - parameters)
     const ranges = [{ vectorOffset, sliceOffset: 0, size: 4 * length }]
-    yield { from, length, isBuffers: true, content: row.subarray(0, 4 * length), ranges }
+    yield { from, length, isExact: true, content: row.subarray(0, 4 * length), ranges }
   }
 }
 
 /** Fills the block's `content`. Returns its fault, if it is invalid. */
 function readBlock(
   payload: BytesOrFile,
-  { length, isBuffers, content, ranges }: UpdateBlock,
+  { length, isExact, content, ranges }: UpdateBlock,
   { bits }: UpdateFormat,
 ): FaultKind | undefined {
   for (const { vectorOffset, sliceOffset, size } of ranges)
     readInto(payload, updateHeaderBytes + vectorOffset, content.subarray(sliceOffset, sliceOffset + size))
-  if (isBuffers) return allFinite(blockMemory().row(0, length)) ? undefined : 'CODEC_NOT_FINITE'
+  if (isExact) return allFinite(blockMemory().row(0, length)) ? undefined : 'CODEC_NOT_FINITE'
   return quantisedFault(content, length, bits, blockMemory().simd)
-}
-
-/** @param fill sets the block's `content`, given the block of the old position. Returns false unless the content is valid */
-function* moveBlocks(
-  { position, format, target, digest }: Move,
-  fill: (block: UpdateBlock, position: Float32Array) => boolean,
-): Generator<void, string | undefined, void> {
-  const memory = blockMemory()
-  const hash = sha256OfPieces()
-  for (const block of blocksOf(position.byteLength / 4, format)) {
-    const { from, length, isBuffers, content } = block
-    // The content of buffers is their new value.
-    const moved = memory.row(isBuffers ? 0 : 1, length)
-    if (!isBuffers) readInto(position, 4 * from, bytesOf(moved))
-    if (!fill(block, moved)) return undefined
-    if (!isBuffers && !addQuantised(moved, content, format.bits, memory.simd)) return undefined
-    if (digest === undefined) hash.update(bytesOf(moved))
-    if (target instanceof Uint8Array) copyInto(bytesOf(moved), target.subarray(4 * from))
-    else target.write(4 * from, bytesOf(moved))
-    yield
-  }
-  return digest ?? toHex(hash.digest())
 }

@@ -8,9 +8,10 @@
  * if members claim sizes. So a claim is signed with its update, and two claims in one step prove an attack.
  *
  * Buffers are the last coordinates of a model (agreement/combine-buffers.ts). They travel as their float32 values,
- * because rounding could make a small variance negative.
+ * because rounding could make a small variance negative. From edition 2, so do the parameters of a small model.
  *
- * update-passes.ts does the arithmetic. The positions of this file are in memory; block-store.ts has those in files.
+ * encode-pass.ts and update-passes.ts do the arithmetic. The positions of this file are in memory;
+ * block-store.ts has those in files.
  */
 
 import type { Decoded, Decoder } from '../../mesh/codec.ts'
@@ -25,11 +26,12 @@ import {
 } from '../../util/stored-data.ts'
 import { bytesOf, copyBytes, declareFrozen } from '../../util/typed-array.ts'
 import { claimsSizes, type ProtocolPlan } from '../protocol.ts'
+import { encodeUpdatePass, type Feedback } from './encode-pass.ts'
 import { quantisedBytes } from './quantisation.ts'
 import {
   applyUpdatePass,
-  encodeUpdatePass,
   type Move,
+  quantisedLength,
   type UpdateFormat,
   updateFaultPass,
   updateHeaderBytes,
@@ -60,15 +62,21 @@ export interface EncodedUpdate {
 const sizeBytes = 4
 const maxSize = 2 ** 32 - 1
 
-export function updateBytes(dimension: number, { bits, buffers = 0, hasSize }: UpdateFormat): number {
-  return (
-    updateHeaderBytes + quantisedBytes(dimension - buffers, bits) + 4 * buffers + (hasSize ? sizeBytes : 0)
-  )
+/** As float32, this many parameters take 40 kB. They fit into one gossip message, whose latency outweighs its size. */
+export const maxExactParameters = 10_000
+
+export function updateBytes(dimension: number, format: UpdateFormat): number {
+  const quantised = quantisedLength(dimension, format)
+  const valueBytes = quantisedBytes(quantised, format.bits) + 4 * (dimension - quantised)
+  return updateHeaderBytes + valueBytes + (format.hasSize ? sizeBytes : 0)
 }
 
 /** Returns the format of the updates of a swarm. */
 export function updateFormatOf(bits: UpdateFormat['bits'], plan: ProtocolPlan | undefined): UpdateFormat {
-  return { bits, buffers: plan?.buffers, hasSize: plan !== undefined && claimsSizes(plan) }
+  if (plan === undefined) return { bits }
+  const { edition = 1, dimension, buffers = 0 } = plan
+  const isExact = edition >= 2 && dimension - buffers <= maxExactParameters
+  return { bits, buffers, hasSize: claimsSizes(plan), isExact }
 }
 
 /** Writes `size` into an encoded update, if its format has one. Returns `payload`. */
@@ -116,16 +124,17 @@ export function updateDecoder(dimension: number, format: UpdateFormat): Decoder<
 
 /**
  * Encodes the update that moves this member's `position` to `model`. Returns undefined if the new position would not be
- * finite. The update is quantised, so the new position only approximates `model`. The next update corrects the error.
+ * finite. If the update is quantised, the new position only approximates `model`.
  */
 export function encodeUpdate(
   position: Position,
   model: Float32Array | StoredBytes,
   format: UpdateFormat,
+  feedback?: Feedback,
 ): EncodedUpdate | undefined {
   const payload = new Uint8Array(updateBytes(model.byteLength / 4, format))
   const moved = fillPosition(position, format, (move) =>
-    finishPass(encodeUpdatePass, { ...move, model: contentOf(model), payload }),
+    finishPass(encodeUpdatePass, { ...move, model: contentOf(model), payload, feedback }),
   )
   return moved && withDigests(payload, position, moved)
 }

@@ -6,6 +6,7 @@ import { initSettings } from '../../../src/commands/swarm/init-settings.ts'
 import { runArm } from '../../../src/lab/run/run-arm.ts'
 import { defineScenario } from '../../../src/lab/scenario/scenario.ts'
 import { asInRounds, isOutage } from '../../../src/protocols/local-steps/round-rule.ts'
+import { maxExactParameters } from '../../../src/protocols/local-steps/updates.ts'
 import type { ProtocolPlan } from '../../../src/protocols/protocol.ts'
 import { dimension, planOf, runProtocol } from '../protocol-swarm.ts'
 
@@ -81,8 +82,10 @@ test('the rule changes only when the declared faults are used up, and few update
 })
 
 test('with all members present, both editions give the same bits', async () => {
-  const second = await runProtocol({ ...base, options: { edition: 2 } })
-  assert.deepEqual(second.models, (await runProtocol(base)).models)
+  // Only such updates are encoded alike in both editions.
+  const swarm = { ...base, protocol: 'local-steps:local=1,bits=1', dimension: maxExactParameters + 1 }
+  const second = await runProtocol({ ...swarm, options: { edition: 2 } })
+  assert.deepEqual(second.models, (await runProtocol(swarm)).models)
 })
 
 test('in a scenario from initSettings, a silent member costs less than in edition 1', async () => {

@@ -60,7 +60,15 @@ export interface Kernel {
   ): void
   subtractRows(a: number, b: number, bytes: number, out: number): void
   /** These three work on quantised groups of 256 values; assembly/levels.ts describes them. */
-  packLevels(row: number, groups: number, bits: number, scales: number, packed: number): number
+  packLevels(
+    row: number,
+    groups: number,
+    bits: number,
+    scales: number,
+    packed: number,
+    minScales: number,
+  ): number
+  sumGroupSquares(row: number, groups: number, sums: number): void
   addLevels(row: number, groups: number, bits: number, scales: number, packed: number): number
   areOrdinaryLevels(groups: number, bits: number, scales: number, packed: number): number
   /**

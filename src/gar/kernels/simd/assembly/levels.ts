@@ -5,6 +5,7 @@
 import { allFinite, greater, widenLower, widenUpper } from './lanes'
 
 const groupBytes: usize = 1024
+const droppedScaleBits: u32 = 0xfffff
 
 /** out = a - b. `bytes` is a multiple of 64. */
 export function subtractRows(a: usize, b: usize, bytes: usize, out: usize): void {
@@ -20,8 +21,21 @@ export function subtractRows(a: usize, b: usize, bytes: usize, out: usize): void
   }
 }
 
-/** Quantises the float32 values at `row`. Returns false if one is not finite. */
-export function packLevels(row: usize, groups: i32, bits: i32, scales: usize, packed: usize): bool {
+/** Stores the sum of each group's squares at `sums`. */
+export function sumGroupSquares(row: usize, groups: i32, sums: usize): void {
+  for (let group: i32 = 0; group < groups; group++, sums += 4) {
+    let lanes = f32x4.splat(0)
+    for (const end = row + groupBytes; row < end; row += 16) {
+      const x = v128.load(row)
+      lanes = f32x4.add(lanes, f32x4.mul(x, x))
+    }
+    const firstTwo = f32x4.extract_lane(lanes, 0) + f32x4.extract_lane(lanes, 1)
+    store<f32>(sums, firstTwo + f32x4.extract_lane(lanes, 2) + f32x4.extract_lane(lanes, 3))
+  }
+}
+
+/** Quantises the float32 values at `row`. Returns false if one is not finite. `minScales` is 0 if there are none. */
+export function packLevels(row: usize, groups: i32, bits: i32, scales: usize, packed: usize, minScales: usize): bool {
   for (let group: i32 = 0; group < groups; group++, row += groupBytes, scales += 4, packed += 32 * bits) {
     let seen = i32x4.splat(0)
     for (let k: usize = 0; k < groupBytes; k += 16) seen = greater(seen, v128.load(row + k))
@@ -33,7 +47,11 @@ export function packLevels(row: usize, groups: i32, bits: i32, scales: usize, pa
     seen = i32x4.max_u(seen, i32x4.shuffle(seen, seen, 2, 3, 0, 1))
     seen = i32x4.max_u(seen, i32x4.shuffle(seen, seen, 1, 0, 3, 2))
     const largest = (1 << (bits - 1)) - 1
-    const scale = reinterpret<f32>(i32x4.extract_lane(seen, 0) >>> 1) / <f32>largest
+    let scale = reinterpret<f32>(i32x4.extract_lane(seen, 0) >>> 1) / <f32>largest
+    if (minScales != 0) {
+      const unrounded = reinterpret<u32>(max(scale, load<f32>(minScales + 4 * group)))
+      scale = reinterpret<f32>((unrounded + droppedScaleBits) & ~droppedScaleBits)
+    }
     store<f32>(scales, scale)
     // A scale of 0 gives the level 0.
     const divisor = f64x2.splat(scale == 0 ? Infinity : <f64>scale)

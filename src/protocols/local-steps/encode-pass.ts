@@ -1,0 +1,130 @@
+/** The pass that encodes an update (updates.ts has the format). Each block takes all its steps while it is in the cache. */
+import { blockMemory } from '../../gar/kernels/block-memory.ts'
+import type { BlockPass } from '../../util/block-pass.ts'
+import { sha256OfPieces, toHex } from '../../util/digest.ts'
+import { type BytesOrFile, readInto } from '../../util/stored-data.ts'
+import { allFinite, bytesOf, copyInto } from '../../util/typed-array.ts'
+import { addQuantised, quantiseInto, scaleGroupLength, sumGroupSquares } from './quantisation.ts'
+import { blocksOf, type Move, type UpdateBlock, updateHeaderBytes } from './update-passes.ts'
+
+/** One round of error-feedback.ts. */
+export interface Feedback {
+  /** Receives the quantisation error: the new position minus the one at which the update aimed. */
+  readonly error: Move['target']
+  /** Whether `error` holds the error of the previous update. Otherwise its content is arbitrary. */
+  readonly isCarried: boolean
+  /** The model before this round's training. If present, the update gets larger scales, which compress better. */
+  readonly start?: Float32Array | undefined
+}
+
+interface Encoding extends Pick<Move, 'position' | 'format' | 'target'> {
+  readonly model: BytesOrFile
+  readonly payload: Uint8Array
+  readonly feedback?: Feedback | undefined
+}
+
+/** The rows of the block memory. Row 0 holds a block's `content`. */
+const rows = { position: 1, goal: 2, difference: 3, spare: 4, minScales: 5, trainedSquares: 6 }
+
+/**
+ * Writes the update that moves the position to `model` into `payload`, except its header. Returns the digest of the new
+ * position; undefined if that is not finite.
+ */
+export const encodeUpdatePass: BlockPass<Encoding, string | undefined> = {
+  name: 'encode update',
+  *run(encoding) {
+    const { position, format, target, payload } = encoding
+    const hash = sha256OfPieces()
+    for (const block of blocksOf(position.byteLength / 4, format)) {
+      const moved = block.isExact ? copyBlock(block, encoding) : quantiseBlock(block, encoding)
+      if (moved === undefined) return undefined
+      for (const { vectorOffset, sliceOffset, size } of block.ranges)
+        copyInto(
+          block.content.subarray(sliceOffset, sliceOffset + size),
+          payload.subarray(updateHeaderBytes + vectorOffset),
+        )
+      hash.update(bytesOf(moved))
+      writeRow(moved, block, target)
+      yield
+    }
+    return toHex(hash.digest())
+  },
+}
+
+/** Fills the block's `content`. Returns its part of the new position; undefined if that is not finite. */
+function copyBlock(block: UpdateBlock, { model }: Encoding): Float32Array | undefined {
+  const values = readRow(model, block, 0)
+  return allFinite(values) ? values : undefined
+}
+
+/** Like `copyBlock`, for a quantised block. */
+function quantiseBlock(block: UpdateBlock, encoding: Encoding): Float32Array | undefined {
+  const memory = blockMemory()
+  const { format, feedback } = encoding
+  const position = readRow(encoding.position, block, rows.position)
+  const goal = readRow(encoding.model, block, rows.goal)
+  const trainedSquares = feedback?.start && squaresOfTraining(goal, feedback.start, block)
+  if (feedback?.isCarried) memory.subtract(goal, readRow(feedback.error, block, rows.spare), goal)
+
+  const difference = memory.row(rows.difference, block.length)
+  memory.subtract(goal, position, difference)
+  const minScales = trainedSquares && chooseMinScales(difference, trainedSquares)
+  if (!quantiseInto(difference, format.bits, block.content, memory.simd, minScales)) return undefined
+  if (!addQuantised(position, block.content, format.bits, memory.simd)) return undefined
+
+  if (feedback !== undefined) {
+    memory.subtract(position, goal, difference)
+    writeRow(difference, block, feedback.error)
+  }
+  return position
+}
+
+/** Returns for each group the squared norm of the change that this round's training has made. */
+function squaresOfTraining(trained: Float32Array, start: Float32Array, block: UpdateBlock): Float32Array {
+  const change = readRow(bytesOf(start), block, rows.spare)
+  blockMemory().subtract(trained, change, change)
+  return groupSquares(change, rows.trainedSquares)
+}
+
+/**
+ * The scale of a group, as a multiple of the root mean square (RMS) of its values. The quantiser rounds it up, to 0.91 on
+ * average, which leaves normally distributed values 2.2 bits of entropy. With 1.2, the noise gave attackers more room.
+ */
+const scalePerRms = 0.875
+
+/**
+ * The RMS counts only up to this multiple of the RMS of the member's own training. An update also holds the swarm's last
+ * move and earlier errors. Without the limit, their noise would drown the training of a small site, hide that a member
+ * does not train, and feed on itself.
+ */
+const maxRmsPerTrained = 2
+
+function chooseMinScales(difference: Float32Array, trainedSquares: Float32Array): Float32Array {
+  const scales = groupSquares(difference, rows.minScales)
+  for (let group = 0; group < scales.length; group++) {
+    const squares = Math.min(
+      scales[group] as number,
+      maxRmsPerTrained ** 2 * (trainedSquares[group] as number),
+    )
+    // The squares of finite values can overflow.
+    scales[group] = Number.isFinite(squares) ? scalePerRms * Math.sqrt(squares / scaleGroupLength) : 0
+  }
+  return scales
+}
+
+function groupSquares(values: Float32Array, row: number): Float32Array {
+  const sums = blockMemory().row(row, Math.ceil(values.length / scaleGroupLength))
+  sumGroupSquares(values, sums, blockMemory().simd)
+  return sums
+}
+
+function readRow(vector: BytesOrFile, { from, length }: UpdateBlock, row: number): Float32Array {
+  const values = blockMemory().row(row, length)
+  readInto(vector, 4 * from, bytesOf(values))
+  return values
+}
+
+function writeRow(values: Float32Array, { from }: UpdateBlock, vector: Move['target']): void {
+  if (vector instanceof Uint8Array) copyInto(bytesOf(values), vector.subarray(4 * from))
+  else vector.write(4 * from, bytesOf(values))
+}

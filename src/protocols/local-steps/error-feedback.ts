@@ -1,0 +1,49 @@
+/**
+ * Error feedback: a sender adds the quantisation error of one update to the model that it publishes next.
+ *
+ * Members train on from the aggregate of the quantised positions. Without feedback, a change of less than half a scale
+ * is therefore lost in every round. With it, the sum of a member's positions differs from the sum of its trained models
+ * only by the latest error. Receivers need not know any of this.
+ *
+ * The error is not saved. A restart loses at most half a scale in each coordinate, and so does a late update.
+ */
+import type { Step } from '../../mesh/mesh.ts'
+import type { RunOptions } from '../protocol.ts'
+import type { Feedback } from './encode-pass.ts'
+import type { RoundStore } from './round-store.ts'
+import { quantisedLength } from './update-passes.ts'
+
+/** In a run of at most this many rounds, the last quantisation error is a notable part of all training. */
+export const fewRounds = 3
+
+/** Only compression turns larger scales into fewer bytes. An update with fewer values is gossiped uncompressed. */
+const minCompressedLength = 2 ** 17
+
+/** Returns how to encode the update of `step`, whose training began at the model `start`. Call it once for each update. */
+export type ErrorFeedback = (step: Step, start: Float32Array) => Feedback | undefined
+
+export function errorFeedback(
+  store: Pick<RoundStore, 'format' | 'reserve'>,
+  { edition = 1, dimension, steps }: Pick<RunOptions, 'edition' | 'dimension' | 'steps'>,
+): ErrorFeedback {
+  const { bits } = store.format
+  const length = quantisedLength(dimension, store.format)
+  // An update holds twice the last error, less the one before. With 1 bit, errors would thus grow without bound.
+  if (edition < 2 || length === 0 || bits === 1) return () => undefined
+
+  const savesBytes = bits === 4 && length >= minCompressedLength && steps > fewRounds
+  const error = store.reserve()
+  let lastStep = 0
+  let hasError = false
+  return (step, start) => {
+    const isConsecutive = step === lastStep + 1
+    const isCarried = hasError
+    lastStep = step
+    hasError = isConsecutive
+    // After a restart or skipped rounds, an update spans many rounds and has a large error. The rule, or
+    // coarse-positions.ts, keeps that error out of the model. Carrying it would bring its opposite in.
+    if (!isConsecutive) return undefined
+    // No round corrects the last one, so it gets the smallest scales.
+    return { error, isCarried, start: savesBytes && step < steps ? start : undefined }
+  }
+}
