@@ -10,6 +10,7 @@ import { safetensorsParts } from '../model/files/safetensors.ts'
 import { onnxName } from '../model/files/trained-model.ts'
 import { readGraph } from '../model/graph/read.ts'
 import { graphParts } from '../model/graph/write.ts'
+import { allFinite } from '../util/typed-array.ts'
 import { byName, digestOfFile, namesOfStatistics } from './weights.ts'
 
 export const agreedNames = ['agreed.safetensors', 'agreed.onnx'] as const
@@ -21,6 +22,13 @@ export const statisticsProtocol = {
   answer: z.object({ statistics: z.string() }),
   maxBytes: 4_000_000,
 } as const
+
+/** Returns another member's statistics; undefined unless they have the expected size and are finite. */
+export function decodeStatistics(bytes: Uint8Array, byteLength: number): Float32Array | undefined {
+  if (bytes.length !== byteLength) return undefined
+  const values = new Float32Array(new Uint8Array(bytes).buffer)
+  return allFinite(values) ? values : undefined
+}
 
 /** In standard deviations. Sampling alone gives about sqrt(1.5 / n) for n records, so half of this for 100. */
 const maxTypicalShift = 0.25

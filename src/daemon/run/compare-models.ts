@@ -7,14 +7,18 @@ import type { Host } from '../../peer/host/host.ts'
 import { callTimeoutMs } from '../../peer/limits.ts'
 import { call } from '../../peer/membership/json-call.ts'
 import { fileFetcher } from '../../peer/services/member-files.ts'
-import { agreedNames, statisticsProtocol, writeAgreedModel } from '../../record/agreed-model.ts'
+import {
+  agreedNames,
+  decodeStatistics,
+  statisticsProtocol,
+  writeAgreedModel,
+} from '../../record/agreed-model.ts'
 import type { StatementExchange } from '../../record/exchange.ts'
 import { findNearModels, needsComparison } from '../../record/near-models.ts'
 import { isFirstForm, type Statement, statisticsOf, weightsOf } from '../../record/statement.ts'
 import { openWeightFile } from '../../record/weights.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import { abortable } from '../../util/signal.ts'
-import { allFinite } from '../../util/typed-array.ts'
 import { fileTimeoutMs } from '../recovery/handover.ts'
 import { modelPath } from '../state/state-directory.ts'
 
@@ -70,9 +74,8 @@ export async function signAgreedModel(comparison: Comparison): Promise<void> {
       if (comparison.evaluators?.has(peer)) return []
       const bytes = peer === host.self ? mine : await fetch(peer)
       const digest = toHex(sha256(bytes))
-      if (bytes.length !== mine.length || digest !== statisticsOf(statement)) return []
-      const values = new Float32Array(new Uint8Array(bytes).buffer)
-      return allFinite(values) ? [{ peer, values, digest }] : []
+      const values = decodeStatistics(bytes, mine.length)
+      return values !== undefined && digest === statisticsOf(statement) ? [{ peer, values, digest }] : []
     }),
   )
   const valid = answers.flat().sort((a, b) => (a.peer < b.peer ? -1 : 1))
