@@ -7,7 +7,12 @@ import threading
 
 import numpy
 import pytest
-import torch
+
+try:
+    import torch
+except ModuleNotFoundError:
+    # The script `versions` runs some tests without PyTorch.
+    torch = None
 
 # device/run has these tests, because they need an accelerator.
 collect_ignore = ["device"]
@@ -81,7 +86,8 @@ class Daemon:
 @pytest.fixture
 def daemon(monkeypatch):
     """Starts a mock of medoid, which the next `medoid.join` finds."""
-    torch.manual_seed(0)
+    if torch is not None:
+        torch.manual_seed(0)
     # The path of a socket must be short.
     with tempfile.TemporaryDirectory() as root:
 

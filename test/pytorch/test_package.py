@@ -82,7 +82,9 @@ def test_without_medoid_a_script_takes_its_own_fallback_if_it_has_one(tmp_path, 
 
 
 def test_a_script_without_a_file_takes_its_own_fallback(tmp_path):
-    assert python("-S", "-c", PARTS + WITH_FALLBACK[2], cwd=tmp_path) == "own\n"
+    # Before 3.10, Python does not keep the source of -c. As on stdin, the handler must then name RuntimeError.
+    fallback = WITH_FALLBACK[2] if sys.version_info >= (3, 10) else WITH_FALLBACK[0]
+    assert python("-S", "-c", PARTS + fallback, cwd=tmp_path) == "own\n"
     assert python("-S", "-", cwd=tmp_path, input=PARTS + WITH_FALLBACK[0]) == "own\n"
 
 
