@@ -116,6 +116,7 @@ export class LocalSwarm implements AsyncDisposable {
         ...(member.attack === undefined ? [] : ['--colluders', colluders.join()]),
       ],
       threads,
+      members: members.length,
       gpuVariables: this.#gpuVariablesOf(member.number),
       onLine: (line) => {
         this.#logs.add(member, line)

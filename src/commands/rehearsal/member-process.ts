@@ -33,6 +33,8 @@ export interface StartMemberOptions {
   readonly options: readonly string[]
   /** The number of threads that the daemon and its script may each use. */
   readonly threads: number
+  /** The number of members that share this machine's memory. */
+  readonly members: number
   /** The variables that give the member its share of the GPUs. */
   readonly gpuVariables: NodeJS.ProcessEnv
   /** Called with each line that the daemon writes to stderr: its log as JSON, and a final error as plain text. */
@@ -45,7 +47,7 @@ export interface StartMemberOptions {
  */
 export async function startMember(
   member: RehearsalMember,
-  { options, threads, gpuVariables, onLine }: StartMemberOptions,
+  { options, threads, members, gpuVariables, onLine }: StartMemberOptions,
 ): Promise<MemberProcess> {
   const { data, dataset, ledger, attack, number, name } = member
   const child = spawn(
@@ -76,6 +78,7 @@ export async function startMember(
         MEDOID_MEMBER: `${number}`,
         MEDOID_NAME: name,
         MEDOID_REHEARSAL: '1',
+        MEDOID_REHEARSAL_MEMBERS: `${members}`,
         // Nothing leaves this machine, so the real ledgers are neither read nor charged.
         MEDOID_LEDGERS: `${data}-ledgers`,
       },
@@ -106,7 +109,7 @@ export async function sharedEnvironment(threads: number): Promise<NodeJS.Process
   }
 }
 
-async function freePort(): Promise<number> {
+export async function freePort(): Promise<number> {
   await using server = createServer().listen(0, '127.0.0.1')
   await once(server, 'listening')
   const address = server.address()
@@ -125,7 +128,10 @@ export async function readMemberReport(member: RehearsalMember): Promise<DaemonR
 }
 
 /** Asks every process to end, and kills the processes that still run after `graceMs`. */
-export async function stopMembers(members: readonly MemberProcess[], graceMs: number): Promise<void> {
+export async function stopMembers(
+  members: readonly Pick<MemberProcess, 'child' | 'ended'>[],
+  graceMs: number,
+): Promise<void> {
   for (const { child } of members) if (!child.killed) child.kill('SIGTERM')
   const timer = setTimeout(() => {
     for (const { child } of members) child.kill('SIGKILL')

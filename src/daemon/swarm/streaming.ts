@@ -4,6 +4,7 @@
  */
 import { modelTag } from '../../protocols/tags.ts'
 import { formatBytes } from '../../util/format.ts'
+import { memoryLimit } from '../../util/memory-limit.ts'
 import type { ResolvedSwarm } from './resolve-swarm.ts'
 
 /** The options of `runDaemon` that decide whether received vectors are kept on disk instead of in memory. */
@@ -12,16 +13,30 @@ export interface StreamingChoice {
   readonly attack?: unknown
 }
 
+/** The share of the memory that the members' vectors may take. It is small, because the training needs the rest. */
+const memoryShare = 1 / 16
+/** The same share for all members of a rehearsal together. */
+const rehearsalShare = 1 / 4
+/** Received vectors lie in one WebAssembly memory, which cannot hold more than this. */
+const maxVectorBytes = 2 ** 32
+
 /**
- * By default, a peer keeps received vectors on disk if n vectors together reach this size. The limit is low because a
- * peer holds the vectors of several steps at once.
+ * Returns how many bytes of the members' vectors a peer keeps in memory by default.
+ *
+ * @param memory the memory of the machine, or the limit of the container
+ * @param members how many members a rehearsal runs in that memory
  */
-const largeExchangeBytes = 128e6
+export function vectorBudget(
+  memory = memoryLimit(),
+  members = Number(process.env.MEDOID_REHEARSAL_MEMBERS) || 1,
+): number {
+  return Math.min(maxVectorBytes, memory * memoryShare, (memory * rehearsalShare) / members)
+}
 
 const exchangeBytes = ({ plan }: ResolvedSwarm) => plan.n * 4 * plan.dimension
 
 const isWanted = (swarm: ResolvedSwarm, { stream }: StreamingChoice) =>
-  stream ?? exchangeBytes(swarm) >= largeExchangeBytes
+  stream ?? vectorBytes(swarm) > vectorBudget()
 
 /**
  * Returns the reason why this peer cannot keep vectors on disk: the protocol, policy or attack that needs them in
@@ -56,13 +71,18 @@ export function streamedBytes(swarm: ResolvedSwarm): {
   readonly needed: number
   readonly underAttack: number
 } {
+  const needed = vectorBytes(swarm)
+  return { needed, underAttack: needed + swarm.plan.f * attackerBytes(swarm) }
+}
+
+/** Estimates the size of the members' vectors that a peer holds at once. */
+function vectorBytes(swarm: ResolvedSwarm): number {
   const { protocol, plan, window, settings } = swarm
   const { steps } = settings.training
   const inWindow =
     ((window + 2) * protocol.cost(plan, Math.max(1, steps - 1)).bytes) / Math.max(1, plan.n - 1)
-  // Beside the messages of ordinary steps: positions, the closing exchanges, and files that are not freed yet.
-  const needed = inWindow + 3 * exchangeBytes(swarm)
-  return { needed, underAttack: needed + plan.f * attackerBytes(swarm) }
+  // Beside the messages of ordinary steps: positions, the closing exchanges, and vectors that are not freed yet.
+  return inWindow + 3 * exchangeBytes(swarm)
 }
 
 /** Estimates how many more bytes this peer may have to keep on disk if one member attacks. */

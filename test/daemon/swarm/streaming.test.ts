@@ -2,16 +2,32 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ScratchFiles } from '../../../src/daemon/state/scratch-files.ts'
 import { resolveSwarm } from '../../../src/daemon/swarm/resolve-swarm.ts'
-import { isStreaming, streamingWarning } from '../../../src/daemon/swarm/streaming.ts'
+import { isStreaming, streamingWarning, vectorBudget } from '../../../src/daemon/swarm/streaming.ts'
 import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
 import { assertNobodyBlamed, LocalSwarm } from '../local-swarm.ts'
 
-test('large models stream by default, and a peer warns if they cannot', () => {
-  const swarmOf = (model: number, protocol = 'local-steps') =>
-    resolveSwarm({ n: 8, model, agreement: { protocol } })
-  assert.equal(isStreaming(swarmOf(4e6), {}), true)
-  assert.equal(isStreaming(swarmOf(3e6), {}), false)
-  assert.equal(isStreaming(swarmOf(4e6), { stream: false }), false)
+const swarmOf = (model: number, protocol = 'local-steps') =>
+  resolveSwarm({ n: 8, model, agreement: { protocol } })
+
+test("a peer streams if the vectors exceed its share of the container's memory, unless it has chosen", (t) => {
+  const limit = t.mock.method(process, 'constrainedMemory', () => 2e9)
+  const swarm = swarmOf(8e5)
+  assert.equal(isStreaming(swarm, {}), false)
+  assert.equal(isStreaming(swarm, { stream: true }), true)
+  limit.mock.mockImplementation(() => 1.5e9)
+  assert.equal(isStreaming(swarm, {}), true)
+  assert.equal(isStreaming(swarm, { stream: false }), false)
+})
+
+test('the members of a rehearsal share their budget, and no budget exceeds a WebAssembly memory', () => {
+  assert.deepEqual(
+    [1, 4, 16].map((members) => vectorBudget(16e9, members)),
+    [1e9, 1e9, 0.25e9],
+  )
+  assert.equal(vectorBudget(1e12, 1), 2 ** 32)
+})
+
+test('a peer warns if a large model cannot stream', () => {
   assert.equal(streamingWarning(swarmOf(1e8), {}, 3e10), undefined)
   assert.match(`${streamingWarning(swarmOf(1e8), {}, 15e9)}`, /under attack.*Make room/)
   assert.match(`${streamingWarning(swarmOf(1e8, 'monna'), {}, 1e11)}`, /monna.* cannot stream/)
