@@ -56,6 +56,11 @@ export type RunOptions = ProtocolPlan &
     readonly ruleContext?: RuleContext | undefined
     /** Whether local steps work block by block also without `Mesh.scratch`. That is faster for large models. @default false */
     readonly worksInBlocks?: boolean | undefined
+    /**
+     * With `worksInBlocks`, returns the memory of the two models that take turns. Reports and the learner then get reused
+     * vectors, as with `Mesh.scratch`. @default each round has new vectors
+     */
+    readonly allocateModel?: ((byteLength: number) => ArrayBufferLike) | undefined
     /** Under local steps, `onHeld` gets the tensors in which the clamp keeps removing most of this member's change. */
     readonly heldTensors?:
       | { readonly layout: readonly TensorRange[]; onHeld(names: string[]): void }

@@ -132,8 +132,9 @@ export function loadVector(vector: Vector): Float32Array {
  */
 export function blockReader(vector: Vector, length = readLength): (from: number) => Float32Array {
   if (isInMemory(vector)) return (from) => vector.subarray(from, from + length)
-  const buffer = new Float32Array(length)
+  let buffer: Float32Array | undefined
   return (from) => {
+    buffer ??= new Float32Array(length)
     const block = buffer.subarray(0, vector.length - from)
     vector.read(from, block)
     return block

@@ -47,10 +47,9 @@ export function openAggregator(options: AggregatorOptions, cleanup: Cleanup): Op
     combine,
     memory: {
       allocate(byteLength) {
-        if (byteLength === 0 || byteLength % Float32Array.BYTES_PER_ELEMENT !== 0)
-          return heapMemory.allocate(byteLength)
+        if (byteLength === 0) return heapMemory.allocate(byteLength)
         try {
-          const [vector] = aggregator.allocate(1, byteLength / Float32Array.BYTES_PER_ELEMENT)
+          const [vector] = aggregator.allocate(1, Math.ceil(byteLength / Float32Array.BYTES_PER_ELEMENT))
           if (vector === undefined) return heapMemory.allocate(byteLength)
           const payload = new Uint8Array(vector.buffer, vector.byteOffset, byteLength)
           vectors.set(payload, vector)

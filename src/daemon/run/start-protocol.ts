@@ -18,9 +18,6 @@ import type { SwarmSettings } from '../swarm/swarm-schema.ts'
 import type { Recovery } from './open-recovery.ts'
 import type { TrainOptions } from './train-options.ts'
 
-/** From about here on, allocating and copying whole vectors costs more than the rule. */
-const leastBlockwiseDimension = 2 ** 18
-
 export function startProtocol(options: TrainOptions, signal: AbortSignal): AsyncIterable<StepReport> {
   const { mesh, learner, swarm, recovery } = options
   const { protocol, settings, window } = swarm
@@ -51,7 +48,19 @@ export function startProtocol(options: TrainOptions, signal: AbortSignal): Async
 
 /** Returns a function that runs the protocol from a given step. Recovery calls it again after each interruption. */
 function protocolRunner(
-  { learner, swarm, tracker, log, combine, recovery, pace, unreached, isHonest, ruleContext }: TrainOptions,
+  {
+    learner,
+    swarm,
+    tracker,
+    log,
+    combine,
+    recovery,
+    pace,
+    unreached,
+    isHonest,
+    ruleContext,
+    blockwise,
+  }: TrainOptions,
   wait: AgreementWait,
   heldTensors: RunOptions['heldTensors'],
 ): RecoveryOptions['run'] {
@@ -78,7 +87,7 @@ function protocolRunner(
       combine,
       heldTensors,
       ruleContext,
-      worksInBlocks: isHonest && plan.dimension >= leastBlockwiseDimension,
+      ...blockwise,
       onProgress(progress) {
         if (adaptive !== undefined) recovery?.rules.setRoundMs(adaptive.stallMs)
         // A step that waits for working members is not stuck, so recovery must not give it up.

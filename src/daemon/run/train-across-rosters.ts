@@ -15,7 +15,6 @@ import { canReturn } from '../../protocols/recovery-method.ts'
 import { maxAttackersByRole } from '../../protocols/roles.ts'
 import { Cleanup, type Lifetime } from '../../util/cleanup.ts'
 import { type Log, silentLog } from '../../util/log.ts'
-import type { ScratchSpace } from '../../util/stored-data.ts'
 import { daemonError } from '../errors.ts'
 import { wrapForAttack } from '../learner/attacker.ts'
 import {
@@ -41,7 +40,6 @@ import { checkBeforeStart, modelMetadata } from '../start/preflight.ts'
 import type { BestRound } from '../state/best-round.ts'
 import { readRunState, type StoredRunState } from '../state/run-state.ts'
 import { logFailedSave, tolerateFullDisk } from '../state/save-model.ts'
-import { ScratchFiles } from '../state/scratch-files.ts'
 import {
   modelPath,
   type StoredMembership,
@@ -54,8 +52,8 @@ import { type DaemonReport, StepDurations } from '../status/status.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import { howToPause } from '../swarm/pausing.ts'
 import { swarmUnder } from '../swarm/resize-swarm.ts'
-import { isStreaming } from '../swarm/streaming.ts'
 import type { Ending } from './open-ending.ts'
+import { openMemory, type RunMemory } from './open-memory.ts'
 import type { Pace } from './open-pace.ts'
 import { type KeptState, openRecovery } from './open-recovery.ts'
 import { openRuleContext } from './open-rule-context.ts'
@@ -76,12 +74,11 @@ export interface AdmittedPeer extends GatheredSwarm {
 }
 
 /** A member's state that survives roster changes, such as the model that it trains. */
-interface Run extends AdmittedPeer, OpenedAggregator {
+interface Run extends AdmittedPeer, OpenedAggregator, RunMemory {
   readonly kept: KeptState
   readonly record: RecordKeeper
   readonly durations: StepDurations
   readonly fetchFile: FetchFile
-  readonly scratch: ScratchSpace | undefined
   /** The state directory as earlier processes have left it. */
   readonly stored: StoredRunState
   /** Closes the learner that the daemon has opened. */
@@ -119,7 +116,7 @@ export async function trainAcrossRosters(admitted: AdmittedPeer): Promise<Outcom
       ...admitted.swarm.plan,
       onResult: aggregator.influences.extend,
     }),
-    scratch: openScratch(admitted),
+    ...openMemory(peer, admitted.swarm, aggregator.memory),
     kept: {},
     learnerCleanup: new Cleanup(),
     record: new RecordKeeper(admitted, host),
@@ -154,14 +151,6 @@ export async function trainAcrossRosters(admitted: AdmittedPeer): Promise<Outcom
     }
     await cleanup.run()
   }
-}
-
-function openScratch({ peer, swarm }: AdmittedPeer): ScratchSpace | undefined {
-  if (!isStreaming(swarm, peer.options)) return undefined
-  peer.log.info('the vectors of members are kept on disk', { directory: peer.data })
-  const scratch = new ScratchFiles(peer.data, peer.fail)
-  peer.cleanup.add(() => scratch.close())
-  return scratch
 }
 
 async function openTerm(run: Run, cleanup: Cleanup): Promise<Term> {
@@ -422,6 +411,7 @@ async function trainAndSave(
       log,
       transferMs: () => mesh.traffic().transferMs,
       combine,
+      blockwise: run.blockwise,
       role: tracker.role,
       isHonest: attack === undefined,
       save: tolerateFullDisk(write, log),

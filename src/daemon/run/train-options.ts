@@ -11,6 +11,7 @@ import type { TrySave } from '../state/save-model.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
 import type { Ending } from './open-ending.ts'
+import type { RunMemory } from './open-memory.ts'
 import type { Pace } from './open-pace.ts'
 import type { Recovery } from './open-recovery.ts'
 import type { RecordKeeper } from './record-keeper.ts'
@@ -47,6 +48,7 @@ export interface TrainOptions {
   readonly transferMs: () => number
   /** Applies a rule to the members' vectors. */
   readonly combine: Combine
+  readonly blockwise: RunMemory['blockwise']
   /** This peer's role in the roster. */
   readonly role: string
   /** Whether this member is honest. An attacker neither evaluates nor saves its model. */

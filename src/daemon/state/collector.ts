@@ -1,6 +1,6 @@
 /**
- * Starts garbage collections for a peer that streams. V8 schedules them by the JavaScript heap, which is tiny beside
- * the files and buffers that its objects keep alive.
+ * Starts garbage collections for a peer with a large model. V8 schedules them by the JavaScript heap, which is tiny
+ * beside the files and buffers that its objects keep alive.
  */
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
@@ -14,10 +14,14 @@ const fullAfter = { bytes: 2 ** 29, files: 256 }
  */
 const youngAfterBytes = 2 ** 22
 
+/** V8 does not count shared memory. So a collection precedes each allocation of this much, and frees its predecessors. */
+const fullAfterSharedBytes = 2 ** 24
+
 export class Collector {
   readonly #collect: (options?: { readonly type: 'minor' }) => void
   #added = { bytes: 0, files: 0 }
   #moved = 0
+  #shared = 0
 
   constructor() {
     setFlagsFromString('--expose-gc')
@@ -31,6 +35,17 @@ export class Collector {
     this.#collect()
   }
 
+  /** @param onCollect lets other threads drop their references too */
+  allocateShared(byteLength: number, onCollect?: () => void): SharedArrayBuffer {
+    this.#shared += byteLength
+    if (this.#shared >= fullAfterSharedBytes) {
+      this.#shared = 0
+      this.collectAll()
+      onCollect?.()
+    }
+    return new SharedArrayBuffer(byteLength)
+  }
+
   beforeNewFile(): void {
     if (this.#added.bytes >= fullAfter.bytes || this.#added.files >= fullAfter.files) this.collectAll()
     this.#added.files += 1
@@ -40,7 +55,7 @@ export class Collector {
     this.#added.bytes += bytes
   }
 
-  /** Counts bytes on their way between a file and the network. */
+  /** Counts bytes on their way from or to the network. */
   countMoved(bytes: number): void {
     this.#moved += bytes
     if (this.#moved < youngAfterBytes) return

@@ -18,9 +18,6 @@ import { Collector } from './collector.ts'
 import { type FileReference, replaceObjects } from './pass-messages.ts'
 import { PassThread } from './pass-thread.ts'
 
-/** Garbage collection is forced before this much memory is allocated, so that its predecessor is gone. */
-const largeAllocationBytes = 2 ** 24
-
 /** At most this many pieces of 1 MiB wait for the disk. Further ones are written at once, which slows the network down. */
 const maxWaitingPieces = 48
 const pieceBytes = 2 ** 20
@@ -92,11 +89,7 @@ export class ScratchFiles implements ScratchSpace {
   }
 
   allocate(byteLength: number): SharedArrayBuffer {
-    if (byteLength >= largeAllocationBytes) {
-      this.#collector.collectAll()
-      this.#thread?.collectGarbage()
-    }
-    return new SharedArrayBuffer(byteLength)
+    return this.#collector.allocateShared(byteLength, () => this.#thread?.collectGarbage())
   }
 
   async run<Input, Output>(pass: BlockPass<Input, Output>, input: Input): Promise<Output> {

@@ -7,6 +7,7 @@ import { watchWeights } from '../../gar/explain.ts'
 import type { Pipeline } from '../../gar/pipeline.ts'
 import type { Plan } from '../../gar/plan.ts'
 import { cappedShares } from '../../gar/rules/lenient.ts'
+import { distance as distanceBetween } from '../../protocols/vectors.ts'
 import { blockReader, isInMemory, type Vector } from '../../util/stored-data.ts'
 
 type Prepare = Pipeline['prepare']
@@ -105,8 +106,9 @@ export class InfluenceObserver {
     const aggregate = await compute((plan) =>
       watchWeights(plan, vectors.length, (found) => (weights = found)),
     )
-    const [center = [], ...samples] = [aggregate, ...vectors].map((one) => sampleOf(one, aggregate.length))
-    const lengths = relativeDistances(samples, [])
+    const center = sampleOf(aggregate, aggregate.length)
+    const samples = vectors.map((vector) => sampleOf(vector, aggregate.length))
+    const lengths = relativeDistances(samples, new Float32Array(center.length))
     const influences = relativeDistances(samples, center).map((distance, i) => {
       const weight = weights?.[i]
       return { distance, length: lengths[i] ?? 1, ...(weight !== undefined && { weight }) }
@@ -130,17 +132,28 @@ export class InfluenceObserver {
   }
 }
 
-function sampleOf(vector: Vector, length: number): number[] {
+function sampleOf(vector: Vector, length: number): Float32Array {
   const stride = Math.ceil(length / maxSampledCoordinates)
-  const read = blockReader(vector, 1)
-  const at = (k: number) => (isInMemory(vector) ? vector[k] : read(k)[0])
-  return Array.from({ length: Math.ceil(length / stride) }, (_, i) => at(i * stride) ?? 0)
+  const at = coordinateReader(vector)
+  const sample = new Float32Array(Math.ceil(length / stride))
+  for (let i = 0; i < sample.length; i++) sample[i] = at(i * stride)
+  return sample
 }
 
-function relativeDistances(samples: readonly number[][], center: readonly number[]): number[] {
-  const distances = samples.map((sample) =>
-    Math.sqrt(sample.reduce((sum, value, k) => sum + (value - (center[k] ?? 0)) ** 2, 0)),
-  )
+/** Reads positions in memory directly, because `read` creates several views for each coordinate. */
+function coordinateReader(vector: Vector): (k: number) => number {
+  if (isInMemory(vector)) return (k) => vector[k] ?? 0
+  const { bytes, minuend } = vector.origin ?? {}
+  if (bytes instanceof Uint8Array && minuend !== undefined) {
+    const values = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+    return (k) => (minuend[k] ?? 0) - values.getFloat32(4 * k, true)
+  }
+  const read = blockReader(vector, 1)
+  return (k) => read(k)[0] ?? 0
+}
+
+function relativeDistances(samples: readonly Float32Array[], center: Float32Array): number[] {
+  const distances = samples.map((sample) => distanceBetween(sample, center))
   const median = distances.toSorted((a, b) => a - b)[Math.floor(distances.length / 2)] ?? 0
   // The median is 0 if most vectors are equal. Vectors with missing values have no distance.
   return distances.map((distance) =>

@@ -74,9 +74,17 @@ export class DiscardWatch {
   }
 }
 
-const dot = (a: Vector, b: Vector) => a.reduce((sum, x, i) => sum + x * (b[i] as number), 0)
+function dot(a: Vector, b: Vector): number {
+  let sum = 0
+  for (let i = 0; i < a.length; i++) sum += (a[i] as number) * (b[i] as number)
+  return sum
+}
 
-const minus = (a: Vector, b: Vector, times = 1) => a.map((x, i) => x - times * (b[i] as number))
+function minus(a: Vector, b: Vector, times = 1): Vector {
+  const result = a.slice()
+  for (let i = 0; i < a.length; i++) result[i] = (a[i] as number) - times * (b[i] as number)
+  return result
+}
 
 /** Returns the part of `vector` that is orthogonal to `direction`. */
 const without = (direction: Vector, vector: Vector) =>

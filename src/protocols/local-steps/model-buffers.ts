@@ -1,5 +1,5 @@
 /**
- * The memory of a member that streams. Two vectors take turns: one holds the model of the last report, which the daemon
+ * The memory for a large model. Two vectors take turns: one holds the model of the last report, which the daemon
  * saves and returns to. The other holds the rule's result, and then the next model. Before that it holds the trained
  * model, unless the learner lets that be read in place.
  */
@@ -9,14 +9,14 @@ import { isFrozen } from '../../util/typed-array.ts'
 import type { ModelRoom } from './round-store.ts'
 
 export class ModelBuffers implements ModelRoom {
-  readonly #scratch: ScratchSpace
+  readonly #memory: Pick<ScratchSpace, 'allocate'>
   #buffers: Float32Array[]
   #reported: Float32Array
   #lent: Float32Array | undefined
 
   /** @param model the model before the first round. Its memory is reused after the first report, if threads share it */
-  constructor(scratch: ScratchSpace, model: Float32Array) {
-    this.#scratch = scratch
+  constructor(memory: Pick<ScratchSpace, 'allocate'>, model: Float32Array) {
+    this.#memory = memory
     this.#reported = model
     this.#buffers = model.buffer instanceof SharedArrayBuffer ? [model] : []
   }
@@ -33,7 +33,7 @@ export class ModelBuffers implements ModelRoom {
 
   inPlaceOf(replaced?: Float32Array): Float32Array {
     if (replaced !== undefined && this.#isOwn(replaced)) return replaced
-    return new Float32Array(this.#scratch.allocate(this.#reported.byteLength))
+    return new Float32Array(this.#memory.allocate(this.#reported.byteLength))
   }
 
   async lend(model: Float32Array, learner: Learner): Promise<void> {

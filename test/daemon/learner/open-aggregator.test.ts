@@ -48,14 +48,16 @@ test("rules still work when payloads have filled the threads' memory", async () 
   }
 })
 
-test('payloads that are not vectors, and empty ones, get memory from the heap', async () => {
+test('payloads of any length get aligned memory, which is reused', async () => {
   const cleanup = new Cleanup()
   const { memory } = openAggregator({ threads: 1 }, cleanup)
   for (const byteLength of [0, 1, 7, 4096]) {
     const place = memory.allocate(byteLength)
     assert.equal(place.byteLength, byteLength)
     assert.equal(place.byteOffset % 8, 0)
-    memory.release(place)
+    memory.release(place.fill(7))
+    memory.allocate(byteLength).fill(9)
+    assert.ok(place.every((byte) => byte === 9))
   }
   await cleanup.run()
 })

@@ -1,0 +1,51 @@
+/** Decides where a peer keeps the members' vectors, and how their memory is reused. */
+import type { PayloadMemory } from '../../peer/pull/payload.ts'
+import type { RunOptions } from '../../protocols/protocol.ts'
+import type { ScratchSpace } from '../../util/stored-data.ts'
+import type { PeerContext } from '../start/open-peer.ts'
+import { Collector } from '../state/collector.ts'
+import { ScratchFiles } from '../state/scratch-files.ts'
+import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
+import { isStreaming } from '../swarm/streaming.ts'
+
+/** From about here on, allocating and copying whole vectors costs more than the rule. */
+const leastBlockwiseDimension = 2 ** 18
+
+export interface RunMemory {
+  /** Present if this peer streams. */
+  readonly scratch: ScratchSpace | undefined
+  /** The memory for received payloads. */
+  readonly memory: PayloadMemory
+  /** How local steps treat the vectors of a peer that does not stream. */
+  readonly blockwise: Pick<RunOptions, 'worksInBlocks' | 'allocateModel'>
+}
+
+export function openMemory(peer: PeerContext, swarm: ResolvedSwarm, memory: PayloadMemory): RunMemory {
+  if (isStreaming(swarm, peer.options)) return { scratch: openScratch(peer), memory, blockwise: {} }
+  const isLarge = swarm.plan.dimension >= leastBlockwiseDimension
+  if (!isLarge || !swarm.protocol.localSteps || peer.options.attack !== undefined)
+    return { scratch: undefined, memory, blockwise: {} }
+
+  const collector = new Collector()
+  return {
+    scratch: undefined,
+    memory: {
+      allocate(byteLength) {
+        collector.countMoved(byteLength)
+        return memory.allocate(byteLength)
+      },
+      release: (payload) => memory.release(payload),
+    },
+    blockwise: {
+      worksInBlocks: true,
+      allocateModel: (byteLength) => collector.allocateShared(byteLength),
+    },
+  }
+}
+
+function openScratch({ data, log, fail, cleanup }: PeerContext): ScratchSpace {
+  log.info('the vectors of members are kept on disk', { directory: data })
+  const scratch = new ScratchFiles(data, fail)
+  cleanup.add(() => scratch.close())
+  return scratch
+}
