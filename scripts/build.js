@@ -27,7 +27,9 @@ for (const [name, binary] of Object.entries(binaries)) {
   writeFileSync(new URL(name, dist), binary)
 }
 const page = new URL('../src/page/browser/', import.meta.url)
-await build({
+const { metafile } = await build({
+  absWorkingDir: root,
+  metafile: true,
   entryPoints: [fileURLToPath(new URL('page.tsx', page)), fileURLToPath(new URL('page.css', page))],
   outdir: fileURLToPath(new URL('page/browser/', dist)),
   ...{ bundle: true, minify: true, format: 'esm', target: 'es2022', logLevel: 'warning' },
@@ -42,5 +44,5 @@ const { status } = spawnSync(process.execPath, [tsc, '-p', 'tsconfig.build.json'
   stdio: 'inherit',
 })
 if (status !== 0) process.exit(status ?? 1)
-await bundleSources()
+await bundleSources(Object.keys(metafile.inputs))
 writeFileSync(digestFile, digest)

@@ -5,10 +5,11 @@
  * The libraries and the command line share their chunks. So the command line and a user's rule that imports
  * `medoid/protocol` use the same classes. A thread has bundles of its own, which are fewer and hold only what it needs.
  */
-import { globSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, posix, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build, type Plugin } from 'esbuild'
+import { licenseFile, readPackage } from './packaging/licenses.ts'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
 const read = (path: string) => readFileSync(join(root, path), 'utf8')
@@ -26,11 +27,12 @@ const libraries = ['src/index.ts', 'src/lab.ts', 'src/protocol.ts']
 /** These programs load modules of users, which may import the libraries. */
 const hostsOfUserCode = ['src/cli.ts', 'src/commands/research/run-process.ts']
 
-export async function bundleSources(): Promise<void> {
+/** @param pageInputs the files in the dashboard's bundle, whose packages are listed with the others */
+export async function bundleSources(pageInputs: readonly string[]): Promise<void> {
   const started = startedModules().filter((file) => !hostsOfUserCode.includes(file))
   const groups = [[...libraries, ...hostsOfUserCode], ...started.map((file) => [file])]
   const inputs = await Promise.all(groups.map(bundleGroup))
-  writeFileSync(join(root, 'dist/BUNDLED-LICENSES.txt'), licensesOf(inputs.flat()))
+  listPackages([...inputs.flat(), ...pageInputs])
 }
 
 /** Writes the bundles of entry points that share their chunks. Returns the paths of the bundled files. */
@@ -113,16 +115,14 @@ const modulesKeepTheirUrls: Plugin = {
     }),
 }
 
-/** Returns the name, the version and the license of each package in the bundles. */
-function licensesOf(inputs: readonly string[]): string {
-  const folders = inputs.flatMap((file) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file) ?? [])
-  const notices = [...new Set(folders)].sort().map((folder) => licenseOf(join(root, folder)))
-  return `The JavaScript in this folder contains these packages.\n\n${notices.join('\n\n')}\n`
-}
-
-export function licenseOf(folder: string): string {
-  const textOf = (file: string) => readFileSync(join(folder, file), 'utf8')
-  const { name, version, license } = JSON.parse(textOf('package.json')) as Record<string, string>
-  const files = readdirSync(folder).filter((file) => /^(?:licen[cs]e|notice|copying)/i.test(file))
-  return [`== ${name} ${version} (${license}) ==`, ...files.map(textOf)].join('\n\n')
+/** Writes the licences of the bundled packages, and their folders for the SBOM. */
+function listPackages(inputs: readonly string[]): void {
+  const found = inputs.flatMap((file) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file) ?? [])
+  const folders = [...new Set(found)].sort()
+  const licenses = licenseFile(folders.map((folder) => readPackage(join(root, folder))))
+  writeFileSync(
+    join(root, 'dist/BUNDLED-LICENSES.txt'),
+    `The JavaScript in this folder contains these packages.\n\n${licenses}`,
+  )
+  writeFileSync(join(root, 'dist/bundled-packages.json'), JSON.stringify(folders, undefined, 2))
 }

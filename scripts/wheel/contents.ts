@@ -3,42 +3,51 @@
  * That includes a second copy of the Python package, which the daemon lends to scripts in other environments.
  */
 import { hash } from 'node:crypto'
-import { readdirSync, readFileSync } from 'node:fs'
-import { join, relative } from 'node:path'
-import { licenseOf } from '../bundle.ts'
+import { join } from 'node:path'
+import { bundledComponents, nodeComponent, packageComponent } from '../packaging/components.ts'
+import { builtFiles, file, pythonFiles, text, tree, within } from '../packaging/entries.ts'
+import { licenseFile } from '../packaging/licenses.ts'
+import { sbomName, sbomOf } from '../packaging/sbom.ts'
+import { manifest, root } from '../packaging/version.ts'
 import { withoutDeadLinks } from './manual.ts'
 import { download, packagesFor } from './packages.ts'
 import type { Platform } from './platforms.ts'
 import type { Entry } from './zip.ts'
 
-const root = join(import.meta.dirname, '../..')
-const { version, description } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
+const { version, description } = manifest
 const daemon = 'medoid_daemon'
 const info = `medoid-${version}.dist-info`
 
 export const wheelName = ({ tag }: Platform): string => `medoid-${version}-py3-none-${tag}.whl`
 
 const typesAndMaps = /\.(?:[cm]?ts|map)$/
-const pythonFiles = /^(?:medoid\.py|medoid\/(?:\w+\.py|py\.typed)?)$/
 
-/** @param scratch a folder for downloads */
-export function wheelContents(platform: Platform, scratch: string): Entry[] {
+/**
+ * @param scratch a folder for downloads
+ * @param warn if given, notices that cannot be downloaded are a warning and no error
+ */
+export function wheelContents(
+  platform: Platform,
+  scratch: string,
+  warn?: (message: string) => void,
+): Entry[] {
   const node = download(platform.node, scratch)
   const isThisMachine = platform.os === process.platform && platform.cpu === process.arch
   const packages = Array.from(packagesFor(platform), ([path, one]) => ({
     path,
     folder: one.os && !isThisMachine ? download(one, scratch) : join(root, path),
   }))
-  const inPage = ['preact', 'uplot'].map((name) => join(root, 'node_modules', name))
-  const notices = [...packages.map(({ folder }) => folder), ...inPage].map(licenseOf)
+  const runtime = nodeComponent(node)
+  const components = packages.map(({ folder }) => packageComponent(folder, warn))
+  const sbom = text(`sboms/${sbomName}`, [sbomOf([runtime, ...components, ...bundledComponents()])])
   const licenses = [
     file('LICENSE', join(root, 'LICENSE')),
-    file('NODE-LICENSE.txt', join(node, 'LICENSE')),
+    text('NODE-LICENSE.txt', [licenseFile([runtime])]),
     file('BUNDLED-LICENSES.txt', join(root, 'dist/BUNDLED-LICENSES.txt')),
-    text('PACKAGE-LICENSES.txt', notices),
+    text('PACKAGE-LICENSES.txt', [licenseFile(components)]),
   ]
-  const python = tree(join(root, 'python'), (path) => pythonFiles.test(path))
-  const built = tree(join(root, 'dist'), (path) => !/^(?:wheels|compile-cache)\//.test(path))
+  const python = pythonFiles()
+  const built = builtFiles().filter(({ path }) => !typesAndMaps.test(path))
   return withRecord([
     ...python.filter(({ path }) => path.startsWith('medoid/')),
     ...within(daemon, [
@@ -50,15 +59,16 @@ export function wheelContents(platform: Platform, scratch: string): Entry[] {
       ...within('dist', built),
       ...packages.flatMap(({ path, folder }) => within(path, packageFiles(folder, platform))),
     ]),
-    ...within(info, [...within('licenses', licenses), ...metadata(platform, licenses)]),
+    ...within(info, [...within('licenses', licenses), sbom, ...metadata(platform, licenses)]),
   ])
 }
 
-/** The pages, and the recipes and examples to which they link. */
-export function manual(): Entry[] {
+/** The pages, and the recipes and examples to which they link. Examples in TypeScript need the npm package. */
+export function manual(moreExtensions: readonly string[] = []): Entry[] {
   const pages = ['README.md', 'CHANGELOG.md', 'SECURITY.md', 'LICENSE']
-  // An example may have left data or models in its folder. Those in TypeScript need the npm package.
-  const isExample = (path: string) => /(?:\/|\.(?:md|py|sh|toml|yaml))$/.test(path)
+  // An example may have left data or models in its folder.
+  const extensions = ['md', 'py', 'sh', 'toml', 'yaml', ...moreExtensions]
+  const isExample = (path: string) => path.endsWith('/') || extensions.some((one) => path.endsWith(`.${one}`))
   return withoutDeadLinks([
     ...pages.map((path) => file(path, join(root, path))),
     ...['docs', 'deploy'].flatMap((path) => within(path, tree(join(root, path)))),
@@ -68,6 +78,7 @@ export function manual(): Entry[] {
 
 function packageFiles(folder: string, { os, cpu }: Platform): Entry[] {
   const unused = [
+    typesAndMaps,
     /^(?:node_modules|tests?)\//,
     // Builds for browsers.
     /^(?:dist\/(?:iife|umd)\/|build\/vega(?:-core)?\.js$)/,
@@ -94,6 +105,12 @@ const metadata = ({ tag }: Platform, licenses: readonly Entry[]): Entry[] => [
     'Requires-Python: >=3.8',
     'License: Apache-2.0. Node.js and the npm packages have their own licenses.',
     ...licenses.map(({ path }) => `License-File: ${path}`),
+    'Description-Content-Type: text/markdown',
+    '',
+    `${description}.`,
+    '',
+    'This wheel has the command `medoid`, the Python package for training scripts, and Node.js.',
+    `Start with \`medoid demo\`. The manual is in the installed folder \`${daemon}/docs\`.`,
   ]),
   text('WHEEL', [
     'Wheel-Version: 1.0',
@@ -110,25 +127,4 @@ function withRecord(entries: readonly Entry[]): Entry[] {
     return `${path},sha256=${hash('sha256', content, 'base64url')},${content.length}`
   })
   return [...entries, text(`${info}/RECORD`, [...rows, `${info}/RECORD,,`])]
-}
-
-const file = (path: string, source: string): Entry => ({ path, content: readFileSync(source) })
-
-const text = (path: string, lines: readonly string[]): Entry => ({
-  path,
-  content: Buffer.from(`${lines.join('\n')}\n`),
-})
-
-const within = (folder: string, entries: readonly Entry[]): Entry[] =>
-  entries.map((entry) => ({ ...entry, path: `${folder}/${entry.path}` }))
-
-/** Leaves out hidden files, which may be a state directory with its key. */
-function tree(top: string, keeps = (_path: string) => true, folder = top): Entry[] {
-  return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
-    const source = join(folder, entry.name)
-    const path = relative(top, source)
-    if (entry.name.startsWith('.')) return []
-    if (entry.isDirectory()) return keeps(`${path}/`) ? tree(top, keeps, source) : []
-    return keeps(path) && !typesAndMaps.test(path) ? file(path, source) : []
-  })
 }

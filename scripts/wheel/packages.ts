@@ -9,13 +9,15 @@ import type { PinnedPackage, Platform } from './platforms.ts'
 interface LockedPackage extends Omit<PinnedPackage, 'name'> {
   readonly dependencies?: Readonly<Record<string, string>>
   readonly optionalDependencies?: Readonly<Record<string, string>>
+  /** Whether the npm package contains it. */
+  readonly inBundle?: boolean
   /** Only packages with native code have these three. */
   readonly os?: readonly string[]
   readonly cpu?: readonly string[]
   readonly libc?: readonly string[]
 }
 
-const locked: Readonly<Record<string, LockedPackage>> = JSON.parse(
+export const locked: Readonly<Record<string, LockedPackage>> = JSON.parse(
   readFileSync(new URL('../../package-lock.json', import.meta.url), 'utf8'),
 ).packages
 

@@ -6,11 +6,10 @@ import { join } from 'node:path'
 import { Argument, program } from 'commander'
 import { isBuildCurrent } from '../source-digest.js'
 import { wheelContents, wheelName } from './contents.ts'
-import { type Platform, platforms } from './platforms.ts'
-import { zip } from './zip.ts'
+import { platformName, platforms } from './platforms.ts'
+import { compressionLevel, zip } from './zip.ts'
 
-const nameOf = ({ os, cpu }: Platform) => `${os}-${cpu}`
-const names = [...platforms.map(nameOf), 'all']
+const names = [...platforms.map(platformName), 'all']
 
 program
   .name('npm run wheel --')
@@ -20,14 +19,15 @@ program
   .parse()
 const [wanted] = program.processedArgs
 const { out, compression } = program.opts<{ out: string; compression: boolean }>()
-const chosen = platforms.filter((platform) => wanted === 'all' || wanted === nameOf(platform))
+const chosen = platforms.filter((platform) => wanted === 'all' || wanted === platformName(platform))
 if (chosen.length === 0) program.error(`There is no wheel for ${wanted}. Name one of: ${names.join(', ')}.`)
 
 if (!isBuildCurrent()) execFileSync('npm', ['run', 'build'], { stdio: 'inherit' })
 mkdirSync(out, { recursive: true })
 for (const platform of chosen) {
   using scratch = mkdtempDisposableSync(join(tmpdir(), 'medoid-wheel-'))
-  const wheel = await zip(wheelContents(platform, scratch.path), compression ? 6 : 0)
+  const entries = wheelContents(platform, scratch.path, (message) => console.error(`warning: ${message}`))
+  const wheel = await zip(entries, compression ? compressionLevel : 0)
   const path = join(out, wheelName(platform))
   writeFileSync(`${path}.partial`, wheel)
   renameSync(`${path}.partial`, path)

@@ -8,6 +8,9 @@ export interface Entry {
   readonly isExecutable?: boolean
 }
 
+/** zlib's default. */
+export const compressionLevel = 6
+
 const version = 20
 const madeOnUnix = 0x300 | version
 const utf8Names = 0x800
