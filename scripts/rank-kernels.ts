@@ -4,6 +4,7 @@
  * A register holds what one vector has at four coordinates. Minimum and maximum of a comparator are `pmin(a, b)` and
  * `pmax(b, a)`: both are `b < a ? one : the other`, so that of -0 and +0 neither is lost.
  */
+import { blockLength } from '../src/gar/kernels/kernels.ts'
 import { type PrunedNetwork, prunedNetwork } from './rank-networks.ts'
 
 /** Up to this n there is a kernel for each f, and one for each middle of an even n. */
@@ -16,6 +17,7 @@ export function rankKernels(): string {
   const kernels = [`import { allFinite, greater, narrow, widenLower, widenUpper } from './lanes'\n`]
   for (let n = 1; n <= mostPruned; n++) {
     for (const [from, to] of wantedRanks(n)) kernels.push(rankMeanKernel(n, from, to))
+    kernels.push(clampedSumKernel(n))
   }
   for (let n = 1; n <= mostSorted; n++) kernels.push(sortKernel(n))
   return kernels.join('\n')
@@ -62,6 +64,52 @@ export function sort_${n}(rows: usize, at: usize, bytes: usize, out: usize, stri
     ${network.ranks.map((register) => `v128.store(sorted, x${register}); sorted += stride`).join('\n    ')}
   }
   return allFinite(seen)
+}`
+}
+
+/**
+ * Takes the differences `minuend - row` through the whole last pass of a rule: their weighted sum, its clamp, and their
+ * squared distances from the result. `ClampedSum` in binary.ts describes the arguments.
+ */
+function clampedSumKernel(n: number): string {
+  const network = prunedNetwork(n, 0, n)
+  // `work` holds two registers of partial sums for each row, and then the sorted values.
+  const sorted = 32 * n
+  const partial = (i: number, lane: number) => `load<f64>(work, ${32 * i + 8 * lane})`
+  const addSquare = (difference: string, offset: number) => `apart = ${difference}
+    v128.store(work, f64x2.add(v128.load(work, ${offset}), f64x2.mul(apart, apart)), ${offset})`
+  return `
+export function clampedSum_${n}(
+  rows: usize, minuend: usize, weights: usize, f: i32, at: usize, work: usize, sums: usize,
+): void {
+  const zero = i32x4.splat(0)
+  const low = work + ${sorted} + 16 * f, high = work + ${sorted} + 16 * (${n - 1} - f)
+  ${each(2 * n, (i) => `v128.store(work, zero, ${16 * i})`)}
+  for (let k = at, end = at + ${4 * blockLength}; k < end; k += 16) {
+    const origin = v128.load(minuend + k)
+    let lower = zero, upper = zero, weight = zero, apart = zero
+    ${each(
+      n,
+      (i) => `const x${i} = f32x4.sub(origin, v128.load(load<usize>(rows, ${4 * i}) + k))
+    const lower${i} = widenLower(x${i}), upper${i} = widenUpper(x${i})
+    weight = v128.load64_splat(weights, ${8 * i})
+    lower = f64x2.add(lower, f64x2.mul(weight, lower${i}))
+    upper = f64x2.add(upper, f64x2.mul(weight, upper${i}))`,
+    )}
+    ${stepsOf(network)}
+    ${each(n, (rank) => `v128.store(work, x${network.ranks[rank]}, ${sorted + 16 * rank})`)}
+    const raised = f32x4.pmax(v128.load(low), narrow(lower, upper))
+    const result = f32x4.add(f32x4.pmin(raised, v128.load(high)), zero)
+    v128.store(minuend + k, result)
+    lower = widenLower(result)
+    upper = widenUpper(result)
+    ${each(n, (i) => addSquare(`f64x2.sub(lower, lower${i})`, 32 * i))}
+    ${each(n, (i) => addSquare(`f64x2.sub(upper, upper${i})`, 32 * i + 16))}
+  }
+  ${each(n, (i) => {
+    const block = `${partial(i, 0)} + ${partial(i, 1)} + (${partial(i, 2)} + ${partial(i, 3)})`
+    return `store<f64>(sums, load<f64>(sums, ${8 * i}) + (${block}), ${8 * i})`
+  })}
 }`
 }
 

@@ -6,6 +6,7 @@ import { createSharedMemory } from '../../util/webassembly.ts'
 import { type Kernels, stripeLength } from './kernels.ts'
 import { referenceKernels } from './reference.ts'
 import { type Kernel, loadBinary } from './simd/binary.ts'
+import { DifferenceKernels } from './simd/difference-kernels.ts'
 import { simdKernels } from './simd/simd-kernels.ts'
 import { Workspace } from './simd/workspace.ts'
 
@@ -21,16 +22,21 @@ export class BlockMemory {
   readonly simd: Kernel | undefined
   /** Kernels of the rules that read and write rows in place. */
   readonly kernels: Kernels
+  /** Undefined without SIMD. */
+  readonly fused: DifferenceKernels | undefined
 
   constructor() {
-    this.simd = loadBinary(this.#memory)?.kernel
+    const binary = loadBinary(this.#memory)
+    this.simd = binary?.kernel
+    this.fused = binary && new DifferenceKernels(binary, this.#space)
     this.kernels = simdKernels({ memory: this.#memory }) ?? referenceKernels
   }
 
   /** Returns the first `length` coordinates of a row. All passes of a thread share the rows, so a pause loses their content. */
   row(index: number, length: number): Float32Array {
-    // The offset keeps equal coordinates of different rows in different cache sets.
-    const offset = 64 * (index % 64)
+    // The offset keeps equal coordinates of different rows in different cache sets. It is never 0: large arrays begin
+    // 16 bytes into a page, and copying to them from the start of a page is several times slower on AMD processors.
+    const offset = 64 * (1 + (index % 63))
     this.#addresses[index] ??= this.#space.keep(4 * rowLength + offset) + offset
     // The kernels recognise a row by the memory's current buffer.
     return new Float32Array(this.#memory.buffer, this.#addresses[index], length)

@@ -1,10 +1,17 @@
 /** The passes of a rule over vectors in files. They give the same bits as those over vectors in memory. */
 import type { BlockPass } from '../../util/block-pass.ts'
-import { isInMemory, readInto, type Vector, type VectorOrigin } from '../../util/stored-data.ts'
+import {
+  type BytesOrFile,
+  isInMemory,
+  readInto,
+  type Vector,
+  type VectorOrigin,
+} from '../../util/stored-data.ts'
 import { bytesOf, copyInto } from '../../util/typed-array.ts'
 import { blockMemory, rowLength } from '../kernels/block-memory.ts'
 import { type Kernels, type Rows, stripeLength } from '../kernels/kernels.ts'
 import { referenceKernels } from '../kernels/reference.ts'
+import type { DifferenceKernel, DifferenceKernels, Differences } from '../kernels/simd/difference-kernels.ts'
 import { type CombinationPass, distanceCount, mirrorDistances, type ReductionPass } from '../plan.ts'
 import { toFirstRow } from '../spread.ts'
 
@@ -30,7 +37,13 @@ export const reduceStored: BlockPass<
   name: 'reduce',
   *run({ pass, ...inputs }) {
     const total = new Float64Array(distanceCount(pass))
-    for (let from = 0; from < inputs.d; from += rowLength) {
+    const fused = pass.reduction.kind === 'inner-products' ? fusedKernels(inputs, pass)?.gram : undefined
+    let from = 0
+    for (; fused !== undefined && from + rowLength <= inputs.d; from += rowLength) {
+      if (!fused(readDifferences(inputs, from), total)) return undefined
+      yield
+    }
+    for (; from < inputs.d; from += rowLength) {
       if (!addDistances(inputs, pass, readRows(inputs, pass, from), total)) return undefined
       yield
     }
@@ -51,7 +64,14 @@ export const combineStoredInto: BlockPass<
     const n = inputs.origins.length
     const reduction = toFirstRow(1 + n)
     const total = new Float64Array(1 + n)
-    for (let from = 0; from < inputs.d; from += rowLength) {
+    const fused = fusedSum(inputs, pass)
+    let from = 0
+    for (; fused !== undefined && from + rowLength <= inputs.d; from += rowLength) {
+      const differences = readDifferences(inputs, from)
+      if (!fused(differences, total.subarray(1))) return undefined
+      yield copyInto(bytesOf(differences.minuend), bytesOf(into.subarray(from)))
+    }
+    for (; from < inputs.d; from += rowLength) {
       const rows = readRows(inputs, pass, from)
       const result = blockMemory().row(0, Math.min(rowLength, inputs.d - from))
       if (!kernelsOf(inputs).combine(pass.combination, rows, 0, result.length, result)) return undefined
@@ -90,6 +110,30 @@ export const subtractFrom: BlockPass<
   },
 }
 
+/** Returns the fused kernels if the rows of the pass are plain differences from one model, as under local steps. */
+function fusedKernels(
+  { origins, kernels }: StoredInputs,
+  { mixes, withStart }: ReductionPass | CombinationPass,
+): DifferenceKernels | undefined {
+  const areDifferences = origins.every(({ minuend }) => minuend && minuend === origins[0]?.minuend)
+  const arePlain = mixes.length === 0 && !withStart
+  return areDifferences && arePlain && kernels !== 'reference' ? blockMemory().fused : undefined
+}
+
+function fusedSum(inputs: StoredInputs, pass: CombinationPass): DifferenceKernel | undefined {
+  const clamp = pass.combination
+  if (clamp.kind !== 'clamped' || clamp.combination.kind !== 'weighted') return undefined
+  return fusedKernels(inputs, pass)?.clampedSum(clamp.combination.weights, clamp.f)
+}
+
+/** Reads one whole block of the common minuend into row 0, and of each subtrahend into the rows from 1 on. */
+function readDifferences({ origins }: StoredInputs, from: number): Differences {
+  return {
+    minuend: readMinuend(origins[0]?.minuend as Float32Array, from, rowLength),
+    rows: origins.map(({ bytes }, i) => readRow(bytes, 1 + i, from, rowLength)),
+  }
+}
+
 function kernelsOf({ kernels }: StoredInputs): Kernels {
   return kernels === 'reference' ? referenceKernels : blockMemory().kernels
 }
@@ -126,15 +170,25 @@ function readOrigins(origins: readonly VectorOrigin[], from: number, length: num
   const first = memory.row(0, length)
   let loaded: Float32Array | undefined
   return origins.map(({ bytes, minuend }, i) => {
-    const row = memory.row(1 + i, length)
-    readInto(bytes, 4 * from, bytesOf(row))
+    const row = readRow(bytes, 1 + i, from, length)
     if (minuend === undefined) return row
-    if (minuend !== loaded) {
-      const block = minuend.subarray(from, from + length)
-      copyInto(bytesOf(block), bytesOf(first.fill(0, block.length)))
-      loaded = minuend
-    }
+    if (minuend !== loaded) readMinuend(minuend, from, length)
+    loaded = minuend
     memory.subtract(first, row, row)
     return row
   })
+}
+
+function readRow(bytes: BytesOrFile, index: number, from: number, length: number): Float32Array {
+  const row = blockMemory().row(index, length)
+  readInto(bytes, 4 * from, bytesOf(row))
+  return row
+}
+
+/** Fills row 0. Zeros follow the end of `minuend`. */
+function readMinuend(minuend: Float32Array, from: number, length: number): Float32Array {
+  const block = minuend.subarray(from, from + length)
+  const row = blockMemory().row(0, length).fill(0, block.length)
+  copyInto(bytesOf(block), bytesOf(row))
+  return row
 }

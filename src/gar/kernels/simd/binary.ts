@@ -35,6 +35,16 @@ export interface Kernel {
   addSquaredDistances(wide: number, count: number, bytes: number, stride: number, sums: number): void
   addInnerProducts(wide: number, count: number, bytes: number, stride: number, sums: number): void
   addSquaredDistancesTo(rows: number, count: number, point: number, length: number, sums: number): number
+  /** assembly/gram.ts describes these two. */
+  gramWorkBytes(count: number): number
+  addGramOfDifferences(
+    rows: number,
+    count: number,
+    minuend: number,
+    at: number,
+    work: number,
+    sums: number,
+  ): void
   sortBy(
     network: number,
     comparators: number,
@@ -80,6 +90,19 @@ export interface Kernel {
 
 type RankMean = (rows: number, bytes: number, share: number, out: number) => number
 type Sort = (rows: number, at: number, bytes: number, out: number, stride: number) => number
+/**
+ * In the block at the offset `at`, overwrites `minuend` with the clamped weighted sum of the differences `minuend - row`.
+ * Adds their squared distances from that result to `sums`. `work` is memory for three registers for each row.
+ */
+type ClampedSum = (
+  rows: number,
+  minuend: number,
+  weights: number,
+  f: number,
+  at: number,
+  work: number,
+  sums: number,
+) => void
 
 export interface Binary {
   readonly kernel: Kernel
@@ -90,6 +113,8 @@ export interface Binary {
   rankMean(n: number, from: number, to: number): RankMean | undefined
   /** Returns the function that sorts n values in registers. Undefined if the binary has no function for this n. */
   sort(n: number): Sort | undefined
+  /** Undefined if the binary has no such kernel for n rows. */
+  clampedSum(n: number): ClampedSum | undefined
 }
 
 /** Instantiates the binary with `memory`. Undefined if it was not built, or if this engine has no WebAssembly SIMD. */
@@ -98,11 +123,12 @@ export function loadBinary(memory: WasmMemory): Binary | undefined {
   if (module === undefined) return undefined
   const exports = instantiateModule(module, memory) as Kernel & { readonly [name: string]: unknown }
   // Sources can be run with the binary of an earlier build.
-  if (exports.addInnerProducts === undefined) return undefined
+  if (exports.addGramOfDifferences === undefined) return undefined
   return {
     kernel: exports,
     rankMean: (n, from, to) => exports[`rankMean_${n}_${from}_${to}`] as RankMean | undefined,
     sort: (n) => exports[`sort_${n}`] as Sort | undefined,
+    clampedSum: (n) => exports[`clampedSum_${n}`] as ClampedSum | undefined,
   }
 }
 

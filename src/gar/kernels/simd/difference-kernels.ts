@@ -1,0 +1,81 @@
+/**
+ * Fused kernels for the two passes of a round of local steps, whose inputs are the differences `minuend - row`. Each
+ * loads a value once, where the general kernels need a loop for each operation. Both give the same bits as those.
+ *
+ * All arrays must lie in the memory of the binary, and have the same whole number of stripes.
+ */
+import { allFinite } from '../../../util/typed-array.ts'
+import { blockLength, stripeLength } from '../kernels.ts'
+import type { Binary } from './binary.ts'
+import type { Workspace } from './workspace.ts'
+
+export interface Differences {
+  readonly minuend: Float32Array
+  readonly rows: readonly Float32Array[]
+}
+
+/** Adds its sums to `total`. Returns false if a difference is not finite, which makes its own sum not finite. */
+export type DifferenceKernel = (differences: Differences, total: Float64Array) => boolean
+
+const blockBytes = 4 * blockLength
+const stripeBytes = 4 * stripeLength
+
+export class DifferenceKernels {
+  readonly #binary: Binary
+  readonly #space: Workspace
+
+  constructor(binary: Binary, space: Workspace) {
+    this.#binary = binary
+    this.#space = space
+  }
+
+  /** Sums the upper triangle of the Gram matrix. */
+  readonly gram: DifferenceKernel = ({ minuend, rows }, total) => {
+    const { kernel } = this.#binary
+    const table = this.#begin(rows)
+    const work = this.#space.take(kernel.gramWorkBytes(rows.length))
+    return this.#sumBlocks(minuend.byteLength, total, (at, sums) =>
+      kernel.addGramOfDifferences(table, rows.length, minuend.byteOffset, at, work, sums),
+    )
+  }
+
+  /**
+   * Returns a kernel that overwrites `minuend` with the clamped weighted sum, and sums the squared distances from that
+   * result. Undefined if the binary has none for this many rows.
+   */
+  clampedSum(weights: Float64Array, f: number): DifferenceKernel | undefined {
+    const kernel = this.#binary.clampedSum(weights.length)
+    if (kernel === undefined) return undefined
+    return ({ minuend, rows }, total) => {
+      const table = this.#begin(rows)
+      const factors = this.#space.take(weights.byteLength)
+      // Three registers for each row: see `ClampedSum`.
+      const work = this.#space.take(3 * 16 * rows.length)
+      this.#space.setNumbers(factors, weights)
+      return this.#sumBlocks(minuend.byteLength, total, (at, sums) =>
+        kernel(table, minuend.byteOffset, factors, f, at, work, sums),
+      )
+    }
+  }
+
+  /** Frees the working memory of the previous call. Returns the address of a table of the rows. */
+  #begin(rows: Differences['rows']): number {
+    this.#space.reset()
+    const table = this.#space.take(rows.length * Uint32Array.BYTES_PER_ELEMENT)
+    const addresses = rows.map(({ byteOffset }) => byteOffset)
+    this.#space.setAddresses(table, addresses)
+    return table
+  }
+
+  /** Adds blocks to stripes and stripes to `total`, as `blockLength` describes. */
+  #sumBlocks(bytes: number, total: Float64Array, addBlock: (at: number, sums: number) => void): boolean {
+    const address = this.#space.take(total.byteLength)
+    const sums = new Float64Array(this.#space.memory.buffer, address, total.length)
+    for (let stripe = 0; stripe < bytes; stripe += stripeBytes) {
+      sums.fill(0)
+      for (let at = stripe; at < stripe + stripeBytes; at += blockBytes) addBlock(at, address)
+      for (let i = 0; i < total.length; i++) total[i] = total[i]! + sums[i]!
+    }
+    return allFinite(total)
+  }
+}
