@@ -7,7 +7,7 @@ export interface StepReport {
   readonly model: AgreementReport | undefined
   readonly times: StepTimes
   /**
-   * This member's model after the step, if the protocol has it at hand. A member that streams reuses the memory of a
+   * This member's model after the step, if the protocol has it at hand. A daemon with a large model reuses the memory of a
    * report's vectors: this one after the next report, unless it is frozen (`declareFrozen`), and the others at once.
    */
   readonly parameters?: Float32Array

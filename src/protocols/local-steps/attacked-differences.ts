@@ -180,8 +180,8 @@ export class AttackedDifferences implements AttackedVectors {
   async #positionOf(peer: PeerId, { step }: Tag, payload: Uint8Array): Promise<Float32Array | undefined> {
     const positions = this.#positions
     if (positions === undefined) return undefined
-    // The mesh reuses the memory of `payload`, so it is decoded at once.
-    const update = positions.decoder.decode(payload)
+    // The mesh reuses the memory of `payload`, so it is copied at once.
+    const update = positions.decoder.decode(copyBytes(payload))
     if ('value' in update && (await positions.positionAfter(peer, step)) === undefined) {
       positions.take(peer, step, update.value)
       this.#sizes.set(peer, update.value.size)

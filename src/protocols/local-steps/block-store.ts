@@ -36,12 +36,25 @@ export function diskStore(scratch: ScratchSpace, model: Float32Array, format: Up
   })
 }
 
-/** Returns a store with positions in memory, and passes on this thread, with pauses. */
-export function pausingStore(clock: Clock, dimension: number, format: UpdateFormat): RoundStore {
+/**
+ * Returns a store with positions in memory, and passes on this thread, with pauses.
+ *
+ * @param model the model before the first round
+ * @param allocate see `RunOptions.allocateModel`
+ */
+export function pausingStore(
+  clock: Clock,
+  model: Float32Array,
+  format: UpdateFormat,
+  allocate?: ScratchSpace['allocate'],
+): RoundStore {
+  const dimension = model.length
+  // `model` may also be the first position, which nothing may overwrite.
+  if (allocate !== undefined) declareFrozen(model)
   return blockStore({
     format,
     run: (pass, input) => clock.hold(withPauses(pass.run(input))),
-    models: memoryStore(dimension, format).models,
+    models: allocate ? new ModelBuffers({ allocate }, model) : memoryStore(dimension, format).models,
     payload: new Uint8Array(updateBytes(dimension, format)),
     reserve: () => new Uint8Array(4 * dimension),
     keep: async (bytes) => bytes,

@@ -46,8 +46,9 @@ import {
   loadModel,
   takeLocalSteps,
 } from './round.ts'
-import { memoryStore } from './round-store.ts'
+import { memoryStore, type RoundStore } from './round-store.ts'
 import { RuleMemory } from './rule-memory.ts'
+import type { UpdateFormat } from './update-passes.ts'
 import { updateFormatOf } from './updates.ts'
 
 export async function* localSteps(
@@ -61,11 +62,7 @@ export async function* localSteps(
   const timer = new StepTimer(mesh.clock)
   let w = options.streamed?.model ?? (await timer.compute(() => learner.parameters()))
   const format = updateFormatOf(bits, options)
-  const store = mesh.scratch
-    ? diskStore(mesh.scratch, w, format)
-    : options.worksInBlocks
-      ? pausingStore(mesh.clock, w.length, format)
-      : memoryStore(w.length, format)
+  const store = openStore(mesh, w, format, options)
   const first = await store.adopt(options.streamed?.firstModel ?? options.firstModel ?? w)
   const positions = new PublishedPositions(mesh, first, store, options.evaluators)
   const memory = {
@@ -117,4 +114,10 @@ export async function* localSteps(
   } finally {
     end.abort(new DOMException('the protocol has ended', 'AbortError'))
   }
+}
+
+function openStore(mesh: Mesh, model: Float32Array, format: UpdateFormat, options: RunOptions): RoundStore {
+  if (mesh.scratch !== undefined) return diskStore(mesh.scratch, model, format)
+  if (options.worksInBlocks) return pausingStore(mesh.clock, model, format, options.allocateModel)
+  return memoryStore(model.length, format)
 }

@@ -19,6 +19,7 @@ import { fetchPosition, positionTags } from './fetch-position.ts'
 import type { RoundStore } from './round-store.ts'
 import { updateFaultPass } from './update-passes.ts'
 import { type Position, type Update, updateDecoder, withSize } from './updates.ts'
+import { WaitingUpdates } from './waiting-updates.ts'
 
 interface DatedPosition extends Position {
   /** The step of the last update; 0 before the first. */
@@ -71,7 +72,7 @@ export class PublishedPositions {
   readonly #store: RoundStore
   readonly #first: DatedPosition
   readonly #positions: Map<PeerId, DatedPosition>
-  readonly #updates: ReadonlyMap<PeerId, Map<Step, Update>>
+  readonly #updates: ReadonlyMap<PeerId, WaitingUpdates>
   /**
    * The latest request for each peer's whole position. This member makes such a request when it has missed some of the
    * peer's updates.
@@ -94,7 +95,7 @@ export class PublishedPositions {
     this.#store = store
     this.#first = { ...first, step: 0, size: 0 }
     this.#positions = new Map(mesh.members.map(({ peer }) => [peer, this.#first]))
-    this.#updates = new Map(mesh.members.map(({ peer }) => [peer, new Map()]))
+    this.#updates = new Map(mesh.members.map(({ peer }) => [peer, new WaitingUpdates()]))
   }
 
   /** Returns this member's update towards `model`, which is valid until the next call; undefined if it is not finite. */
@@ -130,14 +131,14 @@ export class PublishedPositions {
 
   take(peer: PeerId, step: Step, update: Update): void {
     if (step > this.#positionOf(peer).step && step !== this.#refused.get(peer))
-      this.#updates.get(peer)?.set(step, update)
+      this.#updates.get(peer)?.add(step, update)
     this.#wake()
   }
 
   /** Returns the latest step that `count` trainers have reached. An evaluator must not make them skip a round. */
   stepReachedBy(count: number): Step {
     const newest = this.trainers.map((peer) =>
-      Math.max(this.#positionOf(peer).step, ...(this.#updates.get(peer)?.keys() ?? [])),
+      Math.max(this.#positionOf(peer).step, ...(this.#updates.get(peer)?.byStep.keys() ?? [])),
     )
     return newest.sort((a, b) => b - a)[count - 1] ?? 0
   }
@@ -267,14 +268,14 @@ export class PublishedPositions {
 
   /** Yields the updates of `peer` up to the step `last` in order. The caller must apply each before it takes the next. */
   *#dueUpdates(peer: PeerId, last: Step): Generator<DueUpdate, void> {
-    const updates = this.#updates.get(peer) ?? new Map<Step, Update>()
-    const due = [...updates].filter(([step]) => step <= last).sort(([a], [b]) => a - b)
+    const updates = this.#updates.get(peer) ?? new WaitingUpdates()
+    const due = [...updates.byStep].filter(([step]) => step <= last).sort(([a], [b]) => a - b)
     for (const [step, update] of due) {
       const base = [this.#positionOf(peer), this.#first].find(({ digest }) => digest === update.before)
       if (base !== undefined) yield { peer, step, base, update }
     }
     const oldest = Math.max(this.#positionOf(peer).step + 1, last - updateWindow)
-    for (const step of updates.keys()) if (step < oldest) updates.delete(step)
+    for (const step of updates.byStep.keys()) if (step < oldest) updates.delete(step)
   }
 
   /**
@@ -286,7 +287,7 @@ export class PublishedPositions {
    * @param canContinue whether the step can finish without the download. If it cannot, one download per step is allowed
    */
   #needsPosition(peer: PeerId, step: Step, canContinue: boolean): boolean {
-    const isDue = [...(this.#updates.get(peer)?.keys() ?? [])].some((published) => published <= step)
+    const isDue = [...(this.#updates.get(peer)?.byStep.keys() ?? [])].some((published) => published <= step)
     if (!isDue) return false
     const askedAt = this.#requests.get(peer)?.step ?? Number.NEGATIVE_INFINITY
     if (!canContinue) return step > askedAt
@@ -317,19 +318,19 @@ export class PublishedPositions {
   async #takePosition(peer: PeerId, position: Position, signal: AbortSignal): Promise<void> {
     let askedStep = 0
     for (;;) {
-      const steps = Array.from(this.#updates.get(peer) ?? [], ([step, { before, after }]) =>
+      const steps = Array.from(this.#updates.get(peer)?.byStep ?? [], ([step, { before, after }]) =>
         after === position.digest ? step : before === position.digest ? step - 1 : 0,
       )
       const step = Math.max(0, ...steps)
       if (step > this.#positionOf(peer).step) {
-        const updates = this.#updates.get(peer)
+        const updates = this.#updates.get(peer)?.byStep
         const { size = 0 } = updates?.get(step) ?? updates?.get(step + 1) ?? {}
         this.#move(peer, { ...position, step, size })
         this.#wake()
         return
       }
       // The mesh may have refused the update with this digest as too far ahead, just before this member caught up.
-      const known = [...(this.#updates.get(peer)?.keys() ?? [])]
+      const known = [...(this.#updates.get(peer)?.byStep.keys() ?? [])]
       const previous = Math.max(0, ...known) - 1
       if (previous > askedStep && !known.includes(previous)) {
         askedStep = previous

@@ -24,7 +24,7 @@ import {
   type StoredBytes,
   type Vector,
 } from '../../util/stored-data.ts'
-import { bytesOf, copyBytes, declareFrozen } from '../../util/typed-array.ts'
+import { bytesOf, declareFrozen } from '../../util/typed-array.ts'
 import { claimsSizes, type ProtocolPlan } from '../protocol.ts'
 import { encodeUpdatePass, type Feedback } from './encode-pass.ts'
 import { quantisedBytes } from './quantisation.ts'
@@ -43,6 +43,7 @@ export interface Update {
   readonly before: string
   readonly after: string
   readonly size: number
+  /** The decoder does not copy it. `WaitingUpdates` does. */
   readonly payload: BytesOrFile
 }
 
@@ -100,15 +101,11 @@ const viewOf = (bytes: Uint8Array) => new DataView(bytes.buffer, bytes.byteOffse
  */
 export function updateDecoder(dimension: number, format: UpdateFormat): Decoder<Update> {
   const known = new WeakMap<BytesOrFile, Decoded<Update>>()
-  const check = (received: BytesOrFile): Decoded<Update> => {
-    if (received.byteLength !== updateBytes(dimension, format)) return { fault: 'CODEC_WRONG_LENGTH' }
-    const isInMemory = received instanceof Uint8Array
-    const fault = isInMemory
-      ? finishPass(updateFaultPass, { payload: received, dimension, format })
-      : undefined
+  const check = (payload: BytesOrFile): Decoded<Update> => {
+    if (payload.byteLength !== updateBytes(dimension, format)) return { fault: 'CODEC_WRONG_LENGTH' }
+    const isInMemory = payload instanceof Uint8Array
+    const fault = isInMemory ? finishPass(updateFaultPass, { payload, dimension, format }) : undefined
     if (fault !== undefined) return { fault }
-    // The mesh reuses the memory of payloads.
-    const payload = isInMemory ? copyBytes(received) : received
     const digestAt = (offset: number) => toHex(readBytes(payload, offset, offset + sha256Bytes))
     return {
       value: { before: digestAt(0), after: digestAt(sha256Bytes), size: sizeIn(payload, format), payload },

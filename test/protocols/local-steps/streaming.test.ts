@@ -6,6 +6,8 @@ import { combineBuffersApart } from '../../../src/agreement/combine-buffers.ts'
 import { combineOnThisThread } from '../../../src/agreement/rule.ts'
 import type { StepReport } from '../../../src/agreement/step-report.ts'
 import { ScratchFiles } from '../../../src/daemon/state/scratch-files.ts'
+import { rowLength } from '../../../src/gar/kernels/block-memory.ts'
+import { ownRule } from '../../../src/gar/own-rule.ts'
 import type { Mesh } from '../../../src/mesh/mesh.ts'
 import { wrapMesh } from '../../../src/mesh/wrap-mesh.ts'
 import { type Learner, wrapLearner } from '../../../src/model/learner.ts'
@@ -17,6 +19,7 @@ import { PublishedPositions } from '../../../src/protocols/local-steps/positions
 import { constant } from '../../../src/sim/links.ts'
 import { memberName } from '../../../src/sim/world.ts'
 import { finishPass } from '../../../src/util/block-pass.ts'
+import { sha256, toHex } from '../../../src/util/digest.ts'
 import { loadBytes, loadVector, type ScratchSpace, storeBytes } from '../../../src/util/stored-data.ts'
 import { bytesOf, declareFrozen } from '../../../src/util/typed-array.ts'
 import { swarm } from '../../sim/small-swarm.ts'
@@ -56,7 +59,8 @@ function borrowing(learner: Learner): Learner {
   })
 }
 
-const dimension = 300
+/** The fused kernels take the whole block, and the general ones the rest. */
+const dimension = rowLength + 300
 const base: ProtocolSwarm = {
   protocol: 'local-steps:local=1',
   n: 4,
@@ -64,7 +68,7 @@ const base: ProtocolSwarm = {
   steps: 4,
   dimension,
   rate: 0.3,
-  rule: 'arc>fill>caf>clamp',
+  rule: 'lenient>clamp',
   latency: constant(5),
 }
 const combine = combineBuffersApart(combineOnThisThread, { dimension, buffers: 7 })
@@ -74,6 +78,19 @@ const otherValues: Record<string, number> = { local: 2, bits: 1, halvings: 2, ev
 
 const cases: Record<string, () => Partial<ProtocolSwarm>> = {
   'the default rule': () => ({}),
+  'error feedback': () => ({ options: { edition: 2 } }),
+  'pre-aggregators': () => ({ rule: 'arc>fill>caf>clamp' }),
+  "a user's rule": () => {
+    const rule = ownRule({ name: 'first', clamp: true, aggregate: ([first]) => first ?? assert.fail() })
+    return { options: { rule } }
+  },
+  'an absent member, and the watch for held tensors': () => ({
+    n: 5,
+    attackers: new Map([[1, silent]]),
+    options: {
+      heldTensors: { layout: [{ name: 'all', start: 0, end: dimension }], onHeld: () => assert.fail() },
+    },
+  }),
   'a rule that starts from the own model': () => ({ rule: 'centeredclipping' }),
   'a rule without a plan': () => ({ rule: 'midpoint' }),
   buffers: () => ({ options: { buffers: 7, combine } }),
@@ -119,19 +136,25 @@ const cases: Record<string, () => Partial<ProtocolSwarm>> = {
   }),
 }
 
-for (const [name, settings] of Object.entries(cases))
+const digestOf = (model: Float32Array) => toHex(sha256(bytesOf(model)))
+const reusing = { worksInBlocks: true, allocateModel: (bytes: number) => new SharedArrayBuffer(bytes) }
+
+for (const [seed, [name, settings]] of Object.entries(cases).entries())
   test(`streaming changes no bit of any round: ${name}`, async () => {
     const run = async (more: Partial<ProtocolSwarm>) => {
       const rounds: string[] = []
       const isEnough = ({ step, parameters, gradient }: StepReport) => {
-        rounds.push(`${step} ${gradient?.spreadBefore.toPrecision(5)} ${parameters}`)
+        rounds.push(
+          `${step} ${gradient?.spreadBefore.toPrecision(5)} ${digestOf(parameters ?? assert.fail())}`,
+        )
         return false
       }
-      const { models } = await runProtocol({ ...base, ...settings(), ...more, isEnough })
-      return { models, rounds: rounds.sort() }
+      const { models } = await runProtocol({ ...base, seed, ...settings(), ...more, isEnough })
+      return { models: Array.from(models.values(), digestOf), rounds: rounds.sort() }
     }
     const inMemory = await run({})
     assert.deepEqual(await run({ honestOptions: { worksInBlocks: true } }), inMemory)
+    assert.deepEqual(await run({ honestOptions: reusing, honestLearner: borrowing }), inMemory)
     assert.deepEqual(await run({ honestMesh: streaming }), inMemory)
     assert.deepEqual(await run({ honestMesh: streaming, honestLearner: borrowing }), inMemory)
   })
