@@ -55,6 +55,8 @@ export function onStopRequest(stop: (isUrgent: boolean, reason?: Error) => void)
     disconnect: request,
   }
   for (const [event, listener] of Object.entries(listeners)) process.on(event, listener)
+  // The parent may have ended while this process was loading. Without a channel, `connected` is undefined.
+  if (process.connected === false) request()
   return () => {
     clearInterval(timer)
     for (const [event, listener] of Object.entries(listeners)) process.off(event, listener)

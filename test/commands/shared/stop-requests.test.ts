@@ -44,6 +44,19 @@ test('a process that was started with an IPC channel ends with its parent', asyn
   assert.equal((await lines.next()).value, 'stopped\n')
 })
 
+test('a process whose parent has ended while it was still loading ends too', {
+  timeout: 20_000,
+}, async (t) => {
+  const loading = "if (process.connected) await new Promise((resolve) => process.once('disconnect', resolve))"
+  const child = spawn(process.execPath, ['--input-type=module', '-e', loading + program], {
+    stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
+    env: environment,
+  })
+  t.after(() => child.kill('SIGKILL'))
+  child.disconnect()
+  assert.deepEqual(await once(child, 'exit'), [0, null])
+})
+
 test('a process that npm started ends with the shell in which npm ran it', async () => {
   const shell = spawn('sh', ['-c', '"$@" & wait', 'sh', process.execPath, ...words], {
     stdio: ['ignore', 'pipe', 'ignore'],
