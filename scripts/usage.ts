@@ -12,7 +12,7 @@ export interface Option {
 }
 
 export interface Command {
-  /** Empty for `medoid` itself. */
+  /** Such as `init` or `study up`. Empty for `medoid` itself. */
   readonly name: string
   readonly about: string
   /** `init [options] <file>` */
@@ -24,17 +24,16 @@ const run = promisify(execFile)
 
 /** Every command with its options, `medoid` itself first; `help` is left out, commander brings it. */
 export async function readUsage(cli = testedCli): Promise<readonly Command[]> {
-  const program = await helpOf(cli, '')
-  const names = termsIn(program, 'Commands').map(({ term }) => term.split(' ', 1).join())
-  const commands = await Promise.all(
-    names.filter((name) => name !== 'help').map(async (name) => commandIn(name, await helpOf(cli, name))),
-  )
-  return [commandIn('', program), ...commands]
+  return commandsFrom(cli, [])
 }
 
-async function helpOf(cli: string, command: string): Promise<string> {
-  const { stdout } = await run(process.execPath, [cli, ...(command === '' ? [] : [command]), '--help'])
-  return stdout
+/** Returns the command with these words, and then its subcommands. */
+async function commandsFrom(cli: string, words: readonly string[]): Promise<Command[]> {
+  const { stdout: help } = await run(process.execPath, [cli, ...words, '--help'])
+  const rows = /^Usage: .*\[command\]/.test(help) ? termsIn(help, 'Commands') : []
+  const names = rows.map(({ term }) => term.split(' ', 1).join()).filter((name) => name !== 'help')
+  const inner = await Promise.all(names.map((name) => commandsFrom(cli, [...words, name])))
+  return [commandIn(words.join(' '), help), ...inner.flat()]
 }
 
 function commandIn(name: string, help: string): Command {

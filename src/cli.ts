@@ -9,6 +9,7 @@ import { type CommandContext, checkWaysBack } from './commands/shared/declaratio
 import { type ExitCode, exitCodeOf, exitCodes } from './commands/shared/exit-codes.ts'
 import { onStopRequest } from './commands/shared/stop-requests.ts'
 import { flushOutput, onOutputFailure, Screen } from './commands/shared/terminal.ts'
+import { declareStudy } from './commands/study/declare.ts'
 import { declareSupport } from './commands/support/declare.ts'
 import * as swarm from './commands/swarm/declare.ts'
 import { declareVerify } from './commands/verify/declare.ts'
@@ -32,6 +33,7 @@ const declarations = {
     swarm.declareInstall,
   ],
   'Commands during a run:': [swarm.declareStatus, swarm.declareMembers, swarm.declareOpen, declareSupport],
+  'Commands for many runs:': [declareStudy],
   'Commands for a trained model:': [declareVerify, models.declareEvaluate, models.declarePredict],
   'Commands for research:': [
     research.declareSimulate,

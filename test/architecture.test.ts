@@ -52,6 +52,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'settings',
     'util',
   ],
+  study: ['daemon', 'mesh', 'page', 'peer', 'protocols', 'record', 'settings', 'util'],
   page: ['util'],
   compat: [
     'data',
@@ -84,6 +85,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'record',
     'settings',
     'sim',
+    'study',
     'util',
   ],
 }
@@ -112,6 +114,7 @@ const subfolders: Readonly<Record<string, readonly string[]>> = {
     'verify',
     'doctor',
     'support',
+    'study',
     'swarm',
     'stress',
     'rehearsal',

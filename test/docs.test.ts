@@ -195,7 +195,9 @@ function problemOf(command: string): string | undefined {
 }
 
 function problemOfMedoid(words: readonly string[]): string | undefined {
-  const name = words.find((word) => !word.startsWith('-')) ?? ''
+  const [first = '', second = ''] = words.filter((word) => !word.startsWith('-'))
+  const hasSubcommands = usage.some((one) => one.name.startsWith(`${first} `))
+  const name = hasSubcommands && /^[a-z]/.test(second) ? `${first} ${second}` : first
   // In a heading of CLI.md, and in prose: `medoid [options] [command]`, `medoid --help`.
   const command = usage.find((one) => one.name === (name.startsWith('[') ? '' : name))
   if (command === undefined) return `there is no command ${name}`

@@ -33,6 +33,7 @@ export type ProtocolName =
   | 'roster'
   | 'statement'
   | 'statistics'
+  | 'study'
 
 /** The libp2p protocol id, for example `/medoid/2/pull`. */
 export function protocolId(name: ProtocolName, version = wireVersion): string {
@@ -68,6 +69,7 @@ export const prefixes = {
   name: `medoid/${wireVersion}/name\0`,
   payload: `medoid/chunks/${wireVersion}\n`,
   roster: `medoid/${wireVersion}/roster\0`,
+  study: `medoid/${wireVersion}/study\0`,
   swarm: `medoid/${wireVersion}/swarm\0`,
 } as const
 

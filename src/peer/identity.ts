@@ -92,8 +92,8 @@ export function isPeerId(text: string): text is PeerId {
   }
 }
 
-/** The kinds of documents that a founder signs. */
-export type DocumentKind = 'roster' | 'swarm'
+/** The kinds of signed documents: those of a founder, and the polls of a study's sites. */
+export type DocumentKind = 'roster' | 'swarm' | 'study'
 
 /** Returns the signature of a document. The signature is valid only for documents of the kind `kind`. */
 export async function signDocumentBytes(

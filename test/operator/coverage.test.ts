@@ -9,7 +9,7 @@ test('every command and option is either drawn by the search or listed as harmle
   const [, ...commands] = await readUsage(process.env.MEDOID_CLI)
   const rows = [...Object.entries(drawn).map((row) => row.join(' ')), ...Object.values(harmless).flat()]
   const listed = rows.flatMap((row) => {
-    const [command, ...options] = row.split(/\s+/)
+    const [command, ...options] = row.split(/\s+(?=--)/)
     return options.length === 0 ? [row] : options.map((option) => `${command} ${option}`)
   })
   const offered = commands.flatMap(({ name, options }) =>

@@ -35,10 +35,17 @@ export const harmless: Record<string, readonly string[]> = {
     'break',
   ],
   'makes state directories of its own, and opens none of a member': ['rehearse', 'demo'],
+  'works in the directory of a study, which test/study tries': [
+    'study',
+    'study up',
+    'study add',
+    'study cancel',
+    'study resume',
+  ],
   'chooses where the same numbers are computed': ['up --gpu --kernels', 'doctor --gpu'],
   'speaks to the local network; test/hosts tries it in namespaces': ['up --mdns --upnp', 'doctor --upnp'],
   'changes only the messages to other members': ['up --attack --colluders'],
-  'changes only the settings of a new swarm': ['init --rule --admit', 'up --oldest-member'],
+  'changes only the settings of a new swarm': ['init --rule --admit --study --vary', 'up --oldest-member'],
   'changes only the answer of a command that reads': [
     'check --outside-proof --records --trainer --dataset',
     'doctor --announce --dial-only --certificate --rule --outside-proof --no-ledger',

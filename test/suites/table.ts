@@ -112,6 +112,7 @@ export const table: readonly Row[] = [
     'test/releases/8ddb182/release.test.ts': 15,
     'test/releases/f7370257/release.test.ts': 15,
     'test/sim/seeded.test.ts': 4,
+    'test/study/supervisors.test.ts': 15,
     'test/util/{memory-limit,shell-command}.test.ts': 4,
   }),
   row('rest', 'recovery', sealed, { 'test/recovery/*.test.ts': 25 }),
@@ -134,7 +135,7 @@ export const table: readonly Row[] = [
   row('quick', 'fast', shared, {
     'test/{architecture,bench-average,index,protocol-pages}.test.ts': 1,
     'test/{agreement,attack,chaos,commands,daemon,data,exports,gar,gossip,lab,mesh}/**/*.test.ts': 1,
-    'test/{model,package,page,peer,privacy,protocols,record,releases,sim,util}/**/*.test.ts': 1,
+    'test/{model,package,page,peer,privacy,protocols,record,releases,sim,study,util}/**/*.test.ts': 1,
   }),
 
   row('rest', 'pytorch', pytest, {

@@ -30,5 +30,7 @@ export const stateRoot = '.medoid'
 
 export const founderDirectory = join(stateRoot, 'founder')
 
+export const studyDirectory = join(stateRoot, 'study')
+
 /** The prefix of a joiner's state directory. A number is appended, as in `peer-1` and `peer-2`. */
 export const joinerDirectory = join(stateRoot, 'peer')

@@ -17,7 +17,7 @@ export const exitCodes = {
 
 export type ExitCode = (typeof exitCodes)[keyof typeof exitCodes]
 
-const usagePrefixes = ['SWARM_', 'SCENARIO_', 'GAR_', 'ATTACK_', 'CONFORMANCE_', 'COMMAND_']
+const usagePrefixes = ['SWARM_', 'SCENARIO_', 'GAR_', 'ATTACK_', 'CONFORMANCE_', 'COMMAND_', 'STUDY_']
 const usageCodes = new Set([
   'AGGREGATOR_BAD_THREADS',
   'PEER_BAD_ADDRESS',
@@ -41,6 +41,9 @@ const failures = new Set([
   'COMMAND_RUNS_FAILED',
   'COMMAND_STRESS_FAILED',
   'GAR_OWN_RULE_FAILED',
+  'STUDY_DAMAGED',
+  'STUDY_IN_USE',
+  'STUDY_NO_ROOM',
   'AGREEMENT_DIVERGED',
   'AGREEMENT_TWO_SERVER_TOO_FEW',
   'AGREEMENT_BTARD_BANNED',

@@ -2,7 +2,7 @@
 
 import { Argument, type Command, Option } from 'commander'
 import { logFormats, logLevels } from '../../util/log.ts'
-import { founderDirectory, modelChoices } from '../shared/choices.ts'
+import { founderDirectory, modelChoices, studyDirectory } from '../shared/choices.ts'
 import {
   backendOption,
   type CommandContext,
@@ -17,7 +17,7 @@ import type { DeviceFlags } from '../shared/devices.ts'
 import type { OpenFlags } from '../shared/page.ts'
 import type { CheckFlags } from './check.ts'
 import type { DemoFlags } from './demo.ts'
-import type { InitFlags } from './init.ts'
+import type { InitStudyFlags } from './init-study.ts'
 import type { KeyFlags } from './key.ts'
 import type { MembersFlags } from './members.ts'
 import type { RehearseFlags } from './rehearse.ts'
@@ -67,7 +67,7 @@ export function declareInit(program: Command, { print }: CommandContext): void {
     .argument('<file>', 'the swarm file to create, such as swarm.yaml')
     .option(
       '--data <dir>',
-      `state directory, for the founder's key (default: ${founderDirectory}, or the next free one)`,
+      `state directory, for the founder's key (default: ${founderDirectory}, or the next free one; for a study, ${studyDirectory})`,
     )
     .option(
       '--set <setting=value>',
@@ -76,6 +76,19 @@ export function declareInit(program: Command, { print }: CommandContext): void {
       [],
     )
     .option('--script', 'write a short file, with only the settings that count for a script of --trainer')
+    .addOption(
+      new Option('--study', 'write a study file, for many runs of one script; needs --admit').conflicts([
+        'rule',
+        'facts',
+        'from',
+      ]),
+    )
+    .option(
+      '--vary <setting=values>',
+      "with --study: let runs vary a setting, such as 'seed=[1, 2]' or 'config.lr={min: 0.001, max: 0.1}'; repeatable",
+      collectValues,
+      [],
+    )
     .option(
       '--admit <peers>',
       'admit only these other members, and set n to their number plus 1; ids from medoid key, separated by commas; repeatable',
@@ -97,7 +110,11 @@ export function declareInit(program: Command, { print }: CommandContext): void {
         'medoid init swarm.yaml --private --records 2000 --facts facts.yaml',
       ),
     )
-    .action(async (file: string, flags: Omit<InitFlags, 'file'>) => {
+    .action(async (file: string, flags: Omit<InitStudyFlags, 'file'>) => {
+      if (flags.study || flags.vary.length > 0) {
+        const { initStudy } = await import('./init-study.ts')
+        return initStudy({ ...flags, file }, print)
+      }
       const { init } = await import('./init.ts')
       await init({ ...flags, file }, print)
     })

@@ -168,12 +168,12 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
 }
 
 /** Returns the assignments of a swarm that consists of the founder and these peers. */
-function admitOnly(peers: readonly string[]): string[] {
+export function admitOnly(peers: readonly string[]): string[] {
   for (const peer of peers) if (!isPeerId(peer)) throw badAdmission(peer)
   return [`n=${peers.length + 1}`, 'membership.policy=listed', `membership.peers=[${peers}]`]
 }
 
-function badAdmission(value: string): Error {
+export function badAdmission(value: string): Error {
   const allowed = "the ids that medoid key prints at the other members, without the founder's"
   return commandError({ code: 'COMMAND_BAD_OPTION', option: '--admit', value, allowed })
 }

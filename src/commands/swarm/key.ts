@@ -1,8 +1,10 @@
 /** `medoid key`: creates a joiner's key before there is a swarm, so that the founder can list its id. */
+import { resolve } from 'node:path'
 import { openKey } from '../../daemon/state/key.ts'
 import { keyPath, makeStateDirectory } from '../../daemon/state/state-directory.ts'
 import { silentLog } from '../../util/log.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
+import { studyDirectory } from '../shared/choices.ts'
 import { chooseStateDirectory } from './choose-state-directory.ts'
 
 export interface KeyFlags {
@@ -20,5 +22,7 @@ export async function key(flags: KeyFlags, print: (line: string) => void): Promi
   print(`peer   ${peer} (send this id to the founder, for init --admit or membership.peers)`)
   print(`key    ${keyPath(data)} (back it up, and keep it secret)`)
   const directory = flags.data === undefined ? [] : ['--data', data]
-  print(`next   ${medoidCommand('up', '--join', 'INVITATION', ...directory)}`)
+  const isForStudy = resolve(data) === resolve(studyDirectory)
+  const next = isForStudy ? ['study', 'up', '--help'] : ['up', '--join', 'INVITATION', ...directory]
+  print(`next   ${medoidCommand(...next)}`)
 }

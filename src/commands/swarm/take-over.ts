@@ -50,7 +50,7 @@ export async function readEarlierRun(data: string): Promise<RunToTakeOver> {
   }
   const { swarm, sized, history } = await readRoster(data, state.run.membership)
   // The next founder's `up` sets what it reads from the model.
-  const { continues, scriptModel, modelFile, firstModel, ...settings } = sized.settings
+  const { continues, studyRun, scriptModel, modelFile, firstModel, ...settings } = sized.settings
   const { members, removed } = history.current
   const { policy, roles } = settings.membership
   const peers = policy === 'listed' ? members.map(({ peer }) => peer) : []

@@ -18,6 +18,7 @@ import type { Trainer } from '../../model/trainer/trainer.ts'
 import { pool, sitesIn } from '../../page/site-results.ts'
 import { digestOfFile } from '../../record/weights.ts'
 import { isScriptPath, readScriptFile } from '../../settings/script-file.ts'
+import { relayPollsToSupervisor } from '../../study/poll-relay.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { type Log, type LogFormat, type LogLevel, logLineOf } from '../../util/log.ts'
 import { commandError } from '../shared/errors.ts'
@@ -134,6 +135,7 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
     await checkOutputFile(flags.report)
     return await daemon({
       ...{ ...run, ...options, ...programs, data, log, signal },
+      answerPoll: foundsStudyRun(origin) ? relayPollsToSupervisor() : undefined,
       onEvaluation: watch.addMeasurement,
       onRunning(status) {
         rememberFlags(data, status().swarm.id, flags, log)
@@ -175,6 +177,9 @@ async function interruptScript(
   log.warn(...logLineOf(notice))
   await (endsLoop ? trainer.close() : trainer.abort(notice.message))
 }
+
+const foundsStudyRun = (origin: SwarmOrigin) =>
+  origin.kind === 'found' && origin.swarm.settings.studyRun !== undefined
 
 const datasetOf = ({ dataset }: UpFlags, origin: SwarmOrigin) =>
   dataset ?? (origin.kind === 'found' ? origin.swarm.dataset : undefined)

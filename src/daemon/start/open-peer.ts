@@ -6,6 +6,7 @@ import { type ConnectionRefusal, refusalSentences, refusalVerdicts } from '../..
 import { createHost, type Host } from '../../peer/host/host.ts'
 import type { Identity } from '../../peer/identity.ts'
 import { findProxyProblem } from '../../peer/network/proxy.ts'
+import { servePolls } from '../../peer/services/study-channel.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import { type CodedError, isCodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
@@ -95,7 +96,7 @@ export async function openPeer(options: CompleteOptions, cleanup: Cleanup): Prom
 }
 
 async function startHost(
-  { data, origin, listen, announce, certificate }: CompleteOptions,
+  { data, origin, listen, announce, certificate, answerPoll }: CompleteOptions,
   { key, peer }: Identity,
   {
     faults,
@@ -127,6 +128,7 @@ async function startHost(
         })
   opened = host
   cleanup.add(() => host.close())
+  if (answerPoll !== undefined) await servePolls(host, answerPoll)
   cleanup.add(await keepMemberIps(data, host.work))
   const given = membership && origin.kind === 'join' ? origin.address.split(',') : []
   cleanup.add(await keepAddresses(data, host, given))

@@ -146,6 +146,11 @@ export interface DaemonOptions {
    */
   readonly onFinished?: ((report: DaemonReport) => Promise<void> | void) | undefined
   /**
+   * For the founder of a study: answers the polls of its sites while this peer holds the port.
+   * @default polls are not served
+   */
+  readonly answerPoll?: ((poll: string, caller: string) => Promise<string | undefined>) | undefined
+  /**
    * When this signal aborts, the peer leaves the swarm, and `runDaemon` rejects with the signal's reason.
    * @default never aborts
    */

@@ -28,7 +28,7 @@ export interface PrivacyChoices extends LedgerSearch {
 export async function readPrivacyChoices(options: PrivacyOptions): Promise<PrivacyChoices> {
   const { data, learner, ledger, isMember } = options
   requireEpsilon(options.epsilon)
-  requireInRange('--budget', options.budget, maxBudget)
+  requireBudget(options.budget)
   const given = options.dataset
   const isPublic = given === 'mnist' || (given === undefined && learner === undefined)
   const dataset =
@@ -51,6 +51,11 @@ const maxBudget = 1000
 /** @throws SWARM_BAD_VALUE */
 export function requireEpsilon(epsilon: number | undefined): void {
   requireInRange('--epsilon', epsilon, epsilonRange.max)
+}
+
+/** @throws SWARM_BAD_VALUE */
+export function requireBudget(budget: number | undefined): void {
+  requireInRange('--budget', budget, maxBudget)
 }
 
 function requireInRange(field: string, value: number | undefined, max: number): void {

@@ -1,5 +1,6 @@
 /** Checks a swarm's settings, and derives what a peer needs to run: the protocol, its parameters and the roles. */
 
+import type * as z from 'zod'
 import { fitsBuiltInModels, predictsClass } from '../../data/data-settings.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { parseBuiltInModel } from '../../model/built-in/built-in-models.ts'
@@ -76,7 +77,7 @@ export function resolveSwarm(input: SwarmInput): ResolvedSwarm {
 
 /** Like `resolveSwarm`, but for an unchecked value from a file, a command line or another peer. */
 export function resolveUncheckedSwarm(value: unknown): ResolvedSwarm {
-  const complete = completeSettings(value)
+  const complete = checkSettings(swarmSchema, value)
   const settings = complete.edition === 1 ? inFirstEdition(complete) : complete
   const modelKind = modelKindOf(settings)
   const { agreement } = settings
@@ -146,10 +147,11 @@ function isBuiltAlike({ model, firstModel, modelFile }: SwarmSettings): boolean 
   return typeof model === 'number' && firstModel !== 'any' && modelFile.bytes === 0
 }
 
-function completeSettings(value: unknown): SwarmSettings {
-  const { data, error } = swarmSchema.safeParse(value)
+/** Returns the settings with their defaults. @throws SWARM_UNKNOWN_FIELD, SWARM_BAD_VALUE */
+export function checkSettings<Schema extends z.ZodObject>(schema: Schema, value: unknown): z.infer<Schema> {
+  const { data, error } = schema.safeParse(value)
   if (error === undefined) return data
-  const problem = firstProblem(error, value, swarmSchema)
+  const problem = firstProblem(error, value, schema)
   const { field } = problem
   if (problem.kind === 'unknown field')
     throw daemonError({ code: 'SWARM_UNKNOWN_FIELD', field, known: problem.known })

@@ -63,14 +63,10 @@ export function parseSwarmFile(
   oldestMember?: EarlierRelease,
   override?: Override,
 ): ResolvedSwarm {
-  let value: unknown
-  try {
-    // Aliases are forbidden, because a short file with aliases could describe a huge value.
-    // The parser takes a lone carriage return for a part of the line, so a comment would swallow the whole file.
-    value = parse(text.replaceAll(/\r\n?/g, '\n'), { schema: 'core', uniqueKeys: true, maxAliasCount: 0 })
-  } catch (cause) {
-    const [reason = ''] = String(cause instanceof Error ? cause.message : cause).split(':\n')
-    throw daemonError({ code: 'SWARM_NOT_YAML', reason }, { cause })
+  const value = parseSettingsYaml(text)
+  if (valueAt(value, ['study']) !== undefined) {
+    const allowed = 'absent in the file of a single run. Start a study with medoid study up'
+    throw daemonError({ code: 'SWARM_BAD_VALUE', field: 'study', value: 'set', allowed })
   }
   const { input, format } = withoutFormat(value ?? {})
   const isForScript = format === undefined ? text.includes(scriptFileTitle) : format === 'script-1'
@@ -82,6 +78,18 @@ export function parseSwarmFile(
     ...(isForScript && { isForScript }),
   }
   return oldestMember === undefined ? forMembersOfFile(text, swarm) : forMembersOf(oldestMember, swarm)
+}
+
+/** @throws SWARM_NOT_YAML */
+export function parseSettingsYaml(text: string): unknown {
+  try {
+    // Aliases are forbidden, because a short file with aliases could describe a huge value.
+    // The parser takes a lone carriage return for a part of the line, so a comment would swallow the whole file.
+    return parse(text.replaceAll(/\r\n?/g, '\n'), { schema: 'core', uniqueKeys: true, maxAliasCount: 0 })
+  } catch (cause) {
+    const [reason = ''] = String(cause instanceof Error ? cause.message : cause).split(':\n')
+    throw daemonError({ code: 'SWARM_NOT_YAML', reason }, { cause })
+  }
 }
 
 /** Like `resolveUncheckedSwarm`, for settings that the operator of this peer wrote. They may name a directory of data. */

@@ -168,6 +168,13 @@ const continues = z
   })
   .optional()
 
+const studyRun = z
+  .strictObject({
+    study: setting('The id of the study.', textSetting('64 hexadecimal digits', /^[0-9a-f]{64}$/)),
+    number: setting('The number of the run.', wholeSetting(1, 1_000_000)),
+  })
+  .optional()
+
 const training = trainingSettings
   .unwrap()
   .extend({
@@ -231,6 +238,7 @@ export const swarmSchema = z.strictObject({
     '0.3.0',
   ),
   config: configSetting,
+  studyRun: setting('The place of this run in a study. Only medoid study up sets it.', studyRun, '0.5.0'),
   training: setting('The training.', training),
   privacy: setting(aboutPrivacy, privacySettings.optional(), '0.2.0'),
   agreement: setting('How members agree on gradients and models.', agreementSchema.prefault({})),

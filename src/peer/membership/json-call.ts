@@ -60,11 +60,19 @@ export async function withRequest<T>(
 /** Serves members' requests until the host closes. Calls `write` to send each answer. */
 export async function serveRequests<Request>(
   { node, gater }: Host,
-  { name, request: schema, maxBytes }: Omit<CallProtocol<Request, unknown>, 'answer'>,
+  protocol: Omit<CallProtocol<Request, unknown>, 'answer'>,
   write: (request: Request, peer: PeerId, stream: Stream) => Promise<void>,
   limits: StreamHandlerOptions = { maxInboundStreams: maxCallStreams },
 ): Promise<void> {
-  const serve: StreamHandler = async (stream, { remotePeer }) => {
+  await node.handle(protocolId(protocol.name), gater.membersOnly(requestHandler(protocol, write)), limits)
+}
+
+/** Returns a handler that serves anybody's request. */
+export function requestHandler<Request>(
+  { request: schema, maxBytes }: Omit<CallProtocol<Request, unknown>, 'answer'>,
+  write: (request: Request, peer: PeerId, stream: Stream) => Promise<void>,
+): StreamHandler {
+  return async (stream, { remotePeer }) => {
     try {
       const request = await readJson(stream, schema, maxBytes)
       endReading(stream)
@@ -74,7 +82,6 @@ export async function serveRequests<Request>(
       stream.abort(new Error('the request was not answered', { cause }))
     }
   }
-  await node.handle(protocolId(name), gater.membersOnly(serve), limits)
 }
 
 async function readJson<T>(stream: Stream, schema: z.ZodType<T>, maxBytes: number): Promise<T> {

@@ -1,7 +1,8 @@
 /**
  * The gater decides who may connect and who may open which streams. Members may do everything. Strangers may hold a few
  * connections for a short time. They may only ask to join, ask for a reachability test (dial-back), and use libp2p's
- * `identify` protocol. The same rules hold for TCP, WebSockets and relayed connections.
+ * `identify` protocol. They may also poll the founder of a study.
+ * The same rules hold for TCP, WebSockets and relayed connections.
  */
 import type {
   Connection,

@@ -30,6 +30,7 @@ const protocols: Readonly<Record<ProtocolName, string | null>> = {
   note: `missed steps, the name and the operator's vote, but no size: ${noRecord}, apart from computing time`,
   statement: `has the settings, the limit on epsilon and the steps of the notes; the rest ${noise}`,
   record: 'passes on such statements',
+  study: `the states of a study's runs, and codes of errors: ${noRecord}, apart from a script's failure`,
   direct: carrier,
   pull: carrier,
   file: carrier,

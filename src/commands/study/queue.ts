@@ -1,0 +1,67 @@
+/** `medoid study add`, `cancel` and `resume`. */
+import { type ConfigValue, configValueSchema } from '../../settings/config.ts'
+import { readStudyHistory, type StudyHistory, type StudyRun } from '../../study/history.ts'
+import { addRuns, cancelRuns, type RunBatch, resumeQueue } from '../../study/queue.ts'
+import { quoteValue } from '../../study/run-settings.ts'
+import { type Study, siteName } from '../../study/study-file.ts'
+import { commandError } from '../shared/errors.ts'
+import { parseAssignment } from '../shared/options.ts'
+
+export interface StudyAddFlags extends Omit<RunBatch, 'grid'> {
+  readonly data: string
+  /** Assignments such as `config.lr=[0.01, 0.1]`. */
+  readonly set: readonly string[]
+}
+
+type Print = (line: string) => void
+
+export async function studyAdd({ data, set, ...batch }: StudyAddFlags, print: Print): Promise<void> {
+  const added = await addRuns(data, { ...batch, grid: parseGrid(set) })
+  const history = await readStudyHistory(data)
+  const { study } = history
+  for (const run of added) print(`queued     run ${run.number}: ${describeRequest(study, run)}`)
+  const { f = study.settings.f } = study.terms.leaveOneOut ?? {}
+  if (batch.leaveOneOut && f < study.settings.f)
+    print(
+      `note       the folds have f = ${f}, so they withstand fewer attackers and outages than runs with f = ${study.settings.f}`,
+    )
+  printObstacles(history, print)
+}
+
+export async function studyCancel(data: string, numbers: readonly number[], print: Print): Promise<void> {
+  await cancelRuns(data, numbers)
+  for (const number of numbers) print(`cancelled  run ${number}`)
+  printObstacles(await readStudyHistory(data), print)
+}
+
+export async function studyResume(data: string, print: Print): Promise<void> {
+  print((await resumeQueue(data)) ? 'the queue goes on' : 'the queue was not paused')
+  printObstacles(await readStudyHistory(data), print)
+}
+
+/** Reads the values of `--set`. @throws COMMAND_BAD_OPTION */
+export function parseGrid(assignments: readonly string[]): RunBatch['grid'] {
+  const grid = new Map<string, ConfigValue[]>()
+  for (const text of assignments) {
+    const refuse = (allowed: string) =>
+      commandError({ code: 'COMMAND_BAD_OPTION', option: '--set', value: text, allowed })
+    const { name, value } = parseAssignment(text, 'config.lr=[0.01, 0.1]')
+    const { data: values } = configValueSchema.array().min(1).safeParse([value].flat())
+    if (values === undefined) throw refuse('a number, true, false or a line of text, or a list of these')
+    if (grid.has(name)) throw refuse(`given once for each setting. Write several values as ${name}=[A, B]`)
+    grid.set(name, values)
+  }
+  return Object.fromEntries(grid)
+}
+
+function describeRequest(study: Study, { request: { set, from, leftOut } }: StudyRun): string {
+  const parts = Object.entries(set).map(([path, value]) => `${path}=${quoteValue(value)}`)
+  if (from !== undefined) parts.push(`from the model of run ${from}`)
+  if (leftOut !== undefined) parts.push(`${siteName(study, leftOut)} only evaluates`)
+  return parts.join(', ') || 'the settings of the study file'
+}
+
+function printObstacles({ isRunning, isPaused }: StudyHistory, print: Print): void {
+  if (!isRunning) print('note       this takes effect once medoid study up runs here again')
+  if (isPaused) print('note       the queue is paused after failed runs; medoid study resume continues it')
+}

@@ -1,0 +1,114 @@
+/** Checks the command line of `study up`, and derives that of its runs. A mistake must show now, and not in each run. */
+import { existsSync, realpathSync, statSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { requireBudget, requireEpsilon } from '../../daemon/start/privacy-choices.ts'
+import { parseAddresses } from '../../peer/network/invitation.ts'
+import type { Study } from '../../study/study-file.ts'
+import type { LogFormat } from '../../util/log.ts'
+import { commandError } from '../shared/errors.ts'
+import type { NetworkFlags } from '../swarm/network-options.ts'
+
+export interface StudyUpFlags extends Omit<NetworkFlags, 'upnp'> {
+  readonly file: string
+  readonly code: string
+  readonly newCode?: boolean
+  readonly trainer: string
+  readonly trainerTimeout?: number
+  readonly dataset?: string
+  readonly data: string
+  readonly join?: string
+  readonly publishMetrics?: boolean
+  /** In gigabytes. */
+  readonly disk?: number
+  readonly budget?: number
+  readonly epsilon?: number
+  readonly ledger?: string
+  readonly gpu?: number
+  readonly threads?: number
+  readonly outsideProof: boolean
+  readonly log: LogFormat
+}
+
+const badOption = (option: string, value: unknown, allowed: string) =>
+  commandError({ code: 'COMMAND_BAD_OPTION', option, value: `${value ?? 'missing'}`, allowed })
+
+/** @throws COMMAND_BAD_OPTION, SWARM_BAD_VALUE */
+export function checkStudyFlags(flags: StudyUpFlags, study: Study): void {
+  const { code, dataset, data } = flags
+  if (!existsSync(code) || !statSync(code).isDirectory())
+    throw badOption('--code', code, 'the folder with your script')
+  if (realpathSync(code) === realpathSync(data))
+    throw badOption('--code', code, 'another folder than that of --data')
+  if (dataset !== undefined && !existsSync(dataset))
+    throw badOption('--dataset', dataset, 'an existing file or directory')
+  checkPrivacyFlags(flags, study)
+}
+
+function checkPrivacyFlags(flags: StudyUpFlags, { settings }: Study): void {
+  const { budget, epsilon, ledger, dataset, publishMetrics } = flags
+  if (settings.privacy === undefined) {
+    for (const [name, value] of Object.entries({ budget, epsilon, ledger }))
+      if (value !== undefined) throw badOption(`--${name}`, value, 'absent, because the study is not private')
+    return
+  }
+  // Otherwise the first run would fix the budget at its own epsilon, which the founder chooses.
+  if (budget === undefined)
+    throw badOption('--budget', budget, 'the most that all runs of this private study may cost your data')
+  requireBudget(budget)
+  requireEpsilon(epsilon)
+  if (dataset === undefined && ledger === undefined)
+    throw badOption(
+      '--dataset',
+      dataset,
+      'given in a private study, so that all runs find one ledger; or pass --ledger',
+    )
+  if (publishMetrics)
+    throw badOption('--publish-metrics', 'set', 'absent in a private study: metrics have no noise')
+}
+
+/** @throws COMMAND_BAD_OPTION */
+export function checkFounderFlags({ join, listen }: StudyUpFlags): void {
+  if (join !== undefined) throw badOption('--join', join, "absent, because this site has the founder's key")
+  if (listen.length > 0 && !listen.some((address) => /\/tcp\/0+(?:\/|$)/.test(address))) return
+  const allowed =
+    'an address with a fixed port, such as /ip4/0.0.0.0/tcp/4001, at which the sites find the founder'
+  throw badOption('--listen', listen.join(', ') || undefined, allowed)
+}
+
+/** Returns the addresses of `--join`, each with the founder's id. @throws COMMAND_BAD_OPTION, PEER_BAD_ADDRESS */
+export function founderAddress({ join }: StudyUpFlags, { terms: { founder } }: Study): string {
+  if (join === undefined)
+    throw badOption('--join', join, "the founder's address, such as /dns4/example.org/tcp/4001")
+  const addresses = join.split(',').map((one) => (one.includes('/p2p/') ? one : `${one}/p2p/${founder}`))
+  parseAddresses(addresses.join())
+  if (addresses.every((one) => one.endsWith(`/p2p/${founder}`))) return addresses.join()
+  throw badOption('--join', join, `an address of the study's founder, ${founder}`)
+}
+
+/** Returns the options of `medoid up` for every run. Paths become absolute, because each run has its own folder. */
+export function optionsOfRuns(flags: StudyUpFlags): string[] {
+  const values = {
+    '--trainer': flags.trainer,
+    '--trainer-timeout': flags.trainerTimeout,
+    '--dataset': flags.dataset && resolve(flags.dataset),
+    '--listen': flags.listen,
+    '--announce': flags.announce,
+    '--certificate': flags.certificate && resolve(flags.certificate),
+    '--budget': flags.budget,
+    '--epsilon': flags.epsilon,
+    '--ledger': flags.ledger && resolve(flags.ledger),
+    '--gpu': flags.gpu,
+    '--threads': flags.threads,
+  }
+  const switches = {
+    '--dial-only': flags.dialOnly,
+    '--publish-metrics': flags.publishMetrics,
+    '--outside-proof': flags.outsideProof,
+  }
+  return [
+    ...Object.entries(values).flatMap(([name, given = []]) =>
+      [given].flat().flatMap((value) => [name, `${value}`]),
+    ),
+    ...Object.entries(switches).flatMap(([name, isSet]) => (isSet ? name : [])),
+  ]
+}

@@ -1,0 +1,103 @@
+/** `medoid study up`: accepts a study, and supervises this site's runs until it is stopped. */
+import { resolve } from 'node:path'
+import { createHost } from '../../peer/host/host.ts'
+import { formatAddresses } from '../../peer/network/invitation.ts'
+import { openFounderChannel, servePolls } from '../../peer/services/study-channel.ts'
+import { ledgerDirectory } from '../../privacy/bookmarks.ts'
+import { acceptStudy, readSiteKey } from '../../study/accept-study.ts'
+import { StudyFounder } from '../../study/founder.ts'
+import { listCode } from '../../study/frozen-code.ts'
+import { readStudyRuns } from '../../study/history.ts'
+import { StudyMember } from '../../study/member.ts'
+import { patientStopMs, runProcessStarter } from '../../study/run-process.ts'
+import { describeChoices } from '../../study/run-settings.ts'
+import { type SiteOptions, StudySite } from '../../study/site.ts'
+import { lockStudy } from '../../study/study-directory.ts'
+import { readStudyFile, siteName, siteNames } from '../../study/study-file.ts'
+import { formatBytes } from '../../util/format.ts'
+import { openPeerOutput } from '../shared/peer-output.ts'
+import { LossyOutput, Screen } from '../shared/terminal.ts'
+import { type NetworkSettings, readNetwork } from '../swarm/network-options.ts'
+import {
+  checkFounderFlags,
+  checkStudyFlags,
+  founderAddress,
+  optionsOfRuns,
+  type StudyUpFlags,
+} from './up-options.ts'
+
+/** How long a stopped supervisor may take: a little longer than the process of its run. */
+export const studyGraceMs = patientStopMs + 10_000
+
+const tickMs = 500
+const gigabyte = 1e9
+
+type Print = (line: string) => void
+
+/** Never resolves. @throws the reason of `signal`; STUDY_*, SWARM_*, COMMAND_*, PEER_* */
+export async function studyUp(flags: StudyUpFlags, print: Print, signal: AbortSignal): Promise<void> {
+  const study = await readStudyFile(flags.file)
+  const identity = await readSiteKey(flags.data, study)
+  checkStudyFlags(flags, study)
+  const isFounder = identity.peer === study.terms.founder
+  if (isFounder) checkFounderFlags(flags)
+  const address = isFounder ? undefined : founderAddress(flags, study)
+  const network = await readNetwork(flags)
+
+  const data = resolve(flags.data)
+  using _lock = await lockStudy(data, 'lock')
+  const screen = new Screen(new LossyOutput(process.stdout))
+  const output = openPeerOutput({ json: false, logLevel: 'info', log: flags.log }, screen, process.stderr)
+  const maxDiskBytes = (flags.disk ?? study.terms.diskGB) * gigabyte
+  const common = { data, study, identity, maxDiskBytes, outsideProof: flags.outsideProof, log: output.log }
+  const listing = await listCode(flags.code, flags.dataset)
+  const code = await acceptStudy({ ...common, listing, isNewCode: flags.newCode === true })
+  output.keepIn(data)
+
+  const startProcess = runProcessStarter(optionsOfRuns(flags), {
+    // The order of admission differs from run to run.
+    MEDOID_MEMBER: `${study.sites.indexOf(identity.peer) + 1}`,
+    ...process.env,
+    // A relative path would give each run a ledger, and so a budget, of its own.
+    MEDOID_LEDGERS: resolve(ledgerDirectory()),
+  })
+  const site = new StudySite({ ...common, code, startProcess, tickMs, signal }, await readStudyRuns(data))
+  for (const line of describeAcceptance(site.options)) print(line)
+  try {
+    await (address === undefined ? superviseFounder(site, network, print) : superviseMember(site, address))
+  } finally {
+    await site.save()
+  }
+}
+
+async function superviseFounder(site: StudySite, network: NetworkSettings, print: Print): Promise<void> {
+  let hasPrinted = false
+  const founder = new StudyFounder(site, async (answer) => {
+    const host = await createHost({ ...network, key: site.options.identity.key })
+    await servePolls(host, answer)
+    if (!hasPrinted) print(`join    --join ${formatAddresses([host.addresses()])}`)
+    hasPrinted = true
+    return host
+  })
+  await founder.supervise()
+}
+
+async function superviseMember(site: StudySite, address: string): Promise<void> {
+  await using channel = await openFounderChannel(address, site.options.signal)
+  await new StudyMember(site, channel, address).supervise()
+}
+
+/** Shows the operator what this site has agreed to. */
+function describeAcceptance({ study, identity, code, maxDiskBytes }: SiteOptions): string[] {
+  const { founder, runs, hoursPerRun, until, vary, leaveOneOut } = study.terms
+  const end = until === undefined ? 'with no last day' : `until ${until}`
+  return [
+    `study   ${study.settings.name} ${study.id}`,
+    `sites   ${siteNames(study, study.sites)}`,
+    `site    ${siteName(study, identity.peer)}; the founder is ${siteName(study, founder)}`,
+    `limits  ${runs} runs of up to ${hoursPerRun} hours each, ${end}; ${formatBytes(maxDiskBytes)} of disk`,
+    ...Object.entries(vary).map(([path, choices]) => `vary    ${path}: ${describeChoices(choices)}`),
+    ...(leaveOneOut ? [`folds   one site may be left out, with f = ${leaveOneOut.f}`] : []),
+    `code    ${code}`,
+  ]
+}

@@ -1,0 +1,91 @@
+/** Binds a directory to the study and the code that its operator has accepted by starting `study up`. */
+import { existsSync } from 'node:fs'
+import { isAbsolute } from 'node:path'
+import { keyPath, readMembership, writingDirectory } from '../daemon/state/state-directory.ts'
+import { type Identity, readIdentity } from '../peer/identity.ts'
+import { formatBytes } from '../util/format.ts'
+import { writeFileAtomic } from '../util/write-file.ts'
+import { firstDifference } from './difference.ts'
+import { requireStudyRoom } from './disk.ts'
+import { studyError } from './errors.ts'
+import { type CodeListing, digestOfCode, freezeCode } from './frozen-code.ts'
+import { quoteValue } from './run-settings.ts'
+import type { SiteOptions } from './site.ts'
+import {
+  isStudyDirectory,
+  readStudyJson,
+  siteFileSchema,
+  studyPaths,
+  writeStudyJson,
+} from './study-directory.ts'
+import { readStudyFile, type Study } from './study-file.ts'
+
+/** @throws STUDY_NOT_LISTED, PEER_KEY_* */
+export async function readSiteKey(data: string, study: Study): Promise<Identity> {
+  const identity = await readIdentity(keyPath(data))
+  if (identity === undefined || !study.sites.includes(identity.peer))
+    throw studyError({ code: 'STUDY_NOT_LISTED', data })
+  return identity
+}
+
+interface AcceptOptions
+  extends Pick<SiteOptions, 'data' | 'study' | 'identity' | 'maxDiskBytes' | 'outsideProof' | 'log'> {
+  readonly listing: CodeListing
+  /** Whether `listing` replaces the code that an earlier start has frozen. */
+  readonly isNewCode: boolean
+}
+
+/** Returns the digest of the code for new runs. The caller must hold the study's lock. @throws STUDY_* */
+export async function acceptStudy(options: AcceptOptions): Promise<string> {
+  const { data, study, identity, outsideProof } = options
+  const paths = studyPaths(data)
+  const stored = await readStudyJson(paths.site, siteFileSchema)
+  const accepted = isStudyDirectory(data) ? await readStudyFile(paths.accepted) : undefined
+  await refuseOtherUse(options, accepted, stored?.peer)
+  return writingDirectory(data, async () => {
+    const code = await chooseCode(options, stored?.code)
+    // A plain restart writes nothing, so it also works on a full disk.
+    if (code !== stored?.code || outsideProof !== stored.outsideProof)
+      await writeStudyJson(paths.site, { peer: identity.peer, code, outsideProof })
+    if (accepted?.id !== study.id) await writeFileAtomic(paths.accepted, study.text)
+    return code
+  })
+}
+
+async function refuseOtherUse(
+  { data, study, identity }: AcceptOptions,
+  accepted: Study | undefined,
+  peer = identity.peer,
+): Promise<void> {
+  const refuse = (holds: string) => studyError({ code: 'STUDY_OTHER_DIRECTORY', data, holds })
+  if ((await readMembership(data)) !== undefined) throw refuse('a run of medoid up')
+  if (peer !== identity.peer) throw refuse(`the history of another site, ${peer}`)
+  // Before the first run, an operator may still correct the file.
+  if (accepted === undefined || !existsSync(studyPaths(data).runs)) return
+  const difference = firstDifference(JSON.parse(accepted.description), JSON.parse(study.description))
+  if (difference === undefined) return
+  const { path, ours, theirs } = difference
+  throw refuse(`another study, in which ${path} is ${quoteValue(ours)}, not ${quoteValue(theirs)}`)
+}
+
+async function chooseCode(
+  { data, listing, isNewCode, maxDiskBytes, log }: AcceptOptions,
+  frozen: string | undefined,
+): Promise<string> {
+  if (frozen !== undefined && !isNewCode) {
+    if ((await digestOfCode(listing)).digest !== frozen)
+      log.warn(
+        `${listing.root} has changed, but runs keep the frozen code. To accept the change, start once with --new-code`,
+      )
+    return frozen
+  }
+  log.info(`freezing the code in ${listing.root}`, {
+    files: listing.files.length,
+    size: formatBytes(listing.bytes),
+  })
+  await requireStudyRoom(data, listing.bytes, maxDiskBytes)
+  const shared = listing.links.filter(({ target }) => isAbsolute(target)).map(({ path }) => path)
+  if (shared.length > 0)
+    log.info(`these are linked and not frozen, so all runs share them: ${shared.join(', ')}`)
+  return freezeCode(data, listing)
+}

@@ -1,0 +1,224 @@
+/** Takes this site through one run, from acceptance to the end. After a restart it continues where the history stands. */
+import { existsSync } from 'node:fs'
+import { readFile } from 'node:fs/promises'
+import { requireGuarantee } from '../daemon/start/preflight.ts'
+import { readRunState } from '../daemon/state/run-state.ts'
+import { isInUse, keyPath, makeStateDirectory, readMembership } from '../daemon/state/state-directory.ts'
+import type { SwarmSettings } from '../daemon/swarm/swarm-schema.ts'
+import type { PeerId } from '../mesh/mesh.ts'
+import { swarmIdOf } from '../peer/membership/swarm-document.ts'
+import { advanceWarning } from '../util/signal.ts'
+import { writeFileAtomic } from '../util/write-file.ts'
+import { acceptRun } from './acceptance.ts'
+import { bytesBelow, checkDiskLimit, requireStudyRoom } from './disk.ts'
+import { copyFrozenCode, frozenFolder, manifestPath } from './frozen-code.ts'
+import { hasEnded, type StudyRun } from './history.ts'
+import type { RunEnd } from './run-book.ts'
+import { endOfError, endOfExit, endOfScriptFailure, isFounderRestart, isWorthRestart } from './run-ends.ts'
+import type { RunLaunch, RunProcess } from './run-process.ts'
+import { settingsOfRun } from './run-settings.ts'
+import type { StudySite } from './site.ts'
+import { runPaths } from './study-directory.ts'
+import { siteName, siteNames } from './study-file.ts'
+
+/** What differs between the founder and the other sites. */
+export interface RunRole {
+  /** Returns how to start the run's process, or else a sentence on what this site is waiting for. */
+  prepare(run: StudyRun, settings: SwarmSettings): Promise<Omit<RunLaunch, 'paths'> | string>
+  /** Returns the end that the operator or other sites have brought about. @param awaited those that the process waits for */
+  findEnd(run: StudyRun, settings: SwarmSettings, awaited: readonly PeerId[]): Promise<RunEnd | undefined>
+}
+
+export const hourMs = 3_600_000
+
+/** How often a crashed process is started again. */
+const maxRestarts = 2
+
+/** Measuring a run's folder reads all its entries, so it happens only in one of this many ticks. */
+const ticksPerDiskCheck = 20
+
+/** How long a site goes on after the others have finished without it. It may still hold all that it needs. */
+const lateTicks = 120
+
+/** Resolves when the run has ended at this site. Rejects only if the supervisor is stopped. */
+export async function attendRun(site: StudySite, number: number, role: RunRole): Promise<void> {
+  const { study, identity, signal } = site.options
+  try {
+    if (site.book.get(number).state === 'queued') await accept(site, number)
+    site.book.end(number, await new AttendedRun(site, number, role).toEnd())
+  } catch (error) {
+    signal.throwIfAborted()
+    const state = site.book.get(number).hasRoster ? 'failed' : 'refused'
+    site.book.end(number, endOfError(siteName(study, identity.peer), state, error))
+  }
+  await site.save()
+}
+
+async function accept({ book, options }: StudySite, number: number): Promise<void> {
+  const { data, study, identity, code, maxDiskBytes, outsideProof } = options
+  requireGuarantee(acceptRun(study, book.get(number), { runs: book.runs, now: Date.now() }), outsideProof)
+  await requireStudyRoom(data, await bytesBelow(frozenFolder(data, code)), maxDiskBytes)
+  book.report(number, identity.peer, { state: 'waiting', code })
+}
+
+class AttendedRun {
+  readonly #site: StudySite
+  readonly #number: number
+  readonly #role: RunRole
+  readonly #paths: RunLaunch['paths']
+  readonly #settings: SwarmSettings
+  readonly #name: string
+  #process: RunProcess | undefined
+  #restarts = 0
+  #hasTakenAllSteps = false
+  #awaited: readonly PeerId[] = []
+  #ticksSinceOthersFinished = 0
+
+  constructor(site: StudySite, number: number, role: RunRole) {
+    const { data, study, identity } = site.options
+    this.#site = site
+    this.#number = number
+    this.#role = role
+    this.#paths = runPaths(data, number)
+    this.#settings = settingsOfRun(study, this.#run)
+    this.#name = siteName(study, identity.peer)
+  }
+
+  get #run(): StudyRun {
+    return this.#site.book.get(this.#number)
+  }
+
+  get #ageMs(): number {
+    const { startedAt } = this.#run
+    return startedAt === undefined ? 0 : Date.now() - startedAt
+  }
+
+  async toEnd(): Promise<RunEnd> {
+    try {
+      // The process of a killed supervisor stops by itself, but may first save its model.
+      while (isInUse(this.#paths.state) && !this.#isOverdue())
+        await this.#site.wait(
+          `run ${this.#number} waits until an earlier process has left ${this.#paths.state}`,
+        )
+      return (await this.#readStoredEnd()) ?? (await this.#supervise())
+    } finally {
+      await this.#process?.stop(this.#site.options.signal.reason === advanceWarning)
+      await this.#noteRoster()
+    }
+  }
+
+  async #supervise(): Promise<RunEnd> {
+    const { data, maxDiskBytes } = this.#site.options
+    const otherBytes = (await bytesBelow(data)) - (await bytesBelow(this.#paths.folder))
+    for (let tick = 1; ; tick++) {
+      await this.#noteRoster()
+      const end = this.#checkExit() ?? this.#checkScript() ?? (await this.#checkOthers()) ?? this.#checkTime()
+      if (end !== undefined) return end
+      if (tick % ticksPerDiskCheck === 0)
+        checkDiskLimit(otherBytes + (await bytesBelow(this.#paths.folder)), maxDiskBytes)
+      const doing = await (this.#process === undefined ? this.#start() : this.#observe(this.#process))
+      await this.#site.wait(`run ${this.#number} ${doing}`)
+    }
+  }
+
+  /** A supervisor may have been killed between the end of its process and the record of that. */
+  async #readStoredEnd(): Promise<RunEnd | undefined> {
+    const { kind, lastStart } = await readRunState(this.#paths.state)
+    this.#hasTakenAllSteps = kind === 'finished'
+    const hasSucceeded = !(lastStart instanceof Error) && lastStart?.ended === 'finished'
+    return hasSucceeded && existsSync(this.#paths.report) ? { state: 'finished' } : undefined
+  }
+
+  async #noteRoster(): Promise<void> {
+    const membership = this.#run.hasRoster ? undefined : await readMembership(this.#paths.state)
+    if (membership !== undefined)
+      this.#site.book.update(this.#number, { hasRoster: true, swarmId: swarmIdOf(membership.document) })
+  }
+
+  #checkExit(): RunEnd | undefined {
+    const exit = this.#process?.exit()
+    if (exit === undefined) return undefined
+    this.#process = undefined
+    if (isFounderRestart(exit) && !this.#run.hasRoster) return undefined
+    const end = endOfExit(this.#name, exit)
+    if (!isWorthRestart(exit) || this.#restarts === maxRestarts) return end
+    this.#restarts++
+    this.#site.options.log.warn(`run ${this.#number} starts again: ${end.localCause}`)
+    return undefined
+  }
+
+  #checkScript(): RunEnd | undefined {
+    const failure = this.#hasTakenAllSteps ? undefined : this.#process?.lastScriptFailure()
+    return failure && endOfScriptFailure(this.#name, failure, this.#ageMs)
+  }
+
+  async #checkOthers(): Promise<RunEnd | undefined> {
+    const end = await this.#role.findEnd(this.#run, this.#settings, this.#awaited)
+    // A site that has the final model completes its results, whatever has become of the others.
+    if (this.#hasTakenAllSteps) return end?.state === 'cancelled' ? end : undefined
+    return end ?? this.#checkMissed()
+  }
+
+  #checkMissed(): RunEnd | undefined {
+    const { study, identity } = this.#site.options
+    const others = study.sites
+      .filter((peer) => peer !== identity.peer)
+      .map((peer) => this.#run.sites[peer]?.state)
+    // Up to f sites may lie.
+    if (others.filter((state) => state === 'finished').length <= this.#settings.f) return undefined
+    const isHopeless = this.#process === undefined && others.every(hasEnded)
+    if (!isHopeless && ++this.#ticksSinceOthersFinished < lateTicks) return undefined
+    return {
+      state: 'missed',
+      cause: `${this.#name}: the other sites finished the run while this one was away`,
+    }
+  }
+
+  #isOverdue(): boolean {
+    return this.#ageMs > this.#site.options.study.terms.hoursPerRun * hourMs
+  }
+
+  #checkTime(): RunEnd | undefined {
+    if (!this.#isOverdue()) return undefined
+    const { study } = this.#site.options
+    const awaited = this.#awaited.length > 0 ? `, while it waited for ${siteNames(study, this.#awaited)}` : ''
+    const cause = `${this.#name}: the run was stopped after ${study.terms.hoursPerRun} hours (study.hoursPerRun)${awaited}`
+    return { state: 'failed', cause }
+  }
+
+  async #start(): Promise<string> {
+    const { book, options } = this.#site
+    const { data, identity, startProcess, signal } = options
+    const launch = await this.#role.prepare(this.#run, this.#settings)
+    if (typeof launch === 'string') return launch
+
+    const paths = this.#paths
+    const { code = options.code } = this.#run.sites[identity.peer] ?? {}
+    if (!existsSync(paths.work)) await copyFrozenCode(data, code, paths.work)
+    await makeStateDirectory(paths.state)
+    if (!existsSync(keyPath(paths.state)))
+      await writeFileAtomic(keyPath(paths.state), await readFile(keyPath(data)), { mode: 0o600 })
+    book.report(this.#number, identity.peer, { state: 'running', code })
+    book.update(this.#number, { startedAt: this.#run.startedAt ?? Date.now() })
+    // A run that is not on disk would escape the limits after a restart.
+    if (!(await this.#site.save())) return 'waits until the history can be written'
+
+    signal.throwIfAborted()
+    const isLeftOut = this.#run.request.leftOut === identity.peer
+    const own = ['--sign-script', manifestPath(data, code), ...(isLeftOut ? ['--evaluate-only'] : [])]
+    this.#process = startProcess({ ...launch, paths, options: [...launch.options, ...own] })
+    return 'is running'
+  }
+
+  async #observe(process: RunProcess): Promise<string> {
+    const status = await process.status()
+    if (status === undefined) return 'is running'
+    const { phase, doing, waitingFor, stalled } = status
+    const { study, identity } = this.#site.options
+    this.#hasTakenAllSteps ||= phase === 'done'
+    this.#awaited = waitingFor.filter((peer) => peer !== identity.peer)
+    if ((phase === 'admission' || stalled) && this.#awaited.length > 0)
+      return `waits for ${siteNames(study, this.#awaited)}`
+    return phase === 'done' ? `is ending: ${doing}` : 'is running'
+  }
+}

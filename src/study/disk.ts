@@ -1,0 +1,37 @@
+/** The limit on what a study stores at a site. */
+import { lstat, readdir, statfs } from 'node:fs/promises'
+import { join } from 'node:path'
+import { formatBytes } from '../util/format.ts'
+import { studyError } from './errors.ts'
+
+/** A run starts only if this much stays free, so that its failure can still be recorded. */
+const reserveBytes = 64e6
+
+/** Follows no links. A file that a script removes meanwhile counts as empty. */
+export async function bytesBelow(folder: string): Promise<number> {
+  let bytes = 0
+  for (const name of await readdir(folder).catch(() => [])) {
+    const path = join(folder, name)
+    const stats = await lstat(path).catch(() => undefined)
+    bytes += stats?.isDirectory() ? await bytesBelow(path) : (stats?.size ?? 0)
+  }
+  return bytes
+}
+
+/** @throws STUDY_NO_ROOM */
+export function checkDiskLimit(bytes: number, maxBytes: number): void {
+  if (bytes <= maxBytes) return
+  const reason = `the study needs ${formatBytes(bytes)}, and its limit (study.diskGB or --disk) is ${formatBytes(maxBytes)}`
+  throw studyError({ code: 'STUDY_NO_ROOM', reason })
+}
+
+/** Checks that the study in `data` can grow by `moreBytes`. @throws STUDY_NO_ROOM */
+export async function requireStudyRoom(data: string, moreBytes: number, maxBytes: number): Promise<void> {
+  checkDiskLimit((await bytesBelow(data)) + moreBytes, maxBytes)
+  const { bavail, bsize } = await statfs(data)
+  if (moreBytes + reserveBytes > bavail * bsize)
+    throw studyError({
+      code: 'STUDY_NO_ROOM',
+      reason: `the disk has only ${formatBytes(bavail * bsize)} free`,
+    })
+}

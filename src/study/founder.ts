@@ -1,0 +1,178 @@
+/** The founder's supervisor. It offers one run after another, and starts each once all sites have accepted it. */
+import { existsSync } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
+import { relative } from 'node:path'
+import { stringify } from 'yaml'
+import { modelPath } from '../daemon/state/state-directory.ts'
+import type { SwarmSettings } from '../daemon/swarm/swarm-schema.ts'
+import type { PeerId } from '../mesh/mesh.ts'
+import type { AnswerPoll } from '../peer/services/study-channel.ts'
+import { writeFileAtomic } from '../util/write-file.ts'
+import { attendRun, hourMs, type RunRole } from './attend-run.ts'
+import { studyError } from './errors.ts'
+import { FounderBoard } from './founder-board.ts'
+import { cancelledCause, hasEnded, readStudyRuns, type StudyRun } from './history.ts'
+import type { RunEnd } from './run-book.ts'
+import type { StudySite } from './site.ts'
+import { runPaths, studyPaths } from './study-directory.ts'
+import { siteName } from './study-file.ts'
+
+/** Answers polls on the founder's port, until the result is closed. @throws PEER_CANNOT_LISTEN */
+export type ListenForPolls = (answer: AnswerPoll) => Promise<{ close(): Promise<void> }>
+
+const cancelled: RunEnd = { state: 'cancelled', cause: cancelledCause }
+
+export class StudyFounder implements RunRole {
+  readonly #site: StudySite
+  readonly #board: FounderBoard
+  readonly #listen: ListenForPolls
+  #listener: Awaited<ReturnType<ListenForPolls>> | undefined
+  #offeredAt = 0
+  #failuresInARow = 0
+
+  constructor(site: StudySite, listen: ListenForPolls) {
+    this.#site = site
+    this.#board = new FounderBoard(site)
+    this.#listen = listen
+  }
+
+  /** Runs until the site's signal aborts. */
+  async supervise(): Promise<never> {
+    try {
+      for (;;) await this.#takeNextRun()
+    } finally {
+      await this.#releasePort()
+    }
+  }
+
+  async #takeNextRun(): Promise<void> {
+    const site = this.#site
+    await this.#readQueue()
+    await this.#checkPause()
+    const run = site.book.runs.find(({ state }) => !hasEnded(state))
+    // The process of a killed supervisor may still hold the port.
+    if (run?.state !== 'running') await this.#takePort()
+    if (site.isPaused)
+      return site.wait('the queue is paused after failed runs; medoid study resume continues it')
+    if (run === undefined) return site.wait('the queue is empty; medoid study add queues runs')
+    if (!(await site.save())) return site.wait('waiting until the history can be written')
+
+    this.#offeredAt = Date.now()
+    await attendRun(site, run.number, this)
+    const { state } = site.book.get(run.number)
+    if (state === 'failed' || state === 'refused') this.#failuresInARow++
+    else if (state !== 'cancelled') this.#failuresInARow = 0
+  }
+
+  /** Takes in what `study add` and `study cancel` have written. */
+  async #readQueue(): Promise<void> {
+    const { book, options } = this.#site
+    for (const run of await readStudyRuns(options.data, book.runs.at(-1)?.number)) book.put(run)
+    for (const run of book.runs)
+      if (run.state === 'queued' && this.#isCancelled(run)) book.end(run.number, cancelled)
+  }
+
+  #isCancelled({ number }: StudyRun): boolean {
+    return existsSync(runPaths(this.#site.options.data, number).cancel)
+  }
+
+  async #checkPause(): Promise<void> {
+    const { data, study } = this.#site.options
+    const { paused } = studyPaths(data)
+    const isDue = this.#failuresInARow >= study.terms.pauseAfter
+    // On a full disk, the count keeps the queue paused until the file can be written.
+    if (isDue) await writeFile(paused, '').catch(() => {})
+    const isRecorded = existsSync(paused)
+    if (isRecorded) this.#failuresInARow = 0
+    this.#site.isPaused = isDue || isRecorded
+  }
+
+  async #takePort(): Promise<void> {
+    this.#listener ??= await this.#listen((poll, caller) => this.#board.answer(poll, caller))
+  }
+
+  async #releasePort(): Promise<void> {
+    await this.#listener?.close()
+    this.#listener = undefined
+  }
+
+  async prepare(run: StudyRun, settings: SwarmSettings): ReturnType<RunRole['prepare']> {
+    const weights = this.#weightsOf(run)
+    const absent = this.#absentFrom(run)
+    if (absent.length > 0) {
+      await this.#takePort()
+      return `waits for ${this.#describeAbsent(absent)}`
+    }
+    const { swarm } = runPaths(this.#site.options.data, run.number)
+    await writeFileAtomic(
+      swarm,
+      stringify({ format: 'script-1', ...settings, weights }, { aliasDuplicateObjects: false }),
+    )
+    await this.#releasePort()
+    return {
+      options: ['--swarm', swarm],
+      answerPoll: (poll, caller) => this.#board.answer(poll, caller, run.number),
+    }
+  }
+
+  /** @throws STUDY_BAD_RUN */
+  #weightsOf({ number, request: { from } }: StudyRun): string {
+    if (from === undefined) return 'none'
+    const { book, options } = this.#site
+    const model = modelPath(runPaths(options.data, from).state)
+    if (book.get(from).state !== 'finished' || !existsSync(model))
+      throw studyError({
+        code: 'STUDY_BAD_RUN',
+        number: from,
+        reason: 'has left no final model to start from',
+      })
+    return relative(runPaths(options.data, number).folder, model)
+  }
+
+  #absentFrom({ sites }: StudyRun): PeerId[] {
+    return this.#site.options.study.sites.filter((peer) => sites[peer] === undefined)
+  }
+
+  #describeAbsent(absent: readonly PeerId[]): string {
+    const described = absent.map((peer) => {
+      const name = siteName(this.#site.options.study, peer)
+      const obstacle = this.#board.obstacles.get(peer)
+      return obstacle === undefined ? name : `${name} (${obstacle})`
+    })
+    return described.join(', ')
+  }
+
+  async findEnd(
+    run: StudyRun,
+    { f }: SwarmSettings,
+    awaited: readonly PeerId[],
+  ): Promise<RunEnd | undefined> {
+    await this.#readQueue()
+    if (this.#isCancelled(run)) return cancelled
+    return this.#findLostSites(run, f) ?? this.#findLateSites(run, awaited)
+  }
+
+  /** A run begins only with all sites. Once it has begun, it can do without f of them. */
+  #findLostSites({ number, sites, hasRoster }: StudyRun, f: number): RunEnd | undefined {
+    const ended = Object.entries(sites).filter(([, { state }]) => hasEnded(state))
+    const lost = hasRoster ? ended.filter(([, { state }]) => state !== 'finished') : ended
+    const [first] = lost
+    if (first === undefined || (hasRoster && lost.length <= f)) return undefined
+    const [peer, { state, cause = `it has already used studyRun.number ${number}` }] = first
+    // A site must not blame another one.
+    const prefix = `${siteName(this.#site.options.study, peer)}: `
+    return {
+      state: hasRoster || state === 'failed' ? 'failed' : 'refused',
+      cause: cause.startsWith(prefix) ? cause : prefix + cause,
+    }
+  }
+
+  #findLateSites(run: StudyRun, awaited: readonly PeerId[]): RunEnd | undefined {
+    const { hoursToJoin, founder } = this.#site.options.study.terms
+    if (run.hasRoster || Date.now() - this.#offeredAt <= hoursToJoin * hourMs) return undefined
+    const late = [...this.#absentFrom(run), ...awaited]
+    // If no other site is awaited, the founder's own script has not started in time.
+    const names = this.#describeAbsent(late.length > 0 ? late : [founder])
+    return { state: 'failed', cause: `${names} did not join within ${hoursToJoin} hours (study.hoursToJoin)` }
+  }
+}

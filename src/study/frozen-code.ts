@@ -1,0 +1,106 @@
+/**
+ * A site's own code. It is copied once, and each run works in a fresh copy of that. So later edits change no run, and no
+ * run resumes from the checkpoint of another.
+ */
+import { randomUUID } from 'node:crypto'
+import { constants, existsSync } from 'node:fs'
+import { copyFile, lstat, mkdir, readdir, readlink, realpath, rename, symlink } from 'node:fs/promises'
+import { dirname, join, relative, resolve, sep } from 'node:path'
+import { keyPath } from '../daemon/state/state-directory.ts'
+import { digestOfFile } from '../record/weights.ts'
+import { sha256, toHex } from '../util/digest.ts'
+import { writeFileAtomic } from '../util/write-file.ts'
+import { studyError } from './errors.ts'
+import { studyPaths } from './study-directory.ts'
+
+export interface CodeListing {
+  readonly root: string
+  /** Paths are relative to `root`. */
+  readonly folders: string[]
+  readonly files: string[]
+  /** A link with an absolute target leads out of the copy, so all runs share what it names. */
+  readonly links: { readonly path: string; readonly target: string }[]
+  bytes: number
+}
+
+const skippedNames = ['.git', '.medoid', '__pycache__']
+const environmentMarks = ['pyvenv.cfg', 'conda-meta']
+
+export const frozenFolder = (data: string, digest: string): string => join(studyPaths(data).code, digest)
+
+/** The file with the digest of each file of the code. Its own digest is that of the code, and the record has it. */
+export const manifestPath = (data: string, digest: string): string => `${frozenFolder(data, digest)}.sha256`
+
+/** Leaves out state directories, and lists Python environments and the `dataset` as links. */
+export async function listCode(folder: string, dataset?: string): Promise<CodeListing> {
+  const root = await realpath(folder)
+  const realDataset = dataset && (await realpath(dataset))
+  const listing: CodeListing = { root, folders: [], files: [], links: [], bytes: 0 }
+  const visit = async (parent: string): Promise<void> => {
+    for (const name of (await readdir(join(root, parent))).sort()) {
+      const path = join(parent, name)
+      const whole = join(root, path)
+      if (skippedNames.includes(name) || existsSync(keyPath(whole))) continue
+      const stats = await lstat(whole)
+      const isEnvironment =
+        name === 'node_modules' || environmentMarks.some((mark) => existsSync(join(whole, mark)))
+      if (stats.isSymbolicLink()) listing.links.push({ path, target: await targetInCopy(root, whole) })
+      else if (isEnvironment || whole === realDataset) listing.links.push({ path, target: whole })
+      else if (stats.isDirectory()) {
+        listing.folders.push(path)
+        await visit(path)
+      } else if (stats.isFile()) {
+        listing.files.push(path)
+        listing.bytes += stats.size
+      }
+    }
+  }
+  await visit('')
+  return listing
+}
+
+/** A link within the code must lead into the copy, and any other link to its old target. */
+async function targetInCopy(root: string, link: string): Promise<string> {
+  const target = resolve(dirname(link), await readlink(link))
+  const isWithin = `${target}${sep}`.startsWith(`${root}${sep}`)
+  return isWithin ? relative(dirname(link), target) || '.' : target
+}
+
+/** The manifest has the format of `sha256sum`. */
+export async function digestOfCode({ root, files }: CodeListing) {
+  let manifest = ''
+  for (const path of files) manifest += `${await digestOfFile(join(root, path))}  ${path}\n`
+  return { manifest, digest: toHex(sha256(manifest)) }
+}
+
+/** Copies the code into the study's directory, and returns its digest. */
+export async function freezeCode(data: string, listing: CodeListing): Promise<string> {
+  const { digest: current } = await digestOfCode(listing)
+  if (existsSync(frozenFolder(data, current))) return current
+  const copy = await copyInto(studyPaths(data).code, listing)
+  // The original may have changed meanwhile, for example if it holds a log.
+  const { manifest, digest } = await digestOfCode(copy)
+  await writeFileAtomic(manifestPath(data, digest), manifest)
+  await rename(copy.root, frozenFolder(data, digest))
+  return digest
+}
+
+/** Makes the working directory of a run. @throws STUDY_DAMAGED */
+export async function copyFrozenCode(data: string, digest: string, work: string): Promise<void> {
+  const frozen = frozenFolder(data, digest)
+  const listing = await listCode(frozen)
+  if ((await digestOfCode(listing)).digest !== digest)
+    throw studyError({ code: 'STUDY_DAMAGED', path: frozen, reason: 'the frozen code has changed' })
+  await rename((await copyInto(dirname(work), listing)).root, work)
+}
+
+/** The copy gets a temporary name, so that no run starts in one that a crash has left incomplete. */
+async function copyInto(parent: string, listing: CodeListing): Promise<CodeListing> {
+  const root = join(parent, `incomplete-${randomUUID()}`)
+  await mkdir(root, { recursive: true })
+  for (const path of listing.folders) await mkdir(join(root, path))
+  for (const path of listing.files)
+    await copyFile(join(listing.root, path), join(root, path), constants.COPYFILE_FICLONE)
+  for (const { path, target } of listing.links) await symlink(target, join(root, path))
+  return { ...listing, root }
+}

@@ -1,0 +1,120 @@
+/** The supervisor of a site that is not the founder. It polls the founder, and checks each offered run itself. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { swarmIdOf } from '../peer/membership/swarm-document.ts'
+import type { FounderChannel } from '../peer/services/study-channel.ts'
+import { printable, reasonOf } from '../util/coded-error.ts'
+import { acceptRun } from './acceptance.ts'
+import { attendRun, type RunRole } from './attend-run.ts'
+import { endByFounder, FounderView } from './founder-view.ts'
+import { hasEnded, type StudyRun } from './history.ts'
+import { encodePoll } from './messages.ts'
+import type { RunEnd } from './run-book.ts'
+import type { StudySite } from './site.ts'
+import { siteNames } from './study-file.ts'
+
+/** After a change, more are likely, so a site polls in each of this many ticks. */
+const busyTicks = 20
+
+/** Otherwise it polls in one of this many. */
+const ticksPerIdlePoll = 10
+
+/** Nobody answers while the founder's script starts. So only a longer silence is worth a note. */
+const toleratedFailures = 30
+
+export class StudyMember implements RunRole {
+  readonly #site: StudySite
+  readonly #channel: FounderChannel
+  readonly #address: string
+  readonly #view: FounderView
+  /** It begins at the limit, so that a wrong address shows at once. */
+  #failedPolls = toleratedFailures
+  #silence: string | undefined
+
+  constructor(site: StudySite, channel: FounderChannel, address: string) {
+    this.#site = site
+    this.#channel = channel
+    this.#address = address
+    this.#view = new FounderView(site)
+  }
+
+  /** Runs until the site's signal aborts. */
+  async supervise(): Promise<never> {
+    // A run may have ended while this site was away.
+    await this.#poll()
+    const end = new AbortController()
+    const polling = this.#pollUntil(end.signal)
+    try {
+      for (;;) {
+        const run = this.#nextRun()
+        if (run === undefined) await this.#site.wait(this.#describeIdleness())
+        else if (!(await this.#site.save())) await this.#site.wait('waiting until the history can be written')
+        else await attendRun(this.#site, run.number, this)
+      }
+    } finally {
+      end.abort()
+      await polling
+    }
+  }
+
+  #nextRun(): StudyRun | undefined {
+    const { book, options } = this.#site
+    const open = book.runs.filter(({ state }) => !hasEnded(state))
+    const isOffered = ({ sites }: StudyRun) => sites[options.study.terms.founder] !== undefined
+    return open.find(({ state }) => state !== 'queued') ?? open.find(isOffered)
+  }
+
+  #describeIdleness(): string {
+    const idle = this.#site.isPaused
+      ? "the founder's queue is paused after failed runs"
+      : "waiting for the founder's next run"
+    return this.#silence ?? this.#view.disagreement ?? idle
+  }
+
+  async #pollUntil(signal: AbortSignal): Promise<void> {
+    const { book, options } = this.#site
+    let revision = book.revision
+    for (let quietTicks = 0; !signal.aborted; quietTicks++) {
+      if (book.revision !== revision) quietTicks = 0
+      revision = book.revision
+      if (quietTicks < busyTicks || quietTicks % ticksPerIdlePoll === 0) await this.#poll()
+      await sleep(options.tickMs, undefined, { signal }).catch(() => {})
+    }
+  }
+
+  async #poll(): Promise<void> {
+    try {
+      const poll = await encodePoll(this.#site.options.identity, this.#channel.caller, this.#view.nextPoll())
+      if (!this.#view.receive(await this.#channel.poll(poll))) throw new Error('its answer is invalid')
+      this.#failedPolls = 0
+      this.#silence = undefined
+    } catch (error) {
+      this.#view.open = undefined
+      if (++this.#failedPolls > toleratedFailures)
+        this.#silence ??= `the founder does not answer at ${this.#address}: ${printable(reasonOf(error))}`
+    }
+  }
+
+  async prepare(run: StudyRun): ReturnType<RunRole['prepare']> {
+    const { book, options } = this.#site
+    const joining = (swarmId: string) => ({ options: ['--join', this.#address, '--swarm-id', swarmId] })
+    if (run.swarmId !== undefined) return joining(run.swarmId)
+    if (this.#view.open !== run.number) return this.#describeWait(run)
+    const document = await this.#channel.fetchDocument().catch((error) => printable(reasonOf(error)))
+    if (typeof document === 'string') return `waits for the founder's signed settings: ${document}`
+    acceptRun(options.study, { ...run, document }, { runs: book.runs, now: Date.now() })
+    // The id is a digest of the document, so the process can join only the run that was checked.
+    return joining(swarmIdOf(document))
+  }
+
+  #describeWait({ sites }: StudyRun): string {
+    const { study } = this.#site.options
+    const obstacle = this.#silence ?? this.#view.disagreement
+    if (obstacle !== undefined) return `waits, because ${obstacle}`
+    const absent = study.sites.filter((peer) => sites[peer] === undefined)
+    return `waits for ${absent.length > 0 ? siteNames(study, absent) : "the founder's script"}`
+  }
+
+  async findEnd(run: StudyRun): Promise<RunEnd | undefined> {
+    return endByFounder(this.#site.options.study, run)
+  }
+}

@@ -1,0 +1,122 @@
+/** Changes the founder's queue. It is a folder, so this works whether or not the supervisor is running. */
+import { rm } from 'node:fs/promises'
+import { requireGuarantee } from '../daemon/start/preflight.ts'
+import { writingDirectory } from '../daemon/state/state-directory.ts'
+import { checkPrivateSettings } from '../daemon/swarm/private-swarm.ts'
+import type { ConfigValue } from '../settings/config.ts'
+import { makeDirectory, writeFileAtomic } from '../util/write-file.ts'
+import { acceptRun } from './acceptance.ts'
+import { studyError } from './errors.ts'
+import { hasEnded, type RunRequest, readStudyHistory, type StudyHistory, type StudyRun } from './history.ts'
+import { outsideStudy } from './run-settings.ts'
+import {
+  lockStudy,
+  readStudyJson,
+  runPaths,
+  siteFileSchema,
+  studyPaths,
+  writeStudyJson,
+} from './study-directory.ts'
+import { type Study, siteName } from './study-file.ts'
+import { maxStudyRuns } from './terms.ts'
+
+export interface RunBatch {
+  /** The values of each varied setting. Every combination becomes a run, and the last setting varies fastest. */
+  readonly grid: Readonly<Record<string, readonly ConfigValue[]>>
+  readonly from?: number | undefined
+  /** Whether each combination becomes one run for each site, in which that site only evaluates. */
+  readonly leaveOneOut?: boolean | undefined
+}
+
+/** Queues all runs of the batch, or none if a site would refuse one. @throws STUDY_*, SWARM_*, AGREEMENT_* */
+export async function addRuns(data: string, batch: RunBatch): Promise<StudyRun[]> {
+  await readFounderHistory(data)
+  using _lock = await lockStudy(data, 'queueLock')
+  // Another command may have added runs before the lock was taken.
+  const history = await readStudyHistory(data)
+  const { outsideProof = false } = (await readStudyJson(studyPaths(data).site, siteFileSchema)) ?? {}
+  const added = planBatch(history, batch, outsideProof)
+  for (const run of added) {
+    const { folder, record } = runPaths(data, run.number)
+    await writingDirectory(data, async () => {
+      await makeDirectory(folder, { mode: 0o700 })
+      await writeStudyJson(record, run)
+    })
+  }
+  return added
+}
+
+/** Returns the checked runs of a batch, and writes nothing. */
+export function planBatch(
+  { study, runs }: Pick<StudyHistory, 'study' | 'runs'>,
+  batch: RunBatch,
+  outsideProof: boolean,
+): StudyRun[] {
+  const last = runs.at(-1)?.number ?? 0
+  const folds = batch.leaveOneOut ? study.sites.length : 1
+  const count = Object.values(batch.grid).reduce((product, values) => product * values.length, folds)
+  const total = count + runs.filter(({ state, hasRoster }) => hasRoster || !hasEnded(state)).length
+  if (total > study.terms.runs)
+    throw outsideStudy('the number of runs', total, `at most ${study.terms.runs} (study.runs)`)
+  if (last + count > maxStudyRuns)
+    throw outsideStudy('studyRun.number', last + count, `at most ${maxStudyRuns}`)
+  if (batch.from !== undefined) {
+    const { number, state } = findRun(runs, batch.from)
+    if (hasEnded(state) && state !== 'finished')
+      throw studyError({
+        code: 'STUDY_BAD_RUN',
+        number,
+        reason: `has no final model to start from (${state})`,
+      })
+  }
+  return expandBatch(study, batch).map((request, i) => {
+    const run: StudyRun = { number: last + 1 + i, request, state: 'queued', sites: {} }
+    const swarm = acceptRun(study, run, { runs, now: Date.now() })
+    checkPrivateSettings(swarm)
+    requireGuarantee(swarm, outsideProof)
+    return run
+  })
+}
+
+function expandBatch({ sites }: Study, { grid, from, leaveOneOut }: RunBatch): RunRequest[] {
+  let sets: RunRequest['set'][] = [{}]
+  for (const [path, values] of Object.entries(grid))
+    sets = sets.flatMap((set) => values.map((value) => ({ ...set, [path]: value })))
+  const requests = sets.map((set) => ({ set, ...(from !== undefined && { from }) }))
+  if (!leaveOneOut) return requests
+  return requests.flatMap((request) => sites.map((leftOut) => ({ ...request, leftOut })))
+}
+
+/** Cancels all of these runs, or none if one has ended in another way. Their files stay. @throws STUDY_* */
+export async function cancelRuns(data: string, numbers: readonly number[]): Promise<void> {
+  const { runs } = await readFounderHistory(data)
+  for (const number of numbers) {
+    const { state } = findRun(runs, number)
+    if (hasEnded(state) && state !== 'cancelled')
+      throw studyError({ code: 'STUDY_BAD_RUN', number, reason: `has already ended (${state})` })
+  }
+  // The current run comes last, so that its end does not start one that is about to be cancelled.
+  for (const number of numbers.toSorted((a, b) => b - a))
+    await writingDirectory(data, () => writeFileAtomic(runPaths(data, number).cancel, ''))
+}
+
+/** Returns whether the queue was paused. @throws STUDY_* */
+export async function resumeQueue(data: string): Promise<boolean> {
+  const { isPaused } = await readFounderHistory(data)
+  await rm(studyPaths(data).paused, { force: true })
+  return isPaused
+}
+
+async function readFounderHistory(data: string): Promise<StudyHistory> {
+  const history = await readStudyHistory(data)
+  const { founder } = history.study.terms
+  if (history.self !== founder)
+    throw studyError({ code: 'STUDY_NOT_FOUNDER', founder: siteName(history.study, founder) })
+  return history
+}
+
+function findRun(runs: readonly StudyRun[], number: number): StudyRun {
+  const run = runs.find((one) => one.number === number)
+  if (run === undefined) throw studyError({ code: 'STUDY_BAD_RUN', number, reason: 'does not exist' })
+  return run
+}

@@ -1,0 +1,73 @@
+/** Derives the settings of a run from the study file. Every site does this itself, from its own copy of the file. */
+import { type ResolvedSwarm, resolveUncheckedSwarm } from '../daemon/swarm/resolve-swarm.ts'
+import type { SwarmSettings } from '../daemon/swarm/swarm-schema.ts'
+import type { ConfigValue } from '../settings/config.ts'
+import type { CodedError } from '../util/coded-error.ts'
+import { valueAt } from '../util/settings-table.ts'
+import { studyError } from './errors.ts'
+import type { RunRequest, StudyRun } from './history.ts'
+import type { Study } from './study-file.ts'
+import type { Choices } from './terms.ts'
+
+export type ProposedRun = Pick<StudyRun, 'number' | 'request'>
+
+export const quoteValue = (value: unknown): string => JSON.stringify(value) ?? 'absent'
+
+export function outsideStudy(setting: string, value: unknown, allowed: string): CodedError {
+  return studyError({ code: 'STUDY_OUTSIDE', setting, value: quoteValue(value), allowed })
+}
+
+/** @throws STUDY_OUTSIDE; SWARM_* if values of the study do not go together */
+export function swarmOfRun(study: Study, { number, request }: ProposedRun): ResolvedSwarm {
+  if (request.from !== undefined && request.from >= number)
+    throw outsideStudy('--from', request.from, 'only an earlier run')
+  for (const [path, value] of Object.entries(request.set)) checkValue(study, path, value)
+  const changes = { ...request.set, ...foldSettings(study, request), studyRun: { study: study.id, number } }
+  let settings: unknown = study.settings
+  for (const [path, value] of Object.entries(changes)) settings = withValue(settings, path.split('.'), value)
+  return resolveUncheckedSwarm(settings)
+}
+
+export const settingsOfRun = (study: Study, run: ProposedRun): SwarmSettings =>
+  swarmOfRun(study, run).settings
+
+function checkValue({ terms: { vary }, settings }: Study, path: string, value: ConfigValue): void {
+  const choices = Object.hasOwn(vary, path) ? vary[path] : undefined
+  if (choices === undefined) {
+    const varied = Object.keys(vary).join(', ')
+    throw outsideStudy(path, value, varied === '' ? 'no changes' : `changes only of ${varied}`)
+  }
+  const isDefault = value === valueAt(settings, path.split('.'))
+  if (!isDefault && !isAmong(choices, value)) throw outsideStudy(path, value, describeChoices(choices))
+}
+
+function isAmong(choices: Choices, value: ConfigValue): boolean {
+  if (Array.isArray(choices)) return choices.includes(value)
+  return typeof value === 'number' && value >= choices.min && value <= choices.max
+}
+
+export function describeChoices(choices: Choices): string {
+  if (Array.isArray(choices)) return choices.map(quoteValue).join(' or ')
+  return `a number from ${choices.min} to ${choices.max}`
+}
+
+function foldSettings({ terms: { leaveOneOut }, sites }: Study, { set, from, leftOut }: RunRequest) {
+  if (leftOut === undefined) return {}
+  if (leaveOneOut === undefined)
+    throw outsideStudy('--leave-one-out', true, 'no such runs, because it lacks study.leaveOneOut')
+  if (!sites.includes(leftOut)) throw outsideStudy('membership.evaluators', [leftOut], 'only its own members')
+  if (from !== undefined)
+    throw outsideStudy(
+      '--from',
+      from,
+      "no earlier model in a fold, because it may have seen the left-out site's data",
+    )
+  if (set.f !== undefined && set.f !== leaveOneOut.f)
+    throw outsideStudy('f', set.f, `only ${leaveOneOut.f} in a fold`)
+  return { f: leaveOneOut.f, 'membership.evaluators': [leftOut] }
+}
+
+function withValue(section: unknown, [name, ...rest]: readonly string[], value: unknown): unknown {
+  if (name === undefined) return value
+  return { ...(section as object), [name]: withValue(valueAt(section, [name]), rest, value) }
+}

@@ -1,0 +1,103 @@
+/** Reads a study file: the swarm file of a script, with listed members and the section `study`. */
+import { readFile } from 'node:fs/promises'
+import * as z from 'zod'
+import { daemonError } from '../daemon/errors.ts'
+import { withoutFormat } from '../daemon/swarm/file-format.ts'
+import { isOwnRuleSetting } from '../daemon/swarm/own-rule-setting.ts'
+import { checkSettings, type ResolvedSwarm } from '../daemon/swarm/resolve-swarm.ts'
+import { parseSettingsYaml, resolveOwnSwarm } from '../daemon/swarm/swarm-file.ts'
+import { type SwarmSettings, settingRows } from '../daemon/swarm/swarm-schema.ts'
+import type { PeerId } from '../mesh/mesh.ts'
+import { editionOf } from '../settings/edition.ts'
+import { canonicalJson, type Json, sha256, toHex } from '../util/digest.ts'
+import { describeAllowed, valueAt } from '../util/settings-table.ts'
+import { type StudyTerms, termsSchema } from './terms.ts'
+
+export interface Study {
+  /** The SHA-256 digest of `description`. Comments and layout of the file do not count. */
+  readonly id: string
+  /** The settings and terms, as canonical JSON. */
+  readonly description: string
+  /** The text of the file. */
+  readonly text: string
+  readonly terms: StudyTerms
+  /** The settings of a run that varies nothing. */
+  readonly settings: SwarmSettings
+  /** All members, the founder first. Scripts know them by this order in every run. */
+  readonly sites: readonly PeerId[]
+}
+
+const fileSchema = z.looseObject({
+  study: describeAllowed('the section that medoid init --study writes', termsSchema.clone()),
+})
+
+/** @throws SWARM_* */
+export async function readStudyFile(path: string): Promise<Study> {
+  const text = await readFile(path, 'utf8').catch((cause: Error) => {
+    throw daemonError({ code: 'SWARM_UNREADABLE', path, reason: cause.message }, { cause })
+  })
+  return parseStudyFile(text)
+}
+
+/** @throws SWARM_* */
+export function parseStudyFile(text: string): Study {
+  const { study: terms, ...rest } = checkSettings(fileSchema, parseSettingsYaml(text) ?? {})
+  const swarm = resolveOwnSwarm(withoutFormat(rest).input)
+  const { settings } = swarm
+  const sites = [...new Set([terms.founder, ...settings.membership.peers])]
+  checkSwarm(swarm, sites)
+  for (const path of Object.keys(terms.vary)) checkVaried(path, settings)
+  const description = canonicalJson({ ...settings, study: terms } as Json)
+  return { id: toHex(sha256(description)), description, text, terms, settings, sites }
+}
+
+/** Checks the section `study` by itself, and fills in its defaults. @throws SWARM_* */
+export function completeTerms(study: unknown): StudyTerms {
+  return checkSettings(fileSchema, { study }).study
+}
+
+export function siteName({ settings }: Study, peer: PeerId): string {
+  return settings.membership.names?.[peer] ?? peer
+}
+
+export function siteNames(study: Study, peers: readonly PeerId[]): string {
+  return peers.map((peer) => siteName(study, peer)).join(', ')
+}
+
+function checkSwarm({ settings, roles, dataset }: ResolvedSwarm, sites: readonly PeerId[]): void {
+  const refuse = (field: string, allowed: string, given = valueAt(settings, field.split('.'))) =>
+    daemonError({ code: 'SWARM_BAD_VALUE', field, value: JSON.stringify(given) ?? 'absent', allowed })
+  if (editionOf(settings) < 2) throw refuse('edition', '2 in a study')
+  if (settings.membership.policy !== 'listed')
+    throw refuse('membership.policy', 'listed, because a study names its members')
+  if (roles.servers.length > 0) throw refuse('agreement.protocol', 'a protocol without servers in a study')
+  if (settings.n !== sites.length)
+    throw refuse('n', `${sites.length}: the founder and the members in membership.peers`)
+  if (isOwnRuleSetting(settings.agreement.rule)) throw refuse('agreement.rule', 'a built-in rule in a study')
+  if (settings.weights !== 'none')
+    throw refuse('weights', 'none in a study. Load weights in the script, or use study add --from')
+  if (settings.membership.evaluators !== undefined)
+    throw refuse('membership.evaluators', 'absent in a study. study add --leave-one-out sets it')
+  if (settings.studyRun !== undefined) throw refuse('studyRun', 'absent: medoid study up sets it')
+  if (dataset !== undefined)
+    throw refuse('task.data', 'absent in a study: each site passes --dataset', dataset)
+}
+
+/** The other settings name members or models, or mean nothing to a script. */
+const variable = /^(?:f$|seed$|saveEverySteps$|(?:training|privacy|agreement|synchrony|evaluation|limits)\.)/
+
+function checkVaried(path: string, { config = {}, privacy }: SwarmSettings): void {
+  const refuse = (allowed: string) =>
+    daemonError({ code: 'SWARM_BAD_VALUE', field: 'a name under study.vary', value: path, allowed })
+  if (path.startsWith('config.')) {
+    if (Object.hasOwn(config, path.slice('config.'.length))) return
+    throw refuse('a key that has its default under config')
+  }
+  const isSetting = settingRows().some((row) => row.path === path && row.allowed !== undefined)
+  if (!isSetting || !variable.test(path))
+    throw refuse(
+      'config.KEY, f, seed, saveEverySteps, or a setting under training, privacy, agreement, synchrony, evaluation or limits',
+    )
+  if (path.startsWith('privacy.') && privacy === undefined)
+    throw refuse('another one, because the file has no section privacy')
+}

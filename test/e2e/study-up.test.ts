@@ -1,0 +1,92 @@
+import assert from 'node:assert/strict'
+import { existsSync, globSync, readFileSync } from 'node:fs'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { isInUse } from '../../src/daemon/state/state-directory.ts'
+import { runPaths } from '../../src/study/study-directory.ts'
+import { killAll } from '../medoid-process.ts'
+import { realSites } from '../study/real-sites.ts'
+
+async function folderFor(t: TestContext): Promise<string> {
+  const root = await mkdtemp(join(tmpdir(), 'medoid-study-'))
+  t.after(() => rm(root, { recursive: true }))
+  return root
+}
+
+function eventsOf(data: string, run: number): { kind: string; x: number; mode: string }[] {
+  const path = join(runPaths(data, run).work, 'events')
+  const lines = existsSync(path) ? readFileSync(path, 'utf8').split('\n').slice(0, -1) : []
+  return lines.map((line) => JSON.parse(line))
+}
+
+test('a study outlives kill -9 at both sites and a crashing setting, and continues from an earlier model', async (t) => {
+  const root = await folderFor(t)
+  const shellText = '$(touch marker); `touch marker`'
+  await using sites = await realSites(root, 2, ['--vary', `config.mode=[hold, crash, "${shellText}"]`])
+  const supervisors = await Promise.all([sites.up(0), sites.up(1)])
+  await sites.medoid(0, 'study', 'add', '--set', 'config.mode=[hold, crash]').succeeds()
+  while (eventsOf(sites.data(1), 1).length < 2) await sleep(200, undefined, { signal: t.signal })
+  await killAll(supervisors)
+  for (const site of [0, 1]) {
+    const { state, work } = runPaths(sites.data(site), 1)
+    while (isInUse(state)) await sleep(200, undefined, { signal: t.signal })
+    await writeFile(join(work, 'release'), '')
+  }
+  const added = sites.medoid(0, 'study', 'add', '--from', '1', '--set', `config.mode=${shellText}`)
+  assert.match(await added.succeeds(), /queued +run 3.*\n.*once medoid study up runs/)
+  await Promise.all([sites.up(0), sites.up(1)])
+
+  for (const site of [0, 1]) {
+    const runs = await Promise.all([1, 2, 3].map((number) => sites.endOf(site, number, t.signal)))
+    assert.deepEqual(
+      runs.map(({ state }) => state),
+      ['finished', 'failed', 'finished'],
+      JSON.stringify(runs),
+    )
+    assert.match(
+      runs[1]?.cause ?? '',
+      site === 1 ? /no such patient/ : /^site1: MODEL_TRAINER_\w+, \d+ times in a row$/,
+    )
+    const [first] = eventsOf(sites.data(site), 3)
+    assert.equal(first?.x, eventsOf(sites.data(0), 1).at(-1)?.x)
+    assert.equal(first?.mode, shellText)
+  }
+  assert.deepEqual(globSync('**/marker', { cwd: root }), [])
+
+  await sites.medoid(2, 'init', 'later.yaml', '--from', runPaths(sites.data(0), 3).state).succeeds()
+  assert.doesNotMatch(readFileSync(join(root, 'later.yaml'), 'utf8'), /^studyRun/m)
+})
+
+test("a site's privacy budget spans all runs, and the founder learns of the refusal", async (t) => {
+  const root = await folderFor(t)
+  const settings = [
+    '--private',
+    '--set',
+    'privacy.epsilon=1',
+    '--set',
+    'config.mode=private',
+    '--vary',
+    'config.step=[1, 2]',
+  ]
+  await using sites = await realSites(root, 2, settings)
+  for (const name of ['a.csv', 'b.csv']) await writeFile(join(root, name), name)
+  await assert.rejects(sites.up(1, '--dataset', 'b.csv'), /COMMAND_BAD_OPTION: --budget/)
+  await Promise.all([
+    sites.up(0, '--dataset', 'a.csv', '--budget', '5'),
+    sites.up(1, '--dataset', 'b.csv', '--budget', '1.1'),
+  ])
+  await sites.medoid(0, 'study', 'add', '--set', 'config.step=[1, 2]').succeeds()
+  for (const site of [0, 1]) {
+    const runs = await Promise.all([1, 2].map((number) => sites.endOf(site, number, t.signal)))
+    assert.deepEqual(
+      runs.map(({ state }) => state),
+      ['finished', 'refused'],
+      JSON.stringify(runs),
+    )
+    assert.match(runs[1]?.cause ?? '', /^site1: PRIVACY_.*BUDGET/)
+    assert.ok(eventsOf(sites.data(site), 2).every(({ kind }) => kind !== 'train'))
+  }
+})

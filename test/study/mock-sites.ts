@@ -1,0 +1,184 @@
+/** The real supervisors of four sites in one process. The network and the processes of their runs are mocks. */
+import assert from 'node:assert/strict'
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { TestContext } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { keyPath, writeMembership } from '../../src/daemon/state/state-directory.ts'
+import { readSwarmFile } from '../../src/daemon/swarm/swarm-file.ts'
+import { rosterOf, signRoster } from '../../src/peer/membership/roster.ts'
+import { signDocument, swarmIdOf } from '../../src/peer/membership/swarm-document.ts'
+import type { AnswerPoll, FounderChannel } from '../../src/peer/services/study-channel.ts'
+import { acceptStudy } from '../../src/study/accept-study.ts'
+import { StudyFounder } from '../../src/study/founder.ts'
+import { listCode } from '../../src/study/frozen-code.ts'
+import { readStudyHistory, readStudyRuns, type StudyRunState } from '../../src/study/history.ts'
+import { StudyMember } from '../../src/study/member.ts'
+import type { RunExit, RunLaunch, RunProcess } from '../../src/study/run-process.ts'
+import { type SiteOptions, StudySite } from '../../src/study/site.ts'
+import type { Study } from '../../src/study/study-file.ts'
+import { silentLog } from '../../src/util/log.ts'
+import { acceptedStudy, keys, signedDescription } from './accepted-study.ts'
+
+export type Name = keyof typeof keys
+export const everybody = Object.keys(keys) as Name[]
+export const joiners = everybody.slice(1)
+
+const tickMs = 10
+
+interface MockProcess extends RunLaunch {
+  readonly name: Name
+  exit?: RunExit
+}
+
+export async function mockSites(t: TestContext, ...changes: string[]): Promise<MockSites> {
+  const root = await mkdtemp(join(tmpdir(), 'medoid-study-'))
+  await mkdir(join(root, 'code'))
+  await writeFile(join(root, 'code', 'train.py'), 'first')
+  const sites = new MockSites(root, acceptedStudy(...changes), t.signal)
+  t.after(async () => {
+    await sites.stop(...everybody)
+    await rm(root, { recursive: true })
+  })
+  return sites
+}
+
+class MockSites {
+  readonly root: string
+  readonly study: Study
+  readonly processes: MockProcess[] = []
+  /** What the founder changes in the settings that it signs. */
+  forged: string[] = []
+  readonly #signal: AbortSignal
+  readonly #stops = new Map<Name, () => Promise<void>>()
+  #idleFounder: AnswerPoll | undefined
+
+  constructor(root: string, study: Study, signal: AbortSignal) {
+    this.root = root
+    this.study = study
+    this.#signal = signal
+  }
+
+  data = (name: Name) => join(this.root, name)
+
+  async start(
+    names: readonly Name[],
+    own: Partial<SiteOptions> & { isNewCode?: boolean } = {},
+  ): Promise<void> {
+    for (const name of names) {
+      const data = this.data(name)
+      await mkdir(data, { recursive: true })
+      await writeFile(keyPath(data), name)
+      const stop = new AbortController()
+      const options = {
+        ...{
+          data,
+          study: this.study,
+          identity: keys[name],
+          maxDiskBytes: 1e6,
+          outsideProof: false,
+          isNewCode: false,
+        },
+        ...{ tickMs, log: silentLog, signal: stop.signal, ...own },
+        startProcess: (launch: RunLaunch) => this.#startProcess({ ...launch, name }),
+      }
+      const code = await acceptStudy({ ...options, listing: await listCode(join(this.root, 'code')) })
+      const site = new StudySite({ ...options, code }, await readStudyRuns(data))
+      const role =
+        name === 'Bern'
+          ? new StudyFounder(site, this.#listen)
+          : new StudyMember(site, this.#channel, 'ADDRESS')
+      const ended = role.supervise().catch((error) => assert.equal(error, stop.signal.reason))
+      this.#stops.set(name, () => {
+        stop.abort()
+        return ended
+      })
+    }
+  }
+
+  async stop(...names: Name[]): Promise<void> {
+    await Promise.all(names.map((name) => this.#stops.get(name)?.()))
+  }
+
+  async until<T>(find: () => T | Promise<T>): Promise<NonNullable<T>> {
+    for (;;) {
+      const found = await find()
+      if (found) return found
+      await sleep(tickMs, undefined, { signal: this.#signal })
+    }
+  }
+
+  /** Waits until the run has this state on the disks of these sites, and returns its cause at each. */
+  async reach(number: number, state: StudyRunState, names = everybody): Promise<string[]> {
+    const read = async (name: Name) =>
+      (await readStudyRuns(this.data(name))).find((run) => run.number === number && run.state === state)
+    const causes = []
+    for (const name of names) causes.push((await this.until(() => read(name))).cause ?? '')
+    return causes
+  }
+
+  async notes(name: Name, pattern: RegExp): Promise<void> {
+    await this.until(async () => pattern.test((await readStudyHistory(this.data(name))).note))
+  }
+
+  running = (name: Name) => this.processes.find((one) => one.name === name && one.exit === undefined)
+
+  /** Waits for the processes of a run, and gives them their roster. */
+  async admit(number: number): Promise<void> {
+    await this.reach(number, 'running')
+    await this.until(() => everybody.every(this.running))
+    const document = await this.#channel.fetchDocument()
+    const members = this.study.sites.map((peer) => ({ peer, role: 'peer' }))
+    const { roster, signature } = await signRoster(keys.Bern, rosterOf(swarmIdOf(document), members))
+    const signed = { signature, roster: { ...roster, members: [...roster.members] } }
+    for (const { paths } of everybody.flatMap((name) => this.running(name) ?? []))
+      await writeMembership(paths.state, { document, signed, addresses: {}, hasBegun: true })
+  }
+
+  async exit(names: readonly Name[], exit: RunExit = { status: 0 }): Promise<void> {
+    for (const name of names) (await this.until(() => this.running(name))).exit = exit
+  }
+
+  async finish(number: number): Promise<void> {
+    await this.admit(number)
+    await this.exit(everybody)
+    await this.reach(number, 'finished')
+  }
+
+  #startProcess(process: MockProcess): RunProcess {
+    assert.equal(this.running(process.name), undefined, 'one run at a time')
+    if (process.name === 'Bern') assert.equal(this.#idleFounder, undefined, 'the port is free')
+    this.processes.push(process)
+    return {
+      lastScriptFailure: () => undefined,
+      exit: () => process.exit,
+      status: async () => undefined,
+      async stop() {
+        process.exit ??= { status: 130 }
+      },
+    }
+  }
+
+  readonly #listen = async (answer: AnswerPoll) => {
+    this.#idleFounder = answer
+    return {
+      close: async () => {
+        this.#idleFounder = undefined
+      },
+    }
+  }
+
+  readonly #channel: FounderChannel = {
+    caller: 'caller',
+    poll: async (text) => {
+      const answer = this.#idleFounder ?? this.running('Bern')?.answerPoll
+      return (await answer?.(text, 'caller')) ?? Promise.reject(new Error('connection refused'))
+    },
+    fetchDocument: async () => {
+      const { settings } = await readSwarmFile(this.running('Bern')?.paths.swarm ?? '')
+      return signDocument(keys.Bern, signedDescription(settings, ...this.forged))
+    },
+    async [Symbol.asyncDispose]() {},
+  }
+}

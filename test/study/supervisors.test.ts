@@ -1,0 +1,285 @@
+import assert from 'node:assert/strict'
+import { existsSync } from 'node:fs'
+import { mkdir, readdir, readFile, readlink, rm, symlink, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { test as nodeTest, type TestContext } from 'node:test'
+import { takeLock } from '../../src/daemon/state/state-directory.ts'
+import { type RunRequest, readStudyRuns } from '../../src/study/history.ts'
+import { decodePoll, encodePoll } from '../../src/study/messages.ts'
+import { addRuns, cancelRuns, resumeQueue } from '../../src/study/queue.ts'
+import { runPaths, studyPaths } from '../../src/study/study-directory.ts'
+import { acceptedStudy, keys } from './accepted-study.ts'
+import { everybody, joiners, mockSites } from './mock-sites.ts'
+
+/** A wrong state shows as a wait without end. */
+const test = (name: string, body: (t: TestContext) => Promise<void>) =>
+  nodeTest(name, { timeout: 60_000 }, body)
+
+const runs = (count: number) => ({
+  grid: { 'config.lr': Array.from({ length: count }, (_, i) => (i + 1) / 1000) },
+})
+const crash = {
+  status: 1,
+  code: 'MODEL_TRAINER_FAILED',
+  message: 'MODEL_TRAINER_FAILED: no such patient: Meier',
+}
+
+function allMatch(causes: readonly string[], pattern: RegExp): void {
+  for (const cause of causes) assert.match(cause, pattern)
+}
+
+test('each run gets a fresh copy of the frozen code, until the operator accepts new code', async (t) => {
+  const sites = await mockSites(t)
+  const code = join(sites.root, 'code')
+  await symlink(join(code, 'train.py'), join(code, 'inner'))
+  await symlink('../scans', join(code, 'outer'))
+  await sites.start(everybody)
+  await writeFile(join(code, 'train.py'), 'second')
+  await addRuns(sites.data('Bern'), runs(1))
+  await sites.finish(1)
+  await writeFile(join(runPaths(sites.data('Geneva'), 1).work, 'best.pt'), '')
+  await sites.stop('Geneva', 'Zurich')
+  await sites.start(['Geneva'])
+  await sites.start(['Zurich'], { isNewCode: true })
+  await addRuns(sites.data('Bern'), runs(1))
+  await sites.finish(2)
+
+  const { work } = runPaths(sites.data('Geneva'), 2)
+  assert.deepEqual(await readdir(work), ['inner', 'outer', 'train.py'])
+  assert.equal(await readFile(join(work, 'inner'), 'utf8'), 'first')
+  assert.equal(await readlink(join(work, 'outer')), join(sites.root, 'scans'))
+  assert.equal(await readFile(join(runPaths(sites.data('Zurich'), 2).work, 'train.py'), 'utf8'), 'second')
+  const [, run] = await readStudyRuns(sites.data('Lugano'))
+  assert.equal(new Set(Object.values(run?.sites ?? {}).map((site) => site.code)).size, 2)
+})
+
+for (const [forged, ...changes] of [
+  ['f=0'],
+  ['config.net=$(touch marker)'],
+  ['privacy=null', 'privacy.epsilon=1'],
+] as const)
+  test(`no site starts a process if the founder signs ${forged}, and both ends name the setting`, async (t) => {
+    const sites = await mockSites(t, 'agreement.rule=arc>caf>clamp', ...changes)
+    sites.forged = [forged]
+    await sites.start(everybody)
+    await addRuns(sites.data('Bern'), runs(1))
+    allMatch(await sites.reach(1, 'refused'), new RegExp(`STUDY_OUTSIDE: ${forged.split('=')[0]} is `))
+    assert.deepEqual(
+      sites.processes.map(({ name }) => name),
+      ['Bern'],
+    )
+  })
+
+test('sites refuse a value out of range and a surplus run from a founder that ignores the terms', async (t) => {
+  const sites = await mockSites(t, 'study.runs=1')
+  const wider = acceptedStudy('study.vary={config.lr: {min: 0, max: 9}}')
+  await sites.start(['Bern'], { study: { ...wider, id: sites.study.id } })
+  await sites.start(joiners)
+  await addRuns(sites.data('Bern'), { grid: { 'config.lr': [5, 0.01, 0.02] } })
+  allMatch(
+    await sites.reach(1, 'refused'),
+    /config\.lr is 5, but the study allows a number from 0\.001 to 0\.1/,
+  )
+  await sites.finish(2)
+  allMatch(await sites.reach(3, 'refused'), /at most 1 \(study\.runs\)/)
+  assert.equal(sites.processes.length, everybody.length)
+})
+
+test('a founder that forgets its history can neither repeat a run nor rewrite it', async (t) => {
+  const sites = await mockSites(t)
+  await sites.start(everybody)
+  await addRuns(sites.data('Bern'), runs(1))
+  await sites.finish(1)
+  await sites.stop('Bern')
+  await rm(studyPaths(sites.data('Bern')).runs, { recursive: true })
+  await addRuns(sites.data('Bern'), { grid: { 'config.net': ['large'] } })
+  await sites.start(['Bern'])
+  allMatch(await sites.reach(1, 'refused', ['Bern']), /already used studyRun\.number 1/)
+  const [run] = await readStudyRuns(sites.data('Geneva'))
+  assert.deepEqual([run?.state, run?.request.set], ['finished', { 'config.lr': 0.001 }])
+  assert.equal(sites.processes.length, everybody.length)
+})
+
+test('two study files that differ are named at both ends, and a directory keeps its study', async (t) => {
+  const sites = await mockSites(t)
+  await sites.start(['Bern'])
+  await sites.start(['Geneva'], { study: acceptedStudy('study.runs=7') })
+  await addRuns(sites.data('Bern'), runs(1))
+  await sites.notes('Geneva', /study\.runs is 100 at the founder, and 7/)
+  await sites.notes('Bern', /waits for Geneva \(.*study\.runs.*\), Lugano, Zurich/)
+  assert.deepEqual(await readStudyRuns(sites.data('Geneva')), [])
+  await sites.stop('Geneva')
+  await sites.start(['Geneva'])
+  await sites.reach(1, 'waiting', ['Geneva'])
+  await sites.stop('Geneva')
+  await assert.rejects(
+    sites.start(['Geneva'], { study: acceptedStudy('f=0') }),
+    /STUDY_OTHER_DIRECTORY.* f is 1, not 0/,
+  )
+})
+
+test("a crashed process starts twice more, other sites learn only the error's code, and the queue goes on", async (t) => {
+  const sites = await mockSites(t)
+  await sites.start(everybody)
+  await addRuns(sites.data('Bern'), runs(1))
+  await addRuns(sites.data('Bern'), { ...runs(1), from: 1 })
+  await addRuns(sites.data('Bern'), runs(1))
+  await sites.exit(['Geneva', 'Geneva', 'Geneva'], crash)
+  const told = 'Geneva: MODEL_TRAINER_FAILED'
+  assert.deepEqual(await sites.reach(1, 'failed'), [told, `Geneva: ${crash.message}`, told, told])
+  assert.doesNotMatch(await readFile(runPaths(sites.data('Bern'), 1).record, 'utf8'), /Meier/)
+  allMatch(await sites.reach(2, 'refused'), /Run 1 has left no final model/)
+  await sites.finish(3)
+})
+
+test('a run that has begun goes on without f sites, and fails without more', async (t) => {
+  const sites = await mockSites(t)
+  await sites.start(everybody)
+  await addRuns(sites.data('Bern'), runs(2))
+  await sites.admit(1)
+  await sites.exit(['Geneva', 'Geneva', 'Geneva'], crash)
+  await sites.until(
+    async () => (await readStudyRuns(sites.data('Zurich')))[0]?.sites[keys.Geneva.peer]?.state === 'failed',
+  )
+  await sites.exit(['Bern', 'Lugano', 'Zurich'])
+  await sites.reach(1, 'finished', ['Bern', 'Lugano', 'Zurich'])
+  await sites.admit(2)
+  await sites.exit(['Geneva', 'Geneva', 'Geneva', 'Lugano', 'Lugano', 'Lugano'], crash)
+  await sites.reach(2, 'failed')
+})
+
+test('an absent site is named, the queue pauses, and the site later learns of every run', async (t) => {
+  const sites = await mockSites(t, 'study.hoursToJoin=0.00003')
+  await sites.start(['Bern', 'Geneva', 'Lugano'])
+  await addRuns(sites.data('Bern'), runs(70))
+  await sites.notes('Geneva', /queue is paused/)
+  allMatch(await sites.reach(3, 'failed', ['Bern']), /Zurich did not join .*study\.hoursToJoin/)
+  await sites.stop('Bern')
+  await cancelRuns(sites.data('Bern'), [4])
+  await sites.start(['Bern', 'Zurich'])
+  await sites.reach(4, 'cancelled')
+  const states = (await readStudyRuns(sites.data('Zurich'))).map(({ state }) => state)
+  assert.deepEqual(states, ['missed', 'missed', 'missed', 'cancelled', ...Array(66).fill('queued')])
+  assert.equal(await resumeQueue(sites.data('Bern')), true)
+  await sites.reach(5, 'failed', ['Bern'])
+})
+
+test('cancel stops the last run at every site, and keeps its files', async (t) => {
+  const sites = await mockSites(t)
+  await sites.start(everybody)
+  await addRuns(sites.data('Bern'), runs(1))
+  await sites.admit(1)
+  await cancelRuns(sites.data('Bern'), [1])
+  await sites.reach(1, 'cancelled')
+  for (const { exit, paths } of sites.processes)
+    assert.deepEqual([exit?.status, existsSync(paths.work)], [130, true])
+})
+
+test('a restarted site waits for its orphan, and then resumes the same run without the founder', async (t) => {
+  const sites = await mockSites(t)
+  await sites.start(everybody)
+  await addRuns(sites.data('Bern'), runs(1))
+  await sites.admit(1)
+  const before = sites.running('Geneva') ?? assert.fail()
+  await sites.stop('Bern', 'Geneva')
+  const orphan = await takeLock(before.paths.state)
+  await sites.start(['Geneva'])
+  await sites.notes('Geneva', /an earlier process/)
+  assert.equal(sites.running('Geneva'), undefined)
+  await orphan.release()
+  assert.deepEqual((await sites.until(() => sites.running('Geneva'))).options, before.options)
+})
+
+for (const away of ['Zurich', 'Bern'] as const)
+  test(`${away} misses the end of a run, says so, and takes part in the next`, async (t) => {
+    const sites = await mockSites(t)
+    const others = everybody.filter((name) => name !== away)
+    await sites.start(everybody)
+    await addRuns(sites.data('Bern'), runs(2))
+    await sites.admit(1)
+    await sites.stop(away)
+    await sites.exit(others)
+    await sites.reach(1, 'finished', others)
+    await sites.start([away])
+    await sites.reach(1, 'missed', [away])
+    await sites.finish(2)
+  })
+
+test('a site stops a run at the time limit by itself', async (t) => {
+  const sites = await mockSites(t)
+  await sites.start(['Bern', 'Lugano', 'Zurich'])
+  await sites.start(['Geneva'], {
+    study: { ...sites.study, terms: { ...sites.study.terms, hoursPerRun: 1e-5 } },
+  })
+  await addRuns(sites.data('Bern'), runs(1))
+  allMatch(await sites.reach(1, 'failed'), /^Geneva: .*study\.hoursPerRun/)
+})
+
+test('a site stops a run that outgrows the disk limit, refuses the next, and deletes nothing', async (t) => {
+  const sites = await mockSites(t, 'f=0')
+  await sites.start(everybody)
+  await addRuns(sites.data('Bern'), runs(2))
+  await sites.admit(1)
+  const checkpoint = join(runPaths(sites.data('Lugano'), 1).work, 'best.pt')
+  await writeFile(checkpoint, Buffer.alloc(1e6))
+  allMatch(await sites.reach(1, 'failed'), /^Lugano: STUDY_NO_ROOM.*study\.diskGB/)
+  allMatch(await sites.reach(2, 'refused'), /^Lugano: STUDY_NO_ROOM/)
+  assert.ok(existsSync(checkpoint))
+})
+
+test('a site that cannot write its history starts nothing, tells the founder, and goes on afterwards', async (t) => {
+  const sites = await mockSites(t)
+  await sites.start(everybody)
+  const { record } = runPaths(sites.data('Lugano'), 1)
+  await mkdir(record, { recursive: true })
+  await addRuns(sites.data('Bern'), runs(1))
+  await sites.notes('Bern', /waits for Lugano \(it cannot write to its disk\)/)
+  assert.deepEqual(sites.processes, [])
+  await rm(record, { recursive: true })
+  await sites.finish(1)
+})
+
+test('add queues a whole grid or nothing, and only at the founder', async (t) => {
+  const sites = await mockSites(t, 'study.runs=12', 'study.leaveOneOut.f=0')
+  await sites.start(['Bern', 'Geneva'])
+  await sites.stop('Bern', 'Geneva')
+  const data = sites.data('Bern')
+  await assert.rejects(addRuns(data, { grid: { 'config.lr': [0.01, 5] } }), /config\.lr is 5/)
+  await assert.rejects(addRuns(data, { grid: {}, from: 9 }), /Run 9 does not exist/)
+  await assert.rejects(addRuns(sites.data('Geneva'), runs(1)), /STUDY_NOT_FOUNDER.*Bern/)
+  await addRuns(data, { grid: { 'config.lr': [0.01, 0.1], 'config.net': ['small', 'large'] } })
+  await Promise.all([1, 2].map(() => addRuns(data, { grid: {}, leaveOneOut: true })))
+  const describe = ({ set, leftOut }: RunRequest) => leftOut ?? Object.values(set).join(' ')
+  assert.deepEqual(
+    (await readStudyRuns(data)).map(({ request }) => describe(request)),
+    ['0.01 small', '0.01 large', '0.1 small', '0.1 large', ...sites.study.sites, ...sites.study.sites],
+  )
+  await assert.rejects(addRuns(data, runs(1)), /is 13, .*study\.runs/)
+  await cancelRuns(data, [2])
+  await assert.rejects(addRuns(data, { grid: {}, from: 2 }), /no final model .*cancelled/)
+  assert.equal((await addRuns(data, runs(1)))[0]?.number, 13)
+})
+
+test('folds of four sites are refused unless the study file allows the lower f', async (t) => {
+  const sites = await mockSites(t, 'study.leaveOneOut.f=1')
+  await sites.start(['Bern'])
+  await assert.rejects(
+    addRuns(sites.data('Bern'), { grid: {}, leaveOneOut: true }),
+    /AGREEMENT_OUTSIDE_PROOF/,
+  )
+})
+
+test('a poll counts only from a listed site, unchanged, and on the connection for which it was signed', async () => {
+  const listed = [keys.Geneva.peer, keys.Lugano.peer]
+  const content = { study: 'a'.repeat(64), reports: [{ number: 1, state: 'waiting' as const }] }
+  const poll = await encodePoll(keys.Geneva, 'caller', content)
+  assert.deepEqual(await decodePoll(poll, 'caller', listed), { ...content, site: keys.Geneva.peer })
+  assert.equal(await decodePoll(poll, 'another', listed), undefined)
+  for (const forged of [
+    poll.replace('waiting', 'refused'),
+    poll.replace(keys.Geneva.peer, keys.Lugano.peer),
+    await encodePoll(keys.Zurich, 'caller', content),
+    await encodePoll(keys.Geneva, 'caller', { ...content, obstacle: '\u001b[2J' }),
+  ])
+    assert.equal(await decodePoll(forged, 'caller', listed), undefined)
+})
