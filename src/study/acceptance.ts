@@ -5,7 +5,7 @@ import type { SwarmSettings } from '../daemon/swarm/swarm-schema.ts'
 import type { SwarmDocument } from '../peer/membership/swarm-document.ts'
 import { withTrainerDefaults } from '../protocols/protocol-table.ts'
 import { firstDifference } from './difference.ts'
-import { hasEnded, type RunRequest, type StudyRun } from './history.ts'
+import { hasEnded, type StudyRequest, type StudyRun } from './history.ts'
 import { outsideStudy, type ProposedRun, quoteValue, swarmOfRun } from './run-settings.ts'
 import type { Study } from './study-file.ts'
 
@@ -64,7 +64,7 @@ function checkLimits({ terms }: Study, number: number, { runs, now }: SitePast):
 function withScriptModel(
   own: SwarmSettings,
   signed: SwarmSettings,
-  { from, leftOut }: RunRequest,
+  { from, leftOut }: StudyRequest,
 ): SwarmSettings {
   const { protocol } = own.agreement
   const allowsTables = own.lookupTables !== undefined && own.lookupTables !== 'none'

@@ -49,7 +49,7 @@ export const runRequestSchema = z.object({
   /** The site that only evaluates. */
   leftOut: peerIdSchema.optional(),
 })
-export type RunRequest = z.infer<typeof runRequestSchema>
+export type StudyRequest = z.infer<typeof runRequestSchema>
 
 export const maxCauseLength = 1000
 

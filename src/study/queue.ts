@@ -7,7 +7,7 @@ import type { ConfigValue } from '../settings/config.ts'
 import { makeDirectory, writeFileAtomic } from '../util/write-file.ts'
 import { acceptRun } from './acceptance.ts'
 import { studyError } from './errors.ts'
-import { hasEnded, type RunRequest, readStudyHistory, type StudyHistory, type StudyRun } from './history.ts'
+import { hasEnded, type StudyRequest, readStudyHistory, type StudyHistory, type StudyRun } from './history.ts'
 import { outsideStudy } from './run-settings.ts'
 import {
   lockStudy,
@@ -78,8 +78,8 @@ export function planBatch(
   })
 }
 
-function expandBatch({ sites }: Study, { grid, from, leaveOneOut }: RunBatch): RunRequest[] {
-  let sets: RunRequest['set'][] = [{}]
+function expandBatch({ sites }: Study, { grid, from, leaveOneOut }: RunBatch): StudyRequest[] {
+  let sets: StudyRequest['set'][] = [{}]
   for (const [path, values] of Object.entries(grid))
     sets = sets.flatMap((set) => values.map((value) => ({ ...set, [path]: value })))
   const requests = sets.map((set) => ({ set, ...(from !== undefined && { from }) }))

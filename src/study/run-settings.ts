@@ -5,7 +5,7 @@ import type { ConfigValue } from '../settings/config.ts'
 import type { CodedError } from '../util/coded-error.ts'
 import { valueAt } from '../util/settings-table.ts'
 import { studyError } from './errors.ts'
-import type { RunRequest, StudyRun } from './history.ts'
+import type { StudyRequest, StudyRun } from './history.ts'
 import type { Study } from './study-file.ts'
 import type { Choices } from './terms.ts'
 
@@ -51,7 +51,7 @@ export function describeChoices(choices: Choices): string {
   return `a number from ${choices.min} to ${choices.max}`
 }
 
-function foldSettings({ terms: { leaveOneOut }, sites }: Study, { set, from, leftOut }: RunRequest) {
+function foldSettings({ terms: { leaveOneOut }, sites }: Study, { set, from, leftOut }: StudyRequest) {
   if (leftOut === undefined) return {}
   if (leaveOneOut === undefined)
     throw outsideStudy('--leave-one-out', true, 'no such runs, because it lacks study.leaveOneOut')

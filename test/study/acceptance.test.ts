@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { settingRows } from '../../src/daemon/swarm/swarm-schema.ts'
 import { newIdentity } from '../../src/peer/identity.ts'
 import { acceptRun, type SitePast } from '../../src/study/acceptance.ts'
-import type { RunRequest } from '../../src/study/history.ts'
+import type { StudyRequest } from '../../src/study/history.ts'
 import { settingsOfRun } from '../../src/study/run-settings.ts'
 import { parseStudyFile, type Study } from '../../src/study/study-file.ts'
 import { valueAt } from '../../src/util/settings-table.ts'
@@ -12,8 +12,8 @@ import { acceptedStudy, keys, signedDescription } from './accepted-study.ts'
 const study = acceptedStudy('study.runs=2', 'study.until=2030-06-30', 'study.leaveOneOut.f=0')
 const past: SitePast = { runs: [], now: Date.parse('2030-06-30T23:59:59Z') }
 const stranger = (await newIdentity()).peer
-const plain: RunRequest = { set: {} }
-const fold: RunRequest = { set: {}, leftOut: keys.Bern.peer }
+const plain: StudyRequest = { set: {} }
+const fold: StudyRequest = { set: {}, leftOut: keys.Bern.peer }
 
 /** Offers run 5 with an innocent request, and with signed settings that differ from it by `forged`. */
 function offerSigned(forged: string[], request = plain, of: Study = study) {
@@ -36,7 +36,7 @@ test('a site accepts the values of the study, up to the ends of a range', () => 
   assert.deepEqual([f, membership.evaluators], [0, [keys.Bern.peer]])
 })
 
-const requests: [string, RunRequest][] = [
+const requests: [string, StudyRequest][] = [
   ['config.lr', { set: { 'config.lr': 0.1000001 } }],
   ['config.lr', { set: { 'config.lr': 0 } }],
   ['config.lr', { set: { 'config.lr': '0.01' } }],

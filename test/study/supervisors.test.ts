@@ -4,7 +4,7 @@ import { mkdir, readdir, readFile, readlink, rm, symlink, writeFile } from 'node
 import { join } from 'node:path'
 import { test as nodeTest, type TestContext } from 'node:test'
 import { takeLock } from '../../src/daemon/state/state-directory.ts'
-import { type RunRequest, readStudyRuns } from '../../src/study/history.ts'
+import { type StudyRequest, readStudyRuns } from '../../src/study/history.ts'
 import { decodePoll, encodePoll } from '../../src/study/messages.ts'
 import { addRuns, cancelRuns, resumeQueue } from '../../src/study/queue.ts'
 import { runPaths, studyPaths } from '../../src/study/study-directory.ts'
@@ -249,7 +249,7 @@ test('add queues a whole grid or nothing, and only at the founder', async (t) =>
   await assert.rejects(addRuns(sites.data('Geneva'), runs(1)), /STUDY_NOT_FOUNDER.*Bern/)
   await addRuns(data, { grid: { 'config.lr': [0.01, 0.1], 'config.net': ['small', 'large'] } })
   await Promise.all([1, 2].map(() => addRuns(data, { grid: {}, leaveOneOut: true })))
-  const describe = ({ set, leftOut }: RunRequest) => leftOut ?? Object.values(set).join(' ')
+  const describe = ({ set, leftOut }: StudyRequest) => leftOut ?? Object.values(set).join(' ')
   assert.deepEqual(
     (await readStudyRuns(data)).map(({ request }) => describe(request)),
     ['0.01 small', '0.01 large', '0.1 small', '0.1 large', ...sites.study.sites, ...sites.study.sites],

@@ -55,8 +55,9 @@ export function onStopRequest(stop: (isUrgent: boolean, reason?: Error) => void)
     disconnect: request,
   }
   for (const [event, listener] of Object.entries(listeners)) process.on(event, listener)
-  // The parent may have ended while this process was loading. Without a channel, `connected` is undefined.
-  if (process.connected === false) request()
+  // The parent may have ended while this process was loading. Other programs than medoid may disconnect at once to detach it.
+  const isSupervised = (process.env.MEDOID_STUDY ?? process.env.MEDOID_REHEARSAL) !== undefined
+  if (isSupervised && process.connected === false) request()
   return () => {
     clearInterval(timer)
     for (const [event, listener] of Object.entries(listeners)) process.off(event, listener)

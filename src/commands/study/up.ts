@@ -58,6 +58,7 @@ export async function studyUp(flags: StudyUpFlags, print: Print, signal: AbortSi
     // The order of admission differs from run to run.
     MEDOID_MEMBER: `${study.sites.indexOf(identity.peer) + 1}`,
     ...process.env,
+    MEDOID_STUDY: study.id,
     // A relative path would give each run a ledger, and so a budget, of its own.
     MEDOID_LEDGERS: resolve(ledgerDirectory()),
   })

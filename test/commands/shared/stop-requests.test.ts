@@ -44,13 +44,13 @@ test('a process that was started with an IPC channel ends with its parent', asyn
   assert.equal((await lines.next()).value, 'stopped\n')
 })
 
-test('a process whose parent has ended while it was still loading ends too', {
+test('a run whose supervisor has ended while it was still loading ends too', {
   timeout: 20_000,
 }, async (t) => {
   const loading = "if (process.connected) await new Promise((resolve) => process.once('disconnect', resolve))"
   const child = spawn(process.execPath, ['--input-type=module', '-e', loading + program], {
     stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
-    env: environment,
+    env: { ...environment, MEDOID_STUDY: 'id' },
   })
   t.after(() => child.kill('SIGKILL'))
   child.disconnect()
