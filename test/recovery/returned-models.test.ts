@@ -3,11 +3,12 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
+import { maxExactParameters } from '../../src/protocols/local-steps/updates.ts'
 import { returningSwarms } from '../virtual/schedule.ts'
 import { simulateDaemons } from '../virtual/swarm.ts'
 
 /** With 4 bits, 0.5 is rounded by 1/14. */
-const center = Float32Array.of(1, 0.5, 0.5, 0.5, 0.5, 0.5, 0.5, 0.5)
+const center = Float32Array.from({ length: maxExactParameters + 1 }, (_, k) => (k % 8 === 0 ? 1 : 0.5))
 const errorOf = (model: Float32Array) => Math.max(...model.map((x, i) => Math.abs(x - Number(center[i]))))
 
 for (const [outcome, hasCheckpoint, maxError] of [
@@ -17,7 +18,7 @@ for (const [outcome, hasCheckpoint, maxError] of [
   test(`a member that is late after a restart of all ${outcome}`, () =>
     simulateDaemons(1, async (swarm) => {
       swarm.createLearner = () => quadraticLearner({ center, schedule: { kind: 'constant', rate: 0.5 } })
-      const machines = await swarm.gather()
+      const machines = await swarm.gather({ model: center.length })
       const [early, late] = [machines.slice(0, 3), swarm.at(3)]
       for (const machine of machines) machine.gradientMs = 1_000
       await swarm.until(() => machines.every(({ step }) => step >= 12))

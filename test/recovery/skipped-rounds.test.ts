@@ -5,9 +5,11 @@ import { conclusionLines } from '../../src/commands/shared/peer-lines.ts'
 import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
 import { wrapLearner } from '../../src/model/learner.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
+import { maxExactParameters } from '../../src/protocols/local-steps/updates.ts'
 import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 
 const steps = 8
+const quantised = maxExactParameters + 1
 
 /** Runs a swarm in which f + 1 members are killed while they train for `round`, and return once it has stalled. */
 async function restartIn(swarm: VirtualSwarm, round: number, settings: SwarmInput = {}): Promise<void> {
@@ -33,7 +35,8 @@ for (const [name, settings] of [
       const evaluated = new Map<unknown, Float32Array[]>()
       swarm.createLearner = () => {
         // The members' optima differ by less than the rounding of 0.5 to 4 bits, which is 1/14.
-        const center = Float32Array.of(1, 0.5 + evaluated.size / 100, 0.5, 0.5, 0.5, 0.5, 0.5, 0.5)
+        const pattern = [1, 0.5 + evaluated.size / 100]
+        const center = Float32Array.from({ length: quantised }, (_, k) => pattern[k % 8] ?? 0.5)
         const inner = quadraticLearner({ center, schedule: { kind: 'constant', rate: 0.5 } })
         const models: Float32Array[] = []
         const learner = wrapLearner(inner, {
@@ -45,7 +48,7 @@ for (const [name, settings] of [
         evaluated.set(learner, models)
         return learner
       }
-      await restartIn(swarm, 4, { ...settings, evaluation: { everySteps: 1 } })
+      await restartIn(swarm, 4, { ...settings, model: quantised, evaluation: { everySteps: 1 } })
       const [stayed = [], returned = []] = [0, -1].map((i) => evaluated.get(swarm.at(i).life.learner))
       assert.equal(returned.length, 5, 'the checkpoint, and rounds 5 to 8')
       // With f > 0, members may aggregate different updates.
