@@ -54,18 +54,19 @@ export function planCases({ settings }: ResolvedSwarm, attacks: readonly string[
 }
 
 export function swarmOfCase(swarm: ResolvedSwarm, { method, behaviour }: StressCase): ResolvedSwarm {
-  const whole = method === 'FedAvg' ? asFedAvg(swarm) : swarm
+  const whole = method === 'FedAvg' ? asFedAvg(swarm, isMisbehaviour(behaviour)) : swarm
   return behaviour === 'left-out' ? resizeSwarm(whole, whole.settings.n - 1) : whole
 }
 
-function asFedAvg(swarm: ResolvedSwarm): ResolvedSwarm {
+function asFedAvg(swarm: ResolvedSwarm, isAttacked: boolean): ResolvedSwarm {
   const { settings } = swarm
   // With f = 0, `lenient` is the mean by size. Sizes are secret in a private swarm.
   const rule = settings.privacy ? 'average' : 'lenient'
   const averaging = resolveUncheckedSwarm({
     ...settings,
     // Like a server of FedAvg, this edition goes on without an update that is invalid or missing.
-    edition: 1,
+    // Without an attack, the edition stays, so that both methods quantise alike.
+    ...(isAttacked && { edition: 1 }),
     f: 0,
     lookupTables: 'none',
     agreement: { ...settings.agreement, rule },

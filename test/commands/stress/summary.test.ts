@@ -66,3 +66,9 @@ test('FedAvg in a private swarm keeps the noise, and reveals no sizes', () => {
   const { n, f, privacy, training } = averaging.settings
   assert.deepEqual([n, f, privacy, training], [3, 0, swarm.settings.privacy, swarm.settings.training])
 })
+
+test('FedAvg without an attack keeps the edition, and so the quantisation', () => {
+  const editionIn = (behaviour: string) =>
+    swarmOfCase(initSwarm(), { method: 'FedAvg', behaviour }).plan.edition ?? 1
+  assert.deepEqual(['honest', 'left-out', 'nan'].map(editionIn), [2, 2, 1])
+})
