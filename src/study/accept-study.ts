@@ -8,7 +8,7 @@ import { writeFileAtomic } from '../util/write-file.ts'
 import { firstDifference } from './difference.ts'
 import { requireStudyRoom } from './disk.ts'
 import { studyError } from './errors.ts'
-import { type CodeListing, digestOfCode, freezeCode } from './frozen-code.ts'
+import { type CodeListing, digestOfCode, freezeCode, verifyFrozenCode } from './frozen-code.ts'
 import { quoteValue } from './run-settings.ts'
 import type { SiteOptions } from './site.ts'
 import {
@@ -44,6 +44,7 @@ export async function acceptStudy(options: AcceptOptions): Promise<string> {
   await refuseOtherUse(options, accepted, stored?.peer)
   return writingDirectory(data, async () => {
     const code = await chooseCode(options, stored?.code)
+    await verifyFrozenCode(data, code)
     // A plain restart writes nothing, so it also works on a full disk.
     if (code !== stored?.code || outsideProof !== stored.outsideProof)
       await writeStudyJson(paths.site, { peer: identity.peer, code, outsideProof })

@@ -68,13 +68,15 @@ function withScriptModel(
 ): SwarmSettings {
   const { protocol } = own.agreement
   const allowsTables = own.lookupTables !== undefined && own.lookupTables !== 'none'
+  // `facts` would replace the sites' common statistics, which only an earlier model may bring along.
+  const modelFile = from === undefined ? { ...signed.modelFile, facts: undefined } : signed.modelFile
   return {
     ...own,
     agreement: { ...own.agreement, protocol: own.privacy ? protocol : withTrainerDefaults(protocol) },
     model: typeof own.model === 'number' ? own.model : signed.model,
     firstModel: own.firstModel === 'any' ? signed.firstModel : own.firstModel,
     // In a fold, every site builds the first model itself, so that it cannot stem from the left-out site's data.
-    modelFile: leftOut === undefined ? signed.modelFile : own.modelFile,
+    modelFile: leftOut === undefined ? modelFile : own.modelFile,
     scriptModel: signed.scriptModel,
     lookupTables: allowsTables ? signed.lookupTables : undefined,
     weights: from === undefined ? 'none' : 'model.safetensors',

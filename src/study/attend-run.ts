@@ -141,6 +141,8 @@ class AttendedRun {
     this.#process = undefined
     if (isFounderRestart(exit) && !this.#run.hasRoster) return undefined
     const end = endOfExit(this.#name, exit)
+    // Sites may have trained by now, which the word "refused" would deny.
+    if (end.state === 'refused' && this.#run.hasRoster) return { ...end, state: 'failed' }
     if (!isWorthRestart(exit) || this.#restarts === maxRestarts) return end
     this.#restarts++
     this.#site.options.log.warn(`run ${this.#number} starts again: ${end.localCause}`)

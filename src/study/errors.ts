@@ -14,7 +14,12 @@ export type StudyProblem =
   | { readonly code: 'STUDY_OTHER_DIRECTORY'; readonly data: string; readonly holds: string }
   | { readonly code: 'STUDY_BAD_RUN'; readonly number: number; readonly reason: string }
   | { readonly code: 'STUDY_IN_USE'; readonly data: string }
-  | { readonly code: 'STUDY_DAMAGED'; readonly path: string; readonly reason: string }
+  | {
+      readonly code: 'STUDY_DAMAGED'
+      readonly path: string
+      readonly reason: string
+      readonly remedy?: string
+    }
   | { readonly code: 'STUDY_NO_ROOM'; readonly reason: string }
 
 export const studySentences: Sentences<StudyProblem> = {
@@ -31,8 +36,8 @@ export const studySentences: Sentences<StudyProblem> = {
   STUDY_BAD_RUN: ({ number, reason }) => `Run ${number} ${reason}. medoid study list shows all runs.`,
   STUDY_IN_USE: ({ data }) =>
     `Another medoid study command is using ${data}. Stop it, or wait until it has ended.`,
-  STUDY_DAMAGED: ({ path, reason }) =>
-    `${path} is not as medoid wrote it: ${printable(reason)}. Restore it from a backup.`,
+  STUDY_DAMAGED: ({ path, reason, remedy = 'Restore it from a backup' }) =>
+    `${path} is not as medoid wrote it: ${printable(reason)}. ${remedy}.`,
   STUDY_NO_ROOM: ({ reason }) =>
     `There is no room for the run: ${reason}. Move the folders work of earlier runs to another disk, or raise --disk.`,
 }

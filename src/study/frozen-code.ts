@@ -85,12 +85,18 @@ export async function freezeCode(data: string, listing: CodeListing): Promise<st
   return digest
 }
 
+/** @throws STUDY_DAMAGED unless the frozen code still has its digest */
+export async function verifyFrozenCode(data: string, digest: string): Promise<CodeListing> {
+  const path = frozenFolder(data, digest)
+  const listing = existsSync(path) ? await listCode(path) : undefined
+  if (listing !== undefined && (await digestOfCode(listing)).digest === digest) return listing
+  const remedy = 'Move that folder away, and start once with --new-code'
+  throw studyError({ code: 'STUDY_DAMAGED', path, reason: 'the frozen code has changed', remedy })
+}
+
 /** Makes the working directory of a run. @throws STUDY_DAMAGED */
 export async function copyFrozenCode(data: string, digest: string, work: string): Promise<void> {
-  const frozen = frozenFolder(data, digest)
-  const listing = await listCode(frozen)
-  if ((await digestOfCode(listing)).digest !== digest)
-    throw studyError({ code: 'STUDY_DAMAGED', path: frozen, reason: 'the frozen code has changed' })
+  const listing = await verifyFrozenCode(data, digest)
   await rename((await copyInto(dirname(work), listing)).root, work)
 }
 

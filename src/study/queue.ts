@@ -7,7 +7,7 @@ import type { ConfigValue } from '../settings/config.ts'
 import { makeDirectory, writeFileAtomic } from '../util/write-file.ts'
 import { acceptRun } from './acceptance.ts'
 import { studyError } from './errors.ts'
-import { hasEnded, type StudyRequest, readStudyHistory, type StudyHistory, type StudyRun } from './history.ts'
+import { hasEnded, readStudyHistory, type StudyHistory, type StudyRequest, type StudyRun } from './history.ts'
 import { outsideStudy } from './run-settings.ts'
 import {
   lockStudy,

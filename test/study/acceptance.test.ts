@@ -31,7 +31,11 @@ test('a site accepts the values of the study, up to the ends of a range', () => 
     assert.deepEqual(settings.config, { lr, net: 'large', epochs: 1 })
     assert.deepEqual(settings.studyRun, { study: study.id, number: 5 })
   }
-  assert.equal(offerSigned(['weights=model.safetensors'], { set: {}, from: 4 }).settings.f, 1)
+  assert.equal(
+    offerSigned(['weights=model.safetensors', `modelFile.facts=${'b'.repeat(64)}`], { set: {}, from: 4 })
+      .settings.f,
+    1,
+  )
   const { f, membership } = offerSigned([], fold).settings
   assert.deepEqual([f, membership.evaluators], [0, [keys.Bern.peer]])
 })
@@ -80,6 +84,7 @@ for (const [setting, value] of Object.entries({
   'studyRun.number': 4,
   'studyRun.study': 'b'.repeat(64),
   studyRun: null,
+  'modelFile.facts': 'b'.repeat(64),
   model: 'graph.onnx',
   weights: 'model.safetensors',
   continues: `{swarm: ${'b'.repeat(64)}, run: ${'b'.repeat(32)}, step: 1, members: []}`,

@@ -4,7 +4,7 @@ import { mkdir, readdir, readFile, readlink, rm, symlink, writeFile } from 'node
 import { join } from 'node:path'
 import { test as nodeTest, type TestContext } from 'node:test'
 import { takeLock } from '../../src/daemon/state/state-directory.ts'
-import { type StudyRequest, readStudyRuns } from '../../src/study/history.ts'
+import { readStudyRuns, type StudyRequest } from '../../src/study/history.ts'
 import { decodePoll, encodePoll } from '../../src/study/messages.ts'
 import { addRuns, cancelRuns, resumeQueue } from '../../src/study/queue.ts'
 import { runPaths, studyPaths } from '../../src/study/study-directory.ts'
@@ -100,6 +100,21 @@ test('a founder that forgets its history can neither repeat a run nor rewrite it
   assert.equal(sites.processes.length, everybody.length)
 })
 
+test('frozen code that has changed runs nowhere, and stops the next start', async (t) => {
+  const sites = await mockSites(t)
+  await sites.start(everybody)
+  const { code } = studyPaths(sites.data('Geneva'))
+  const [digest = ''] = await readdir(code)
+  await writeFile(join(code, digest, 'train.py'), 'edited')
+  await addRuns(sites.data('Bern'), runs(1))
+  allMatch(await sites.reach(1, 'refused'), /^Geneva: STUDY_DAMAGED/)
+  await sites.stop('Geneva')
+  await assert.rejects(sites.start(['Geneva']), /STUDY_DAMAGED.*--new-code/)
+  await rm(join(code, digest), { recursive: true })
+  await assert.rejects(sites.start(['Geneva']), /STUDY_DAMAGED/)
+  await sites.start(['Geneva'], { isNewCode: true })
+})
+
 test('two study files that differ are named at both ends, and a directory keeps its study', async (t) => {
   const sites = await mockSites(t)
   await sites.start(['Bern'])
@@ -144,7 +159,7 @@ test('a run that has begun goes on without f sites, and fails without more', asy
   await sites.exit(['Bern', 'Lugano', 'Zurich'])
   await sites.reach(1, 'finished', ['Bern', 'Lugano', 'Zurich'])
   await sites.admit(2)
-  await sites.exit(['Geneva', 'Geneva', 'Geneva', 'Lugano', 'Lugano', 'Lugano'], crash)
+  await sites.exit(['Geneva', 'Lugano'], { status: 1, code: 'PRIVACY_LEDGER_FAILED' })
   await sites.reach(2, 'failed')
 })
 

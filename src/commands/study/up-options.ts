@@ -2,9 +2,11 @@
 import { existsSync, realpathSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { requireBudget, requireEpsilon } from '../../daemon/start/privacy-choices.ts'
+import { maxThreads } from '../../gar/threads/aggregator.ts'
 import { parseAddresses } from '../../peer/network/invitation.ts'
 import type { Study } from '../../study/study-file.ts'
 import type { LogFormat } from '../../util/log.ts'
+import { applyDeviceFlags } from '../shared/devices.ts'
 import { commandError } from '../shared/errors.ts'
 import type { NetworkFlags } from '../swarm/network-options.ts'
 
@@ -34,13 +36,16 @@ const badOption = (option: string, value: unknown, allowed: string) =>
 
 /** @throws COMMAND_BAD_OPTION, SWARM_BAD_VALUE */
 export function checkStudyFlags(flags: StudyUpFlags, study: Study): void {
-  const { code, dataset, data } = flags
+  const { code, dataset, data, threads = 1 } = flags
   if (!existsSync(code) || !statSync(code).isDirectory())
     throw badOption('--code', code, 'the folder with your script')
   if (realpathSync(code) === realpathSync(data))
     throw badOption('--code', code, 'another folder than that of --data')
   if (dataset !== undefined && !existsSync(dataset))
     throw badOption('--dataset', dataset, 'an existing file or directory')
+  if (threads < 1 || threads > maxThreads) throw badOption('--threads', threads, `from 1 to ${maxThreads}`)
+  // Only the check of --gpu matters here. Each run sets the variables for itself.
+  applyDeviceFlags({ ...flags, backend: 'auto' }, {})
   checkPrivacyFlags(flags, study)
 }
 

@@ -5,6 +5,7 @@ import { formatAddresses } from '../../peer/network/invitation.ts'
 import { openFounderChannel, servePolls } from '../../peer/services/study-channel.ts'
 import { ledgerDirectory } from '../../privacy/bookmarks.ts'
 import { acceptStudy, readSiteKey } from '../../study/accept-study.ts'
+import { checkFeasible } from '../../study/feasibility.ts'
 import { StudyFounder } from '../../study/founder.ts'
 import { listCode } from '../../study/frozen-code.ts'
 import { readStudyRuns } from '../../study/history.ts'
@@ -38,6 +39,7 @@ type Print = (line: string) => void
 export async function studyUp(flags: StudyUpFlags, print: Print, signal: AbortSignal): Promise<void> {
   const study = await readStudyFile(flags.file)
   const identity = await readSiteKey(flags.data, study)
+  checkFeasible(study, flags.outsideProof)
   checkStudyFlags(flags, study)
   const isFounder = identity.peer === study.terms.founder
   if (isFounder) checkFounderFlags(flags)
@@ -65,7 +67,9 @@ export async function studyUp(flags: StudyUpFlags, print: Print, signal: AbortSi
   const site = new StudySite({ ...common, code, startProcess, tickMs, signal }, await readStudyRuns(data))
   for (const line of describeAcceptance(site.options)) print(line)
   try {
-    await (address === undefined ? superviseFounder(site, network, print) : superviseMember(site, address))
+    await (address === undefined
+      ? superviseFounder(site, network, print)
+      : superviseMember(site, network, address))
   } finally {
     await site.save()
   }
@@ -83,7 +87,12 @@ async function superviseFounder(site: StudySite, network: NetworkSettings, print
   await founder.supervise()
 }
 
-async function superviseMember(site: StudySite, address: string): Promise<void> {
+async function superviseMember(site: StudySite, network: NetworkSettings, address: string): Promise<void> {
+  // Only runs listen here, so try the port now. The process of an interrupted run may still hold it.
+  if (site.book.runs.every(({ state }) => state !== 'running')) {
+    const trial = await createHost({ ...network, key: site.options.identity.key })
+    await trial.close()
+  }
   await using channel = await openFounderChannel(address, site.options.signal)
   await new StudyMember(site, channel, address).supervise()
 }
