@@ -40,7 +40,7 @@ const key = await helpers.newKey()
 const roster = helpers.rosterOf(await answer<Key[]>({ peer: key.peer }))
 const { host, mesh } = await helpers.startNode(key, roster, {
   listen: `/ip4/${ip}/tcp/0`,
-  describe: () => ({ maxBytes: 2 ** 30, audience: 'all', codec: {} as Codec<unknown> }),
+  describe: () => ({ maxBytes: 2 ** 30, audience: 'all', isPackable: true, codec: {} as Codec<unknown> }),
 })
 const peers = roster.members.map(({ peer }) => peer)
 let payload = Buffer.of()

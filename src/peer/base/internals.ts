@@ -101,6 +101,19 @@ export function controlWindow(stream: Stream, windowAfter: (frameBytes: number) 
   fieldOf<() => void>(stream, 'sendWindowUpdate').call(stream)
 }
 
+/** Returns how many more bytes the other side allows this peer to send on `stream`. */
+export function sendCreditOf(stream: Stream): number {
+  return fieldOf(stream, 'sendWindowCapacity')
+}
+
+/** Calls `listener` whenever the other side has granted credit on `stream`. */
+export function onWindowUpdate(stream: Stream, listener: () => void): void {
+  replaceField<(frame: object) => void>(stream, 'handleWindowUpdate', (handle) => (frame) => {
+    handle.call(stream, frame)
+    listener()
+  })
+}
+
 /** Keeps the first bytes of `stream` from its reader. Aborts the stream if they differ from `expected`. */
 export function skipFirstBytes(stream: Stream, expected: Buffer): void {
   let rest = expected
@@ -154,6 +167,29 @@ export type NoiseCipher = (
 /** Wraps the functions with which Noise encrypts and decrypts. */
 export function wrapCiphers(noise: ConnectionEncrypter, wrap: (cipher: NoiseCipher) => NoiseCipher): void {
   for (const name of ['encrypt', 'decrypt']) replaceField(fieldOf(noise, 'crypto'), name, wrap)
+}
+
+/** Replaces the function that reads the length of the next Noise message from the received bytes. */
+export function replaceLengthDecoder(
+  secured: MessageStream,
+  decode: (received: Uint8ArrayList) => number,
+): void {
+  replaceField(fieldOf(secured, 'decoder'), 'lengthDecoder', () => decode)
+}
+
+/**
+ * Passes Noise messages of at least `minBytes` straight to the cipher. Noise would first copy each one into a buffer
+ * for the plaintext, which only its cipher for short messages uses.
+ */
+export function decryptWithoutCopy(secured: MessageStream, minBytes: number): void {
+  type Decrypt = (message: Uint8ArrayList) => Uint8Array | Uint8ArrayList
+  const directly = fieldOf<Decrypt>(secured, 'handshake', 'decrypt')
+  replaceField<Decrypt>(
+    secured,
+    'decrypt',
+    (decrypt) => (message) =>
+      message.byteLength < minBytes ? decrypt.call(secured, message) : directly(message),
+  )
 }
 
 /** Returns the messages that `gossip` keeps for requests (IWANT), oldest first. */

@@ -11,8 +11,14 @@ import { maxDownloadWindowBytes, pieceBytes } from '../limits.ts'
 import { controlWindow } from './internals.ts'
 import { systemClock } from './system.ts'
 
-/** The window holds the bytes of this time. The constant term covers the pauses of busy event loops. */
-const horizonMs = (roundTripMs: Milliseconds): Milliseconds => Math.min(3 * roundTripMs + 100, 3_000)
+/** A shorter horizon would not cover the pauses of busy event loops. */
+const minHorizonMs: Milliseconds = 80
+const maxHorizonMs: Milliseconds = 3_000
+
+/** The window holds the bytes of this time. Three round trips let it grow while it limits the rate. */
+function horizonMs(roundTripMs: Milliseconds): Milliseconds {
+  return Math.min(Math.max(3 * roundTripMs, minHorizonMs), maxHorizonMs)
+}
 
 export class Line {
   /** All bytes that have arrived, also those of unfinished frames. */

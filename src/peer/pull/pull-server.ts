@@ -5,6 +5,7 @@
  */
 import { setTimeout } from 'node:timers/promises'
 import type { Connection, Stream } from '@libp2p/interface'
+import { encode } from 'it-length-prefixed'
 import { pipe } from 'it-pipe'
 import { chunkCount, hashAt, loadChunk } from '../../gossip/chunks.ts'
 import { packChunk } from '../../gossip/packing.ts'
@@ -22,6 +23,7 @@ import { toHex } from '../../util/digest.ts'
 import { unsentBytes } from '../base/internals.ts'
 import { IdleTimer } from '../base/own-time.ts'
 import {
+  type Bytes,
   closeWithin,
   endReading,
   framePieces,
@@ -33,6 +35,7 @@ import {
 import type { WorkBudget } from '../base/work-budget.ts'
 import { maxPayloadBacklogBytes, maxPullTimeouts, maxServedRequests, pieceBytes } from '../limits.ts'
 import type { Payload } from './payload.ts'
+import { UploadWindow } from './upload-window.ts'
 
 /** Where `PullServer` looks up the payloads and announcements that other members request. */
 export interface PayloadSource {
@@ -154,7 +157,7 @@ export class PullServer {
     const payload = source.find(request, peer)
     if (payload === undefined) return this.#send(stream, [encodeAnswer('absent')])
     await pipe(
-      this.#pieces(payload, request.firstChunk, peer, stream.protocol === protocolId('packed-pull')),
+      this.#pieces(payload, request.firstChunk, peer, stream),
       (pieces) => paced(pieces, stream, connection),
       (pieces) => time(writeAll(stream, pieces, maxPullTimeouts * this.#options.frameTimeoutMs)),
     )
@@ -165,7 +168,9 @@ export class PullServer {
    * so that a slow client ties up little memory. Stops early if this peer discards the payload, because the payload's
    * memory may then be reused.
    */
-  async *#pieces(payload: Payload, firstChunk: number, peer: PeerId, isPacked: boolean) {
+  async *#pieces(payload: Payload, firstChunk: number, peer: PeerId, stream: Stream) {
+    // Every client of this protocol fits its window to the link. A client of 0.3.0 needs all of its fixed window.
+    const packedUpload = stream.protocol === protocolId('packed-pull') ? new UploadWindow(stream) : undefined
     const { bytes, hashes, isForgotten = () => false } = payload
     this.#account(payload, peer, hashes.length)
     yield* framePieces(encodeAnswer('here', hashes), pieceBytes)
@@ -173,8 +178,10 @@ export class PullServer {
       const chunk = await loadChunk(bytes, i)
       if (isForgotten()) return
       this.#account(payload, peer, chunk.length)
-      const frame = isPacked ? this.#pack(chunk, toHex(hashAt(hashes, i))) : chunk
-      for (const piece of framePieces(frame, pieceBytes, isPacked || !(bytes instanceof Uint8Array))) {
+      const pieces = packedUpload
+        ? packedUpload.split(encode.single(this.#pack(chunk, toHex(hashAt(hashes, i)))))
+        : framePieces(chunk, pieceBytes, !(bytes instanceof Uint8Array))
+      for await (const piece of pieces) {
         if (isForgotten()) return
         yield piece
       }
@@ -214,7 +221,7 @@ export class PullServer {
  * control is not enough: a malicious client can grant a huge receive window, or reset the stream while pieces are
  * still queued.
  */
-async function* paced(pieces: AsyncIterable<Uint8Array>, stream: Stream, connection: Connection) {
+async function* paced(pieces: AsyncIterable<Bytes>, stream: Stream, connection: Connection) {
   for await (const piece of pieces) {
     while (stream.status === 'open' && unsentBytes(connection) > maxPayloadBacklogBytes)
       await setTimeout(backlogPauseMs)
