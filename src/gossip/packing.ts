@@ -4,6 +4,7 @@
  * signatures cover the unpacked bytes, so members that pack and members that do not can relay each other's payloads.
  */
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
+import { freeArray } from '../util/typed-array.ts'
 import { chunkBytes } from './chunks.ts'
 import { protocolId } from './wire.ts'
 
@@ -35,6 +36,15 @@ export function unpackChunk(frame: Uint8Array, length: number): Uint8Array | und
   } catch {
     return undefined
   }
+}
+
+/**
+ * Frees a result of `unpackChunk`. Node.js cannot unpack into a given buffer, but this way the next chunk gets the same
+ * memory, and none waits for the garbage collector.
+ */
+export function freeUnpacked({ buffer, length }: Uint8Array): void {
+  // A short chunk lies in Node's pool, beside other buffers.
+  if (length >= Buffer.poolSize) freeArray(new Uint8Array(buffer))
 }
 
 /** zlib allocates a second buffer as soon as the first is full. */

@@ -61,6 +61,16 @@ export function copyInto(bytes: Uint8Array, into: Uint8Array): void {
   if (bytes.length > 0) Buffer.from(into.buffer, into.byteOffset, bytes.length).fill(bytes)
 }
 
+/** Copies `pieces` one after another to the start of `memory`. Returns the part that they fill. */
+export function joinInto(memory: Uint8Array, pieces: Iterable<Uint8Array>): Uint8Array {
+  let length = 0
+  for (const piece of pieces) {
+    copyInto(piece, memory.subarray(length))
+    length += piece.length
+  }
+  return memory.subarray(0, length)
+}
+
 /**
  * Frees the memory of `array` now. The garbage collector would let tens of megabytes pile up first. Afterwards the
  * array is empty. Does nothing if the array is only a part of its buffer, or if threads share the buffer.

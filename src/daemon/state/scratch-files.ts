@@ -12,7 +12,7 @@ import { join } from 'node:path'
 import { type BlockPass, withPauses } from '../../util/block-pass.ts'
 import { readAt, readAtLater, writeAt, writeAtLater } from '../../util/open-file.ts'
 import type { ReservedFile, ScratchFile, ScratchSpace, StoredBytes } from '../../util/stored-data.ts'
-import { allFinite, copyBytes, copyInto } from '../../util/typed-array.ts'
+import { allFinite, copyBytes, joinInto } from '../../util/typed-array.ts'
 import { daemonError } from '../errors.ts'
 import { Collector } from './collector.ts'
 import { type FileReference, replaceObjects } from './pass-messages.ts'
@@ -176,15 +176,6 @@ export class ScratchFiles implements ScratchSpace {
     this.#onFailure(error)
     throw error
   }
-}
-
-function joinInto(memory: Uint8Array, pieces: Iterable<Uint8Array>): Uint8Array {
-  let length = 0
-  for (const piece of pieces) {
-    copyInto(piece, memory.subarray(length))
-    length += piece.length
-  }
-  return memory.subarray(0, length)
 }
 
 function hasFiniteFloats(bytes: Uint8Array): boolean {

@@ -36,7 +36,7 @@ import {
 } from '../limits.ts'
 import { relayOf } from '../network/addresses.ts'
 import { CircuitEnd } from '../network/circuit.ts'
-import { reuseKeyObjects } from './libp2p-tuning.ts'
+import { reuseKeyObjects, speedUpDecryption } from './libp2p-tuning.ts'
 
 /** The protocol by which libp2p peers describe themselves. Its frames must be checked before libp2p decodes them. */
 const identifyProtocol = '/ipfs/id/1.0.0'
@@ -78,6 +78,7 @@ export class ConnectionGuard {
         this.#options.work.watch(connection.input, () => peer ?? relayOf(connection))
       const secured = await handshake()
       peer = secured.remotePeer.toString()
+      speedUpDecryption(secured.connection)
       connection.maxWriteBufferLength = maxUnsentBytes
       secured.connection.maxWriteBufferLength = maxUnsentBytes
       if (secured.streamMuxer === undefined) {

@@ -1,9 +1,22 @@
 /** Removes work that libp2p repeats for every message or stream. */
 import { createSecretKey, type KeyObject } from 'node:crypto'
-import type { ComponentLogger, Connection, ConnectionEncrypter, Logger } from '@libp2p/interface'
+import type {
+  ComponentLogger,
+  Connection,
+  ConnectionEncrypter,
+  Logger,
+  MessageStream,
+} from '@libp2p/interface'
 import type { SendResult } from '@libp2p/utils'
 import type { Uint8ArrayList } from 'uint8arraylist'
-import { replaceSendData, socketOf, transportOf, wrapCiphers } from '../base/internals.ts'
+import {
+  decryptWithoutCopy,
+  replaceLengthDecoder,
+  replaceSendData,
+  socketOf,
+  transportOf,
+  wrapCiphers,
+} from '../base/internals.ts'
 import { pieceBytes } from '../limits.ts'
 import { transportFor } from '../network/addresses.ts'
 
@@ -25,6 +38,17 @@ export function reuseKeyObjects(noise: ConnectionEncrypter): void {
   })
 }
 
+const noiseLengthBytes = 2
+
+/** Removes a copy and an exception from the path of each message that Noise receives on `secured`. */
+export function speedUpDecryption(secured: MessageStream): void {
+  decryptWithoutCopy(secured, nodeCipherBytes)
+  // Noise throws an error, with a stack trace, whenever it has read all received bytes. Any length makes it wait too.
+  replaceLengthDecoder(secured, (received) =>
+    received.byteLength < noiseLengthBytes ? 0 : (received.get(0) << 8) | received.get(1),
+  )
+}
+
 /** Small writes to a socket are batched. The batch is sent early once it has this many bytes. */
 const batchBytes = 4096
 
@@ -41,7 +65,8 @@ export function batchWrites(connection: Connection): void {
       socket.cork()
       process.nextTick(() => socket.uncork())
     }
-    for (const piece of data) {
+    // Joining a short message costs less than passing each of its parts through the socket's queue.
+    for (const piece of data.byteLength < batchBytes ? [data.subarray()] : data) {
       socket.write(piece)
       sentBytes += piece.byteLength
       // The rest waits in the connection, whose backlog is limited.

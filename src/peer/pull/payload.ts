@@ -1,6 +1,6 @@
 /** Payloads that this peer pulls from other members, and the memory that holds the payloads. */
 
-import { Uint8ArrayList } from 'uint8arraylist'
+import type { Uint8ArrayList } from 'uint8arraylist'
 import type { Envelope } from '../../gossip/announcement.ts'
 import {
   type ChunkHashes,
@@ -11,11 +11,11 @@ import {
   payloadDigest,
   sameBytes,
 } from '../../gossip/chunks.ts'
-import { unpackChunk } from '../../gossip/packing.ts'
+import { freeUnpacked, unpackChunk } from '../../gossip/packing.ts'
 import type { Step } from '../../mesh/mesh.ts'
 import { sha256Bytes } from '../../util/digest.ts'
 import type { BytesOrFile, ScratchFile, ScratchSpace } from '../../util/stored-data.ts'
-import { copyBytes } from '../../util/typed-array.ts'
+import { copyBytes, joinInto } from '../../util/typed-array.ts'
 
 export interface Payload {
   /** The content of the payload, in a file or in memory. In memory, it is aligned to 8 bytes. */
@@ -82,6 +82,11 @@ export class StepMemory {
   }
 }
 
+type GrowingPayload = Payload & { readonly bytes: Uint8Array | ScratchFile }
+
+/** Zstandard needs a frame in one piece. All transfers share this buffer, because they unpack synchronously. */
+let packedFrame: Uint8Array | undefined
+
 /**
  * A payload that is being pulled. Every chunk is checked before it is stored. If the peer that serves the payload
  * fails, the next peer continues from the first missing chunk. Several peers may send chunks at the same time.
@@ -95,7 +100,7 @@ export class Transfer {
   #maxDuplicates = 4
   readonly #scratch: ScratchSpace | undefined
   #written: Promise<unknown> = Promise.resolve()
-  #payload: (Payload & { readonly bytes: Uint8Array | ScratchFile }) | undefined
+  #payload: GrowingPayload | undefined
 
   /**
    * @param scratch if given, the payload is stored in a temporary file. Payloads sent before training (step 0) always
@@ -161,23 +166,26 @@ export class Transfer {
    */
   acceptChunk(index: number, frame: Uint8ArrayList): boolean {
     if (this.#payload === undefined || index > this.#nextChunk || index >= this.#chunkCount) return false
-    const { bytes, hashes } = this.#payload
-    let offset = index * chunkBytes
     const length = this.lengthOf(index)
-    const unpacked = frame.byteLength < length && unpackChunk(frame.subarray(), length)
-    const chunk = unpacked ? new Uint8ArrayList(unpacked) : frame
-    if (chunk.byteLength !== length) return false
+    if (frame.byteLength > length) return false
+    if (frame.byteLength === length) return this.#checkAndStore(this.#payload, index, frame)
+    packedFrame ??= new Uint8Array(chunkBytes)
+    const chunk = unpackChunk(joinInto(packedFrame, frame), length)
+    if (chunk === undefined) return false
+    const isAccepted = this.#checkAndStore(this.#payload, index, [chunk])
+    freeUnpacked(chunk)
+    return isAccepted
+  }
+
+  /** Keeps no reference to `chunk`. */
+  #checkAndStore({ bytes, hashes }: GrowingPayload, index: number, chunk: Iterable<Uint8Array>): boolean {
     if (!sameBytes(hashChunk(chunk), hashAt(hashes, index))) return false
     if (index < this.#nextChunk) return true
     if ('append' in bytes) {
-      this.#written = Promise.all([this.#written, bytes.appendLater(chunk, chunk.byteLength)])
+      this.#written = Promise.all([this.#written, bytes.appendLater(chunk, this.lengthOf(index))])
       // A download that is given up does not wait for its file.
       this.#written.catch(() => {})
-    } else
-      for (const piece of chunk) {
-        bytes.set(piece, offset)
-        offset += piece.byteLength
-      }
+    } else joinInto(bytes.subarray(index * chunkBytes), chunk)
     this.#nextChunk += 1
     return true
   }

@@ -7,6 +7,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Uint8ArrayList } from 'uint8arraylist'
 import { chunkAt, chunkBytes, hashPayload, payloadDigest } from '../../../src/gossip/chunks.ts'
+import { packChunk } from '../../../src/gossip/packing.ts'
 import type { FaultKind } from '../../../src/mesh/fault.ts'
 import { defaultWireLimits } from '../../../src/peer/limits.ts'
 import { type FetchOptions, fetchPayload } from '../../../src/peer/pull/fetcher.ts'
@@ -218,4 +219,20 @@ test('servers that send duplicates are stopped ever more rarely', () => {
   const transfer = new Transfer(envelope, memory)
   const stops = Array.from({ length: 40 }, (_, i) => i + 1).filter(() => transfer.countDuplicate())
   assert.deepEqual(stops, [4, 8, 16, 32])
+})
+
+test('packed chunks that arrive in pieces leave no garbage of their size', () => {
+  const transfer = new Transfer(envelope, memory)
+  transfer.acceptHashes(hashes)
+  const frames = [0, 1, 2, 3].map((index) => {
+    const packed = packChunk(chunkAt(payload, index))
+    return new Uint8ArrayList(packed.subarray(0, 5), packed.subarray(5))
+  })
+  for (const [index, frame] of frames.entries()) {
+    const before = process.memoryUsage().arrayBuffers
+    assert.ok(transfer.acceptChunk(index, frame))
+    // The first packed frame allocates the buffer that all others use.
+    if (index > 0) assert.ok(process.memoryUsage().arrayBuffers - before < chunkBytes / 8)
+  }
+  assert.equal(Buffer.compare(loadBytes(transfer.complete?.bytes ?? assert.fail()), payload), 0)
 })
