@@ -52,7 +52,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'settings',
     'util',
   ],
-  study: ['daemon', 'mesh', 'page', 'peer', 'protocols', 'record', 'settings', 'util'],
+  study: ['daemon', 'lab', 'mesh', 'page', 'peer', 'protocols', 'record', 'settings', 'util'],
   page: ['util'],
   compat: [
     'data',
@@ -343,7 +343,7 @@ test('only the table of protocols imports the published protocols', () => {
 })
 
 test('only the commands for scenarios and conformance load lab/', () => {
-  // A stress test draws a chart, which needs no other part of lab/.
+  // Stress tests and studies draw charts, which need no other part of lab/.
   const fromLab = (file: string) =>
     [...loadedBy(file)].filter(
       (loaded) => loaded.startsWith('src/lab/') && loaded !== 'src/lab/report/charts.ts',

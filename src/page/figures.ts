@@ -1,6 +1,6 @@
 /** Merges, averages and formats measurements such as loss and accuracy, for the page and its server. */
 import type { TestResult } from '../daemon/status/status.ts'
-import { printable } from '../util/coded-error.ts'
+import { joinCsv, metricTitles } from './csv.ts'
 import type { FiguresByName, PlottedPoint } from './page-state.ts'
 
 export type StepEvaluation = TestResult & { readonly step: number; readonly common?: TestResult | undefined }
@@ -81,23 +81,7 @@ export function formatCsv(
     ...names.map((name) => `${figures[name] ?? ''}`),
     ...(members.size > 0 ? [members.get(curve) ?? ''] : []),
   ])
-  const quote = (cell: string) => (/[",\r\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)
   const [first, last] = [['curve', 'step', 'time'], members.size > 0 ? ['member'] : []]
-  const header = [...first, ...columnTitles(names, [...first, 'member']), ...last]
-  return [header, ...rows].map((row) => `${row.map(quote).join(',')}\n`).join('')
-}
-
-/**
- * A training script chooses the names. Their titles are distinct, and have no control character and nothing that a
- * spreadsheet takes for a formula. A harmless name stays as it is.
- */
-function columnTitles(names: readonly string[], reserved: readonly string[]): string[] {
-  const taken = new Set([...reserved, ...names])
-  return names.map((name) => {
-    let title = printable(name, name.length).replace(/(?<=^|;)(?=[ "]*[=+\-@])/g, "'")
-    if (title === name && !reserved.includes(name)) return name
-    while (taken.has(title)) title = `metric ${title}`
-    taken.add(title)
-    return title
-  })
+  const header = [...first, ...metricTitles(names, [...first, 'member']), ...last]
+  return joinCsv([header, ...rows])
 }

@@ -9,7 +9,7 @@
  */
 import { randomBytes, timingSafeEqual } from 'node:crypto'
 import { once } from 'node:events'
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
+import { createServer, type ServerResponse } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
 import { readBuilt } from '../util/module-file.ts'
 import { formatCsv } from './figures.ts'
@@ -70,23 +70,32 @@ const maxUnreadBytes = 32 * 2 ** 20
 /** How long a closing server waits for open pages to read the final state. */
 const closeMs = 1000
 
-export async function servePage({ watcher, before }: PageOptions): Promise<PageServer> {
+export function servePage({ watcher, before }: PageOptions): Promise<PageServer> {
+  return serveLocally((request) => answerForRun(request, watcher), before)
+}
+
+/** Passes `answer` the GET requests that come from this machine and have the secret token. */
+export async function serveLocally(
+  answer: (request: PageRequest) => Promise<void>,
+  before?: PageAddress,
+): Promise<PageServer> {
   const token = before?.token ?? randomBytes(16).toString('hex')
   const unfinished = new Set<ServerResponse>()
   /** The sockets that have not yet sent a request with the page's secret token, oldest first. */
   const unproven = new Set<Socket>()
   const server = createServer((request, response) => {
     for (const [name, value] of Object.entries(headers)) response.setHeader(name, value)
-    const [, given = '', ...path] =
-      URL.parse(request.url ?? '/', 'http://localhost')?.pathname.split(/\/+/) ?? []
-    if (!isLoopback(request.headers.host) || !isSame(given, token)) {
+    const url = URL.parse(request.url ?? '/', 'http://localhost')
+    const [, given = '', ...path] = url?.pathname.split(/\/+/) ?? []
+    if (url === null || !isLoopback(request.headers.host) || !isSame(given, token)) {
       response.setHeader('connection', 'close')
-      return refuse(response, 403, 'Use the address that medoid printed, with its token.')
+      return refuseRequest(response, 403, 'Use the address that medoid printed, with its token.')
     }
     unproven.delete(request.socket)
     unfinished.add(response)
     response.on('close', () => unfinished.delete(response))
-    answer({ request, response, path, watcher }).catch((error: Error) => {
+    if (request.method !== 'GET') return refuseRequest(response, 405, 'only GET is answered')
+    answer({ response, path, query: url.searchParams }).catch((error: Error) => {
       if (response.writableEnded) return
       response.statusCode = 500
       response.end(error.message)
@@ -127,19 +136,15 @@ async function listen(server: ReturnType<typeof createServer>, port: number): Pr
   }
 }
 
-interface Exchange {
-  readonly request: IncomingMessage
+export interface PageRequest {
   readonly response: ServerResponse
   /** The URL's path segments after the secret token. `/TOKEN/runs/3` gives `['runs', '3']`. */
   readonly path: readonly string[]
-  readonly watcher: RunWatcher
+  readonly query: URLSearchParams
 }
 
-async function answer({ request, response, path, watcher }: Exchange): Promise<void> {
-  if (request.method !== 'GET') return refuse(response, 405, 'only GET is answered')
+export async function answerForRun({ response, path }: PageRequest, watcher: RunWatcher): Promise<void> {
   const [name = '', argument = ''] = path
-  const type = files[name || 'index.html']
-  if (typeof type === 'string') return sendFile(response, name || 'index.html', type)
   if (name === 'events') return sendEvents(response, watcher)
   if (name === 'runs') return sendRun(response, watcher, argument)
   if (name === 'metrics') {
@@ -149,7 +154,7 @@ async function answer({ request, response, path, watcher }: Exchange): Promise<v
     response.end(text)
     return
   }
-  refuse(response, 404, 'there is no such page')
+  sendPageFile(response, name)
 }
 
 /**
@@ -163,14 +168,20 @@ function isSame(given: string, token: string): boolean {
   return given.length === token.length && timingSafeEqual(Buffer.from(given), Buffer.from(token))
 }
 
-function refuse(response: ServerResponse, status: number, reason: string): void {
+export function refuseRequest(response: ServerResponse, status: number, reason: string): void {
   response.writeHead(status, { 'content-type': 'text/plain' })
   response.end(`${reason}\n`)
 }
 
-function sendFile(response: ServerResponse, name: string, type: string): void {
+export function sendPageFile(response: ServerResponse, requested: string): void {
+  const name = requested || 'index.html'
+  const type = files[name]
+  if (typeof type !== 'string') {
+    refuseRequest(response, 404, 'there is no such page')
+    return
+  }
   const content = readBuilt(import.meta.url, `browser/${name}`)
-  if (content === undefined) refuse(response, 404, 'The page is not built. Run: npm run build')
+  if (content === undefined) refuseRequest(response, 404, 'The page is not built. Run: npm run build')
   else response.writeHead(200, { 'content-type': type }).end(content)
 }
 
@@ -187,7 +198,7 @@ function sendEvents(response: ServerResponse, watcher: RunWatcher): void {
 function sendRun(response: ServerResponse, { record }: RunWatcher, argument: string): void {
   const [, id, ending] = /^(\d{1,9})(\.csv)?$/.exec(argument) ?? []
   const run = id === undefined ? undefined : record.read(Number(id))
-  if (run === undefined) refuse(response, 404, 'There is no such run. Write runs/3 or runs/3.csv.')
+  if (run === undefined) refuseRequest(response, 404, 'There is no such run. Write runs/3 or runs/3.csv.')
   else if (ending === undefined)
     response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(run))
   else {

@@ -31,7 +31,8 @@ interface SiteRow extends Row {
   readonly obstacle: string | undefined
 }
 
-function obstacleOf({ measurement, isUnpublished }: SiteResult): string | undefined {
+/** Returns why no summary can include this site. */
+export function obstacleToPooling({ measurement, isUnpublished }: SiteResult): string | undefined {
   if (measurement === undefined) return 'no result'
   if (isUnpublished) return 'not published'
   const isCountedTest = measurement.samples > 0 && measurement.fromScript !== 'training'
@@ -48,7 +49,7 @@ function rowOf(site: SiteResult): SiteRow {
     step: measurement?.step,
     samples: measurement?.samples ?? 0,
     figures: new Map(Object.entries(figures ?? {})),
-    obstacle: obstacleOf(site),
+    obstacle: obstacleToPooling(site),
   }
 }
 

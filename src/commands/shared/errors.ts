@@ -40,6 +40,13 @@ export type CommandProblem =
     }
   | { readonly code: 'COMMAND_INPUTS_CHANGED'; readonly changed: string; readonly out: string }
   | { readonly code: 'COMMAND_STRESS_FAILED'; readonly reason: string; readonly log: string }
+  | {
+      readonly code: 'COMMAND_STUDY_INCOMPLETE'
+      readonly finished: number
+      readonly runs: number
+      readonly isPaused: boolean
+      readonly out: string
+    }
   | { readonly code: 'COMMAND_OUT_IN_USE'; readonly out: string }
   | { readonly code: 'COMMAND_NOT_WRITTEN'; readonly file: string; readonly reason: string }
   | { readonly code: 'COMMAND_NO_OWN_MODEL' }
@@ -72,6 +79,8 @@ export const commandSentences: Sentences<CommandProblem> = {
     `The runs in ${out} cannot be compared with new ones, because ${printable(changed)} has changed. Start a new stress test with another --out.`,
   COMMAND_STRESS_FAILED: ({ reason, log }) =>
     `The stress test stopped, because a run without attack gave no model. ${reason}\nIts output is in ${log}.`,
+  COMMAND_STUDY_INCOMPLETE: ({ finished, runs, isPaused, out }) =>
+    `${finished} of ${runs} runs finished at all sites${isPaused ? ', and the queue paused (study.pauseAfter)' : ''}. Fix the causes under the table. The logs are in ${out}/site-*/runs/*/state/medoid.log.`,
   COMMAND_OUT_IN_USE: ({ out }) =>
     `Another process writes to ${out}. Wait for it, or choose another directory with --out.`,
   COMMAND_NOT_WRITTEN: ({ file, reason }) =>

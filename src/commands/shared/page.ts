@@ -1,5 +1,6 @@
 /** The page of a run: `up`, `demo` and `simulate` serve it, and `medoid open` shows it in a browser. */
 import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { mkdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -9,6 +10,7 @@ import { checkStateFormat } from '../../daemon/state/format.ts'
 import type { PageServer } from '../../page/page-server.ts'
 import { RunRecord } from '../../page/run-record.ts'
 import { type RunSource, RunWatcher } from '../../page/run-watcher.ts'
+import { isStudyDirectory, studyPaths } from '../../study/study-directory.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { stateRoot } from './choices.ts'
 import { printEarlierRuns } from './earlier-runs.ts'
@@ -102,14 +104,14 @@ export interface OpenFlags {
 
 /**
  * Prints the address of a peer's page, and opens the page in a browser. If the peer is not running, serves its recorded
- * runs until `signal` aborts.
+ * runs until `signal` aborts. The directory of a study gets the study's dashboard.
  */
 export async function open(
   { data, browser }: OpenFlags,
   print: (line: string) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  const directories = data === undefined ? recentDirectories() : [data]
+  const directories = data === undefined ? recentDirectories(activityPath) : [data]
   const show = (url: string) => {
     print(url)
     if (browser) openBrowser(url)
@@ -119,10 +121,18 @@ export async function open(
     const url = address && `http://127.0.0.1:${address.port}/${address.token}/`
     if (url !== undefined && (await isServed(url))) return show(url)
   }
-  const directory = directories.find((directory) => existsSync(recordPath(directory)))
+  const directory = directories.find((directory) => existsSync(activityPath(directory)))
   if (directory === undefined) {
     if (await printEarlierRuns(data, print)) return
     throw commandError({ code: 'COMMAND_NO_RUNS', data: data ?? stateRoot })
+  }
+  if (isStudyDirectory(directory)) {
+    const { serveStudyDashboard } = await import('../../study/results/dashboard.ts')
+    await using dashboard = await serveStudyDashboard(directory)
+    show(dashboard.url)
+    print(`This dashboard follows the study in ${directory}. Ctrl-C ends only the dashboard.`)
+    if (!signal.aborted) await once(signal, 'abort')
+    return
   }
   await checkStateFormat(directory)
   using record = new RunRecord(recordPath(directory))
@@ -132,8 +142,14 @@ export async function open(
   await using page = await servePage({ watcher })
   show(page.url)
   print(`This page shows the runs that are recorded in ${directory}. Ctrl-C ends it.`)
-  if (!signal.aborted)
-    await new Promise((resolve) => signal.addEventListener('abort', resolve, { once: true }))
+  if (!signal.aborted) await once(signal, 'abort')
+}
+
+/** Returns the file whose time tells when a peer or a study last worked in `directory`. */
+function activityPath(directory: string): string {
+  if (!isStudyDirectory(directory)) return recordPath(directory)
+  const { status, accepted } = studyPaths(directory)
+  return existsSync(status) ? status : accepted
 }
 
 /** Returns the directories under `.medoid` that hold recorded runs or another file, the most recently written first. */

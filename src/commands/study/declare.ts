@@ -9,7 +9,9 @@ import {
   examples,
   wholeNumber,
 } from '../shared/declaration.ts'
+import type { StudyListFlags } from './list.ts'
 import type { StudyAddFlags } from './queue.ts'
+import type { StudyRehearseFlags } from './rehearse.ts'
 import type { StudyUpFlags } from './up-options.ts'
 
 export function declareStudy(program: Command, context: CommandContext): void {
@@ -22,6 +24,8 @@ export function declareStudy(program: Command, context: CommandContext): void {
     )
   declareStudyUp(study, context)
   declareQueue(study, context)
+  declareList(study, context)
+  declareRehearsal(study, context)
 }
 
 const dataOption = () =>
@@ -116,19 +120,20 @@ function declareStudyUp(study: Command, { print, signal, setGraceMs, outliveOutp
     })
 }
 
-/** Adds the options that say which runs to queue. */
-const withBatchOptions = (command: Command) =>
-  command
-    .option(
-      '--set <setting=value>',
-      'a value of a setting under study.vary, or a list of values; repeatable; each combination is one run',
-      collectValues,
-      [],
-    )
-    .option('--leave-one-out', 'queue one run for each site, in which that site only evaluates')
+const gridOption = () =>
+  new Option(
+    '--set <setting=value>',
+    'a value of a setting under study.vary, or a list of values; repeatable; each combination is one run',
+  )
+    .argParser(collectValues)
+    .default([])
 
 function declareQueue(study: Command, { print }: CommandContext): void {
-  withBatchOptions(study.command('add').description('at the founder: queue one run, or a grid of runs'))
+  study
+    .command('add')
+    .description('at the founder: queue one run, or a grid of runs')
+    .addOption(gridOption())
+    .option('--leave-one-out', 'queue one run for each site, in which that site only evaluates')
     .option('--from <run>', 'start from the final model of the run with this number', wholeNumber)
     .addOption(dataOption())
     .addHelpText(
@@ -164,5 +169,62 @@ function declareQueue(study: Command, { print }: CommandContext): void {
     .action(async ({ data }: { data: string }) => {
       const { studyResume } = await import('./queue.ts')
       await studyResume(data, print)
+    })
+}
+
+function declareList(study: Command, { print }: CommandContext): void {
+  study
+    .command('list')
+    .description('compare the runs: settings, states, who trained, metrics by site, and folds')
+    .addOption(dataOption())
+    .option('--metric <name>', 'metric of the tables and the plot (default: accuracy, or else loss)')
+    .addOption(new Option('--csv', 'print all metrics, with a row for each run and site').conflicts('json'))
+    .option('--json', 'print everything as JSON')
+    .option('--plot <file>', 'draw the folds of --leave-one-out into this SVG file')
+    .addHelpText('after', examples('medoid study list', 'medoid study list --metric auc --plot folds.svg'))
+    .action(async (flags: StudyListFlags) => {
+      const { listStudy } = await import('./list.ts')
+      await listStudy(flags, print)
+    })
+}
+
+function declareRehearsal(study: Command, { print, signal, setGraceMs }: CommandContext): void {
+  study
+    .command('rehearse')
+    .description("run a whole study on this machine; it needs none of the sites' keys")
+    .argument('<file>', 'the study file')
+    .requiredOption('--code <dir>', 'folder with your script; each run works in a fresh copy')
+    .requiredOption('--trainer <command>', 'command that starts the script within that folder')
+    .option(
+      '--dataset <path>',
+      "a site's data; repeat it for each site, the founder first",
+      collectValues,
+      [],
+    )
+    .addOption(gridOption())
+    .option('--leave-one-out', 'after the grid, also run the folds of each combination')
+    .option(
+      '--budget <b>',
+      'needed in a private study: the most that all runs may cost a site',
+      decimalNumber,
+    )
+    .option(
+      '--trainer-timeout <s>',
+      'restart a script that does not answer within this many seconds',
+      wholeNumber,
+    )
+    .option('--outside-proof', 'also accept runs that no proof covers under f attackers', false)
+    .option('--out <dir>', "new directory for the sites' folders (default: .medoid/rehearsal/run-1, ...)")
+    .option('--no-page', 'do not serve the dashboard')
+    .addHelpText(
+      'after',
+      examples(
+        "medoid study rehearse study.yaml --code code --trainer 'python train.py' --set 'config.lr=[0.01, 0.1]' --leave-one-out",
+      ),
+    )
+    .action(async (file: string, flags: Omit<StudyRehearseFlags, 'file'>) => {
+      const { rehearseStudy } = await import('./rehearse.ts')
+      setGraceMs(60_000)
+      await rehearseStudy({ ...flags, file }, print, signal)
     })
 }

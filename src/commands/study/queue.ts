@@ -54,7 +54,7 @@ export function parseGrid(assignments: readonly string[]): RunBatch['grid'] {
   return Object.fromEntries(grid)
 }
 
-function describeRequest(study: Study, { request: { set, from, leftOut } }: StudyRun): string {
+export function describeRequest(study: Study, { request: { set, from, leftOut } }: StudyRun): string {
   const parts = Object.entries(set).map(([path, value]) => `${path}=${quoteValue(value)}`)
   if (from !== undefined) parts.push(`from the model of run ${from}`)
   if (leftOut !== undefined) parts.push(`${siteName(study, leftOut)} only evaluates`)

@@ -23,18 +23,24 @@ export interface InitStudyFlags extends InitFlags {
 
 const isTerm = (assignment: string) => assignment.startsWith('study.')
 
-/** @throws SWARM_*, COMMAND_BAD_OPTION */
+/**
+ * Without `--admit` the file is a draft: it lists no sites, so it can only be rehearsed.
+ *
+ * @throws SWARM_*, COMMAND_BAD_OPTION
+ */
 export async function initStudy(flags: InitStudyFlags, print: (line: string) => void): Promise<void> {
   const { file, admit, set, data = studyDirectory } = flags
-  const missing = (option: string, allowed: string) =>
-    commandError({ code: 'COMMAND_BAD_OPTION', option, value: 'missing', allowed })
-  if (!flags.study) throw missing('--study', 'given along with --vary')
-  if (admit === undefined)
-    throw missing('--admit', `the ids that medoid key --data ${studyDirectory} prints at the other sites`)
+  if (!flags.study)
+    throw commandError({
+      code: 'COMMAND_BAD_OPTION',
+      option: '--study',
+      value: 'missing',
+      allowed: 'given along with --vary',
+    })
   if (existsSync(file)) throw daemonError({ code: 'SWARM_FILE_EXISTS', path: file })
   const assignments = [
     ...(flags.private ? [`privacy.epsilon=${defaultEpsilon}`] : []),
-    ...admitOnly([...new Set(admit)]),
+    ...(admit === undefined ? [] : admitOnly([...new Set(admit)])),
     ...set.filter((text) => !isTerm(text)),
   ]
   const swarm = newSwarm(assignments, flags.records)
@@ -44,21 +50,29 @@ export async function initStudy(flags: InitStudyFlags, print: (line: string) => 
 
   await makeStateDirectory(data)
   const { peer: founder } = await writingDirectory(data, () => readOrCreateIdentity(keyPath(data)))
-  if (admit.includes(founder)) throw badAdmission(founder)
+  if (admit?.includes(founder)) throw badAdmission(founder)
   const terms = completeTerms(applyAssignments(set.filter(isTerm), { study: { founder, vary } }).study)
   const stated = assignments.map((text) => parseAssignment(text, 'n=7').name)
-  const study = parseStudyFile(formatStudyFile(swarm.settings, terms, stated))
-  await writeFileAtomic(file, study.text, { create: true })
+  const text = formatStudyFile(swarm.settings, terms, stated)
+  if (admit !== undefined) parseStudyFile(text)
+  await writeFileAtomic(file, text, { create: true })
 
   const { standing, sentence } = swarm.protocol.assess(swarm.plan)
   const options = [
-    ...['--code', 'FOLDER', '--trainer', 'python train.py', '--listen', '/ip4/0.0.0.0/tcp/4001'],
-    ...(flags.data === undefined ? [] : ['--data', data]),
+    ...['--code', 'FOLDER', '--trainer', 'python train.py'],
     ...(swarm.settings.privacy === undefined ? [] : ['--dataset', 'PATH', '--budget', 'EPSILON']),
   ]
   print(`study file   ${file} (check its section study, and send it to all sites along with the script)`)
   print(`key          ${keyPath(data)} (the founder's identity: back it up, and keep it secret)`)
   print(`founder      ${founder}`)
   print(standing === 'proven' ? `proof        ${shortStanding(sentence, false)}` : `no proof     ${sentence}`)
-  print(`next         ${medoidCommand('study', 'up', file, ...options)}`)
+  if (admit === undefined) {
+    print(
+      'sites        none yet: before study up, set membership.policy to listed, and put their ids into membership.peers',
+    )
+    print(`next         ${medoidCommand('study', 'rehearse', file, ...options)}`)
+    return
+  }
+  const place = ['--listen', '/ip4/0.0.0.0/tcp/4001', ...(flags.data === undefined ? [] : ['--data', data])]
+  print(`next         ${medoidCommand('study', 'up', file, ...options, ...place)}`)
 }

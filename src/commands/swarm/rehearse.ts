@@ -114,7 +114,7 @@ function checkDatasets({ settings, roles }: ResolvedSwarm, { dataset, trainer }:
  *
  * @throws COMMAND_BAD_OPTION, COMMAND_NOT_WRITTEN
  */
-async function makeOutDirectory(chosen: string | undefined): Promise<string> {
+export async function makeOutDirectory(chosen: string | undefined): Promise<string> {
   for (let run = 1; ; run++) {
     const out = chosen ?? join(stateRoot, 'rehearsal', `run-${run}`)
     const created = await mkdir(out, { recursive: true, mode: 0o700 }).catch((cause: Error) => {

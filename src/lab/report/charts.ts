@@ -103,6 +103,19 @@ export interface DotsGroup extends Group {
   readonly notes: readonly string[]
 }
 
+export interface ForestChart extends Heading {
+  /** The title of the axis, which need not begin at zero. */
+  readonly value: string
+  /** The name of the dots, and that of the diamonds with which they are compared. */
+  readonly series: readonly [string, string]
+  readonly groups: readonly ForestGroup[]
+}
+
+export interface ForestGroup extends Group {
+  /** A text at the right end of the line. */
+  readonly remark: string
+}
+
 /** A colour in the light and in the dark scheme. */
 type Colour = readonly [light: string, dark: string]
 
@@ -364,6 +377,41 @@ export function drawDots({ value, series, groups, ...heading }: DotsChart): Prom
         mark: { type: 'text', align: 'left', dx: 7, color: ink[0], aria: false },
         transform: [{ filter: "datum.note !== ''" }],
         encoding: { text: { field: 'note' } },
+      },
+    ],
+  })
+}
+
+/** Draws a line for each group, as in a forest plot. A group without values keeps its label and its remark. */
+export function drawForest({ value, series, groups, ...heading }: ForestChart): Promise<string> {
+  const width = 400
+  const { y } = groupEncoding({})
+  const bySeries = (range: readonly unknown[]) => ({
+    field: 'series',
+    type: 'nominal',
+    title: null,
+    scale: { domain: series, range },
+  })
+  return render(heading, {
+    width,
+    height: { step: 24 },
+    encoding: {
+      y: { ...y, scale: { domain: groups.map(({ label }) => label) }, axis: { ...y.axis, grid: true } },
+    },
+    layer: [
+      {
+        data: { values: valuesOf(series, groups).reverse() },
+        mark: { type: 'point', filled: true, size: 90, opacity: 1 },
+        encoding: {
+          x: { field: 'value', type: 'quantitative', title: value, scale: { zero: false, padding: 20 } },
+          color: bySeries([seriesColours[1]?.[0], muted[0]]),
+          shape: bySeries(['circle', 'diamond']),
+        },
+      },
+      {
+        data: { values: groups.map(({ label, remark }) => ({ group: label, remark })) },
+        mark: { type: 'text', align: 'left', x: width + 12, fontSize: 12, color: ink[0] },
+        encoding: { text: { field: 'remark' } },
       },
     ],
   })

@@ -1,4 +1,5 @@
 /** Shows the learning curves of a run, one for each peer or arm. A second run can be overlaid for comparison. */
+import type { ComponentChildren } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { formatCsv, meanFigures } from '../figures.ts'
 import type { PlottedPoint, RunContent } from '../page-state.ts'
@@ -16,16 +17,23 @@ export interface CurvesProps {
   readonly points: readonly PlottedPoint[]
   /** The members' names, by curve. */
   readonly names: ReadonlyMap<string, string>
-  readonly compared: RunContent | undefined
+  readonly compared?: RunContent | undefined
   /** The name of the compared run. */
-  readonly comparedName: string
+  readonly comparedName?: string
   readonly steps?: number
   /** The metric that is shown first. */
   readonly lead?: string | undefined
   readonly width?: 'wide'
+  readonly title?: string
+  /** Why there may be no curve. */
+  readonly emptyNote?: string
+  /** Further controls beside the title. */
+  readonly children?: ComponentChildren
 }
 
-export function Curves({ points, names, compared, comparedName, steps = 0, lead, width }: CurvesProps) {
+export function Curves(props: CurvesProps) {
+  const { points, names, compared, comparedName = '', steps = 0, lead, width, children } = props
+  const { title = 'Is the model getting better?' } = props
   const [chosen, setChosen] = useState('')
   const [switched, setSwitched] = useState<ReadonlyMap<string, boolean>>(new Map())
   const [cursor, setCursor] = useState<number>()
@@ -54,7 +62,7 @@ export function Curves({ points, names, compared, comparedName, steps = 0, lead,
   const saveTable = () =>
     download('medoid-run.csv', URL.createObjectURL(new Blob([formatCsv(points, names)])))
   const buttons = (
-    <div class="buttons">
+    <>
       <select
         aria-label="Metric"
         value={metric}
@@ -72,10 +80,16 @@ export function Curves({ points, names, compared, comparedName, steps = 0, lead,
       <button type="button" aria-label="Save as CSV" onClick={saveTable}>
         CSV
       </button>
+    </>
+  )
+  const controls = (
+    <div class="buttons">
+      {children}
+      {metrics.length > 0 && buttons}
     </div>
   )
   return (
-    <Card title="Is the model getting better?" width={width} aside={metrics.length > 0 && buttons}>
+    <Card title={title} width={width} aside={controls}>
       <div
         class="plot"
         ref={frame}
@@ -110,7 +124,8 @@ export function Curves({ points, names, compared, comparedName, steps = 0, lead,
       </ul>
       {metrics.every((name) => name === 'spread') && (
         <p class="note">
-          The model has not been measured yet. The setting evaluation.everySteps says how often it is.
+          {props.emptyNote ??
+            'The model has not been measured yet. The setting evaluation.everySteps says how often it is.'}
         </p>
       )}
     </Card>

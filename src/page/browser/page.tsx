@@ -5,11 +5,13 @@ import { curveNames } from '../member-view.ts'
 import type { RecordedRun } from '../page-state.ts'
 import { viewSwarm } from '../swarm-view.ts'
 import { Card, type Column, Header, Table } from './parts.tsx'
+import { StudyPage } from './study.tsx'
 import { Swarm } from './swarm.tsx'
 import { Sweep } from './sweep.tsx'
 import { type LiveRun, useLiveRun, useRecordedRun } from './use-run.ts'
 
-function Page() {
+/** @param studyRun the number of the run in its study, if the study's dashboard has led here */
+function Page({ studyRun }: { readonly studyRun: string | undefined }) {
   const live = useLiveRun()
   const { runs, isConnected } = live
   const [chosenId, setChosenId] = useState<number>()
@@ -22,7 +24,11 @@ function Page() {
   const swarm = state?.kind === 'swarm' ? viewSwarm(state.peers) : undefined
   const names = useMemo(() => curveNames(state), [state])
   const curves = { points, names, compared, comparedName: `run ${comparedId}` }
-  const badge = <Badge live={live} shownId={shownId} />
+  const badge = studyRun ? (
+    <a href="..">Record of run {studyRun}. Back to the study</a>
+  ) : (
+    <Badge live={live} shownId={shownId} />
+  )
   const columns: Column<RecordedRun>[] = [
     { title: 'Run', cell: ({ id, name }) => `${id}. ${name}` },
     {
@@ -69,7 +75,7 @@ function Page() {
       {state === undefined && <Header name="" summary={emptyText(live)} />}
       {swarm !== undefined && <Swarm swarm={swarm} curves={curves} badge={badge} isRunning={isCurrent} />}
       {state?.kind === 'sweep' && <Sweep sweep={state} curves={curves} badge={badge} />}
-      {runs.length > 0 && (
+      {runs.length > 0 && !studyRun && (
         <Card
           title="Runs"
           aside={!isConnected && <span class="note">To see other runs, start medoid open.</span>}
@@ -100,4 +106,5 @@ function Badge({ live, shownId }: { readonly live: LiveRun; readonly shownId: nu
 }
 
 const root = document.getElementById('page')
-if (root !== null) render(<Page />, root)
+const [studyPath, studyRun] = /\/study\/(?:(\d+)\/)?$/.exec(location.pathname) ?? []
+if (root !== null) render(studyPath && !studyRun ? <StudyPage /> : <Page studyRun={studyRun} />, root)

@@ -1,0 +1,78 @@
+/** `medoid study list`: compares the runs of a study, as this site knows them. */
+import { crossValidationsOf } from '../../page/study/folds.ts'
+import { type StudyResults, studyMetrics } from '../../page/study/results.ts'
+import { formatStudyCsv } from '../../page/study/study-csv.ts'
+import {
+  foldTable,
+  metricTable,
+  runsTable,
+  type StudyTable,
+  summariseStudy,
+} from '../../page/study/tables.ts'
+import { drawFoldPlot } from '../../study/results/fold-plot.ts'
+import { readStudyResults } from '../../study/results/read-results.ts'
+import { printable } from '../../util/coded-error.ts'
+import { commandError } from '../shared/errors.ts'
+import { writeOutputFile } from '../shared/output-file.ts'
+import { alignColumns } from '../shared/terminal.ts'
+
+export interface StudyListFlags {
+  readonly data: string
+  /** The metric of the tables and of the plot. CSV and JSON have all metrics. */
+  readonly metric?: string
+  readonly csv?: boolean
+  readonly json?: boolean
+  /** The SVG file for the plot of the folds. */
+  readonly plot?: string
+}
+
+/** @throws STUDY_NOT_STARTED, STUDY_DAMAGED, COMMAND_BAD_OPTION, COMMAND_NOT_WRITTEN */
+export async function listStudy(flags: StudyListFlags, print: (line: string) => void): Promise<void> {
+  const study = await readStudyResults(flags.data)
+  const metric = chooseMetric(study, flags.metric)
+  if (flags.plot !== undefined) await writePlot(flags.plot, study, metric)
+  if (flags.json) print(JSON.stringify(study))
+  else if (flags.csv) print(formatStudyCsv(study).trimEnd())
+  else for (const line of studyLines(study, metric)) print(line)
+}
+
+/** Returns undefined while no run has a figure. */
+function chooseMetric(study: StudyResults, chosen: string | undefined): string | undefined {
+  const metrics = studyMetrics(study)
+  if (chosen === undefined || metrics.length === 0) return metrics[0]
+  if (metrics.includes(chosen)) return chosen
+  const allowed = `one of the reported metrics: ${printable(metrics.join(', '))}`
+  throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--metric', value: chosen, allowed })
+}
+
+async function writePlot(file: string, study: StudyResults, metric: string | undefined): Promise<void> {
+  const refuse = (allowed: string) =>
+    commandError({ code: 'COMMAND_BAD_OPTION', option: '--plot', value: file, allowed })
+  if (!/\.svg$/i.test(file)) throw refuse('a file name that ends with .svg')
+  if (metric === undefined || crossValidationsOf(study).length === 0)
+    throw refuse('left out until there are folds to plot. medoid study add --leave-one-out queues them')
+  await writeOutputFile(file, await drawFoldPlot(study, metric))
+}
+
+export function studyLines(study: StudyResults, metric = studyMetrics(study)[0]): string[] {
+  const tables = study.runs.length === 0 ? [] : [runsTable(study)]
+  if (metric !== undefined)
+    tables.push(
+      metricTable(study, metric),
+      ...crossValidationsOf(study).map((folds) => foldTable(folds, metric)),
+    )
+  const others = studyMetrics(study).filter((name) => name !== metric)
+  const lines = [
+    `Study ${study.name}, as ${study.self} knows it. ${summariseStudy(study)}`,
+    ...tables.flatMap(tableLines),
+    ...(others.length === 0 ? [] : ['', `--metric also shows: ${others.join(', ')}`]),
+    ...(study.note === '' ? [] : ['', study.note]),
+  ]
+  // Scripts and other sites choose the names of metrics and the causes.
+  return lines.map((line) => printable(line, line.length))
+}
+
+function tableLines({ title, header, rows, notes }: StudyTable): string[] {
+  const table = alignColumns([header, ...rows.map(({ cells }) => cells)])
+  return ['', title, ...table, ...notes.flatMap((note) => note.split('\n'))]
+}

@@ -1,0 +1,166 @@
+/** `medoid study rehearse`: runs a whole study on this machine. It needs none of the real sites' keys. */
+import { copyFile, mkdir, writeFile } from 'node:fs/promises'
+import { availableParallelism } from 'node:os'
+import { join } from 'node:path'
+import { keyPath, publicLedgerPath } from '../../daemon/state/state-directory.ts'
+import { maxThreads } from '../../gar/threads/aggregator.ts'
+import type { StudyResults } from '../../page/study/results.ts'
+import { createIdentity } from '../../peer/identity.ts'
+import { hasEnded, readStudyHistory, readStudyRuns, type StudyRun } from '../../study/history.ts'
+import { addRuns, planBatch, type RunBatch } from '../../study/queue.ts'
+import { serveStudyDashboard } from '../../study/results/dashboard.ts'
+import { readStudyResults } from '../../study/results/read-results.ts'
+import { type Study, siteName } from '../../study/study-file.ts'
+import { printable } from '../../util/coded-error.ts'
+import { medoidCommand } from '../../util/shell-command.ts'
+import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
+import { commandError } from '../shared/errors.ts'
+import { makeOutDirectory } from '../swarm/rehearse.ts'
+import { studyLines } from './list.ts'
+import { type LocalSite, LocalStudy } from './local-study.ts'
+import { describeRequest, parseGrid } from './queue.ts'
+import { readStudyDraft, withStandIns } from './rehearsed-study.ts'
+import { checkStudyFlags, optionsOfRuns, type StudyUpFlags } from './up-options.ts'
+
+export interface StudyRehearseFlags
+  extends Pick<StudyUpFlags, 'file' | 'code' | 'trainer' | 'trainerTimeout' | 'budget' | 'outsideProof'> {
+  /** The data of each site, the founder's first; or none. */
+  readonly dataset: readonly string[]
+  /** The grid, as in `medoid study add`. */
+  readonly set: readonly string[]
+  /** Whether the folds of each combination follow the grid. */
+  readonly leaveOneOut?: boolean
+  /** A new or empty directory, which gets a folder for each site. @default a new one in `.medoid/rehearsal` */
+  readonly out?: string
+  readonly page: boolean
+}
+
+type Print = (line: string) => void
+
+/**
+ * @throws SWARM_*, STUDY_*, AGREEMENT_* and COMMAND_* before any process starts; COMMAND_PEER_FAILED
+ * @throws COMMAND_STUDY_INCOMPLETE after the tables are printed
+ */
+export async function rehearseStudy(
+  flags: StudyRehearseFlags,
+  print: Print,
+  signal: AbortSignal,
+): Promise<void> {
+  const grid = parseGrid(flags.set)
+  const batches = flags.leaveOneOut ? [{ grid }, { grid, leaveOneOut: true }] : [{ grid }]
+  const { study, sites, out } = await prepare(flags, batches)
+  const data = siteFolder(out, 0)
+  print(`Rehearsing the study ${study.settings.name} with ${sites.length} sites, in ${out}.`)
+  if (study.settings.privacy !== undefined)
+    print('note: a rehearsal charges no real ledger. Keep its models and figures on this machine.')
+  {
+    await using local = new LocalStudy(signal)
+    await local.start(sites, threadsOfSite(study))
+    for (const batch of batches) await addRuns(data, batch)
+    await using dashboard = flags.page ? await serveStudyDashboard(data) : undefined
+    if (dashboard !== undefined) print(`dashboard: ${dashboard.url}`)
+    await local.until(followQueue(data, print))
+    await local.until(() => haveAllEnded(data, sites))
+  }
+  const results = await readStudyResults(data)
+  const note = `To see the curves: ${medoidCommand('open', '--data', data)}`
+  for (const line of ['', ...studyLines({ ...results, note })]) print(line)
+  requireFinished(results, out)
+}
+
+const siteFolder = (out: string, index: number) => join(out, `site-${index + 1}`)
+
+const threadsOfSite = ({ sites }: Study) => Math.max(1, Math.floor(availableParallelism() / sites.length))
+
+/** Checks everything first, so that a mistake leaves no folder behind. */
+async function prepare(flags: StudyRehearseFlags, batches: readonly RunBatch[]) {
+  const draft = await readStudyDraft(flags.file)
+  const given = flags.dataset.length
+  if (given !== 0 && given !== draft.n)
+    throw commandError({ code: 'COMMAND_DATASET_COUNT', given, members: draft.n, servers: 0 })
+  await using scratch = await makeTemporaryDirectory('medoid-keys-')
+  const keys = await createKeys(scratch.path, draft.n)
+  const study = withStandIns(
+    draft,
+    keys.map(({ peer }) => peer),
+  )
+  const runs: StudyRun[] = []
+  for (const batch of batches) runs.push(...planBatch({ study, runs }, batch, flags.outsideProof))
+  for (const i of keys.keys()) checkStudyFlags(flagsOfSite(flags, study, i, scratch.path), study)
+
+  const out = await makeOutDirectory(flags.out)
+  const sites: LocalSite[] = []
+  for (const [i, { peer, path }] of keys.entries()) {
+    const data = siteFolder(out, i)
+    const own = flagsOfSite(flags, study, i, data)
+    await mkdir(data, { mode: 0o700 })
+    await copyFile(path, keyPath(data))
+    await writeFile(own.file, study.text)
+    sites.push({
+      name: siteName(study, peer),
+      data,
+      options: [own.file, '--code', own.code, ...optionsOfRuns(own)],
+    })
+  }
+  return { study, sites, out }
+}
+
+/** A roster is sorted by peer id. With sorted keys, each site has the same place in every rehearsal. */
+async function createKeys(folder: string, count: number) {
+  const paths = Array.from({ length: count }, (_, i) => join(folder, `${i}.key`))
+  const keys = await Promise.all(
+    paths.map(async (path) => ({ path, peer: (await createIdentity(path)).peer })),
+  )
+  return keys.sort((a, b) => (a.peer < b.peer ? -1 : 1))
+}
+
+function flagsOfSite(
+  { dataset: datasets, ...flags }: StudyRehearseFlags,
+  study: Study,
+  index: number,
+  data: string,
+): StudyUpFlags {
+  const dataset = datasets[index]
+  const isPrivate = study.settings.privacy !== undefined
+  return {
+    ...flags,
+    file: join(data, 'study.yaml'),
+    data,
+    ...(dataset !== undefined && { dataset }),
+    ...(isPrivate ? { ledger: publicLedgerPath(data) } : { publishMetrics: true }),
+    threads: Math.min(threadsOfSite(study), maxThreads),
+    listen: [],
+    announce: [],
+    log: 'json',
+  }
+}
+
+/** Returns a function that prints the news of the founder's queue, and tells whether it has come to rest. */
+function followQueue(data: string, print: Print): () => Promise<boolean> {
+  const printed = new Set<string>()
+  return async () => {
+    const { study, runs, isPaused } = await readStudyHistory(data)
+    for (const run of runs.filter(({ state }) => state !== 'queued')) {
+      const end = run.cause === undefined ? run.state : `${run.state}: ${printable(run.cause)}`
+      const line = `run ${run.number} of ${runs.length}: ${hasEnded(run.state) ? end : describeRequest(study, run)}`
+      if (!printed.has(line)) print(line)
+      printed.add(line)
+    }
+    return isPaused || runs.every(({ state }) => hasEnded(state))
+  }
+}
+
+/** Whether all sites have ended the runs that the founder has ended, and have told each other so. */
+async function haveAllEnded(founderData: string, sites: readonly LocalSite[]): Promise<boolean> {
+  const ended = (await readStudyRuns(founderData)).filter(({ state }) => hasEnded(state))
+  const histories = await Promise.all(sites.map(({ data }) => readStudyRuns(data)))
+  const isSettled = (run: StudyRun) =>
+    [run, ...Object.values(run.sites)].every(({ state }) => hasEnded(state))
+  return histories.every((runs) => runs.filter(isSettled).length >= ended.length)
+}
+
+function requireFinished({ runs, isPaused }: StudyResults, out: string): void {
+  const finished = runs.filter(({ sites }) => sites.every(({ state }) => state === 'finished')).length
+  if (finished < runs.length)
+    throw commandError({ code: 'COMMAND_STUDY_INCOMPLETE', finished, runs: runs.length, isPaused, out })
+}

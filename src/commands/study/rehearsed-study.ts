@@ -1,0 +1,53 @@
+/** The study of a rehearsal: the user's study file, with new keys in place of the real sites. */
+import { readFile } from 'node:fs/promises'
+import { stringify } from 'yaml'
+import * as z from 'zod'
+import { daemonError } from '../../daemon/errors.ts'
+import { checkSettings } from '../../daemon/swarm/resolve-swarm.ts'
+import { parseSettingsYaml } from '../../daemon/swarm/swarm-file.ts'
+import { swarmSchema } from '../../daemon/swarm/swarm-schema.ts'
+import type { PeerId } from '../../mesh/mesh.ts'
+import { parseStudyFile, type Study } from '../../study/study-file.ts'
+import { describeAllowed } from '../../util/settings-table.ts'
+
+/** The fields that name sites. Until the sites have sent their keys, they may be missing or hold any placeholder. */
+const draftSchema = z.looseObject({
+  n: swarmSchema.shape.n,
+  membership: z
+    .looseObject({
+      peers: z.array(z.string()).optional(),
+      names: z.record(z.string(), z.string()).optional(),
+    })
+    .optional(),
+  study: describeAllowed(
+    'the section that medoid init --study writes',
+    z.looseObject({ founder: z.string().nullish() }),
+  ),
+})
+export type StudyDraft = z.infer<typeof draftSchema>
+
+/** @throws SWARM_* */
+export async function readStudyDraft(path: string): Promise<StudyDraft> {
+  const text = await readFile(path, 'utf8').catch((cause: Error) => {
+    throw daemonError({ code: 'SWARM_UNREADABLE', path, reason: cause.message }, { cause })
+  })
+  return checkSettings(draftSchema, parseSettingsYaml(text) ?? {})
+}
+
+/**
+ * @param standIns `draft.n` peers, the founder first. Each gets the name of the real site at its place
+ * @throws SWARM_*
+ */
+export function withStandIns(draft: StudyDraft, standIns: readonly PeerId[]): Study {
+  const { peers: listed = [], names: realNames = {} } = draft.membership ?? {}
+  const real = [...new Set([draft.study.founder, ...listed])]
+  if (real.length > draft.n) {
+    const allowed = `${real.length}: the founder and the members in membership.peers`
+    throw daemonError({ code: 'SWARM_BAD_VALUE', field: 'n', value: `${draft.n}`, allowed })
+  }
+  const names = Object.fromEntries(
+    standIns.map((peer, i) => [peer, realNames[real[i] ?? ''] ?? `site-${i + 1}`]),
+  )
+  const membership = { ...draft.membership, policy: 'listed', peers: standIns, names }
+  return parseStudyFile(stringify({ ...draft, membership, study: { ...draft.study, founder: standIns[0] } }))
+}

@@ -1,0 +1,127 @@
+/** The runs of a study as one site knows them. `medoid study list --json` prints this, and the dashboard receives it. */
+import type { FiguresByName } from '../page-state.ts'
+
+export type SiteRole = 'trainer' | 'held-out'
+
+export interface SiteInRun {
+  readonly name: string
+  readonly role: SiteRole
+  /** The site's own word on its part in the run. */
+  readonly state?: string | undefined
+  readonly cause?: string | undefined
+  /** Absent if no round of the run is known here. */
+  readonly trainedRounds?: number | undefined
+  /** The site's last result on its own data. Other sites know it only if it was published. */
+  readonly result?: SiteFigures | undefined
+  /** The digest of the site's code. */
+  readonly code?: string | undefined
+}
+
+export interface SiteFigures {
+  readonly round: number
+  readonly samples: number
+  readonly metrics: FiguresByName
+}
+
+/** The trainers' final results, combined. It never includes a held-out site. */
+export interface TrainersFigures extends SiteFigures {
+  readonly sites: readonly string[]
+  /** The metrics that cannot be pooled, such as an AUC. Their figure is the mean of the sites, weighted by samples. */
+  readonly meansOfSites: readonly string[]
+}
+
+/** A reason to read the figures of a run with care. */
+export interface RunFlag {
+  readonly kind:
+    | 'missed rounds'
+    | 'recovery'
+    | 'changed members'
+    | 'ended early'
+    | 'other weights'
+    | 'new code'
+    | 'unsigned'
+    | 'unreadable'
+  readonly text: string
+}
+
+export interface ComparedRun {
+  readonly number: number
+  /** The state in this site's history; `stopped` if the supervisor ended during the run; `unknown` for a gap. */
+  readonly state: string
+  /** Why the run has this state. */
+  readonly cause?: string | undefined
+  /** The values of the settings that the study may vary. */
+  readonly settings: Readonly<Record<string, string | number | boolean>>
+  readonly f?: number | undefined
+  /** The run from whose model this one began. */
+  readonly from?: number | undefined
+  /** The run's state directory, if there is one. */
+  readonly directory?: string | undefined
+  /** The last completed round. Absent if the run has not begun here. */
+  readonly round?: number | undefined
+  /** The last round of the run. It is less than `training.steps` after an early end. */
+  readonly rounds?: number | undefined
+  readonly sites: readonly SiteInRun[]
+  readonly trainers?: TrainersFigures | undefined
+  /** How far apart the members' models were in the closing agreement. */
+  readonly closingSpread?: number | undefined
+  /** Whether all members have signed the same final weights. Absent unless all have signed. */
+  readonly hasEqualWeights?: boolean | undefined
+  readonly flags: readonly RunFlag[]
+  /** The warnings of this site's `medoid up`. */
+  readonly warnings: readonly { readonly code: string; readonly message: string }[]
+}
+
+export interface StudyResults {
+  readonly id: string
+  readonly name: string
+  /** The site whose view this is. */
+  readonly self: string
+  readonly sites: readonly string[]
+  /** Whether this site's supervisor runs. */
+  readonly isRunning: boolean
+  readonly isPaused: boolean
+  /** What the supervisor is doing or waiting for. */
+  readonly note: string
+  /** In the order of their numbers, without a gap. */
+  readonly runs: readonly ComparedRun[]
+}
+
+export const sitesWithRole = ({ sites }: ComparedRun, role: SiteRole): SiteInRun[] =>
+  sites.filter((site) => site.role === role)
+
+export const flagKinds = ({ flags }: ComparedRun): string =>
+  [...new Set(flags.map(({ kind }) => kind))].join(', ')
+
+export const settingNames = (runs: readonly ComparedRun[]): string[] => [
+  ...new Set(runs.flatMap(({ settings }) => Object.keys(settings))),
+]
+
+export function settingIn({ settings }: ComparedRun, name: string): string | number | boolean | undefined {
+  return Object.hasOwn(settings, name) ? settings[name] : undefined
+}
+
+/** A script may call a metric `constructor`, which every object inherits. */
+export function figureIn(result: SiteFigures | undefined, metric: string): number | undefined {
+  return result && Object.hasOwn(result.metrics, metric) ? result.metrics[metric] : undefined
+}
+
+/** Returns the names of all metrics. The first is the one that is shown unless the user chooses another. */
+export function studyMetrics({ runs }: StudyResults): string[] {
+  const results = runs.flatMap(({ sites }) => sites.flatMap(({ result }) => result ?? []))
+  const names = new Set(results.flatMap(({ metrics }) => Object.keys(metrics)))
+  const usual = ['accuracy', 'loss'].filter((name) => names.has(name))
+  return [...new Set([...usual, ...[...names].sort()])]
+}
+
+/** Describes what tells a run from the others of `runs`, apart from f and a held-out site. */
+export function describeVariant(run: ComparedRun, runs: readonly ComparedRun[]): string {
+  const known = runs.filter(({ settings }) => Object.keys(settings).length > 0)
+  const varied = Object.entries(run.settings).filter(([name, value]) =>
+    known.some(({ settings }) => settings[name] !== value),
+  )
+  return [
+    ...varied.map(([name, value]) => `${name}=${value}`),
+    ...(run.from === undefined ? [] : [`from run ${run.from}`]),
+  ].join(', ')
+}

@@ -1,0 +1,63 @@
+/** A study as CSV: a row for each run and site, and rows for the trainers' combined figures. `role` tells them apart. */
+import { joinCsv, metricTitles, spreadsheetText } from '../csv.ts'
+import {
+  type ComparedRun,
+  figureIn,
+  flagKinds,
+  type SiteInRun,
+  type StudyResults,
+  settingIn,
+  settingNames,
+  studyMetrics,
+} from './results.ts'
+
+type Subject = Partial<Omit<SiteInRun, 'role'>> & { readonly role?: string }
+type Cell = string | number | boolean | undefined
+type Column = readonly [title: string, cell: (run: ComparedRun, subject: Subject) => Cell]
+
+export function formatStudyCsv(study: StudyResults): string {
+  const columns: Column[] = [
+    ['run', ({ number }) => number],
+    ['state', ({ state }) => state],
+    ['cause', ({ cause }) => cause],
+    ['flags', flagKinds],
+    ...settingNames(study.runs).map((name): Column => [name, (run) => settingIn(run, name)]),
+    ['f', ({ f }) => f],
+    ['from_run', ({ from }) => from],
+    ['rounds', ({ rounds }) => rounds],
+    ['site', (_, { name }) => name],
+    ['role', (_, { role }) => role],
+    ['site_state', (_, { state }) => state],
+    ['trained_rounds', (_, { trainedRounds }) => trainedRounds],
+    ['code', (_, { code }) => code],
+    ['measured_round', (_, { result }) => result?.round],
+    ['samples', (_, { result }) => result?.samples],
+  ]
+  const titles = columns.map(([title]) => spreadsheetText(title))
+  const metrics = studyMetrics(study)
+  const rows = study.runs.flatMap((run) =>
+    subjectsOf(run).map((subject) => [
+      ...columns.map(([, cell]) => formatCell(cell(run, subject))),
+      ...metrics.map((metric) => formatCell(figureIn(subject.result, metric))),
+    ]),
+  )
+  return joinCsv([[...titles, ...metricTitles(metrics, titles)], ...rows])
+}
+
+/** A negative number must stay a number. */
+const formatCell = (cell: Cell) => (typeof cell === 'string' ? spreadsheetText(cell) : `${cell ?? ''}`)
+
+/** A run whose members are unknown still has a row. */
+function subjectsOf({ sites, trainers }: ComparedRun): readonly Subject[] {
+  if (sites.length === 0) return [{}]
+  if (trainers === undefined) return sites
+  const byRole = Map.groupBy(Object.entries(trainers.metrics), ([metric]) =>
+    trainers.meansOfSites.includes(metric) ? 'trainers-mean' : 'trainers-pooled',
+  )
+  const combined = Array.from(byRole, ([role, metrics]) => ({
+    role,
+    name: trainers.sites.join(' + '),
+    result: { ...trainers, metrics: Object.fromEntries(metrics) },
+  }))
+  return [...sites, ...combined]
+}

@@ -1,0 +1,128 @@
+/** Makes one row of a study's table from the run's entry in the history and from its state directory. */
+import type { DaemonStatus } from '../../daemon/status/status.ts'
+import type { PeerId } from '../../mesh/mesh.ts'
+import { figuresOf } from '../../page/figures.ts'
+import { shortPeer } from '../../page/member-view.ts'
+import { obstacleToPooling, pool, type SiteResult } from '../../page/site-results.ts'
+import type {
+  ComparedRun,
+  RunFlag,
+  SiteFigures,
+  SiteInRun,
+  TrainersFigures,
+} from '../../page/study/results.ts'
+import { trainedRounds } from '../../record/summarise-run.ts'
+import type { ConfigValue } from '../../settings/config.ts'
+import { reasonOf } from '../../util/coded-error.ts'
+import { shownStep } from '../../util/format.ts'
+import { valueAt } from '../../util/settings-table.ts'
+import type { StudyHistory, StudyRun } from '../history.ts'
+import type { Study } from '../study-file.ts'
+import type { RunEvidence } from './run-evidence.ts'
+import { findRunFlags } from './run-flags.ts'
+
+/** A whole peer id would be too wide for the title of a column. */
+export const siteLabel = ({ settings }: Study, peer: PeerId): string =>
+  settings.membership.names?.[peer] ?? shortPeer(peer)
+
+/** @param found the result of `readRunEvidence`, or its error */
+export function compareRun(
+  { study, isRunning }: Pick<StudyHistory, 'study' | 'isRunning'>,
+  run: StudyRun,
+  found: RunEvidence | Error | undefined,
+): ComparedRun {
+  const evidence = found instanceof Error ? undefined : found
+  const { status } = evidence ?? {}
+  const peers = [...new Set([...study.sites, ...(status?.members.map(({ peer }) => peer) ?? [])])]
+  const results = peers.map((peer) => resultOf(peer, siteLabel(study, peer), status))
+  const sites = peers.map(
+    (peer, i): SiteInRun => ({
+      name: siteLabel(study, peer),
+      role: peer === run.request.leftOut ? 'held-out' : 'trainer',
+      ...run.sites[peer],
+      trainedRounds: evidence && (peer === run.request.leftOut ? 0 : countTrained(peer, evidence)),
+      result: siteFigures(results[i]),
+    }),
+  )
+  const isStopped = !isRunning && (run.state === 'running' || run.state === 'waiting')
+  return {
+    number: run.number,
+    state: isStopped ? 'stopped' : run.state,
+    cause: run.cause,
+    ...requestedSettings(study, run),
+    sites,
+    ...(evidence && {
+      round: shownStep(evidence.status),
+      rounds: evidence.status.swarm.steps,
+      trainers: combineTrainers(results, evidence.status.swarm.steps),
+      closingSpread: status?.phase === 'done' ? status.model?.before : undefined,
+      hasEqualWeights: hasEqualWeights(evidence),
+    }),
+    flags: [
+      ...(evidence ? findRunFlags(evidence, (peer) => siteLabel(study, peer)) : []),
+      ...unreadableFlags(run, found),
+    ],
+    warnings: (status?.warnings ?? []).map(({ code, message }) => ({ code, message })),
+  }
+}
+
+/** Does not resolve the settings, because a refused run has none that are valid. */
+function requestedSettings({ terms, settings }: Study, { request }: StudyRun) {
+  const defaults = Object.keys(terms.vary)
+    .map((path) => [path, valueAt(settings, path.split('.'))])
+    .filter(([, value]) => value !== undefined)
+  const { f = settings.f, ...values }: Record<string, ConfigValue> = {
+    ...Object.fromEntries(defaults),
+    ...request.set,
+  }
+  return {
+    settings: values,
+    f: request.leftOut === undefined ? Number(f) : terms.leaveOneOut?.f,
+    from: request.from,
+  }
+}
+
+function resultOf(peer: PeerId, name: string, status: DaemonStatus | undefined): SiteResult {
+  const member = status?.members.find((one) => one.peer === peer)
+  const measurement = member?.self ? status?.evaluation : member?.published
+  if (status === undefined || measurement === undefined) return { name }
+  const step = shownStep({ step: measurement.step, swarm: status.swarm })
+  return { ...member, name, measurement: { ...measurement, step } }
+}
+
+function siteFigures(result: SiteResult | undefined): SiteFigures | undefined {
+  if (result?.measurement === undefined) return undefined
+  const { step: round, samples } = result.measurement
+  // Figures of training keep their own names, so that they share no column with tests.
+  return { round, samples, metrics: figuresOf({ ...result.measurement, neverEvaluates: false }) }
+}
+
+function combineTrainers(results: readonly SiteResult[], lastRound: number): TrainersFigures | undefined {
+  const final = results.filter(
+    (site) =>
+      !site.evaluatesOnly && site.measurement?.step === lastRound && obstacleToPooling(site) === undefined,
+  )
+  const summary = pool(final, lastRound)
+  if (summary === undefined) return undefined
+  const { samples, metrics, meansOfSites = [] } = summary
+  return { sites: final.map(({ name }) => name), round: lastRound, samples, metrics, meansOfSites }
+}
+
+/** Prefers the signed record, which is the same at all sites and also covers this site's absences. */
+function countTrained(peer: PeerId, { status, journal, signed }: RunEvidence): number | undefined {
+  const seen = [...signed.values()].flatMap(({ members }) => members.find((one) => one.peer === peer) ?? [])
+  return trainedRounds(seen, status.swarm.f) ?? journal?.members.find((one) => one.peer === peer)?.trained
+}
+
+function hasEqualWeights({ status, signed }: RunEvidence): boolean | undefined {
+  const digests = new Set(status.members.map(({ peer }) => signed.get(peer)?.weights))
+  return digests.has(undefined) ? undefined : digests.size === 1
+}
+
+function unreadableFlags({ state }: StudyRun, found: RunEvidence | Error | undefined): RunFlag[] {
+  if (found instanceof Error)
+    return [{ kind: 'unreadable', text: `its state directory is damaged: ${reasonOf(found)}` }]
+  if (found === undefined && state === 'finished')
+    return [{ kind: 'unreadable', text: 'its state directory has been moved, or lacks files.' }]
+  return []
+}

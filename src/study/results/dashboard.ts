@@ -1,0 +1,56 @@
+/** Serves the dashboard of a study from a site's files. It needs no supervisor, and follows one that runs. */
+import { existsSync } from 'node:fs'
+import type { PageServer } from '../../page/page-server.ts'
+import type { PlottedPoint } from '../../page/page-state.ts'
+import { serveStudy } from '../../page/study/study-server.ts'
+import { hasEnded, readStudyHistory, type StudyRun } from '../history.ts'
+import { runPaths } from '../study-directory.ts'
+import { siteLabel } from './compare-run.ts'
+import { drawFoldPlot } from './fold-plot.ts'
+import { readStudyResults } from './read-results.ts'
+import { type RunEvidence, readRunEvidence, readSiteCurve, runDatabasePath } from './run-evidence.ts'
+
+/** @throws STUDY_NOT_STARTED, STUDY_DAMAGED */
+export async function serveStudyDashboard(data: string): Promise<PageServer> {
+  const evidence = new EndedRunCache<RunEvidence | undefined>()
+  const results = () =>
+    readStudyResults(data, (directory, run) => evidence.get(run, () => readRunEvidence(directory)))
+  const { study } = await readStudyHistory(data)
+  const sites = new Map(
+    study.sites.map((peer) => [
+      siteLabel(study, peer),
+      { peer, curves: new EndedRunCache<PlottedPoint[]>() },
+    ]),
+  )
+  return serveStudy({
+    results,
+    foldPlot: async (metric) => drawFoldPlot(await results(), metric),
+    async curves(name) {
+      const site = sites.get(name)
+      if (site === undefined) return []
+      const { runs } = await readStudyHistory(data)
+      const curves = runs.map(async (run) => {
+        const read = () => readSiteCurve(runPaths(data, run.number).state, site.peer)
+        // The table flags a damaged run.
+        const points = await site.curves.get(run, read).catch(() => [])
+        return points.map((point) => ({ ...point, curve: `${run.number}` }))
+      })
+      return (await Promise.all(curves)).flat()
+    },
+    recordPath(number) {
+      const path = runDatabasePath(runPaths(data, number).state)
+      return existsSync(path) ? path : undefined
+    },
+  })
+}
+
+/** The browser asks every few seconds, and the state directory of a run that has ended no longer changes. */
+class EndedRunCache<T> {
+  readonly #values = new Map<number, T>()
+
+  async get({ number, state }: StudyRun, read: () => T | Promise<T>): Promise<T> {
+    const value = this.#values.get(number) ?? (await read())
+    if (hasEnded(state)) this.#values.set(number, value)
+    return value
+  }
+}

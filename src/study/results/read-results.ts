@@ -1,0 +1,61 @@
+/** Reads the results of all runs that a site knows. */
+import type { ComparedRun, StudyResults } from '../../page/study/results.ts'
+import { readStudyHistory, type StudyHistory, type StudyRun } from '../history.ts'
+import { runPaths } from '../study-directory.ts'
+import { compareRun, siteLabel } from './compare-run.ts'
+import { type RunEvidence, readRunEvidence } from './run-evidence.ts'
+
+/**
+ * A damaged state directory costs only the figures of its own run.
+ *
+ * @throws STUDY_NOT_STARTED, STUDY_DAMAGED
+ */
+export async function readStudyResults(
+  data: string,
+  readEvidence: (directory: string, run: StudyRun) => Promise<RunEvidence | undefined> = readRunEvidence,
+): Promise<StudyResults> {
+  const history = await readStudyHistory(data)
+  const { study } = history
+  const runs: ComparedRun[] = []
+  for (const run of history.runs) {
+    while (runs.length + 1 < run.number) runs.push(unknownRun(runs.length + 1))
+    const directory = runPaths(data, run.number).state
+    const evidence = await readEvidence(directory, run).catch((error: Error) => error)
+    runs.push({ ...compareRun(history, run, evidence), directory: evidence && directory })
+  }
+  return {
+    id: study.id,
+    name: study.settings.name,
+    self: siteLabel(study, history.self),
+    sites: study.sites.map((peer) => siteLabel(study, peer)),
+    isRunning: history.isRunning,
+    isPaused: history.isPaused,
+    note: noteOn(history),
+    runs: flagNewCode(runs),
+  }
+}
+
+function unknownRun(number: number): ComparedRun {
+  const cause = 'this site has no record of it'
+  return { number, state: 'unknown', cause, settings: {}, sites: [], flags: [], warnings: [] }
+}
+
+function noteOn({ isRunning, note }: StudyHistory): string {
+  return isRunning ? note : 'medoid study up is not running at this site, so the states date from its end.'
+}
+
+/** Flags the first run after a site has changed its code. From there on, runs differ in more than their settings. */
+function flagNewCode(runs: readonly ComparedRun[]): ComparedRun[] {
+  const latest = new Map<string, string>()
+  return runs.map((run) => {
+    const changed: string[] = []
+    for (const { name, code } of run.sites) {
+      if (code === undefined) continue
+      if ((latest.get(name) ?? code) !== code) changed.push(name)
+      latest.set(name, code)
+    }
+    if (changed.length === 0) return run
+    const text = `the runs before it had other code at ${changed.join(', ')}.`
+    return { ...run, flags: [...run.flags, { kind: 'new code', text }] }
+  })
+}

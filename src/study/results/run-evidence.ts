@@ -1,0 +1,85 @@
+/** Reads what the state directory of one run knows about it. It takes no lock, so the run may be in progress. */
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { readRunState } from '../../daemon/state/run-state.ts'
+import { jsonFile } from '../../daemon/state/stored-file.ts'
+import type { DaemonStatus } from '../../daemon/status/status.ts'
+import type { PeerId } from '../../mesh/mesh.ts'
+import { shortPeer } from '../../page/member-view.ts'
+import type { PlottedPoint } from '../../page/page-state.ts'
+import { RunRecord } from '../../page/run-record.ts'
+import { openEnvelope, signerOf } from '../../record/envelope.ts'
+import { journalName, journalSchema } from '../../record/journal.ts'
+import {
+  parseStatement,
+  type RunId,
+  recordName,
+  recordSchema,
+  runIdOf,
+  type Statement,
+  weightsOf,
+} from '../../record/statement.ts'
+
+/** The rounds that one member has observed, and who trained in them. */
+export type Testimony = Pick<Statement['predicate'], 'watched' | 'members'>
+
+export interface RunEvidence {
+  /** The last recorded status. Its counts begin anew at each restart, unlike those of the other fields. */
+  readonly status: DaemonStatus
+  /** This member's own observations. A run that has not finished has no others. */
+  readonly journal: Testimony | undefined
+  /** What the members have signed at the end, with the digest of their final weights. */
+  readonly signed: ReadonlyMap<PeerId, Testimony & { readonly weights: string }>
+}
+
+export const runDatabasePath = (directory: string): string => join(directory, 'runs.sqlite')
+
+/** Returns undefined if the members have not met. Throws if a file is damaged. */
+export async function readRunEvidence(directory: string): Promise<RunEvidence | undefined> {
+  const state = await readRunState(directory)
+  if (state.kind === 'damaged') throw state.error
+  if (state.lastStart instanceof Error) throw state.lastStart
+  const status = state.lastStart?.peer.status
+  if (state.run === undefined || status === undefined) return undefined
+  const { document: swarm, signed: roster } = state.run.membership
+  const run = runIdOf({ swarm, roster })
+  const journal = await jsonFile(directory, journalName, journalSchema).read()
+  return {
+    status,
+    journal: journal?.roster === run.roster ? journal : undefined,
+    signed: await readSigned(directory, run),
+  }
+}
+
+async function readSigned(directory: string, run: RunId): Promise<RunEvidence['signed']> {
+  const { envelopes = [] } = (await jsonFile(directory, recordName, recordSchema).read()) ?? {}
+  const entries = envelopes.flatMap((envelope) => {
+    const statement = parseStatement(openEnvelope(envelope) ?? '', run)
+    if (statement === undefined) return []
+    const { watched, members } = statement.predicate
+    return [[signerOf(envelope), { watched, members, weights: weightsOf(statement) }] as const]
+  })
+  return new Map(entries)
+}
+
+/** Enough for the width of a plot. The dashboard loads the curves of all runs at once. */
+const maxCurvePoints = 200
+
+/** Returns the measurements of `site`, thinned evenly. The last one always stays. */
+export function readSiteCurve(directory: string, site: PeerId): PlottedPoint[] {
+  if (!existsSync(runDatabasePath(directory))) return []
+  using record = new RunRecord(runDatabasePath(directory))
+  const { state, points = [] } = record.read(record.currentRun(undefined)) ?? {}
+  const own = state?.kind === 'swarm' ? state.peers[0] : undefined
+  const label = own?.status?.peer === site ? own.name : shortPeer(site)
+  const measured = points
+    .filter(({ curve }) => curve === label)
+    .map(({ figures: { spread, bytesOut, ...figures }, ...point }) => ({ ...point, figures }))
+    .filter(({ figures }) => Object.keys(figures).length > 0)
+  // Tests may be much rarer than the figures of training, so each kind of point is thinned by itself.
+  const kinds = Map.groupBy(measured, ({ figures }) => Object.keys(figures).sort().join())
+  return [...kinds.values()].flatMap((kind) => {
+    const stride = Math.ceil(kind.length / maxCurvePoints)
+    return kind.filter((_, i) => (kind.length - 1 - i) % stride === 0)
+  })
+}

@@ -1,0 +1,93 @@
+/**
+ * Finds the events that make a run differ from an undisturbed one. In a fold, each of them lets the held-out site act on
+ * the model. A flag only asks for care, so the word of one member suffices.
+ */
+import type { PeerId } from '../../mesh/mesh.ts'
+import type { RunFlag } from '../../page/study/results.ts'
+import { confirmedRounds, countRounds, gapsIn } from '../../record/rounds.ts'
+import { watchedBy } from '../../record/summarise-run.ts'
+import { shownStep } from '../../util/format.ts'
+import type { RunEvidence, Testimony } from './run-evidence.ts'
+
+export function findRunFlags(evidence: RunEvidence, nameOf: (peer: PeerId) => string): RunFlag[] {
+  const { status, signed } = evidence
+  const members = status.members.map(({ peer }) => peer)
+  const flags: RunFlag[] = []
+  const flag = (kind: RunFlag['kind'], peers: readonly PeerId[], text: string) => {
+    if (peers.length > 0) flags.push({ kind, text: `${peers.map(nameOf).sort().join(', ')} ${text}` })
+  }
+
+  flag(
+    'missed rounds',
+    members.filter((peer) => hasMissedRounds(peer, evidence)),
+    'did not take part in every round.',
+  )
+  flag(
+    'recovery',
+    members.filter((peer) => hasRecovered(peer, evidence)),
+    'came back after a restart or an outage.',
+  )
+  const changes = status.roster?.changes ?? []
+  flag(
+    'changed members',
+    changes.flatMap((change) => change.out ?? []),
+    'left during the run.',
+  )
+  flag(
+    'changed members',
+    changes.flatMap((change) => change.in ?? []),
+    'joined during the run.',
+  )
+  const { step: end, planned } = status.ending ?? {}
+  if (end !== undefined)
+    flags.push({ kind: 'ended early', text: `a vote ended it after ${end} of ${planned} rounds.` })
+  if (status.phase !== 'done') return flags
+
+  const skipped = signed.size > 0 ? countUnobserved([...signed.values()], evidence) : 0
+  if (skipped > 0)
+    flags.push({
+      kind: 'recovery',
+      text: `${skipped} of its rounds were skipped or not observed, because of a restart.`,
+    })
+  flag(
+    'unsigned',
+    members.filter((peer) => !signed.has(peer)),
+    "left no valid statement in this site's record.",
+  )
+  const own = signed.get(status.peer)?.weights
+  const differing = [...signed].filter(([, { weights }]) => own !== undefined && weights !== own)
+  flag(
+    'other weights',
+    differing.map(([peer]) => peer),
+    `ended with other weights than ${nameOf(status.peer)}.`,
+  )
+  return flags
+}
+
+function hasMissedRounds(peer: PeerId, { status, journal, signed }: RunEvidence): boolean {
+  const member = status.members.find((one) => one.peer === peer)
+  if (member?.missed) return true
+  if (member?.evaluatesOnly) return false
+  return [...signed.values(), ...(journal ? [journal] : [])].some((testimony) => {
+    const trained = testimony.members.find((one) => one.peer === peer)?.trained ?? 0
+    return trained < countRounds(watchedBy(testimony))
+  })
+}
+
+function hasRecovered(peer: PeerId, evidence: RunEvidence): boolean {
+  const { status, signed } = evidence
+  const { returns = 0, returnStep = 0 } = status.members.find((one) => one.peer === peer)?.history ?? {}
+  // After a run, the founder's supervisor answers at the same address. That looks like a return, but no round follows.
+  if (returns > 0 && returnStep < status.step) return true
+  // A member that has not observed rounds which others took has got its model from them.
+  const testimony = signed.get(peer)
+  return (
+    testimony !== undefined &&
+    countUnobserved([testimony], evidence) > countUnobserved([...signed.values()], evidence)
+  )
+}
+
+function countUnobserved(testimonies: readonly Testimony[], { status }: RunEvidence): number {
+  const observed = confirmedRounds(testimonies.map(watchedBy), 0)
+  return countRounds(gapsIn(observed, 1, shownStep(status)))
+}
