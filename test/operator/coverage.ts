@@ -1,7 +1,7 @@
 /** Every command and option is either drawn by the search, or listed here with the reason why it need not be. */
 
 export const drawn: Record<string, string> = {
-  init: '--data --set --script --private --records --facts --from',
+  init: '--data --set --script --private --records --facts --from --admit --study --vary',
   key: '--data --json',
   check: '--json',
   doctor:
@@ -19,6 +19,12 @@ export const drawn: Record<string, string> = {
   evaluate: '--own --no-calibration --json',
   predict: '--own --no-calibration --out --json',
   verify: '--swarm-id --roster --signer --strict --card --json',
+  'study up':
+    '--code --trainer --dataset --data --join --listen --dial-only --publish-metrics --new-code --disk --threads',
+  'study add': '--set --leave-one-out --from --data',
+  'study cancel': '--data',
+  'study resume': '--data',
+  'study list': '--data --metric --csv --json --plot',
 }
 
 /** By reason. A command without options stands for all of them. */
@@ -34,18 +40,16 @@ export const harmless: Record<string, readonly string[]> = {
     'compare',
     'break',
   ],
-  'makes state directories of its own, and opens none of a member': ['rehearse', 'demo'],
-  'works in the directory of a study, which test/study tries': [
-    'study',
-    'study up',
-    'study add',
-    'study cancel',
-    'study resume',
+  'makes state directories of its own, and opens none of a member': ['rehearse', 'demo', 'study rehearse'],
+  'only lists its subcommands': ['study'],
+  'is passed on to each up of a study': [
+    'study up --announce --certificate --budget --epsilon --ledger --trainer-timeout --gpu --outside-proof',
   ],
+  'changes only the format of a log': ['study up --log'],
   'chooses where the same numbers are computed': ['up --gpu --kernels', 'doctor --gpu'],
   'speaks to the local network; test/hosts tries it in namespaces': ['up --mdns --upnp', 'doctor --upnp'],
   'changes only the messages to other members': ['up --attack --colluders'],
-  'changes only the settings of a new swarm': ['init --rule --admit --study --vary', 'up --oldest-member'],
+  'changes only the settings of a new swarm': ['init --rule', 'up --oldest-member'],
   'changes only the answer of a command that reads': [
     'check --outside-proof --records --trainer --dataset',
     'doctor --announce --dial-only --certificate --rule --outside-proof --no-ledger',

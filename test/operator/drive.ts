@@ -35,7 +35,7 @@ export async function startAll(life: Life, manner: Manner, sites = life.members)
   }
 }
 
-function setGate(life: Life, round: number): void {
+export function setGate(life: Life, round: number): void {
   life.gate = round
   writeFileSync(join(life.root, 'gate.tmp'), `${round}`)
   renameSync(join(life.root, 'gate.tmp'), join(life.root, 'gate'))

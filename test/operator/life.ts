@@ -17,6 +17,8 @@ export interface Search {
   readonly hangMs: number
   /** Whether to keep the files of each sequence. */
   readonly keepsFiles: boolean
+  /** Whether this seed draws a study, and not a single swarm. */
+  isStudy(seed: number): boolean
   /** The invariant for which a sequence is shrunk. Its violation ends the sequence. */
   readonly target: string | undefined
   /** Whether `cli` has an option. An earlier release lacks some. */
@@ -118,9 +120,9 @@ export class Life {
 
   /** Starts a command in a site's working directory. */
   spawn(site: Site, words: readonly string[], { elsewhere = false, variables = {} } = {}): Medoid {
-    const [command = ''] = words
-    for (const word of new Set(words))
-      if (word === command || word.startsWith('--')) this.search.count(`medoid ${command}`, word)
+    const command = words.slice(0, words[0] === 'study' ? 2 : 1).join(' ')
+    for (const word of new Set([command, ...words.filter((word) => word.startsWith('--'))]))
+      this.search.count(`medoid ${command}`, word)
     const typed = words.map((word) => (/[ '[]/.test(word) ? JSON.stringify(word) : word)).join(' ')
     this.transcript.push(`${site.name}${elsewhere ? ' (another machine)' : ''}$ medoid ${typed}`)
     const env = {

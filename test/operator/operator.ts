@@ -7,7 +7,7 @@ import { readUsage } from '../../scripts/usage.ts'
 import { builtCli } from '../medoid-process.ts'
 import { drawn } from './coverage.ts'
 import type { Search } from './life.ts'
-import { actions, explore, type Outcome, replay } from './sequence.ts'
+import { actions, explore, type Outcome, replay, studyActions } from './sequence.ts'
 
 const { values: flags } = parseArgs({
   options: {
@@ -15,6 +15,7 @@ const { values: flags } = parseArgs({
     seed: { type: 'string', default: '1' },
     jobs: { type: 'string', default: '1' },
     cli: { type: 'string' },
+    studies: { type: 'boolean', default: false },
     survey: { type: 'boolean', default: false },
     shrinks: { type: 'string', default: '40' },
     invariant: { type: 'string' },
@@ -31,11 +32,13 @@ function wholeNumber(name: keyof typeof flags, least: number): number {
 }
 
 const zeros = (names: readonly string[]) => new Map(names.map((name) => [name, 0]))
-const counts = new Map([['actions', zeros(Object.keys(actions))]])
+const counts = new Map([['actions', zeros(Object.keys({ ...actions, ...studyActions }))]])
 for (const [command, options] of Object.entries(drawn))
   counts.set(`medoid ${command}`, zeros([command, ...options.split(/\s+/)]))
 
 const usage = flags.cli === undefined ? undefined : await readUsage(flags.cli)
+const hasStudies = usage?.some(({ name }) => name === 'study') ?? true
+const seedsPerStudy = flags.studies ? 1 : 10
 const search: Search = {
   cli: resolve(flags.cli ?? builtCli),
   // The real program starts faster than a shim of pyenv, and needs no HOME.
@@ -43,6 +46,7 @@ const search: Search = {
     `${execFileSync(process.env.PYTHON ?? 'python3', ['-c', 'import sys; print(sys.executable)'])}`.trim(),
   hangMs: 1000 * wholeNumber('hang-seconds', 1),
   keepsFiles: flags.keep,
+  isStudy: (seed) => hasStudies && seed % seedsPerStudy === 0,
   target: flags.invariant,
   offers: (command, option) =>
     usage?.some(({ name, options }) => name === command && options.some(({ name }) => name === option)) ??
@@ -62,7 +66,7 @@ async function show(label: string, playing: Promise<Outcome>): Promise<void> {
   const outcome = await playing
   outcomes.set(label, outcome)
   const { setup, steps, violations, transcript, root } = outcome
-  const story = `${setup.kind}, n = ${setup.members}: ${steps.map(([name]) => name).join(' ')}`
+  const story = `${setup.isStudy ? 'study' : setup.kind}, n = ${setup.members}: ${steps.map(([name]) => name).join(' ')}`
   console.log(
     `${violations.size > 0 ? 'FAIL' : 'ok  '} ${label}, ${Math.round((performance.now() - began) / 1000)} s, ${story}`,
   )

@@ -12,10 +12,14 @@ import { digestOf } from './files.ts'
 import { checkNothingLost } from './invariants/nothing-lost.ts'
 import { checkOutput } from './invariants/output.ts'
 import { DeadEnd, Life, type Search } from './life.ts'
-import { type Setup, setups } from './setup.ts'
+import { type Setup, setups, studySetups } from './setup.ts'
+import * as inStudy from './study/actions.ts'
+import { Consortium } from './study/consortium.ts'
+import { checkStudy } from './study/invariants.ts'
 import { plainly } from './up-words.ts'
 
 export const actions: Record<string, Action> = { ...runs, ...accidents, ...votes, ...questions }
+export const studyActions: Record<string, inStudy.StudyAction> = { ...inStudy }
 
 type Step = readonly [action: string, choice: unknown]
 export interface Sequence {
@@ -23,8 +27,14 @@ export interface Sequence {
   readonly steps: readonly Step[]
 }
 export type Outcome = Sequence & Pick<Life, 'violations' | 'transcript' | 'root'>
-/** Its second argument collects the steps that were taken. */
-type Command = fc.AsyncCommand<Life, Step[]>
+
+/** How a sequence begins, takes an action, and ends: in a single swarm, or in a study. */
+interface Player {
+  begin(): Promise<void>
+  take(step: Step): Promise<void>
+  end(): Promise<void>
+}
+type Command = fc.AsyncCommand<Life, { readonly player: Player; readonly taken: Step[] }>
 
 async function checked(life: Life, work: Promise<void>): Promise<void> {
   try {
@@ -35,15 +45,44 @@ async function checked(life: Life, work: Promise<void>): Promise<void> {
   }
 }
 
-function commandOf([name, choice]: Step): Command {
-  const action = actions[name] ?? assert.fail(`there is no action "${name}"`)
+const unknown = (name: string) => assert.fail(`there is no action "${name}"`)
+
+function swarmPlayer(life: Life): Player {
   return {
-    check: (life) => action.isPossible?.(life as Life) ?? true,
-    async run(life, taken) {
+    begin: () => checked(life, begin(life)),
+    take: ([name, choice]) => checked(life, (actions[name] ?? unknown(name)).run(life, choice)),
+    // Whatever has happened, the run can still be finished.
+    end: () => checked(life, finish(life, plainly)),
+  }
+}
+
+function studyPlayer(life: Life): Player {
+  const study = new Consortium(life)
+  const settled = async (work: Promise<unknown>) => {
+    try {
+      await work
+      await study.drain()
+      await checkStudy(study)
+    } finally {
+      checkOutput(life)
+    }
+  }
+  return {
+    begin: () => settled(study.begin()),
+    take: ([name, choice]) => settled((studyActions[name] ?? unknown(name)).run(study, choice)),
+    // Whatever has happened, a further run still finishes.
+    end: () => settled(study.add([1])),
+  }
+}
+
+function commandOf([name, choice]: Step): Command {
+  return {
+    check: (life) => actions[name]?.isPossible?.(life as Life) ?? true,
+    async run(life, { player, taken }) {
       taken.push([name, choice])
       life.search.count('actions', name)
       life.transcript.push(`# ${name}`)
-      await checked(life, action.run(life, choice))
+      await player.take([name, choice])
       if (life.violations.has(life.search.target ?? '')) throw new DeadEnd()
     },
     toString: () => name,
@@ -57,18 +96,24 @@ const anyCommand = fc.oneof(
   })),
 )
 
+const anyStudyCommand = fc.oneof(
+  ...Object.entries(studyActions).map(([name, { choices }]) =>
+    choices.map((choice) => commandOf([name, choice])),
+  ),
+)
+
 async function play(search: Search, setup: Setup, commands: Iterable<Command>): Promise<Outcome> {
   await using life = new Life(search, setup)
   const { kind, members, folder, release, habits = [] } = setup
   for (const trait of [kind, `n=${members}`, `folder:${folder}`, ...(release ? [`upgrade:${release}`] : [])])
-    search.count('swarms', trait)
+    search.count(setup.isStudy ? 'studies' : 'swarms', trait)
   for (const habit of habits) search.count('scripts', habit)
   const steps: Step[] = []
+  const player = setup.isStudy ? studyPlayer(life) : swarmPlayer(life)
   try {
-    await checked(life, begin(life))
-    await fc.asyncModelRun(() => ({ model: life, real: steps }), commands)
-    // Whatever has happened, the run can still be finished.
-    await checked(life, finish(life, plainly))
+    await player.begin()
+    await fc.asyncModelRun(() => ({ model: life, real: { player, taken: steps } }), commands)
+    await player.end()
   } catch (error) {
     life.expect(
       error instanceof DeadEnd,
@@ -87,8 +132,9 @@ export async function explore(search: Search, seed: number, shrinks: number): Pr
   let simplest: Outcome | undefined
   let target = search.target
   let tries = 0
-  const commands = fc.commands([anyCommand], { maxCommands: 6, size: 'max' })
-  const property = fc.asyncProperty(commands, setups, async (drawn, setup) => {
+  const isStudy = search.isStudy(seed)
+  const commands = fc.commands([isStudy ? anyStudyCommand : anyCommand], { maxCommands: 6, size: 'max' })
+  const property = fc.asyncProperty(commands, isStudy ? studySetups : setups, async (drawn, setup) => {
     if (tries++ > shrinks) return true
     const outcome = await play(simplest ? { ...search, target, count() {} } : search, setup, drawn)
     target ??= [...outcome.violations.keys()][0]

@@ -26,6 +26,10 @@ export interface Setup {
   /** Only the first member has a port. */
   readonly dialOnly?: boolean
   readonly namesLedger?: boolean
+  /** The sequence is one of study/, with its own script, actions and invariants. */
+  readonly isStudy?: boolean
+  /** The sites of a study do not publish their metrics. */
+  readonly keepsMetrics?: boolean
 }
 
 /** Draws at most one word of each group. */
@@ -54,6 +58,15 @@ const common = {
 const members = fc.constantFrom(1, 1, 2)
 /** Earlier releases have stored only runs on MNIST, which take too long. */
 const release = fc.constantFrom(...releases.filter((name) => existsSync(folderOf(name, 'stored/table.csv'))))
+
+export const studySetups: fc.Arbitrary<Setup> = fc.record({
+  kind: fc.constant('script'),
+  isStudy: fc.constant(true),
+  members: fc.constantFrom(2, 2, 3),
+  folder,
+  dialOnly: fc.boolean(),
+  keepsMetrics: fc.constantFrom(false, false, true),
+})
 
 export const setups: fc.Arbitrary<Setup> = fc.oneof(
   {
