@@ -153,11 +153,15 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
     print(
       'note         this member had --dial-only, but a founder opens a port. Choose its address with --listen',
     )
+  const datasets = Array.from({ length: settings.n }, () => dataset).flat()
+  const rehearse = medoidCommand('rehearse', '--swarm', file, ...datasets, ...code)
   if (standing !== 'proven' || missing.length > 0) print(`next         ${medoidCommand('check', file)}`)
-  else if (settings.privacy === undefined) print(`next         ${up}`)
-  else {
-    const datasets = Array.from({ length: settings.n }, () => dataset).flat()
-    print(`next         ${medoidCommand('rehearse', '--swarm', file, ...datasets, ...code)}`)
+  else if (settings.privacy === undefined) {
+    // Programs take the command of `up` from the line `next`, so the rehearsal has a label of its own.
+    if (flags.script) print(`try first    ${rehearse}`)
+    print(`next         ${up}`)
+  } else {
+    print(`next         ${rehearse}`)
     print(`then         ${up}`)
     print('             up spends the whole budget of the data for good, unless --budget names a larger one')
   }

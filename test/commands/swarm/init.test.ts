@@ -213,3 +213,11 @@ test('--admit closes the swarm, and has one place for each named peer and for th
   for (const wrong of ['', 'ID1', await idOf('identity.key')])
     await assert.rejects(admitting('wrong.yaml', [...peers, wrong]), { code: 'COMMAND_BAD_OPTION' })
 })
+
+test('for a script it suggests a rehearsal before the real run', async () => {
+  const lines: string[] = []
+  const file = join(directory, 'rehearsed.yaml')
+  await init({ file, data: directory, script: true, set: [] }, (line) => lines.push(line))
+  assert.equal(lines.at(-2), `try first    medoid rehearse --swarm ${file} --trainer 'python train.py'`)
+  assert.match(`${lines.at(-1)}`, /^next +medoid up /)
+})
