@@ -37,12 +37,18 @@ export class UploadWindow {
     for (let start = 0; start < frame.byteLength; ) {
       while (this.#stream.status === 'open' && this.#credit() < minPieceBytes)
         await new Promise<void>((resolve) => (this.#wake = resolve))
-      this.#largestCredit = Math.max(this.#largestCredit, this.#credit())
-      const share = Math.floor(this.#largestCredit / piecesPerWindow)
-      const end = Math.min(frame.byteLength, start + Math.min(pieceBytes, Math.max(minPieceBytes, share)))
+      const end = start + this.#nextLength(frame.byteLength - start)
       yield frame.sublist(start, end)
       start = end
     }
+  }
+
+  #nextLength(remainingBytes: number): number {
+    this.#largestCredit = Math.max(this.#largestCredit, this.#credit())
+    const longest = Math.min(remainingBytes, pieceBytes)
+    // If the rest needs no further credit, early confirmations would only cost CPU time.
+    if (remainingBytes <= this.#credit()) return longest
+    return Math.min(longest, Math.max(minPieceBytes, Math.floor(this.#largestCredit / piecesPerWindow)))
   }
 
   #credit(): number {
