@@ -28,3 +28,13 @@ test('the accumulated error adds up the errors of rounds, unless a later round c
   assert.equal(accumulatedError(rounds, roundFrom(120.5)), 0.5)
   assert.equal(accumulatedError(rounds, roundFrom(120)), 0)
 })
+
+test('the error of a round leaves out how far the sites had drifted apart before it', () => {
+  const report = (site: number, model: number, update = 0) => ({
+    site,
+    round: 0,
+    received: [model],
+    trained: [model + update],
+  })
+  assert.equal(errorOfAverage([report(0, 100, 9), report(1, 104, 11)], [report(1, 114), report(0, 110)]), 0)
+})

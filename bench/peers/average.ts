@@ -32,27 +32,20 @@ function spreadOf(models: readonly Model[]): number {
   return Math.hypot(...models.map((model) => distance(mean, model))) / Math.sqrt(models.length)
 }
 
-function largestDistance(expected: Model, reports: readonly Report[]): number {
-  return Math.max(...reports.map(({ received }) => distance(expected, received)))
-}
-
 /**
- * Returns the largest distance of a model received in `next` from the mean of the models trained in `previous`.
- * The unit is the spread of the trained models.
- */
-export function errorOfAverage(previous: readonly Report[], next: readonly Report[]): number {
-  const trained = previous.map((report) => report.trained)
-  return largestDistance(meanOf(trained), next) / spreadOf(trained)
-}
-
-/**
- * Returns the largest distance of a model received in `next` from the result of exact averaging in all `rounds`.
- * The unit is the mean spread of one round's updates.
+ * Compares how each site's model has moved over `rounds`, until it was received in `next`, with the sum of the mean
+ * updates. Returns the largest distance. The unit is the mean spread of one round's updates.
  */
 export function accumulatedError(rounds: readonly (readonly Report[])[], next: readonly Report[]): number {
-  const first = meanOf((rounds[0] ?? next).map(({ received }) => received))
+  const firstModels = new Map(rounds[0]?.map(({ site, received }) => [site, received]))
+  const moves = next.map(({ site, received }) => minus(received, firstModels.get(site) ?? []))
   const updates = rounds.map((reports) => reports.map(({ trained, received }) => minus(trained, received)))
-  const exact = updates.map(meanOf).reduce(plus, first)
+  const exact = updates.map(meanOf).reduce(plus)
   const spread = updates.map(spreadOf).reduce((a, b) => a + b) / updates.length
-  return largestDistance(exact, next) / spread
+  return Math.max(...moves.map((move) => distance(exact, move))) / spread
+}
+
+/** The error of one round. Differences between the sites' models that earlier rounds have left do not count. */
+export function errorOfAverage(previous: readonly Report[], next: readonly Report[]): number {
+  return accumulatedError([previous], next)
 }
