@@ -29,13 +29,7 @@ export function openMemory(peer: PeerContext, swarm: ResolvedSwarm, memory: Payl
   const collector = new Collector()
   return {
     scratch: undefined,
-    memory: {
-      allocate(byteLength) {
-        collector.countMoved(byteLength)
-        return memory.allocate(byteLength)
-      },
-      release: (payload) => memory.release(payload),
-    },
+    memory: { ...memory, countChunk: (byteLength) => collector.countMoved(byteLength) },
     blockwise: {
       worksInBlocks: true,
       allocateModel: (byteLength) => collector.allocateShared(byteLength),

@@ -36,6 +36,8 @@ export interface PayloadMemory {
   allocate(byteLength: number): Uint8Array
   /** Takes back memory that nobody reads any more, so that it can be reused. */
   release(memory: Uint8Array): void
+  /** Called for each chunk that arrives, because its way through the sockets and the cipher leaves garbage. */
+  countChunk?(byteLength: number): void
 }
 
 /** Allocates memory for payloads on the heap. The garbage collector frees it. */
@@ -66,6 +68,10 @@ export class StepMemory {
     this.#allocated.set(step, ofStep)
     ofStep.push(memory)
     return memory
+  }
+
+  countChunk(byteLength: number): void {
+    this.#memory.countChunk?.(byteLength)
   }
 
   isForgotten(step: Step): boolean {
@@ -166,6 +172,7 @@ export class Transfer {
    */
   acceptChunk(index: number, frame: Uint8ArrayList): boolean {
     if (this.#payload === undefined || index > this.#nextChunk || index >= this.#chunkCount) return false
+    this.#memory.countChunk(frame.byteLength)
     const length = this.lengthOf(index)
     if (frame.byteLength > length) return false
     if (frame.byteLength === length) return this.#checkAndStore(this.#payload, index, frame)
