@@ -14,7 +14,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   gar: ['util'],
   data: ['gar', 'util'],
   privacy: ['util'],
-  model: ['data', 'privacy', 'util'],
+  model: ['data', 'gar', 'privacy', 'util'],
   settings: ['agreement', 'attack', 'gar', 'model', 'protocols', 'util'],
   attack: ['mesh', 'util'],
   agreement: ['mesh', 'gar', 'util'],

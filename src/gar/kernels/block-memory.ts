@@ -2,6 +2,7 @@
  * The fixed memory in which a thread works on one block of several vectors. Files are read straight into it, and the
  * SIMD kernels compute in it, so a pass over large vectors allocates nothing.
  */
+import { allFinite, bytesOf, copyInto } from '../../util/typed-array.ts'
 import { createSharedMemory } from '../../util/webassembly.ts'
 import { type Kernels, stripeLength } from './kernels.ts'
 import { referenceKernels } from './reference.ts'
@@ -12,6 +13,12 @@ import { Workspace } from './simd/workspace.ts'
 
 /** The coordinates of one row: 128 KiB, so that the rows of a few vectors stay in the second-level cache. */
 export const rowLength = 4 * stripeLength
+
+/** A memory holds whole vectors up to this total size, which leaves half of its addresses to the kernels. */
+const maxReservedBytes = 2 ** 31
+
+/** The memory of each vector from `reserve`. */
+const owners = new WeakMap<object, BlockMemory>()
 
 export class BlockMemory {
   // Views of shared memory stay valid when the kernels grow it.
@@ -34,12 +41,40 @@ export class BlockMemory {
 
   /** Returns the first `length` coordinates of a row. All passes of a thread share the rows, so a pause loses their content. */
   row(index: number, length: number): Float32Array {
-    // The offset keeps equal coordinates of different rows in different cache sets. It is never 0: large arrays begin
-    // 16 bytes into a page, and copying to them from the start of a page is several times slower on AMD processors.
-    const offset = 64 * (1 + (index % 63))
-    this.#addresses[index] ??= this.#space.keep(4 * rowLength + offset) + offset
+    this.#addresses[index] ??= this.#keep(index, 4 * rowLength)
     // The kernels recognise a row by the memory's current buffer.
     return new Float32Array(this.#memory.buffer, this.#addresses[index], length)
+  }
+
+  /**
+   * Returns room for up to `count` whole vectors, which the fused kernels read without a copy. Their memory is freed as a
+   * whole, once none of them is referenced.
+   */
+  static reserve(count: number, byteLength: number): Uint8Array[] {
+    const memory = new BlockMemory()
+    return Array.from({ length: Math.min(count, Math.floor(maxReservedBytes / byteLength)) }, (_, i) => {
+      const address = memory.#keep(i, byteLength)
+      const vector = new Uint8Array(memory.#memory.buffer, address, byteLength)
+      owners.set(vector, memory)
+      return vector
+    })
+  }
+
+  /** Returns the memory that holds a vector from `reserve`; undefined for any other vector. */
+  static of(vector: object): BlockMemory | undefined {
+    return owners.get(vector)
+  }
+
+  /** Like the function `allFinite`, and several times as fast for long vectors. Overwrites row 0. */
+  allFinite(vector: Float32Array): boolean {
+    let from = 0
+    for (; this.simd !== undefined && from + rowLength <= vector.length; from += rowLength) {
+      const row = this.row(0, rowLength)
+      copyInto(bytesOf(vector.subarray(from, from + rowLength)), bytesOf(row))
+      // The sum of finite values can overflow, so the plain loop decides.
+      if (!Number.isFinite(this.simd.sum(row.byteOffset, row.byteLength))) break
+    }
+    return allFinite(vector.subarray(from))
   }
 
   /** out = a - b, for rows of equal length. */
@@ -47,6 +82,13 @@ export class BlockMemory {
     if (this.simd === undefined)
       for (let k = 0; k < out.length; k++) out[k] = (a[k] as number) - (b[k] as number)
     else this.simd.subtractRows(a.byteOffset, b.byteOffset, 64 * Math.ceil(out.length / 16), out.byteOffset)
+  }
+
+  #keep(index: number, bytes: number): number {
+    // The offset keeps equal coordinates of different rows in different cache sets. It is never 0: large arrays begin
+    // 16 bytes into a page, and copying to them from the start of a page is several times slower on AMD processors.
+    const offset = 64 * (1 + (index % 63))
+    return this.#space.keep(bytes + offset) + offset
   }
 }
 

@@ -8,7 +8,7 @@ import {
   type VectorOrigin,
 } from '../../util/stored-data.ts'
 import { bytesOf, copyInto } from '../../util/typed-array.ts'
-import { blockMemory, rowLength } from '../kernels/block-memory.ts'
+import { BlockMemory, blockMemory, rowLength } from '../kernels/block-memory.ts'
 import { type Kernels, type Rows, stripeLength } from '../kernels/kernels.ts'
 import { referenceKernels } from '../kernels/reference.ts'
 import type { DifferenceKernel, DifferenceKernels, Differences } from '../kernels/simd/difference-kernels.ts'
@@ -117,7 +117,7 @@ function fusedKernels(
 ): DifferenceKernels | undefined {
   const areDifferences = origins.every(({ minuend }) => minuend && minuend === origins[0]?.minuend)
   const arePlain = mixes.length === 0 && !withStart
-  return areDifferences && arePlain && kernels !== 'reference' ? blockMemory().fused : undefined
+  return areDifferences && arePlain && kernels !== 'reference' ? memoryOf(origins).fused : undefined
 }
 
 function fusedSum(inputs: StoredInputs, pass: CombinationPass): DifferenceKernel | undefined {
@@ -126,11 +126,21 @@ function fusedSum(inputs: StoredInputs, pass: CombinationPass): DifferenceKernel
   return fusedKernels(inputs, pass)?.clampedSum(clamp.combination.weights, clamp.f)
 }
 
-/** Reads one whole block of the common minuend into row 0, and of each subtrahend into the rows from 1 on. */
+/** Returns the memory in which the fused kernels work: the one that holds the vectors, if there is one. */
+function memoryOf(origins: readonly VectorOrigin[]): BlockMemory {
+  return origins.map(({ bytes }) => BlockMemory.of(bytes)).find(Boolean) ?? blockMemory()
+}
+
+/** Returns one whole block of the common minuend and of each subtrahend. Those outside the memory are read into rows. */
 function readDifferences({ origins }: StoredInputs, from: number): Differences {
+  const memory = memoryOf(origins)
   return {
-    minuend: readMinuend(origins[0]?.minuend as Float32Array, from, rowLength),
-    rows: origins.map(({ bytes }, i) => readRow(bytes, 1 + i, from, rowLength)),
+    minuend: readMinuend(origins[0]?.minuend as Float32Array, from, memory.row(0, rowLength)),
+    rows: origins.map(({ bytes }, i) =>
+      bytes instanceof Uint8Array && BlockMemory.of(bytes) === memory
+        ? new Float32Array(bytes.buffer, bytes.byteOffset + 4 * from, rowLength)
+        : readRow(bytes, from, memory.row(1 + i, rowLength)),
+    ),
   }
 }
 
@@ -170,25 +180,23 @@ function readOrigins(origins: readonly VectorOrigin[], from: number, length: num
   const first = memory.row(0, length)
   let loaded: Float32Array | undefined
   return origins.map(({ bytes, minuend }, i) => {
-    const row = readRow(bytes, 1 + i, from, length)
+    const row = readRow(bytes, from, memory.row(1 + i, length))
     if (minuend === undefined) return row
-    if (minuend !== loaded) readMinuend(minuend, from, length)
+    if (minuend !== loaded) readMinuend(minuend, from, first)
     loaded = minuend
     memory.subtract(first, row, row)
     return row
   })
 }
 
-function readRow(bytes: BytesOrFile, index: number, from: number, length: number): Float32Array {
-  const row = blockMemory().row(index, length)
+function readRow(bytes: BytesOrFile, from: number, row: Float32Array): Float32Array {
   readInto(bytes, 4 * from, bytesOf(row))
   return row
 }
 
-/** Fills row 0. Zeros follow the end of `minuend`. */
-function readMinuend(minuend: Float32Array, from: number, length: number): Float32Array {
-  const block = minuend.subarray(from, from + length)
-  const row = blockMemory().row(0, length).fill(0, block.length)
+/** Zeros follow the end of `minuend`. */
+function readMinuend(minuend: Float32Array, from: number, row: Float32Array): Float32Array {
+  const block = minuend.subarray(from, from + row.length)
   copyInto(bytesOf(block), bytesOf(row))
-  return row
+  return row.fill(0, block.length)
 }

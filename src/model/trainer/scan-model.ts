@@ -1,5 +1,5 @@
 /** One pass over a script's model, a block at a time, so that a large one is not copied. */
-import { allFinite } from '../../util/typed-array.ts'
+import { blockMemory } from '../../gar/kernels/block-memory.ts'
 import { watchedLength } from './discard-watch.ts'
 import type { ScriptTensors } from './script-tensors.ts'
 
@@ -25,7 +25,7 @@ export function modelScanner(read: (from: number, into: Float32Array) => Promise
     memory ??= new Float32Array(Math.min(dimension, blockLength))
     for (let from = 0; from < dimension; from += blockLength) {
       const block = await read(from, memory.subarray(0, dimension - from))
-      if (!allFinite(block)) {
+      if (!blockMemory().allFinite(block)) {
         const at = from + block.findIndex((x) => !Number.isFinite(x))
         return { ...found, notFinite: layout.find(({ end }) => at < end)?.name ?? '' }
       }

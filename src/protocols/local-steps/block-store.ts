@@ -3,7 +3,8 @@
  * stalls the network.
  */
 
-import type { Clock } from '../../mesh/mesh.ts'
+import { BlockMemory } from '../../gar/kernels/block-memory.ts'
+import type { Mesh } from '../../mesh/mesh.ts'
 import { withPauses } from '../../util/block-pass.ts'
 import {
   type BytesOrFile,
@@ -12,7 +13,7 @@ import {
   storedVector,
   storeWithPauses,
 } from '../../util/stored-data.ts'
-import { declareFrozen } from '../../util/typed-array.ts'
+import { copyBytes, declareFrozen } from '../../util/typed-array.ts'
 import { encodeUpdatePass } from './encode-pass.ts'
 import { ModelBuffers } from './model-buffers.ts'
 import { memoryStore, type RoundStore } from './round-store.ts'
@@ -31,6 +32,7 @@ export function diskStore(scratch: ScratchSpace, model: Float32Array, format: Up
     run: (pass, input) => scratch.run(pass, input),
     models: new ModelBuffers(scratch, model),
     payload: new Uint8Array(scratch.allocate(updateBytes(length, format))),
+    free: [],
     reserve: () => scratch.reserve(byteLength),
     keep: (bytes) => storeWithPauses(scratch, bytes),
   })
@@ -43,7 +45,7 @@ export function diskStore(scratch: ScratchSpace, model: Float32Array, format: Up
  * @param allocate see `RunOptions.allocateModel`
  */
 export function pausingStore(
-  clock: Clock,
+  { clock, members }: Pick<Mesh, 'clock' | 'members'>,
   model: Float32Array,
   format: UpdateFormat,
   allocate?: ScratchSpace['allocate'],
@@ -56,6 +58,8 @@ export function pausingStore(
     run: (pass, input) => clock.hold(withPauses(pass.run(input))),
     models: allocate ? new ModelBuffers({ allocate }, model) : memoryStore(dimension, format).models,
     payload: new Uint8Array(updateBytes(dimension, format)),
+    // An update needs one more place, because it leaves the old position intact until the new one is valid.
+    free: allocate ? BlockMemory.reserve(members.length + 1, 4 * dimension) : [],
     reserve: () => new Uint8Array(4 * dimension),
     keep: async (bytes) => bytes,
   })
@@ -66,15 +70,17 @@ type Place = Move['target']
 interface Room extends Pick<RoundStore, 'format' | 'run' | 'models' | 'reserve'> {
   /** Holds this member's latest update. */
   readonly payload: Uint8Array
+  /** Places without a current position. Overwriting one costs a fraction of filling a new one. */
+  readonly free: Place[]
   /** Moves a position to where the others lie. */
   keep(bytes: Uint8Array): Promise<BytesOrFile>
 }
 
-function blockStore({ format, run, models, payload, reserve, keep }: Room): RoundStore {
+function blockStore({ format, run, models, payload, free, reserve, keep }: Room): RoundStore {
   /** The places that this store has filled, and that nobody outside the protocol refers to. */
   const unshared = new WeakMap<object, Place>()
-  /** Places of outdated positions. Overwriting one costs a fraction of filling a new one. */
-  const free: Place[] = []
+  /** Others get a copy of a position in the kernels' memory, because that memory cannot replace a place. */
+  const copies = new WeakMap<object, Uint8Array>()
   const fill = async ({ bytes }: Position, pass: (move: Move) => Promise<string | undefined>) => {
     const target = free.pop() ?? reserve()
     const digest = await pass({ position: bytes, format, target })
@@ -101,13 +107,19 @@ function blockStore({ format, run, models, payload, reserve, keep }: Room): Roun
     move: (position, { payload }, digest) =>
       fill(position, (move) => run(applyUpdatePass, { ...move, payload, digest })),
     share({ bytes }) {
-      unshared.delete(bytes)
-      if (bytes instanceof Uint8Array) declareFrozen(bytes)
+      if (bytes instanceof Uint8Array && BlockMemory.of(bytes) && !copies.has(bytes))
+        copies.set(bytes, copyBytes(bytes))
+      const shared = copies.get(bytes) ?? bytes
+      unshared.delete(shared)
+      if (shared instanceof Uint8Array) declareFrozen(shared)
+      return shared
     },
     release({ bytes }) {
       const place = unshared.get(bytes)
       unshared.delete(bytes)
-      if (place !== undefined) free.push(place)
+      copies.delete(bytes)
+      // One spare place is enough, but a place in the kernels' memory cannot be freed alone.
+      if (place !== undefined && (free.length === 0 || BlockMemory.of(place))) free.push(place)
     },
   }
 }

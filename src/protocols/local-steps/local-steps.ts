@@ -118,6 +118,6 @@ export async function* localSteps(
 
 function openStore(mesh: Mesh, model: Float32Array, format: UpdateFormat, options: RunOptions): RoundStore {
   if (mesh.scratch !== undefined) return diskStore(mesh.scratch, model, format)
-  if (options.worksInBlocks) return pausingStore(mesh.clock, model, format, options.allocateModel)
+  if (options.worksInBlocks) return pausingStore(mesh, model, format, options.allocateModel)
   return memoryStore(model.length, format)
 }

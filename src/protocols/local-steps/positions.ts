@@ -85,6 +85,8 @@ export class PublishedPositions {
   #lastWork: Promise<unknown> = Promise.resolve()
   /** The number of running calls of `keepUnchanged`. */
   #readers = 0
+  /** Outdated positions, which wait until no such call runs. */
+  readonly #unused: Position[] = []
   /** The result of this member's latest update, which is known from encoding it. */
   #encoded: { readonly base: Position; readonly moved: Position } | undefined
 
@@ -119,6 +121,7 @@ export class PublishedPositions {
       return await read()
     } finally {
       this.#readers -= 1
+      this.#releaseUnused()
     }
   }
 
@@ -220,10 +223,15 @@ export class PublishedPositions {
             ? undefined
             : await store.run(updateFaultPass, { ...shape, payload: due.update.payload })
           const old = this.#positionOf(peer)
-          const unused = this.#accept(due, next, fault) ? old : next
-          if (unused !== undefined && (unused === next || this.#readers === 0)) store.release(unused)
+          if (this.#accept(due, next, fault)) this.#unused.push(old)
+          else if (next !== undefined) store.release(next)
+          this.#releaseUnused()
         }
     })
+  }
+
+  #releaseUnused(): void {
+    if (this.#readers === 0) for (const position of this.#unused.splice(0)) this.#store.release(position)
   }
 
   #inTurn<T>(work: () => Promise<T>): Promise<T> {
@@ -344,11 +352,7 @@ export class PublishedPositions {
   #move(peer: PeerId, position: DatedPosition): void {
     this.#positions.set(peer, position)
     const tag = { ...positionTags, step: position.step, origin: peer }
-    this.#mesh.offer(tag, () => {
-      const latest = this.#positionOf(peer)
-      this.#store.share(latest)
-      return latest.bytes
-    })
+    this.#mesh.offer(tag, () => this.#store.share(this.#positionOf(peer)))
   }
 
   #wake(): void {

@@ -32,8 +32,8 @@ export interface RoundStore {
   ): Promise<EncodedUpdate | undefined>
   /** Like `movePosition`. Also returns undefined if a value of the update is invalid. */
   move(position: Position, update: Update, digest?: string): Promise<Position | undefined>
-  /** Keeps `position` unchanged for good, because another member may download it. */
-  share(position: Position): void
+  /** Returns the bytes of `position` for another member to download. They stay unchanged for good. */
+  share(position: Position): Position['bytes']
   /** Lets a later position overwrite `position`, unless it is shared. */
   release(position: Position): void
 
@@ -62,7 +62,7 @@ export function memoryStore(dimension: number, format: UpdateFormat): RoundStore
       positionAt(model instanceof Float32Array ? model : loadVector(storedVector(model))),
     encode: async (position, model, feedback) => encodeUpdate(position, model, format, feedback),
     move: async (position, update, digest) => movePosition(position, update, format, digest),
-    share() {},
+    share: ({ bytes }) => bytes,
     release() {},
     models: {
       take: () => undefined,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { combineStored } from '../../../src/agreement/combine-stored.ts'
-import { blockMemory, rowLength } from '../../../src/gar/kernels/block-memory.ts'
+import { BlockMemory, blockMemory, rowLength } from '../../../src/gar/kernels/block-memory.ts'
 import { referenceKernels } from '../../../src/gar/kernels/reference.ts'
 import { parseRule } from '../../../src/gar/pipeline.ts'
 import { reduceVectors } from '../../../src/gar/run.ts'
@@ -25,9 +25,6 @@ function drawVector(length: number, random: Random): Float32Array {
   return vector
 }
 
-const differencesOf = (model: Float32Array, positions: readonly Float32Array[]) =>
-  positions.map((position) => difference(model, storedVector(bytesOf(position))))
-
 // The binary has a fused sum for each n up to 24.
 for (let n = 1; n <= 25; n++)
   test(`Gram matrix, result and distances of ${n} differences have the bits of the plain runner`, async (t) => {
@@ -38,9 +35,15 @@ for (let n = 1; n <= 25; n++)
     const model = drawVector(d - random.below(2) * random.below(4000), random)
     const positions = Array.from({ length: n }, () => drawVector(d, random))
     positions[random.below(n)]?.fill(random.below(2) * 1e38, 100, 200)
-    const stored = differencesOf(model, positions)
+    // Some positions lie in the memory of the kernels, and the others are copied there.
+    const places = BlockMemory.reserve(random.below(n + 1), 4 * d)
+    const stored = positions.map((position, i) => {
+      places[i]?.set(bytesOf(position))
+      return difference(model, storedVector(places[i] ?? bytesOf(position)))
+    })
     const vectors = stored.map(loadVector)
-    const fused = blockMemory().fused ?? assert.fail('the SIMD kernels are not built')
+    const memory = places.map(BlockMemory.of)[0] ?? blockMemory()
+    const fused = memory.fused ?? assert.fail('the SIMD kernels are not built')
     const [gram, clampedSum] = [t.mock.method(fused, 'gram'), t.mock.method(fused, 'clampedSum')]
 
     const pass = { reduction: { kind: 'inner-products' }, mixes: [], rows: n, withStart: false } as const
@@ -69,11 +72,21 @@ test('both passes find a difference that is not finite, and the next call is not
       const positions = Array.from({ length: 4 }, () => model.slice())
       const coordinate = random.below(rowLength)
       positions[3]?.fill(value, coordinate, coordinate + 1)
-      const stored = differencesOf(model, positions)
+      const stored = positions.map((position) => difference(model, storedVector(bytesOf(position))))
       await assert.rejects(combineStored(rule, stored, f), {
         code: 'GAR_NOT_FINITE',
         message: new RegExp(`\\b${coordinate}\\b`),
       })
       assert.ok((await combineStored(rule, stored.slice(0, 3), f)).every((x) => x === 0))
     }
+})
+
+test('the fast check finds every value that is not finite, and accepts values whose sum overflows', () => {
+  for (const usual of [1, 3e38]) {
+    const vector = new Float32Array(2 * rowLength + 3).fill(usual)
+    assert.equal(blockMemory().allFinite(vector), true)
+    for (const value of [Number.NaN, Number.NEGATIVE_INFINITY])
+      for (const k of [0, rowLength - 1, rowLength, vector.length - 1])
+        assert.equal(blockMemory().allFinite(vector.with(k, value)), false)
+  }
 })

@@ -12,7 +12,7 @@ import type { Mesh } from '../../../src/mesh/mesh.ts'
 import { wrapMesh } from '../../../src/mesh/wrap-mesh.ts'
 import { type Learner, wrapLearner } from '../../../src/model/learner.ts'
 import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
-import { diskStore } from '../../../src/protocols/local-steps/block-store.ts'
+import { diskStore, pausingStore } from '../../../src/protocols/local-steps/block-store.ts'
 import { localStepsRow } from '../../../src/protocols/local-steps/local-steps-row.ts'
 import { ModelBuffers } from '../../../src/protocols/local-steps/model-buffers.ts'
 import { PublishedPositions } from '../../../src/protocols/local-steps/positions.ts'
@@ -189,31 +189,39 @@ test('a model that was lent while catching up is kept beside the reported one, u
   assert.equal(models.take(), lent)
 })
 
-test('later updates overwrite neither a position that a member has asked for, nor one that the rule reads', async () => {
-  const { clock, meshes } = swarm({ n: 1, seed: 1 })
-  const offers: Parameters<Mesh['offer']>[1][] = []
-  const mesh = wrapMesh(streaming(meshes[0] ?? assert.fail()), {
-    offer: (_, offer) => void offers.push(offer),
-  })
-  const store = diskStore(mesh.scratch ?? assert.fail(), new Float32Array(1), { bits: 1 })
-  const positions = new PublishedPositions(mesh, await store.adopt(new Float32Array(1)), store)
-  const moveTo = async (step: number) => {
-    const payload = (await positions.encodeMove(Float32Array.of(step))) ?? assert.fail()
-    const update = positions.decoder.decode(payload.slice())
-    assert.ok('value' in update)
-    positions.take(mesh.self, step, update.value)
-    return (await positions.after(step, 1, new AbortController().signal))[0]?.vector ?? assert.fail()
-  }
-  const run = async () => {
-    await moveTo(1)
-    const asked = (typeof offers[0] === 'function' && offers[0]('p001')) || assert.fail()
-    await positions.keepUnchanged(async () => {
-      const read = await moveTo(2)
-      for (const step of [3, 4, 5]) await moveTo(step)
-      assert.deepEqual(loadVector(read), Float32Array.of(2))
+for (const place of ['files', 'memory'])
+  test(`later updates overwrite neither a position that a member has asked for, nor one that the rule reads: ${place}`, async () => {
+    const { clock, meshes } = swarm({ n: 1, seed: 1 })
+    const offers: Parameters<Mesh['offer']>[1][] = []
+    const mesh = wrapMesh(streaming(meshes[0] ?? assert.fail()), {
+      offer: (_, offer) => void offers.push(offer),
     })
-    for (const step of [6, 7, 8]) await moveTo(step)
-    assert.deepEqual(loadBytes(asked), bytesOf(Float32Array.of(1)))
-  }
-  await clock.until(run())
-})
+    const store =
+      place === 'memory'
+        ? pausingStore(mesh, new Float32Array(1), { bits: 1 }, reusing.allocateModel)
+        : diskStore(mesh.scratch ?? assert.fail(), new Float32Array(1), { bits: 1 })
+    const positions = new PublishedPositions(mesh, await clock.until(store.adopt(new Float32Array(1))), store)
+    const moveTo = async (step: number) => {
+      const payload = (await positions.encodeMove(Float32Array.of(step))) ?? assert.fail()
+      const update = positions.decoder.decode(payload.slice())
+      assert.ok('value' in update)
+      positions.take(mesh.self, step, update.value)
+      return (await positions.after(step, 1, new AbortController().signal))[0]?.vector ?? assert.fail()
+    }
+    const run = async () => {
+      await moveTo(1)
+      const ask = () => (typeof offers[0] === 'function' && offers[0]('p001')) || assert.fail()
+      const asked = ask()
+      await positions.keepUnchanged(async () => {
+        const read = await moveTo(2)
+        for (const step of [3, 4, 5]) await moveTo(step)
+        assert.deepEqual(loadVector(read), Float32Array.of(2))
+      })
+      for (const step of [6, 7, 8, 9, 10]) {
+        await moveTo(step)
+        assert.deepEqual(loadBytes(ask()), bytesOf(Float32Array.of(step)))
+      }
+      assert.deepEqual(loadBytes(asked), bytesOf(Float32Array.of(1)))
+    }
+    await clock.until(run())
+  })
