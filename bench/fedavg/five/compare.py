@@ -26,9 +26,9 @@ MEDOID = [str(HERE.parents[2] / path) for path in ("node_modules/.bin/node", "bi
 RULES = {"no-leeway": ["lookupTables=none"], "default": [], "no-clamp": ["agreement.rule=lenient"], "mean": ["f=0"]}
 
 
-def rehearsal_of(script: list[str], method: str, attack: str) -> list[list[str]]:
+def rehearsal_of(script: list[str], method: str, attack: str, edition: str) -> list[list[str]]:
     settings = [f"n={SITES}", f"training.steps={ROUNDS}", "evaluation.everySteps=0", *RULES[method]]
-    init = ["init", "swarm.yaml", "--script", *(f"--set={each}" for each in settings)]
+    init = ["init", "swarm.yaml", "--script", f"--set=edition={edition}", *(f"--set={each}" for each in settings)]
     rehearsal = ["rehearse", "--swarm=swarm.yaml", f"--trainer={shlex.join(script)}", "--report=report.json"]
     rehearsal += ["--no-page", "--no-baseline", *([] if attack == "none" else [f"--attack={attack}"])]
     return [MEDOID + init, MEDOID + rehearsal]
@@ -37,7 +37,7 @@ def rehearsal_of(script: list[str], method: str, attack: str) -> list[list[str]]
 def measure(options: argparse.Namespace, method: str, attack: str, seed: int) -> dict:
     """Returns the run's line of the file of results. Runs it only if the file has none."""
     has_daemons = method in RULES and not options.no_daemons
-    run = [options.task, method, attack, seed, has_daemons]
+    run = [options.task, method, attack, seed, has_daemons, options.edition]
     for line in options.results.read_text().splitlines() if options.results.exists() else []:
         if json.loads(line)["run"] == run:
             return json.loads(line)
@@ -46,7 +46,8 @@ def measure(options: argparse.Namespace, method: str, attack: str, seed: int) ->
         script = [sys.executable, "-B", HERE / "run.py", method, options.task, options.data.resolve(), seed, out]
         environment = {**os.environ, "OMP_NUM_THREADS": "1"}
         words = list(map(str, script))
-        for command in rehearsal_of(words, method, attack) if has_daemons else [[*words, attack]]:
+        case = attack, options.edition
+        for command in rehearsal_of(words, method, *case) if has_daemons else [[*words, *case]]:
             subprocess.run(command, cwd=folder, env=environment, check=True, stdout=subprocess.DEVNULL)
         peers = json.loads(report.read_text())["peers"] if has_daemons else []
         warnings = sorted({warning["code"] for peer in peers for warning in peer.get("warnings", [])})
@@ -78,5 +79,6 @@ if __name__ == "__main__":
     parser.add_argument("--methods", nargs="+", choices=methods, default=methods[:4])
     parser.add_argument("--seeds", nargs="+", type=int, default=[1, 2, 3])
     parser.add_argument("--attacks", nargs="+", default=["none"], help="medoid's attacks, or none")
-    parser.add_argument("--no-daemons", action="store_true", help="run only medoid's rule and attacks")
+    parser.add_argument("--no-daemons", action="store_true", help="run only medoid's encoder, rule and attacks")
+    parser.add_argument("--edition", choices=["1", "2"], default="2")
     main(parser.parse_args())

@@ -1,4 +1,7 @@
-/** For run.py: reads each round's five updates as float32, lets the last site attack, and writes the rule's result. */
+/**
+ * Reads each round's updates as float32, lets the last site attack, and writes the rule's result. With an `edition`, the
+ * updates are quantised as in a swarm of that edition.
+ */
 import { parseAttack } from '../../../src/attack/parse-attack.ts'
 import { roundingAggregate } from '../../../src/attack/vector-attack.ts'
 import { initSettings } from '../../../src/commands/swarm/init-settings.ts'
@@ -6,8 +9,20 @@ import { withLeeway } from '../../../src/gar/leeway.ts'
 import { parseRule } from '../../../src/gar/pipeline.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
 import { bytesOf } from '../../../src/util/typed-array.ts'
+import { initSwarm } from '../../../test/init-swarm.ts'
+import { openSenders } from './senders.ts'
 
-const { rule: text, f, attack, tables, sizes, dimension, buffers } = JSON.parse(process.argv[2] ?? '')
+const {
+  rule: text,
+  f,
+  attack,
+  tables,
+  sizes,
+  dimension,
+  buffers,
+  edition,
+  ...sending
+} = JSON.parse(process.argv[2] ?? '')
 const n = sizes.length
 if (attack.includes('claim=huge')) sizes[n - 1] = 2 ** 31
 const ofParameters = withLeeway(parseRule(text ?? initSettings().agreement.rule), { tables, n })
@@ -40,11 +55,18 @@ const view = {
   aggregate,
   random: seededRandom(1),
 }
+const senders = edition
+  ? openSenders({ ...initSwarm().plan, n, dimension, buffers, edition }, sending)
+  : undefined
 let filled = 0
 for await (const piece of process.stdin) {
   bytesOf(all).set(piece, filled)
   filled = (filled + piece.length) % all.byteLength
   if (filled > 0) continue
-  const updates = attack === 'left-out' ? honest : [...honest, forge?.(view) ?? own]
-  process.stdout.write(bytesOf(rule(updates)))
+  for (const [site, update] of honest.entries()) senders?.send(site, update)
+  const last = forge?.(view).slice() ?? own
+  senders?.send(n - 1, last, isAttacking)
+  const result = rule(attack === 'left-out' ? honest : [...honest, last])
+  senders?.endRound(result)
+  process.stdout.write(bytesOf(result))
 }

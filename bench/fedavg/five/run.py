@@ -1,16 +1,16 @@
-"""One run of compare.py, or under medoid one member of it: run.py METHOD TASK DATA SEED OUT [ATTACK]"""
+"""One run of compare.py, or under medoid one member of it: run.py METHOD TASK DATA SEED OUT [ATTACK EDITION]"""
 
 from __future__ import annotations
 
 import importlib
 import json
-import subprocess
 import sys
 from pathlib import Path
 
 import numpy
 from five_sites import ROUNDS, SITES, Site
 
+sys.path.append(str(Path(__file__).resolve().parents[1]))
 method, task, data, seed, out, *attack = sys.argv[1:]
 
 
@@ -28,7 +28,6 @@ def alone() -> None:
 
 
 def flower() -> None:
-    sys.path.append(str(Path(__file__).resolve().parents[1]))
     from flower_server import Client, fedavg
 
     sites = [site_of(index) for index in range(SITES)]
@@ -38,8 +37,10 @@ def flower() -> None:
 
 
 def without_daemons() -> None:
-    """medoid's own rule and attacks, without the network and without rounding."""
-    sites, here = [site_of(index) for index in range(SITES)], Path(__file__).resolve().parent
+    """medoid's own encoder, rule and attacks, without the network. FedAvg is not quantised."""
+    from rule_process import open_rule
+
+    sites = [site_of(index) for index in range(SITES)]
     ends = numpy.cumsum([one.size for one in sites[0].model.values()]).tolist()
     layout = [{"name": name, "start": a, "end": b} for name, a, b in zip(sites[0].model, [0, *ends], ends)]
     settings = {
@@ -48,19 +49,16 @@ def without_daemons() -> None:
         "attack": attack[0],
         "tables": [one for one in layout if method == "default" and one["name"] in sites[0].tables],
         "sizes": [site.size for site in sites],
-        "dimension": ends[-1],
+        "edition": None if method == "mean" else int(attack[1]),
+        "steps": ROUNDS,
         "buffers": sites[0].buffers,
     }
-    command = [str(here.parents[2] / "node_modules/.bin/node"), str(here / "rule.ts"), json.dumps(settings)]
     model = numpy.concatenate(list(sites[0].model.values()), axis=None)
-    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as rule:
-        assert rule.stdin and rule.stdout
+    with open_rule(model, **settings) as take_round:
         for _ in range(ROUNDS):
             for site in sites:
                 site.train()
-                rule.stdin.write((model - numpy.concatenate(list(site.model.values()), axis=None)).tobytes())
-            rule.stdin.flush()
-            model -= numpy.frombuffer(rule.stdout.read(model.nbytes), "float32")
+            take_round(numpy.concatenate(list(site.model.values()), axis=None) for site in sites)
             for site in sites:
                 for array, part in zip(site.model.values(), numpy.split(model, ends)):
                     array[...] = part.reshape(array.shape)

@@ -24,6 +24,14 @@ TOKENS = 20
 FROZEN_LAYERS = 4
 
 
+def read_texts(path: Path) -> tuple[list[str], Tensor]:
+    """Returns every second text, and its intent."""
+    with path.open(encoding="utf-8", newline="") as file:
+        rows = list(csv.DictReader(file))[::2]
+    intents = numpy.unique([row["category"] for row in rows], return_inverse=True)[1]
+    return [row["text"] for row in rows], torch.from_numpy(intents)
+
+
 @torch.no_grad()
 def decode(folder: Path) -> Decoded:
     tokenizer, frozen = AutoTokenizer.from_pretrained(MODEL), AutoModel.from_pretrained(MODEL).eval()
@@ -36,11 +44,8 @@ def decode(folder: Path) -> Decoded:
 
     decoded = {}
     for prefix, name in (("", "train.csv"), ("test_", "test.csv")):
-        with (folder / name).open(encoding="utf-8", newline="") as file:
-            rows = list(csv.DictReader(file))[::2]
-        texts, intents = [row["text"] for row in rows], [row["category"] for row in rows]
+        texts, decoded[f"{prefix}y"] = read_texts(folder / name)
         decoded[f"{prefix}x"] = torch.cat([features(texts[at : at + 64]) for at in range(0, len(texts), 64)])
-        decoded[f"{prefix}y"] = torch.from_numpy(numpy.unique(intents, return_inverse=True)[1])
     return decoded
 
 

@@ -26,6 +26,8 @@ HERE = Path(__file__).resolve().parent
 MEDOID = [str(HERE.parents[2] / path) for path in ("node_modules/.bin/node", "bin/medoid.js")]
 #: The settings by which each of medoid's methods differs from `medoid init`.
 RULES = {"strict": ["agreement.rule=arc>caf>clamp"], "default": []}
+#: The default rule without daemons, with the quantisation of an edition.
+EDITIONS = {"edition-1": 1, "edition-2": 2}
 METHODS = ["flower", "alone", "left-out", *RULES]
 #: These attacks replace the attacker's update without reading it, so its script need not train.
 IGNORE_OWN_UPDATE = ["sign-flip", "ipm", "alie", "opt-ipm", "opt-alie", "oppose", "drift"]
@@ -70,6 +72,30 @@ def left_out(task: Task, decoded: Path, run: Run) -> float:
     return sites[0].evaluate()["accuracy"]
 
 
+def without_daemons(task: Task, decoded: Path, run: Run) -> float:
+    """medoid's encoder, rule and attacks, with all sites in this process. The last site attacks."""
+    sys.path.append(str(HERE.parent))
+    from rule_process import open_rule
+
+    sites, random_states = [], []
+    for index in sorted(range(len(task.sizes)), key=lambda index: index + 1 == run.attacker):
+        sites.append(Site(task, decoded, run.seed, index))
+        random_states.append(torch.get_rng_state())
+    training = sites[:-1] if run.attack.split(":")[0] in IGNORE_OWN_UPDATE else sites
+    model = sites[0].vector()
+    settings = {"edition": EDITIONS[run.method], "steps": task.rounds, "attack": run.attack, **sites[0].layout()}
+    with open_rule(model, sizes=[len(site.y) for site in sites], **settings) as take_round:
+        for _ in range(task.rounds):
+            for index, site in enumerate(training):
+                torch.set_rng_state(random_states[index])
+                site.train_one_epoch()
+                random_states[index] = torch.get_rng_state()
+            take_round(site.vector() for site in sites)
+            for site in sites:
+                site.load(model)
+    return sites[0].evaluate()["accuracy"]
+
+
 def flower(task: Task, decoded: Path, run: Run) -> float:
     command = [sys.executable, str(HERE / "flower_fedavg.py"), run.task, str(decoded), str(run.seed)]
     command += [] if run.attack == "none" else [str(run.attacker)]
@@ -108,6 +134,8 @@ def measure(task: Task, decoded: Path, run: Run, results: Path) -> dict:
             return json.loads(line)
     if run.method in RULES:
         result = rehearse(task, decoded, run)
+    elif run.method in EDITIONS:
+        result = {"accuracy": without_daemons(task, decoded, run)}
     else:
         train = {"flower": flower, "alone": alone, "left-out": left_out}[run.method]
         result = {"accuracy": train(task, decoded, run)}
@@ -129,7 +157,7 @@ def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("task", choices=TASKS)
     parser.add_argument("data", type=Path, help="the data folder, as TASK.py describes it")
-    parser.add_argument("--methods", nargs="+", choices=METHODS, default=METHODS)
+    parser.add_argument("--methods", nargs="+", choices=[*METHODS, *EDITIONS], default=METHODS)
     parser.add_argument("--seeds", nargs="+", type=int, default=[1, 2, 3])
     parser.add_argument("--attacks", nargs="+", default=["none"], help="medoid's attacks, flip-labels, or none")
     parser.add_argument("--attacker", type=int, default=1, help="the attacker's site (default: 1, the largest)")
@@ -148,7 +176,7 @@ def main(options: argparse.Namespace, cache: Path) -> None:
         torch.save(task.decode(options.data), decoded)
     for attack in options.attacks:
         attackable = [*RULES, "flower"] if re.fullmatch(r"oppose:target=all(,rush=\d+)?", attack) else RULES
-        for method in (method for method in options.methods if method in attackable or attack == "none"):
+        for method in (method for method in options.methods if method in [*attackable, *EDITIONS] or attack == "none"):
             attacker = 1 if attack == "none" and method != "left-out" else options.attacker
             settings = " ".join(options.set) if method in RULES else ""
             runs = [Run(options.task, method, seed, attack, attacker, settings) for seed in options.seeds]

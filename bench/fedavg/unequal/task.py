@@ -12,7 +12,7 @@ import torch
 from torch import Tensor, nn
 
 #: Each is a module of this folder with a `TASK`.
-TASKS = ["cifar", "pacs", "banking"]
+TASKS = ["cifar", "pacs", "banking", "bert"]
 BATCH = 32
 
 Samples = Tuple[Tensor, Tensor]
@@ -30,9 +30,11 @@ class Task:
     #: Reads the data folder.
     decode: Callable[[Path], Decoded]
     split: Callable[[Decoded, numpy.random.Generator], Split]
-    model: Callable[[], nn.Module]
+    model: Callable[..., nn.Module]
     #: Whether the model computes in bfloat16, on a CPU that has it. Its weights stay float32.
     autocast: bool = False
+    #: The decoded tensors that `model` takes.
+    model_arguments: Sequence[str] = ()
 
 
 def load_task(name: str) -> Task:
@@ -59,10 +61,11 @@ class Site:
 
     def __init__(self, task: Task, decoded: Path, seed: int, index: int) -> None:
         torch.set_num_threads(1)
-        shares, self.test = task.split(torch.load(decoded, mmap=True), numpy.random.default_rng(seed))
+        data = torch.load(decoded, mmap=True)
+        shares, self.test = task.split(data, numpy.random.default_rng(seed))
         self.x, self.y = shares[index]
         torch.manual_seed(seed)
-        self.model = task.model()
+        self.model = task.model(*(data[name] for name in task.model_arguments))
         torch.manual_seed(100 * seed + index)
         trained = [parameter for parameter in self.model.parameters() if parameter.requires_grad]
         self.optimizer = torch.optim.AdamW(trained, task.learning_rate, fused=True)
@@ -73,6 +76,25 @@ class Site:
         """The trained parameters and the floating-point buffers, in the model's own memory."""
         trained = [parameter.data for parameter in self.model.parameters() if parameter.requires_grad]
         return trained + [buffer for buffer in self.model.buffers() if buffer.is_floating_point()]
+
+    def vector(self) -> numpy.ndarray:
+        return torch.cat([tensor.flatten() for tensor in self.shared_tensors()]).numpy()
+
+    def load(self, vector: numpy.ndarray) -> None:
+        tensors = self.shared_tensors()
+        for tensor, part in zip(tensors, torch.from_numpy(vector).split([one.numel() for one in tensors])):
+            tensor.copy_(part.view(tensor.shape))
+
+    def layout(self) -> dict[str, object]:
+        """The ranges of the embedding tables in `vector`, and the number of buffers at its end."""
+        embeddings = {module.weight for module in self.model.modules() if isinstance(module, nn.Embedding)}
+        tables, end = [], 0
+        for name, parameter in self.model.named_parameters():
+            if parameter.requires_grad:
+                start, end = end, end + parameter.numel()
+                if parameter in embeddings:
+                    tables.append({"name": name, "start": start, "end": end})
+        return {"tables": tables, "buffers": self.vector().size - end}
 
     def logits(self, x: Tensor) -> Tensor:
         with torch.autocast("cpu", enabled=self.autocast):
