@@ -70,6 +70,14 @@ def paragraphs() -> Iterator[str]:
             yield "#" + section(f"swarm.{name}", method, core.signature(f"swarm.{name}", method))
     yield "## Known before `join`"
     yield environment.attributes("medoid", environment.body, exported)
+    config, statistics = Source("_config"), Source("_statistics")
+    yield config.attributes("medoid", config.body)
+    yield callable_section("medoid.common_statistics", statistics)
+    result = statistics.find("Statistics")
+    yield section("medoid.Statistics", result)
+    yield statistics.attributes("statistics", result.body)
+    scaler = methods(result)["scaler"]
+    yield "#" + section("statistics.scaler", scaler, statistics.signature("statistics.scaler", scaler))
     yield section("medoid.AbortedError", Source("_connection").find("AbortedError"))
     for module, name in [("lightning", "SwarmCallback"), ("transformers", "SwarmCallback"), ("flower", "run")]:
         yield callable_section(f"medoid.{module}.{name}", Source(module))

@@ -19,8 +19,9 @@ This package needs nothing but Python 3.8, and the libraries of your model. docs
 
 from ._config import config
 from ._connection import VERSION, AbortedError
-from ._environment import dataset, member, name, phase, state_directory
+from ._environment import dataset, evaluates_only, member, name, phase, state_directory
 from ._ranks import end_with_torchrun as _end_with_torchrun
+from ._statistics import Statistics, common_statistics
 from ._swarm import Swarm, join
 
 #: The package's version. `VERSION` is that of the protocol.
@@ -29,9 +30,12 @@ __version__ = "0.5.0"
 __all__ = [
     "VERSION",
     "AbortedError",
+    "Statistics",
     "Swarm",
+    "common_statistics",
     "config",
     "dataset",
+    "evaluates_only",
     "join",
     "member",
     "name",

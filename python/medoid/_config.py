@@ -47,7 +47,7 @@ class Config(Mapping[str, Any]):
     def warn_of_unread(self) -> None:
         if self._unread:
             keys = ", ".join(f"config.{key}" for key in sorted(self._unread))
-            warn(f"The script has trained without reading {keys}. Read each key from medoid.config, or remove it.")
+            warn(f"The script has never read {keys}. Read each key from medoid.config, or remove it.")
 
 
 #: The values under `config` in the swarm file, as in `medoid.config.get("lr", 0.1)`. Without medoid, it is empty.

@@ -74,12 +74,14 @@ def run_app(arguments: Sequence[str]) -> None:
 
 def _run_config(folder: Path, flags: dict[str, Any]) -> dict[str, Any]:
     """Overrides the app's defaults by `--run-config` and `config`. As in Flower, only declared keys count."""
-    declared = get_fused_config_from_dir(folder, flags)
-    run_config = {key: config.get(key, default) for key, default in declared.items()}
-    for key, value in flags.items():
+    run_config = dict(get_fused_config_from_dir(folder, flags))
+    for key, own in run_config.items():
+        # The keys of `config` have no dots.
+        name = key.replace(".", "__")
+        run_config[key] = signed = config.get(name, own)
         # The record would otherwise state a value with which this member has not trained.
-        if key in config and config[key] != value:
-            sys.exit(f"The swarm has config.{key} = {config[key]!r}, not {value!r}. Remove {key} from --run-config.")
+        if key in flags and name in config and signed != own:
+            sys.exit(f"The swarm has config.{name} = {signed!r}, not {own!r}. Remove {key} from --run-config.")
     return run_config
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import atexit
 import math
 import os
 import sys
@@ -27,6 +28,7 @@ from ._local import LocalTensors
 from ._metrics import flat_metrics, sample_count
 from ._model import is_instance
 from ._ranks import connect, rank_and_count
+from ._statistics import statistics_for_hello
 from ._working_copy import enter_working_copy
 
 if TYPE_CHECKING:
@@ -206,7 +208,7 @@ class Swarm:
     def __connect(self) -> None:
         self.__exchange = exchange_of(self.__model, *self.__patterns)
         self.__exchange.check()
-        hello: dict[str, object] = {"tensors": self.__exchange.listing()}
+        hello: dict[str, object] = {"tensors": self.__exchange.listing(), **statistics_for_hello()}
         hello["evaluates"] = self.__measures["evaluate"] is not None
         if self.__measures["validate"] is not None:
             hello["validates"] = True
@@ -374,9 +376,9 @@ class Swarm:
             self.__checkpoints.end_loop()
         self.__local.warn_of_missing(is_first_round=False)
         self.__local.save(has_trained=self.__facts.round > 0)
-        # A script may read a key in any round. One that has not trained, as at an evaluator, needs few of them.
+        # A script may still read a key after its loop. One that has not trained, as at an evaluator, needs few keys.
         if self.__is_leader and self.__facts.round > 0:
-            config.warn_of_unread()
+            atexit.register(config.warn_of_unread)
         self.__connection.close()
         self.__watch = None
         if self.__is_leader and not self.__model.is_sharded and os.environ.get("MEDOID_PHASE") == "swarm":

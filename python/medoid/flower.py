@@ -123,7 +123,7 @@ def _run_script(arguments: list[str]) -> None:
         if client is None:
             from flwr.common import Context, RecordDict
 
-            client = named["client_fn"](Context(0, _environment.member, {}, RecordDict(), _config.config))
+            client = named["client_fn"](Context(0, _environment.member, {}, RecordDict(), _config.config or {}))
         clients.append(client)
         run(client)
 

@@ -32,6 +32,7 @@ import { admissionFault, openPeer, type PeerContext } from './start/open-peer.ts
 import { openPrivacy } from './start/open-privacy.ts'
 import { type CompleteOptions, completeOptions, type DaemonOptions } from './start/options.ts'
 import { checkBeforeStart, checkMachineBeforeStart } from './start/preflight.ts'
+import { checkScriptStatistics } from './start/script-fit.ts'
 import { warnOfOpenSwarm } from './start/warn-of-open-swarm.ts'
 import { openBestRound, parseBestMetric } from './state/best-round.ts'
 import { settleReadingOfRun } from './state/isolated-records.ts'
@@ -99,6 +100,10 @@ async function prepare(given: CompleteOptions, cleanup: Cleanup, { isDry = false
   const name = await ownName(data, found.settings, opened.identity.peer, given.name)
   if (name !== undefined) names.set(opened.identity.peer, name)
   const options = { ...opened.options, name, learner: given.learner ?? (await given.learnerFor?.(found)) }
+  // Other columns also change the facts and the model's size, whose errors would hide the cause.
+  if (options.learner instanceof Trainer) checkScriptStatistics(found, options.learner)
+  if (options.learner === undefined && found.settings.config !== undefined)
+    log.warn('the setting config has no effect, because only a script of --trainer reads it')
   await requireSignedFacts(found.settings, options.learner, log, async (fact) => {
     const { origin } = options
     if (origin.kind === 'join' && !isDry) await tellOfOtherFact(await opened.openHost(), origin.address, fact)

@@ -105,6 +105,7 @@ export type DaemonProblem =
       readonly cause?: keyof typeof firstModelRemedies
     }
   | { readonly code: 'DAEMON_OTHER_FACT'; readonly facts: string[]; readonly member: string | undefined }
+  | { readonly code: 'DAEMON_OTHER_STATISTICS'; readonly member: string }
   | { readonly code: 'DAEMON_UNFIT_SCRIPT'; readonly reason: string }
   | { readonly code: 'DAEMON_CANNOT_EVALUATE'; readonly peer: string; readonly isListed: boolean }
   | { readonly code: 'DAEMON_OTHER_FROZEN_WEIGHTS'; readonly found: string; readonly frozen: string }
@@ -159,6 +160,7 @@ const firstModelRemedies = {
     "Its tensors have other names or shapes, or another order. Run the founder's script, with the same versions of its libraries.",
   values: `This swarm was founded by or for an earlier release, so nobody sends that model. ${seedIt}`,
   private: `A private swarm does not send a script's model, which may have seen records. ${seedIt} Or the founder names public weights in the setting weights.`,
+  evaluators: `This swarm does not send a script's model, which may have seen the samples of a member that only evaluates. ${seedIt} The model must not depend on data or on a checkpoint.`,
   lost: 'No other member has that model. Restore first-model.bin in the state directory, or found a new swarm with firstModel: any.',
 }
 
@@ -252,6 +254,8 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `The learner has ${found} parameters and the swarm's model has ${dimension}. Use the same model everywhere, and set model to its number of parameters.`,
   DAEMON_OTHER_FIRST_MODEL: ({ found, firstModel, cause = 'values' }) =>
     `This peer's trainer starts from another model (${found.slice(0, 16)}) than the swarm (${firstModel.slice(0, 16)}). ${firstModelRemedies[cause]}`,
+  DAEMON_OTHER_STATISTICS: ({ member }) =>
+    `${member} reports other common statistics than this peer has, so the same weights may mean different things. The member that differs from most others must stop, move medoid-statistics.json out of its state directory, and start again.`,
   DAEMON_UNFIT_SCRIPT: ({ reason }) => `The script does not fit this swarm: ${reason}.`,
   DAEMON_CANNOT_EVALUATE: ({ peer, isListed }) =>
     isListed

@@ -19,7 +19,7 @@ export type ProtocolName =
   | 'dial-back'
   | 'direct'
   | 'facts'
-  | 'statistics'
+  | 'feature-statistics'
   | 'file'
   | 'hello'
   | 'metrics'

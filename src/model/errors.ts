@@ -15,6 +15,7 @@ export type ModelProblem =
   | { readonly code: 'MODEL_TRAINER_TOO_SLOW'; readonly seconds: number; readonly awaited: string }
   | { readonly code: 'MODEL_TRAINER_BAD_MESSAGE'; readonly reason: string }
   | { readonly code: 'MODEL_TRAINER_NOT_FINITE'; readonly tensor: string }
+  | { readonly code: 'MODEL_TRAINER_EXCHANGES_STATISTICS'; readonly tensor: string }
   | { readonly code: 'MODEL_TRAINER_OTHER_MODEL' }
   | {
       readonly code: 'MODEL_TRAINER_NO_FINAL_MODEL'
@@ -136,8 +137,10 @@ export const modelSentences: Sentences<ModelProblem> = {
     `The trainer broke its protocol: ${printable(p.reason)}. Compare it with docs/reference/TRAINER-PROTOCOL.md.`,
   MODEL_TRAINER_NOT_FINITE: (p) =>
     `The trainer's model has a number that is not finite, in ${printable(p.tensor)}. Lower its learning rate, or clip its gradients.`,
+  MODEL_TRAINER_EXCHANGES_STATISTICS: ({ tensor }) =>
+    `The tensor ${printable(tensor)} holds the common statistics, but members exchange it, so the swarm's first model would overwrite them. Scale the data outside the model, or use a parameter with requires_grad=False.`,
   MODEL_TRAINER_OTHER_MODEL: () =>
-    'The restarted trainer has different tensors or frozen weights than before. The script must build the same model at every start.',
+    'The restarted trainer has different tensors or frozen weights than before, or other columns or facts. The script must build the same model at every start.',
   MODEL_TRAINER_WASTES_BUDGET: (p) =>
     `The trainer has failed in ${p.steps} steps that the ledger paid for, so this member stops and keeps the rest of its budget. Repair the script, try it with medoid rehearse, and start the member again. The last failure: ${printable(p.reason, 1024)}`,
   MODEL_TRAINER_UNCHANGED: (p) =>

@@ -7,6 +7,7 @@ from pathlib import Path
 import numpy
 import pytest
 from medoid import _environment, flower
+from medoid._config import Config
 from safetensors.numpy import load_file
 from test_daemons import medoid
 
@@ -129,6 +130,17 @@ def test_flags_replace_the_configuration(daemon, run):
     assert mock.hello["facts"]["unit"]["preview"] == "'mm'"
     assert mock.returned[0].tolist() == [70, 70]
     assert app.seen[0]["path"] == "here" and "num-partitions" not in app.seen[0]
+
+
+def test_the_config_of_the_swarm_is_the_run_config(daemon, run, monkeypatch, capsys):
+    config = Config({"step__size": 1, "undeclared": 2})
+    monkeypatch.setattr("medoid._flower_app.config", config)
+    daemon()
+    assert repr(run().seen[0]["step.size"]) == "1.0"
+    config.warn_of_unread()
+    assert "never read config.undeclared." in capsys.readouterr().err
+    with pytest.raises(SystemExit, match="from --run-config"):
+        run("", "-c", "step.size=0.3")
 
 
 def test_a_newcomer_takes_the_free_partition_and_nobody_gets_another(daemon, run, monkeypatch):

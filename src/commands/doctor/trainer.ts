@@ -1,4 +1,7 @@
 /** `medoid doctor --trainer`: lets a script train one round. No other member and no ledger learns of it. */
+
+import { writeFile } from 'node:fs/promises'
+import { statisticsPath } from '../../daemon/learner/script-statistics.ts'
 import { privacyTarget, withoutNoise } from '../../daemon/swarm/private-swarm.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import { delayBudgetMs } from '../../mesh/adaptive-deadline.ts'
@@ -6,6 +9,7 @@ import type { PeerId } from '../../mesh/mesh.ts'
 import { maxStretch, tolerance } from '../../mesh/patience.ts'
 import { findGraphicsCards } from '../../model/engines/graphics-cards.ts'
 import { startPrivate } from '../../model/private/own-learner.ts'
+import { encodeFeatureStatistics } from '../../model/trainer/feature-statistics.ts'
 import { startTrainer, type Trainer } from '../../model/trainer/trainer.ts'
 import { memberCount } from '../../peer/membership/roster.ts'
 import { planRun } from '../../privacy/spending.ts'
@@ -13,6 +17,7 @@ import { CodedError, printable } from '../../util/coded-error.ts'
 import { formatBytes } from '../../util/format.ts'
 import { type Log, silentLog } from '../../util/log.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
+import { makeConfidentialDirectory } from '../../util/temporary-directory.ts'
 import { scriptFacts, withTemporaryScript } from '../shared/script-facts.ts'
 import { newSwarm } from '../swarm/init.ts'
 import { defaultEpsilon } from '../swarm/private-defaults.ts'
@@ -42,6 +47,20 @@ export interface TrialRound {
   readonly ms: number
 }
 
+/** A trial has no other members, so this member's own statistics stand in for the common ones. Returns their folder. */
+async function useOwnStatistics(trainer: Trainer): Promise<AsyncDisposable | undefined> {
+  if (trainer.ownStatistics === undefined) return undefined
+  const folder = await makeConfidentialDirectory('medoid-doctor-')
+  try {
+    await writeFile(statisticsPath(folder.path), encodeFeatureStatistics(trainer.ownStatistics))
+    await trainer.useStatistics(statisticsPath(folder.path))
+    return folder
+  } catch (error) {
+    await folder.remove()
+    throw error
+  }
+}
+
 /** Trains one round, and measures the model. An evaluator's round is that measurement. @throws MODEL_TRAINER_* */
 export async function tryRound(
   trainer: Trainer,
@@ -49,6 +68,7 @@ export async function tryRound(
   { epsilon, watch }: Pick<DoctorFlags, 'epsilon'> & { readonly watch: ScriptWatch },
   isEvaluator = false,
 ): Promise<TrialRound> {
+  await using _statistics = await useOwnStatistics(trainer)
   const [target, mechanism] = [privacyTarget(swarm, epsilon), withoutNoise(swarm.settings)]
   if (target !== undefined && mechanism !== undefined) {
     // With the run's noise, because a script may keep what it has trained.

@@ -1,42 +1,72 @@
 /** Chooses the first model of a founder with a script: that of its stored run, of `weights`, or of the script itself. */
+
+import { daemonError } from '../../daemon/errors.ts'
 import { digestOfScriptModel, modelFileOf, readScriptModel } from '../../daemon/learner/script-model.ts'
 import { readRunState } from '../../daemon/state/run-state.ts'
 import { chooseTables } from '../../daemon/swarm/choose-tables.ts'
 import { oldestAdmitted } from '../../daemon/swarm/features.ts'
+import { isFold } from '../../daemon/swarm/fold.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
+import type { PeerId } from '../../mesh/mesh.ts'
 import { readScriptWeights } from '../../model/files/state-dict.ts'
+import { readWeights } from '../../model/files/weight-files.ts'
 import type { ExternalLearner } from '../../model/learner.ts'
+import {
+  decodeFeatureStatistics,
+  digestOfColumns,
+  encodeFeatureStatistics,
+  type FeatureStatistics,
+} from '../../model/trainer/feature-statistics.ts'
 import { type StatedFacts, sharedFactsSchema } from '../../model/trainer/stated-facts.ts'
 import { printable } from '../../util/coded-error.ts'
+import { sha256, toHex } from '../../util/digest.ts'
 import type { Log } from '../../util/log.ts'
 import { bytesOf } from '../../util/typed-array.ts'
 
 /** What a founder signs about its script's model. */
 export type FoundingModel = Pick<ExternalLearner, 'dimension' | 'firstModel' | 'script'> &
-  Partial<Pick<SwarmSettings, 'lookupTables' | 'modelFile'>>
+  Partial<Pick<SwarmSettings, 'lookupTables' | 'modelFile'>> & {
+    /** The common statistics with which `weights` were trained. `modelFile.facts` is their digest. */
+    readonly inherited?: string | undefined
+  }
+
+interface Founding {
+  /** The settings of the run to which the founder returns. */
+  readonly stored?: SwarmSettings | undefined
+  readonly founder?: PeerId
+  readonly log?: Log
+}
 
 /**
  * Loads `weights` into the script, if the swarm names any.
  *
- * @param stored the settings of the run to which the founder returns
- * @throws MODEL_OTHER_WEIGHTS, and the errors of `readWeights`
+ * @throws DAEMON_UNFIT_SCRIPT, MODEL_OTHER_WEIGHTS, and the errors of `readWeights`
  */
 export async function foundingModel(
-  learner: ExternalLearner & { readonly facts?: StatedFacts },
+  learner: ExternalLearner & {
+    readonly facts?: StatedFacts
+    readonly ownStatistics?: FeatureStatistics | undefined
+  },
   swarm: ResolvedSwarm,
-  { stored, log }: { readonly stored?: SwarmSettings | undefined; readonly log?: Log },
+  { stored, founder, log }: Founding,
 ): Promise<FoundingModel> {
-  const { weights, privacy } = swarm.settings
+  const { weights, privacy, membership } = swarm.settings
   const { dimension, layout } = learner
   const stated = Object.fromEntries(Object.entries(learner.facts ?? {}).filter(([, one]) => !one.advisory))
   const maySign = privacy === undefined && oldestAdmitted(swarm) === '0.4.0' && Object.keys(stated).length > 0
   const facts = stored ? stored.scriptModel?.facts : maySign && sharedFactsSchema.parse(stated)
-  const script = learner.script && { ...learner.script, ...(facts && { facts }) }
+  const statistics = learner.ownStatistics && digestOfColumns(learner.ownStatistics)
+  const script = learner.script && {
+    ...learner.script,
+    ...(facts && { facts }),
+    ...(statistics && { statistics }),
+  }
   const trained = layout.filter(({ end }) => end <= dimension - (learner.script?.buffers ?? 0))
   const lookupTables = chooseTables(swarm, { layout: trained, tables: learner.tables }, stored)
   const own = { lookupTables, dimension, script, firstModel: learner.firstModel }
   if (weights !== 'none') {
+    const inherited = await statisticsOfWeights(weights, statistics, log)
     const model = await learner.parameters()
     const unused = await readScriptWeights(weights, layout, model, script?.buffers ?? 0)
     if (unused.length > 0)
@@ -47,14 +77,35 @@ export async function foundingModel(
     return {
       ...own,
       firstModel: await digestOfScriptModel(learner, bytesOf(model)),
-      modelFile: modelFileOf(learner),
+      modelFile: { ...modelFileOf(learner), ...(inherited && { facts: toHex(sha256(inherited)) }) },
+      inherited,
     }
   }
   if (stored !== undefined) return { ...own, firstModel: stored.firstModel, modelFile: stored.modelFile }
-  // A script may have seen private records before it joins. A model that all members build alike cannot depend on them.
-  return privacy === undefined && swarm.oldestMember !== 'f7370257'
-    ? { ...own, modelFile: modelFileOf(learner) }
-    : own
+  // Before it joins, a script may have seen private records or those of an evaluator, also through a checkpoint.
+  // A model that all members build alike cannot depend on one member's records.
+  const mayLeak =
+    privacy !== undefined || isFold(swarm.settings) || membership.evaluators?.some((peer) => peer === founder)
+  return mayLeak || swarm.oldestMember === 'f7370257' ? own : { ...own, modelFile: modelFileOf(learner) }
+}
+
+/** Trained weights fit only the statistics of their own run. @param columns the digest of the script's columns */
+async function statisticsOfWeights(
+  weights: string,
+  columns: string | undefined,
+  log: Log | undefined,
+): Promise<string | undefined> {
+  const earlier = decodeFeatureStatistics((await readWeights(weights, new Set())).metadata.statistics ?? '')
+  if (earlier === undefined) return undefined
+  if (columns === undefined) {
+    log?.warn(
+      'the weights were trained with common statistics, but the script does not call common_statistics',
+    )
+    return undefined
+  }
+  if (digestOfColumns(earlier) === columns) return encodeFeatureStatistics(earlier)
+  const reason = `its weights were trained with the columns ${printable(earlier.columns.join(', '), 1024)}. Pass these to common_statistics, in this order, or set weights: none`
+  throw daemonError({ code: 'DAEMON_UNFIT_SCRIPT', reason })
 }
 
 /** Whether `data` has an unfinished run whose first model fits the script, whatever values the script starts with. */

@@ -1,5 +1,6 @@
 /** Starts the training script of `medoid up --trainer`, and completes a founder's settings with the script's model. */
 import { basename, resolve } from 'node:path'
+import { keepInheritedStatistics } from '../../daemon/learner/script-statistics.ts'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import { ownName } from '../../daemon/membership/member-names.ts'
 import { memberNumber } from '../../daemon/membership/member-number.ts'
@@ -88,7 +89,10 @@ async function found(given: ResolvedSwarm, options: TrainerFlags): Promise<Scrip
     await learner.abort()
     learner = await startAs(true)
   }
-  const model = await foundingModel(learner, given, { stored, log: options.log })
+  const { peer: founder } = await openKey(options.data, options.log)
+  const model = await foundingModel(learner, given, { stored, founder, log: options.log })
+  if (model.inherited !== undefined && membership === undefined)
+    await keepInheritedStatistics(options.data, model.inherited)
   return { origin: { kind: 'found', swarm: withModelOf(model, given) }, learner }
 }
 
@@ -179,7 +183,8 @@ async function start(
       ? (settings.continues?.members.indexOf(peer) ?? 1) + 1 || 2
       : memberNumber(membership, peer))
   const own = { member, name: (await ownName(data, settings, peer, name)) ?? peer, dataset }
-  const run = { ...scriptFacts(swarm, own, phase ?? 'swarm'), state: resolve(data) }
+  const evaluatesOnly = settings.membership.evaluators?.includes(peer)
+  const run = { ...scriptFacts(swarm, own, phase ?? 'swarm'), evaluatesOnly, state: resolve(data) }
   await writingDirectory(data, () => noteFirstStart(data))
   // The script must not resume from a file that a killed second run has left.
   await settleAbandonedBackups(data, onWarning ?? (({ message }) => options.log.warn(message)))

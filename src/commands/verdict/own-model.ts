@@ -64,7 +64,7 @@ export async function ownNotes(
 ): Promise<Record<string, string>> {
   const { metadata } = await readWeights(modelPath(data), new Set())
   const inherited = Object.entries(metadata).filter(([name]) =>
-    /^(?:producer|swarm|model|steps?|seed)$/.test(name),
+    /^(?:producer|swarm|model|steps?|seed|statistics)$/.test(name),
   )
   return {
     ...Object.fromEntries(inherited),

@@ -8,6 +8,7 @@
 import { resolve } from 'node:path'
 import { daemonError } from '../../daemon/errors.ts'
 import { readScriptModel } from '../../daemon/learner/script-model.ts'
+import { hasScriptStatistics, statisticsPath } from '../../daemon/learner/script-statistics.ts'
 import { ownName } from '../../daemon/membership/member-names.ts'
 import { memberNumber } from '../../daemon/membership/member-number.ts'
 import { readTakenRun } from '../../daemon/membership/next-run.ts'
@@ -83,7 +84,17 @@ export async function measureScript(
   const { localSteps: local = 1 } = protocol
   const name = (await ownName(data, settings, peer)) ?? peer
   const member = { member: memberNumber(membership, peer), name, dataset }
-  const options = { command, timeoutMs, onOutput, signal, environment, isPlain: scriptModel === undefined }
+  // The model trained alone competes with the swarm's for the own model, so both must take the same inputs.
+  const statistics = hasScriptStatistics(settings) ? statisticsPath(data) : undefined
+  const options = {
+    command,
+    timeoutMs,
+    onOutput,
+    signal,
+    environment,
+    statistics,
+    isPlain: scriptModel === undefined,
+  }
   const factsOf = (phase: ScriptPhase) => ({
     ...scriptFacts({ settings, membership }, member, phase),
     ...identity,

@@ -18,6 +18,7 @@ import {
   maxSummaryBytes,
   sortTerms,
 } from '../../data/shared-facts.ts'
+import type { SpellingSettings } from '../../data/values/spelling.ts'
 import { fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
 import type { Mesh, PeerId } from '../../mesh/mesh.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
@@ -111,11 +112,15 @@ export function fitCategoryLists(
   return { ...facts, terms }
 }
 
-export interface StatisticsOptions {
-  readonly swarm: ResolvedSwarm
+export interface StatisticsOptions extends FactsOptions {
   readonly samples: DataSettings
   /** The path of this member's data, for error messages. */
   readonly source: string
+}
+
+export interface FactsOptions {
+  readonly swarm: ResolvedSwarm
+  readonly samples: SpellingSettings
   /** Returns statistics of this member's data, such as means. Called only if the members must agree on them. */
   readonly summarise: () => Promise<DataSummary>
   /** The file that stores the agreed facts about the data, such as means and categories. */
@@ -144,8 +149,14 @@ const maxFactsBytes = 16 * maxSummaryBytes
 /**
  * Agrees with the other members on the facts about the data, such as means and categories. The others may have agreed
  * already, so this member asks them for their result at the same time. Returns whichever result comes first.
+ *
+ * @param decode reads the file in which members store the result; undefined if it is invalid
  */
-function agreeOrFetch(mesh: Mesh, options: StatisticsOptions): Promise<DataSummary> {
+export function agreeOrFetch(
+  mesh: Mesh,
+  options: FactsOptions,
+  decode: (text: string) => DataSummary | undefined,
+): Promise<DataSummary> {
   const { swarm, fetchFile } = options
   const f = swarm.settings.f + swarm.protocol.serverF
   return withChildSignal(options.signal, (signal) => {
@@ -154,7 +165,7 @@ function agreeOrFetch(mesh: Mesh, options: StatisticsOptions): Promise<DataSumma
       { name: 'data-facts', maxBytes: maxFactsBytes },
       { mesh, fetchFile, f, evaluators: swarm.plan.evaluators, signal },
     )
-    const fetched = file.then((bytes) => decodeSampleFormat(new TextDecoder().decode(bytes))?.facts ?? agreed)
+    const fetched = file.then((bytes) => decode(new TextDecoder().decode(bytes)) ?? agreed)
     return Promise.race([agreed, fetched])
   })
 }
@@ -172,8 +183,9 @@ export async function agreeOnStatistics(mesh: Mesh, options: StatisticsOptions):
   if (declared !== undefined) return declared
   if (!needsFacts(samples)) return emptySummary
   await fetchSignedFacts(mesh, options)
-  const known = decodeSampleFormat(await readFile(path, 'utf8').catch(() => ''))?.facts
-  const facts = known ?? (await agreeOrFetch(mesh, options))
+  const decode = (text: string) => decodeSampleFormat(text)?.facts
+  const known = decode(await readFile(path, 'utf8').catch(() => ''))
+  const facts = known ?? (await agreeOrFetch(mesh, options, decode))
   const isMissing = (column: string) =>
     !(samples.categories.includes(column) ? facts.terms : facts.numbers).has(column)
   const missing = samples.kind === 'table' ? samples.inputs.find(isMissing) : undefined
@@ -190,9 +202,9 @@ export async function agreeOnStatistics(mesh: Mesh, options: StatisticsOptions):
 }
 
 /** Stores the facts whose digest the founder has signed, if there are any. */
-async function fetchSignedFacts(
+export async function fetchSignedFacts(
   mesh: Mesh,
-  { swarm, path, fetchFile, signal }: StatisticsOptions,
+  { swarm, path, fetchFile, signal }: FactsOptions,
 ): Promise<void> {
   const { facts } = swarm.settings.modelFile
   const isRight = (file: Uint8Array) => toHex(sha256(file)) === facts
@@ -208,14 +220,14 @@ async function fetchSignedFacts(
  * Returns the path where this member saves its messages about data statistics, so that it can repeat them after a
  * restart. Each roster has its own file.
  */
-function sentPath(factsPath: string, { members }: Mesh): string {
+export function sentPath(factsPath: string, { members }: Mesh): string {
   const roster = toHex(sha256(...members.map(({ peer }) => peer)))
   return `${factsPath}.${roster.slice(0, 16)}.sent`
 }
 
 async function agree(
   mesh: Mesh,
-  { swarm, samples, summarise, path, onWaiting, signal }: StatisticsOptions,
+  { swarm, samples, summarise, path, onWaiting, signal }: FactsOptions,
 ): Promise<DataSummary> {
   const { protocol, settings } = swarm
   const own = await summarise()

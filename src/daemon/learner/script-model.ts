@@ -121,8 +121,9 @@ export function checkScriptModel(
 ): void {
   const { firstModel, modelFile, privacy } = settings
   if (firstModel === 'any' || hasFirstModel || firstModel === script.firstModel) return
-  const refuse = (cause: 'shapes' | 'private' | 'values' | 'lost') =>
+  const refuse = (cause: 'shapes' | 'private' | 'evaluators' | 'values' | 'lost') =>
     daemonError({ code: 'DAEMON_OTHER_FIRST_MODEL', found: script.firstModel, firstModel, cause })
+  if (!sendsScriptModel(settings) && settings.membership.evaluators?.length) throw refuse('evaluators')
   if (!sendsScriptModel(settings)) throw refuse(privacy === undefined ? 'values' : 'private')
   if (modelFile.sha256 !== modelFileOf(script).sha256) throw refuse('shapes')
   if (isAlone) throw refuse('lost')

@@ -55,15 +55,17 @@ export function startTimeoutMs(
  * and the latest model. `data` is this member's state directory.
  *
  * @param firstModel the path of the initial model
+ * @param facts the path of the agreed facts
  */
 export function handoverFiles(
   data: string,
   latest: () => StepModel | undefined,
   firstModel = firstModelPath(data),
+  facts = dataFactsPath(data),
 ): ReadFile {
   return (name, start) => {
     if (name === 'first-model') return createReadStream(firstModel, { start })
-    if (name === 'data-facts') return createReadStream(dataFactsPath(data), { start })
+    if (name === 'data-facts') return createReadStream(facts, { start })
     const model = latest()
     if (model === undefined) throw new Error('this peer has no model yet')
     // The transfer may outlast the step.

@@ -13,6 +13,7 @@ import type { RosterService } from '../membership/roster-service.ts'
 import type { PeerContext } from '../start/open-peer.ts'
 import { readEndVote, writeEndVote } from '../state/state-directory.ts'
 import type { DaemonStatus } from '../status/status.ts'
+import { isLeftOut } from '../swarm/fold.ts'
 import { canChangeRoster } from '../swarm/resize-swarm.ts'
 
 /** How long a member waits for the signatures before it begins another step. Fast steps would outrun them. */
@@ -44,7 +45,7 @@ export async function openEnding(
   const { evaluators } = swarm.plan
   // An evaluator has no loop to leave, so it follows the members that train.
   const wants = (peer: PeerId) =>
-    wishes.get(peer) ||
+    (wishes.get(peer) && !isLeftOut(swarm.settings, peer)) ||
     (evaluators?.has(peer) && members().every((one) => evaluators.has(one) || wishes.get(one)))
   const isWanted = () => wants(identity.peer) === true
   const voters = () => members().filter(wants)
@@ -63,6 +64,8 @@ export async function openEnding(
       const refuse = (reason: string) => daemonError({ code: 'DAEMON_CANNOT_END', reason })
       if (!canChangeRoster(swarm))
         throw refuse(`a run of ${swarm.protocol.text} takes all its steps. Ctrl-C saves this member's model`)
+      if (isLeftOut(swarm.settings, identity.peer))
+        throw refuse('this site is left out of the fold, so it follows the vote of the sites that train')
       const { end } = rosters.current
       if (end !== undefined && !wish) throw refuse(`the members have ended it already, after step ${end}`)
       wishes.set(identity.peer, wish)

@@ -16,6 +16,7 @@ import type { GatheredSwarm } from '../membership/gather-members.ts'
 import type { PeerContext } from '../start/open-peer.ts'
 import { readPatience, writePatience } from '../state/state-directory.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
+import { isLeftOut } from '../swarm/fold.ts'
 
 export interface Pace {
   readonly patience: Patience
@@ -127,7 +128,7 @@ export async function openPace(
     },
     hear(member, note) {
       tracker.histories.hear(member, note)
-      patience.hear(member, note)
+      patience.hear(member, isLeftOut(settings, member) ? { ...note, size: 0, voteMs: null } : note)
     },
     async vote(ms) {
       await writePatience(data, { run, voteMs: ms })

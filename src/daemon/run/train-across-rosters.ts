@@ -7,6 +7,7 @@ import { combineBuffersApart } from '../../agreement/combine-buffers.ts'
 import type { Mesh, Step } from '../../mesh/mesh.ts'
 import { modelShape, readModel } from '../../model/files/model-file.ts'
 import { isExternal, type Learner, wrapLearner } from '../../model/learner.ts'
+import { Trainer } from '../../model/trainer/trainer.ts'
 import type { Libp2pMesh } from '../../peer/libp2p-mesh.ts'
 import type { ChangedRoster } from '../../peer/membership/roster-history.ts'
 import { serveBlocks } from '../../peer/services/file-blocks.ts'
@@ -26,6 +27,12 @@ import { type OpenedAggregator, openAggregator } from '../learner/open-aggregato
 import { type OpenedLearner, openLearner } from '../learner/open-learner.ts'
 import type { MemberPrivacy } from '../learner/private-run.ts'
 import { sendsScriptModel } from '../learner/script-model.ts'
+import {
+  giveStatistics,
+  hasScriptStatistics,
+  statisticsMetadata,
+  statisticsPath,
+} from '../learner/script-statistics.ts'
 import { tolerateSlowTrainer } from '../learner/slow-trainer.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import type { GatheredSwarm } from '../membership/gather-members.ts'
@@ -128,7 +135,8 @@ export async function trainAcrossRosters(admitted: AdmittedPeer): Promise<Outcom
   await run.record.open()
   const { settings } = admitted.swarm
   const firstModel = sendsScriptModel(settings) ? scriptModelPath(peer.data) : undefined
-  const read = handoverFiles(peer.data, () => run.kept.latest, firstModel)
+  const facts = hasScriptStatistics(settings) ? statisticsPath(peer.data) : undefined
+  const read = handoverFiles(peer.data, () => run.kept.latest, firstModel, facts)
   const readBlocks = firstModel && (await serveBlocks(host, firstModel, settings.modelFile.bytes))
   await serveFiles(host, (name, at, blocks) => {
     if (blocks && readBlocks) return readBlocks(blocks, at)
@@ -275,7 +283,7 @@ async function loadLearner(run: Run, term: Term): Promise<OpenedLearner> {
   const maxAttackers = swarm.settings.f + swarm.protocol.serverF
   // With this few members, attackers can make the facts about the data differ between members (docs/reference/DATA.md).
   const mayAgree = own === undefined && swarm.modelKind === 'file' && swarm.settings.privacy === undefined
-  if (mayAgree && members.length <= 4 * maxAttackers)
+  if ((mayAgree || hasScriptStatistics(swarm.settings)) && members.length <= 4 * maxAttackers)
     log.info('fewer than 4f+1 members: it is not proven that all agree on the same facts about the data')
   const receiving: ReceiveFirstModelOptions = {
     data,
@@ -292,6 +300,10 @@ async function loadLearner(run: Run, term: Term): Promise<OpenedLearner> {
   }
   if (own && isExternal(own))
     await receiveScriptModel(mesh, swarm, { ...receiving, script: own, host: await run.peer.openHost() })
+  if (own instanceof Trainer && hasScriptStatistics(swarm.settings)) {
+    tracker.enterPhase('loading', 'agreeing on the data')
+    await giveStatistics(mesh, await run.peer.openHost(), own, { ...receiving, swarm })
+  }
   const file =
     own !== undefined || swarm.modelKind !== 'file'
       ? undefined
@@ -374,8 +386,9 @@ async function trainAndSave(
   const honest = { mesh: recovery?.mesh ?? recordStart(peer, membership, mesh), learner }
   const path = modelPath(data)
   let isSaved = false
+  const statistics = await statisticsMetadata(data, swarm.settings)
   const saverOf = (step: Step) => (directory: string) =>
-    save(directory, modelMetadata(swarm, step, tracker.status()))
+    save(directory, { ...modelMetadata(swarm, step, tracker.status()), ...statistics })
   const write = async (step: Step) => {
     // Even the same weights would get other metadata, and the files of today's release.
     const isStored = isFinished || step <= storedStep

@@ -16,6 +16,7 @@ import { maxAttackersByRole } from '../../protocols/roles.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import type { ScratchSpace } from '../../util/stored-data.ts'
 import { dataAgreementTraffic, describeDataAgreement } from '../learner/agree-on-data.ts'
+import { hasScriptStatistics } from '../learner/script-statistics.ts'
 import type { FaultCounter, PeerFault } from '../status/throttled-warnings.ts'
 import { canChangeRoster } from '../swarm/resize-swarm.ts'
 import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
@@ -74,13 +75,14 @@ function memberFault({ peer, kind, tag }: Fault): PeerFault {
   return { peer, code: kind, message: faultKinds[kind][1], evidence, isMember: true }
 }
 
+const agreesOnData = ({ modelKind, settings }: ResolvedSwarm) =>
+  modelKind === 'file' || hasScriptStatistics(settings)
+
 /** Describes all messages that the mesh accepts: the protocol's messages, and the messages before the first step. */
-function describeTags(
-  { settings, modelKind, protocol, plan }: ResolvedSwarm,
-  members: readonly Member[],
-): DescribeTag {
+function describeTags(swarm: ResolvedSwarm, members: readonly Member[]): DescribeTag {
+  const { settings, protocol, plan } = swarm
   const describe = protocol.describe(plan, members)
-  if (modelKind !== 'file') return describe
+  if (!agreesOnData(swarm)) return describe
   const peers = members.map(({ peer }) => peer)
   const describeData = describeDataAgreement(peers, settings.f + protocol.serverF)
   return (tag) => (tag.step === 0 && describeData(tag)) || describe(tag)
@@ -101,11 +103,12 @@ const rendezvousMessages = 2
  * Returns the limits for the messages that the mesh holds from one member. Honest members never exceed these
  * limits.
  */
-function inboxLimits({ settings, modelKind, protocol, plan, roles, window }: ResolvedSwarm): InboxLimits {
+function inboxLimits(swarm: ResolvedSwarm): InboxLimits {
+  const { settings, protocol, plan, roles, window } = swarm
   const { messages, bytes } = protocol.maxTraffic(plan, settings.training.steps)
   const steps = 2 * window + 1
   const f = settings.f + protocol.serverF
-  const first = modelKind === 'file' ? dataAgreementTraffic(memberCount(roles), f) : { messages: 0, bytes: 0 }
+  const first = agreesOnData(swarm) ? dataAgreementTraffic(memberCount(roles), f) : { messages: 0, bytes: 0 }
   return {
     window,
     maxPendingPerPeer: steps * messages + rendezvousMessages + first.messages,

@@ -1,7 +1,9 @@
 /** Finds scripts that would run in a swarm without an error, but whose result would not be a model trained together. */
 import type { PeerId } from '../../mesh/mesh.ts'
+import { digestOfColumns } from '../../model/trainer/feature-statistics.ts'
 import type { Trainer } from '../../model/trainer/trainer.ts'
 import { editionOf } from '../../settings/edition.ts'
+import { printable } from '../../util/coded-error.ts'
 import { daemonError } from '../errors.ts'
 import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
 
@@ -12,6 +14,29 @@ export function checkScriptFit(swarm: ResolvedSwarm, peer: PeerId, trainer: Trai
   const error = daemonError({ code: 'DAEMON_UNFIT_SCRIPT', reason })
   if (editionOf(swarm.settings) >= 2) throw error
   trainer.warnings.add(error)
+}
+
+/** Checks that the script asks for the same common statistics as the founder's, or for none. @throws DAEMON_UNFIT_SCRIPT */
+export function checkScriptStatistics({ settings }: ResolvedSwarm, { ownStatistics: own }: Trainer): void {
+  const refuse = (reason: string) => daemonError({ code: 'DAEMON_UNFIT_SCRIPT', reason })
+  const signed = settings.scriptModel?.statistics
+  if (own === undefined && signed === undefined) return
+  if (settings.privacy !== undefined)
+    throw refuse(
+      'common_statistics would publish means without noise, and the swarm is private. Scale by public values',
+    )
+  if (own === undefined)
+    throw refuse(
+      "the founder's script calls common_statistics, and this one does not. Run the founder's script",
+    )
+  if (editionOf(settings) < 2)
+    throw refuse('common_statistics needs medoid 0.5.0 at all members. Found a swarm with edition: 2')
+  if (signed === undefined)
+    throw refuse("it calls common_statistics, and the founder's does not. Run the founder's script")
+  if (signed !== digestOfColumns(own))
+    throw refuse(
+      `it passes other columns to common_statistics than the founder's, here ${printable(own.columns.join(', '), 1024)}. Agree on the names and their order, and fill an absent column with NaN`,
+    )
 }
 
 function misfitOf({ settings, protocol }: ResolvedSwarm, peer: PeerId, trainer: Trainer): string | undefined {

@@ -66,6 +66,12 @@ export const stateFiles = {
     about: "the member's own [class frequencies](../guides/TRAINED-MODELS.md#calibrated-probabilities)",
     copiedBy: result,
   },
+  'medoid-statistics.json': {
+    about: "a script's [common statistics](PYTHON.md#medoidcommon_statistics): `columns`, `mean` and `std`",
+    copiedBy: result,
+  },
+  'medoid-statistics.json.*.sent': { about: 'what this peer has sent in the agreement on them' },
+  'medoid-first-statistics.json': { about: 'at the founder: the statistics that came with `weights`' },
   'record.json': {
     about: "the members' [signed record](../guides/RECORD.md) of the finished run",
     copiedBy: result,

@@ -3,7 +3,7 @@
  * describes them.
  */
 import * as z from 'zod'
-import type { Config } from '../../settings/config.ts'
+import { featureStatisticsSchema } from './feature-statistics.ts'
 import { labelledSchema } from './script-labels.ts'
 import { statedFactsSchema } from './stated-facts.ts'
 
@@ -55,6 +55,8 @@ const scriptMessage = z.discriminatedUnion('kind', [
       .optional(),
     /** Values that must be equal at all members. */
     facts: statedFactsSchema.optional(),
+    /** Those of this member's training samples, if the script asks for common ones. */
+    statistics: featureStatisticsSchema.optional(),
     /** Whether the script trains only as the field `privacy` of `train` says. */
     private: z.boolean().default(false),
     /** The number of a private script's training records. It stays on this machine. */
@@ -110,7 +112,9 @@ export interface ScriptRunFacts {
   /** The edition of the swarm. @default 1 */
   readonly edition?: number
   /** The swarm's setting `config`. */
-  readonly config?: Config | undefined
+  readonly config?: Readonly<Record<string, number | boolean | string>> | undefined
+  /** Whether the swarm lists this member under `membership.evaluators`. */
+  readonly evaluatesOnly?: boolean | undefined
   /** The oldest release that a founder wants to admit. */
   readonly oldestMember: string | undefined
   /** The absolute path of the state directory. */

@@ -18,13 +18,15 @@ export interface EnvironmentOptions {
    * @default false
    */
   readonly isPlain?: boolean | undefined
+  /** The absolute path of the common statistics, once the members have agreed on them. */
+  readonly statistics?: string | undefined
   /** Further variables. */
   readonly environment?: NodeJS.ProcessEnv | undefined
 }
 
 export function scriptEnvironment(
   socketPath: string,
-  { run, isPlain, environment }: EnvironmentOptions,
+  { run, isPlain, statistics, environment }: EnvironmentOptions,
 ): NodeJS.ProcessEnv {
   const { PYTHONPATH } = process.env
   return {
@@ -39,11 +41,13 @@ export function scriptEnvironment(
     MEDOID_OLDEST_MEMBER: run?.oldestMember ?? process.env.MEDOID_OLDEST_MEMBER,
     MEDOID_EDITION: run?.edition?.toString(),
     MEDOID_CONFIG: run?.config && asciiJson(run.config),
+    MEDOID_EVALUATES_ONLY: run?.evaluatesOnly ? '1' : undefined,
     MEDOID_NAME: run?.name,
     MEDOID_STEPS: run && `${run.steps * run.local}`,
     MEDOID_FROZEN: run?.frozen.join(' '),
     MEDOID_STATE: run?.state,
     MEDOID_DATASET: run?.dataset,
+    MEDOID_STATISTICS: statistics ?? 'pending',
     MEDOID_TENSORS: isPlain ? 'state_dict' : undefined,
     PYTHONPATH: PYTHONPATH ? `${pythonFolder}${delimiter}${PYTHONPATH}` : pythonFolder,
     PYTHONUNBUFFERED: '1',

@@ -9,14 +9,17 @@ import { type CodedError, isCodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { modelError } from '../errors.ts'
 import type { ScriptHealth } from '../learner.ts'
+import { digestOfColumns, type FeatureStatistics, tensorWithStatistics } from './feature-statistics.ts'
 import { LeftMark } from './left-mark.ts'
 import { chosenIdentity, type EnvironmentOptions } from './script-environment.ts'
 import { describeTensors } from './script-tensors.ts'
 import { ScriptWarnings } from './script-warnings.ts'
-import type { StatedFacts } from './stated-facts.ts'
+import { differingFacts, type StatedFacts } from './stated-facts.ts'
 import { TrainerScript, type TrainerScriptOptions } from './trainer-script.ts'
 
-export interface TrainerOptions extends EnvironmentOptions, Pick<TrainerScriptOptions, 'swarms'> {
+export interface TrainerOptions
+  extends Omit<EnvironmentOptions, 'statistics'>,
+    Pick<TrainerScriptOptions, 'swarms'> {
   /** The command that starts the script, such as `python train.py`. A shell runs it. */
   readonly command: string
   /**
@@ -43,6 +46,11 @@ const maxLastStarts = 3
 /** A script that takes longer than this to exit looks like a hanging daemon, so the log explains the wait. */
 const quietExitMs = 10_000
 
+/** Describes what must be equal at every start of a script. */
+function describeModel({ tensors, privateRecords, ownStatistics }: TrainerScript): string {
+  return `${describeTensors(tensors)} ${privateRecords === undefined} ${ownStatistics && digestOfColumns(ownStatistics)}`
+}
+
 export class ScriptSupervisor {
   readonly warnings: ScriptWarnings
   readonly leftMark: LeftMark
@@ -56,6 +64,8 @@ export class ScriptSupervisor {
   beforeFreeing: (() => Promise<unknown>) | undefined
   /** Gets the facts of each later start. An error that it returns ends that start. */
   onFacts: (facts: StatedFacts) => CodedError | undefined = () => undefined
+  /** Those of the latest start, if the script asks for common statistics. */
+  ownStatistics: FeatureStatistics | undefined
   readonly #log: Log
   readonly #closed = new AbortController()
   /** Aborts after the last round. */
@@ -63,8 +73,8 @@ export class ScriptSupervisor {
   readonly #wish = Promise.withResolvers<void>()
   readonly #firstPauseMs: number
   #options: TrainerScriptOptions
-  /** Describes the model of the first script. */
-  #identity: string | undefined
+  /** The start that later ones must match: the first, and then the first with the common statistics. */
+  #reference: TrainerScript | undefined
   #health: Exclude<ScriptHealth, 'left'> = 'sound'
   #hasLeft = false
   /** Whether a script has run to its end without the final model. */
@@ -129,22 +139,49 @@ export class ScriptSupervisor {
   /** @throws MODEL_TRAINER_* */
   async start(): Promise<TrainerScript> {
     const script = await TrainerScript.start(this.#options)
-    const { tensors, privateRecords } = script
-    const identity = `${describeTensors(tensors)} ${tensors.script?.frozen} ${privateRecords === undefined}`
-    const isSame = identity === (this.#identity ?? identity)
-    const refusal = isSame ? this.onFacts(script.facts) : modelError({ code: 'MODEL_TRAINER_OTHER_MODEL' })
+    const refusal = this.#refusalOf(script)
     if (refusal !== undefined) {
       await script.stop()
       throw refusal
     }
-    if (this.#identity !== undefined) this.#log.info('the trainer runs again')
-    this.#identity = identity
+    if (this.#reference !== undefined) this.#log.info('the trainer runs again')
+    if (script.isProvisional !== this.#reference?.isProvisional) this.#reference = script
+    this.ownStatistics = script.ownStatistics
     this.running = Promise.resolve(script)
     this.idle = script
     if (this.#health === 'restarting') this.#health = 'retrying'
     script.beforeFreeing = async () => this.beforeFreeing?.()
     script.watch((error) => this.#onFailure(script, error))
     return script
+  }
+
+  #refusalOf(script: TrainerScript): CodedError | undefined {
+    const reference = this.#reference ?? script
+    const otherModel = modelError({ code: 'MODEL_TRAINER_OTHER_MODEL' })
+    if (describeModel(script) !== describeModel(reference)) return otherModel
+    // Frozen weights and facts may contain the statistics. The founder has signed those of a provisional start.
+    if (reference.isProvisional && !script.isProvisional) return undefined
+    if (script.tensors.script?.frozen !== reference.tensors.script?.frozen) return otherModel
+    if (script.ownStatistics === undefined || script.isProvisional) return this.onFacts(script.facts)
+    return differingFacts(script.facts, reference.facts).length > 0 ? otherModel : undefined
+  }
+
+  /**
+   * Replaces a provisional start by one that reads the statistics at `path`.
+   *
+   * @throws MODEL_TRAINER_*
+   */
+  async useStatistics(path: string): Promise<void> {
+    const provisional = await this.running
+    if (!provisional?.isProvisional) return
+    const before = await provisional.readFirstModel()
+    this.#options = { ...this.#options, statistics: path }
+    this.#log.info('the trainer starts again, with the common statistics')
+    const script = await this.#startAgain()
+    if (script?.ownStatistics === undefined) return
+    const columns = script.ownStatistics.columns.length
+    const tensor = tensorWithStatistics(script.tensors.layout, columns, before, await script.readFirstModel())
+    if (tensor !== undefined) throw modelError({ code: 'MODEL_TRAINER_EXCHANGES_STATISTICS', tensor })
   }
 
   /**
@@ -157,12 +194,16 @@ export class ScriptSupervisor {
     if (run === undefined || run.member === (chosenIdentity().member ?? member)) return
     this.#options = { ...this.#options, run: { ...run, member } }
     this.#log.info('the trainer starts again, with its number in the roster', { member })
+    await this.#startAgain()
+  }
+
+  #startAgain(): Promise<TrainerScript | undefined> {
     this.idle = undefined
     this.running = this.running.then(async (script) => {
       await script?.stop()
       return script && this.start()
     })
-    await this.running
+    return this.running
   }
 
   /** Records that `script` has answered a request to train. */

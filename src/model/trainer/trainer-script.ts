@@ -18,6 +18,7 @@ import type { StoredBytes } from '../../util/stored-data.ts'
 import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
 import { modelError } from '../errors.ts'
 import { DiscardWatch } from './discard-watch.ts'
+import type { FeatureStatistics } from './feature-statistics.ts'
 import {
   maxMessageLength,
   parseScriptMessage,
@@ -107,6 +108,7 @@ export class TrainerScript {
   /** The number of training records, if the script declares itself private. */
   privateRecords: number | undefined
   facts: StatedFacts = {}
+  ownStatistics: FeatureStatistics | undefined
   /** Runs before `stop` frees the shared memory. */
   beforeFreeing: (() => Promise<unknown>) | undefined
   readonly #options: TrainerScriptOptions
@@ -302,9 +304,14 @@ export class TrainerScript {
     return Math.min(maxTimerMs, this.#options.timeoutMs ?? usual)
   }
 
-  /** Outside the swarm's run, a script is killed. After `end` or `abort` it could save its model over the swarm's. */
+  /** Whether the script has asked for common statistics, and has only received placeholders. */
+  get isProvisional(): boolean {
+    return this.ownStatistics !== undefined && this.#options.statistics === undefined
+  }
+
+  /** Such a script is killed. After `end` or `abort` it could save its model over the result of the swarm's run. */
   get #isDisposable(): boolean {
-    return (this.#options.run?.phase ?? 'swarm') !== 'swarm'
+    return this.isProvisional || (this.#options.run?.phase ?? 'swarm') !== 'swarm'
   }
 
   get #isIdle(): boolean {
@@ -341,6 +348,7 @@ export class TrainerScript {
     this.tensors = tensors
     this.evaluates = hello.evaluates
     this.facts = hello.facts ?? {}
+    this.ownStatistics = hello.statistics
     this.validates = hello.validates
     this.trainsLocal = hello.trainsLocal ?? false
     this.#aborts = hello.aborts

@@ -23,6 +23,7 @@ import type {
   ScriptModel,
 } from '../learner.ts'
 import { CurrentModel } from './current-model.ts'
+import type { FeatureStatistics } from './feature-statistics.ts'
 import type { ScriptPrivacy, TrainerReport } from './messages.ts'
 import { ScriptSupervisor, type TrainerOptions } from './script-supervisor.ts'
 import { firstModelDigest } from './script-tensors.ts'
@@ -137,6 +138,15 @@ export class Trainer implements ExternalLearner {
 
   setMember(member: number): Promise<void> {
     return this.#supervisor.setMember(member)
+  }
+
+  /** Those of this member's samples, if the script asks for common statistics. It must not train before `useStatistics`. */
+  get ownStatistics(): FeatureStatistics | undefined {
+    return this.#supervisor.ownStatistics
+  }
+
+  useStatistics(path: string): Promise<void> {
+    return this.#supervisor.useStatistics(path)
   }
 
   async keepPrivate(choose: (records: number) => ScriptPrivacy): Promise<void> {

@@ -37,6 +37,7 @@ const protocols: Readonly<Record<ProtocolName, string | null>> = {
   'packed-pull': carrier,
   blocks: null,
   facts: null,
+  'feature-statistics': null,
   datagram: null,
   metrics: null,
   results: null,

@@ -1,0 +1,149 @@
+"""Means and standard deviations that are equal at all members. docs/reference/TRAINER-PROTOCOL.md has the exchange."""
+
+from __future__ import annotations
+
+import atexit
+import json
+import math
+import os
+from pathlib import Path
+from typing import Any, Iterator, NamedTuple, Sequence
+
+from ._environment import say, some_of, warn
+from ._machines import from_rank_0
+from ._model import is_instance
+
+#: medoid refuses more columns and longer names.
+_MAX_COLUMNS, _MAX_NAME_LENGTH = 10_000, 256
+#: Members combine their statistics as float32.
+_MAX_VALUE = 3.4e38
+_NO_TABLE = "common_statistics takes a table with one row for each sample, and equally many columns in each row."
+
+
+class Statistics(NamedTuple):
+    """The result of `common_statistics`. Each list has one value for each column."""
+
+    #: The median of the members' means.
+    mean: list[float]
+    #: The median of the members' standard deviations, or 1 if that is 0.
+    std: list[float]
+
+    def scaler(self, columns: Sequence[str] | None = None) -> Any:
+        """Returns a fitted `StandardScaler` of scikit-learn with these values. Do not fit it again.
+
+        columns: the names of the columns, if the scaler will get DataFrames.
+        """
+        import numpy
+        from sklearn.preprocessing import StandardScaler
+
+        scaler = StandardScaler()
+        scaler.mean_, scaler.scale_ = numpy.array(self.mean), numpy.array(self.std)
+        scaler.var_, scaler.n_features_in_ = scaler.scale_**2, len(self.mean)
+        if columns is not None:
+            scaler.feature_names_in_ = numpy.array(columns, dtype=object)
+        return scaler
+
+
+#: The field `statistics` of `hello`.
+_own: dict[str, object] = {}
+_has_joined = False
+
+
+def common_statistics(features: Any, columns: Sequence[str] | None = None) -> Statistics:
+    """Returns means and standard deviations that are equal at all members. Call it once, before `join`.
+
+    medoid starts the script twice. The first start gets means of 0 and deviations of 1, and ends before it trains, so
+    do not cache scaled data on disk. Without medoid, the result describes `features`. A private swarm refuses the call.
+
+    features: this member's training samples, one in each row: an array, a tensor, a DataFrame or a list of lists.
+        NaN and None count as missing. The other members learn the mean and the deviation of each column.
+    columns: the names of the columns, which must be equal at all members. A DataFrame has its own.
+    """
+    names, own = _summarise(features, columns)
+    if "MEDOID_SOCKET" not in os.environ:
+        return Statistics(own.mean, [deviation or 1.0 for deviation in own.std])
+    if _own or _has_joined:
+        raise RuntimeError("Call common_statistics once, before medoid.join, and use its result for all samples.")
+    source = os.environ.get("MEDOID_STATISTICS")
+    if not source:
+        raise RuntimeError("common_statistics needs medoid 0.5.0 or later, and its variable MEDOID_STATISTICS.")
+    _own.update(columns=names, mean=own.mean, std=own.std)
+    if source == "pending":
+        if constant := [name for name, deviation in zip(names, own.std) if deviation == 0]:
+            say(f"These columns are empty or constant at this member: {some_of(constant)}.")
+        atexit.register(_warn_unless_joined)
+        return Statistics([0.0] * len(names), [1.0] * len(names))
+    common = json.loads(from_rank_0("statistics", Path(source).read_bytes))
+    if common["columns"] != names:
+        raise ValueError(f"The columns have changed during the run. Pass those that {source} lists, in that order.")
+    return Statistics([float(one) for one in common["mean"]], [float(one) for one in common["std"]])
+
+
+def statistics_for_hello() -> dict[str, object]:
+    """The fields to add to `hello`. After this, a call of `common_statistics` comes too late."""
+    global _has_joined
+    _has_joined = True
+    return {"statistics": _own} if _own else {}
+
+
+def _warn_unless_joined() -> None:
+    if not _has_joined:
+        warn("common_statistics has returned only placeholders, because this process has not reached medoid.join.")
+
+
+def _summarise(features: Any, columns: Sequence[str] | None) -> tuple[list[str], Statistics]:
+    width = _width_of(features)
+    if not 0 < width <= _MAX_COLUMNS:
+        raise ValueError(f"The features have {width} columns. Pass 1 to {_MAX_COLUMNS}.")
+    names = [str(name) for name in (getattr(features, "columns", range(width)) if columns is None else columns)]
+    if isinstance(columns, str) or len(names) != width or max(map(len, names)) > _MAX_NAME_LENGTH:
+        raise ValueError(f"columns must be a list of {width} names, each of at most {_MAX_NAME_LENGTH} characters.")
+    moments = [_moments(name, values) for name, values in zip(names, _columns_of(features, width))]
+    return names, Statistics([mean for mean, _ in moments], [deviation for _, deviation in moments])
+
+
+def _width_of(features: Any) -> int:
+    if hasattr(features, "tocsr"):
+        raise TypeError("common_statistics takes no sparse matrix. Pass features.toarray().")
+    if hasattr(features, "shape"):
+        if len(features.shape) != 2:
+            raise ValueError(f"{_NO_TABLE} These features have the shape {tuple(features.shape)}.")
+        return int(features.shape[1])
+    if not isinstance(features, (list, tuple)) or not all(map(_is_row, features)):
+        raise TypeError(_NO_TABLE)
+    if len({len(row) for row in features}) != 1:
+        raise ValueError(_NO_TABLE)
+    return len(features[0])
+
+
+def _is_row(row: object) -> bool:
+    return isinstance(row, (list, tuple)) or len(getattr(row, "shape", ())) == 1
+
+
+def _columns_of(features: Any, width: int) -> Iterator[Sequence[Any]]:
+    """One column at a time, because Python's floats take several times the memory of an array."""
+    for i in range(width):
+        if is_instance(features, "pandas", "DataFrame"):
+            yield features.iloc[:, i].dropna().tolist()
+        elif hasattr(features, "shape"):
+            column = features[:, i]
+            yield column.tolist() if hasattr(column, "tolist") else column
+        else:
+            yield [row[i] for row in features]
+
+
+def _moments(name: str, column: Sequence[Any]) -> tuple[float, float]:
+    try:
+        numbers = [float(value) for value in column if value is not None]
+    except (TypeError, ValueError):
+        # The cause would quote a patient's value in the log.
+        raise TypeError(f"The column {name} has a value that is no number. Encode it, or replace it by NaN.") from None
+    values = [number for number in numbers if not math.isnan(number)]
+    low, high = min(values, default=0.0), max(values, default=0.0)
+    if max(-low, high) > _MAX_VALUE:
+        raise ValueError(f"The column {name} has a value that is infinite as float32. Replace it by NaN.")
+    # Rounding would give a constant column a tiny deviation.
+    if low == high:
+        return low, 0.0
+    mean = math.fsum(values) / len(values)
+    return mean, math.sqrt(math.fsum((value - mean) ** 2 for value in values) / len(values))

@@ -1,0 +1,64 @@
+/**
+ * The means and standard deviations of a script's features.
+ *
+ * A script needs them before it builds its model, but members can agree only once the founder has signed that model.
+ * So such a script starts twice. Its *provisional* start gets means of 0 and deviations of 1, reports the statistics of
+ * its own samples, and never trains. That start is compared with the founder's. The second start gets the agreed values.
+ */
+import * as z from 'zod'
+import { sha256, toHex } from '../../util/digest.ts'
+import type { Layout } from '../flatten.ts'
+
+/** python/medoid/_statistics.py has the same limits. */
+const maxColumns = 10_000
+const maxNameLength = 256
+
+export const featureStatisticsSchema = z
+  .object({
+    columns: z.array(z.string().max(maxNameLength)).min(1).max(maxColumns),
+    mean: z.array(z.number()).max(maxColumns),
+    std: z.array(z.number().min(0)).max(maxColumns),
+  })
+  .refine(
+    ({ columns, mean, std }) => mean.length === columns.length && std.length === columns.length,
+    'mean and std must have one value for each column',
+  )
+
+export type FeatureStatistics = z.infer<typeof featureStatisticsSchema>
+
+/** The order counts, because a model knows its inputs by their position. */
+export const digestOfColumns = ({ columns }: FeatureStatistics): string =>
+  toHex(sha256(JSON.stringify(columns)))
+
+/** Equal statistics give equal text. A deviation of 0 becomes 1, so that a script can always divide by it. */
+export function encodeFeatureStatistics({ columns, mean, std }: FeatureStatistics): string {
+  return JSON.stringify({ columns, mean, std: std.map((deviation) => deviation || 1) })
+}
+
+/** Returns undefined if `text` is invalid. */
+export function decodeFeatureStatistics(text: string): FeatureStatistics | undefined {
+  try {
+    return featureStatisticsSchema.parse(JSON.parse(text))
+  } catch {
+    return undefined
+  }
+}
+
+/**
+ * Names an exchanged tensor that holds the statistics. The swarm's first model would overwrite it with the provisional
+ * values. Those are equal in all columns, unlike random weights, which may also differ between two starts.
+ */
+export function tensorWithStatistics(
+  layout: Layout,
+  columns: number,
+  provisional: Float32Array,
+  final: Float32Array,
+): string | undefined {
+  return layout.find(({ start, end }) => {
+    if (end - start !== columns) return false
+    const first = provisional[start]
+    const isFilled = (model: Float32Array) => model.subarray(start, end).every((value) => value === first)
+    const wasPlaceholder = columns > 1 ? isFilled(provisional) : first === 0 || first === 1
+    return wasPlaceholder && !isFilled(final)
+  })?.name
+}
