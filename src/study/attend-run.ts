@@ -10,7 +10,7 @@ import { swarmIdOf } from '../peer/membership/swarm-document.ts'
 import { advanceWarning } from '../util/signal.ts'
 import { writeFileAtomic } from '../util/write-file.ts'
 import { acceptRun } from './acceptance.ts'
-import { bytesBelow, checkDiskLimit, requireStudyRoom } from './disk.ts'
+import { bytesBelow, checkDiskLimit, isDiskFull, requireStudyRoom } from './disk.ts'
 import { copyFrozenCode, frozenFolder, manifestPath } from './frozen-code.ts'
 import { hasEnded, type StudyRun } from './history.ts'
 import type { RunEnd } from './run-book.ts'
@@ -102,6 +102,7 @@ class AttendedRun {
         )
       return (await this.#readStoredEnd()) ?? (await this.#supervise())
     } finally {
+      this.#site.awaitsRoom = false
       await this.#process?.stop(this.#site.options.signal.reason === advanceWarning)
       await this.#noteRoster()
     }
@@ -112,7 +113,8 @@ class AttendedRun {
     const otherBytes = (await bytesBelow(data)) - (await bytesBelow(this.#paths.folder))
     for (let tick = 1; ; tick++) {
       await this.#noteRoster()
-      const end = this.#checkExit() ?? this.#checkScript() ?? (await this.#checkOthers()) ?? this.#checkTime()
+      const end =
+        (await this.#checkExit()) ?? this.#checkScript() ?? (await this.#checkOthers()) ?? this.#checkTime()
       if (end !== undefined) return end
       if (tick % ticksPerDiskCheck === 0)
         checkDiskLimit(otherBytes + (await bytesBelow(this.#paths.folder)), maxDiskBytes)
@@ -135,11 +137,13 @@ class AttendedRun {
       this.#site.book.update(this.#number, { hasRoster: true, swarmId: swarmIdOf(membership.document) })
   }
 
-  #checkExit(): RunEnd | undefined {
+  async #checkExit(): Promise<RunEnd | undefined> {
     const exit = this.#process?.exit()
     if (exit === undefined) return undefined
     this.#process = undefined
     if (isFounderRestart(exit) && !this.#run.hasRoster) return undefined
+    // A full disk would use up all restarts within seconds, although the run can go on once there is room.
+    if (isWorthRestart(exit) && (await isDiskFull(this.#paths.folder))) return undefined
     const end = endOfExit(this.#name, exit)
     // Sites may have trained by now, which the word "refused" would deny.
     if (end.state === 'refused' && this.#run.hasRoster) return { ...end, state: 'failed' }
@@ -191,6 +195,8 @@ class AttendedRun {
   async #start(): Promise<string> {
     const { book, options } = this.#site
     const { data, identity, startProcess, signal } = options
+    this.#site.awaitsRoom = await isDiskFull(data)
+    if (this.#site.awaitsRoom) return `waits for room, because the disk of ${data} is full`
     const launch = await this.#role.prepare(this.#run, this.#settings)
     if (typeof launch === 'string') return launch
 
@@ -214,7 +220,7 @@ class AttendedRun {
 
   async #observe(process: RunProcess): Promise<string> {
     const status = await process.status()
-    if (status === undefined) return 'is running'
+    if (status === undefined) return this.#hasTakenAllSteps ? 'is ending' : 'is running'
     const { phase, doing, waitingFor, stalled } = status
     const { study, identity } = this.#site.options
     this.#hasTakenAllSteps ||= phase === 'done'

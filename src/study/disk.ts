@@ -25,6 +25,11 @@ export function checkDiskLimit(bytes: number, maxBytes: number): void {
   throw studyError({ code: 'STUDY_NO_ROOM', reason })
 }
 
+export async function isDiskFull(folder: string): Promise<boolean> {
+  const { bavail, bsize } = await statfs(folder)
+  return bavail * bsize < reserveBytes
+}
+
 /** Checks that the study in `data` can grow by `moreBytes`. @throws STUDY_NO_ROOM */
 export async function requireStudyRoom(data: string, moreBytes: number, maxBytes: number): Promise<void> {
   checkDiskLimit((await bytesBelow(data)) + moreBytes, maxBytes)

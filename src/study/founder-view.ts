@@ -28,7 +28,7 @@ export class FounderView {
   }
 
   nextPoll(): StudyPoll {
-    const { book, isSaved, options } = this.#site
+    const { book, isSaved, awaitsRoom, options } = this.#site
     const reports = [...this.#acknowledged].flatMap(([number, known]) => {
       const own = book.get(number).sites[options.identity.peer]
       return own === undefined || own.state === known || hasEnded(known) ? [] : { number, ...own }
@@ -38,7 +38,7 @@ export class FounderView {
       cursor: this.#cursor,
       // The newest runs come first, because the founder may be waiting for one of them.
       reports: reports.sort((a, b) => b.number - a.number).slice(0, maxReportsInPoll),
-      obstacle: isSaved ? this.disagreement : 'it cannot write to its disk',
+      obstacle: isSaved && !awaitsRoom ? this.disagreement : 'it cannot write to its disk',
     }
   }
 

@@ -12,6 +12,9 @@ export interface ScriptFailure {
   readonly failuresInARow: number
 }
 
+/** One of medoid, or of the system, such as EDQUOT. */
+const errorCode = /^(?:[A-Z]+_[A-Z_]+|E[A-Z]+)(?=: )/
+
 const maxMessageLength = 2000
 
 export class RunProblems {
@@ -25,7 +28,7 @@ export class RunProblems {
     if (line.startsWith('{')) this.#readWarning(line)
     else
       this.error = {
-        code: /^[A-Z]+_[A-Z_]+(?=: )/.exec(line)?.[0],
+        code: errorCode.exec(line)?.[0],
         message: printable(line, maxMessageLength),
       }
   }

@@ -30,6 +30,8 @@ export class StudySite {
   readonly options: SiteOptions
   readonly book: RunBook
   isPaused = false
+  /** Whether the current run waits for room on a full disk. */
+  awaitsRoom = false
   #note = ''
   #savedStatus = ''
   #savedRevision: number

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
-import { mkdir, readdir, readFile, readlink, rm, symlink, writeFile } from 'node:fs/promises'
+import fs, { mkdir, readdir, readFile, readlink, rm, symlink, writeFile } from 'node:fs/promises'
+import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
 import { test as nodeTest, type TestContext } from 'node:test'
 import { takeLock } from '../../src/daemon/state/state-directory.ts'
@@ -240,6 +241,26 @@ test('a site stops a run that outgrows the disk limit, refuses the next, and del
   allMatch(await sites.reach(1, 'failed'), /^Lugano: STUDY_NO_ROOM.*study\.diskGB/)
   allMatch(await sites.reach(2, 'refused'), /^Lugano: STUDY_NO_ROOM/)
   assert.ok(existsSync(checkpoint))
+})
+
+test('a run that a full disk has stopped waits for room, and then goes on', async (t) => {
+  const sites = await mockSites(t, 'f=0')
+  await sites.start(everybody)
+  await addRuns(sites.data('Bern'), runs(1))
+  await sites.admit(1)
+  await sites.exit(['Lugano', 'Lugano'], crash)
+  await sites.until(() => sites.running('Lugano'))
+  let freeBytes = 0
+  const statfs = t.mock.method(fs, 'statfs', async () => ({ bavail: freeBytes, bsize: 1 }))
+  syncBuiltinESMExports()
+  t.after(() => {
+    statfs.mock.restore()
+    syncBuiltinESMExports()
+  })
+  await sites.exit(['Lugano'], { status: 1, code: 'DAEMON_CANNOT_RECORD' })
+  await sites.notes('Lugano', /waits for room/)
+  freeBytes = 1e9
+  await sites.finish(1)
 })
 
 test('a site that cannot write its history starts nothing, tells the founder, and goes on afterwards', async (t) => {
