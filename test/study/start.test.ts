@@ -1,6 +1,7 @@
 /** What `study up` refuses at its start, while an operator is still watching. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { checkFeasible } from '../../src/commands/study/feasibility.ts'
 import { parseGrid } from '../../src/commands/study/queue.ts'
 import {
   checkFounderFlags,
@@ -9,7 +10,6 @@ import {
   type StudyUpFlags,
 } from '../../src/commands/study/up-options.ts'
 import { parseSwarmFile } from '../../src/daemon/swarm/swarm-file.ts'
-import { checkFeasible } from '../../src/study/feasibility.ts'
 import { formatStudyFile } from '../../src/study/format-study-file.ts'
 import { parseStudyFile } from '../../src/study/study-file.ts'
 import { acceptedStudy, keys } from './accepted-study.ts'

@@ -5,7 +5,6 @@ import { formatAddresses } from '../../peer/network/invitation.ts'
 import { openFounderChannel, servePolls } from '../../peer/services/study-channel.ts'
 import { ledgerDirectory } from '../../privacy/bookmarks.ts'
 import { acceptStudy, readSiteKey } from '../../study/accept-study.ts'
-import { checkFeasible } from '../../study/feasibility.ts'
 import { StudyFounder } from '../../study/founder.ts'
 import { listCode } from '../../study/frozen-code.ts'
 import { readStudyRuns } from '../../study/history.ts'
@@ -19,6 +18,7 @@ import { formatBytes } from '../../util/format.ts'
 import { openPeerOutput } from '../shared/peer-output.ts'
 import { LossyOutput, Screen } from '../shared/terminal.ts'
 import { type NetworkSettings, readNetwork } from '../swarm/network-options.ts'
+import { checkFeasible } from './feasibility.ts'
 import {
   checkFounderFlags,
   checkStudyFlags,

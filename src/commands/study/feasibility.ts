@@ -1,10 +1,10 @@
 /** Finds the mistakes in a study file that would otherwise show only at a later run, when the file can no longer change. */
-import { requireGuarantee } from '../daemon/start/preflight.ts'
-import { checkPrivateSettings } from '../daemon/swarm/private-swarm.ts'
-import { CodedError, isCodedError } from '../util/coded-error.ts'
-import type { StudyRequest } from './history.ts'
-import { swarmOfRun } from './run-settings.ts'
-import type { Study } from './study-file.ts'
+import { requireGuarantee } from '../../daemon/start/preflight.ts'
+import { checkPrivateSettings } from '../../daemon/swarm/private-swarm.ts'
+import type { StudyRequest } from '../../study/history.ts'
+import { swarmOfRun } from '../../study/run-settings.ts'
+import type { Study } from '../../study/study-file.ts'
+import { CodedError, isCodedError } from '../../util/coded-error.ts'
 
 /** @throws SWARM_*, GAR_*, AGREEMENT_*, PRIVACY_* */
 export function checkFeasible(study: Study, outsideProof: boolean): void {
