@@ -9,7 +9,7 @@ export interface SiteInRun {
   /** The site's own word on its part in the run. */
   readonly state?: string | undefined
   readonly cause?: string | undefined
-  /** Absent if no round of the run is known here. */
+  /** Absent if this site has neither a signed record nor its own notes of every round. */
   readonly trainedRounds?: number | undefined
   /** The site's last result on its own data. Other sites know it only if it was published. */
   readonly result?: SiteFigures | undefined

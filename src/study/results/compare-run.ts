@@ -11,6 +11,7 @@ import type {
   SiteInRun,
   TrainersFigures,
 } from '../../page/study/results.ts'
+import { countRounds } from '../../record/rounds.ts'
 import { trainedRounds } from '../../record/summarise-run.ts'
 import type { ConfigValue } from '../../settings/config.ts'
 import { reasonOf } from '../../util/coded-error.ts'
@@ -111,12 +112,15 @@ function combineTrainers(results: readonly SiteResult[], lastRound: number): Tra
 /** Prefers the signed record, which is the same at all sites and also covers this site's absences. */
 function countTrained(peer: PeerId, { status, journal, signed }: RunEvidence): number | undefined {
   const seen = [...signed.values()].flatMap(({ members }) => members.find((one) => one.peer === peer) ?? [])
-  return trainedRounds(seen, status.swarm.f) ?? journal?.members.find((one) => one.peer === peer)?.trained
+  // The journal lacks this site's absences and its last second before a crash. Those rounds are unknown, not untrained.
+  const isComplete = status.step > 0 && countRounds(journal?.watched ?? []) >= shownStep(status)
+  const noted = isComplete ? journal?.members.find((one) => one.peer === peer)?.trained : undefined
+  return trainedRounds(seen, status.swarm.f) ?? noted
 }
 
 function hasEqualWeights({ status, signed }: RunEvidence): boolean | undefined {
   const digests = new Set(status.members.map(({ peer }) => signed.get(peer)?.weights))
-  return digests.has(undefined) ? undefined : digests.size === 1
+  return digests.size === 0 || digests.has(undefined) ? undefined : digests.size === 1
 }
 
 function unreadableFlags({ state }: StudyRun, found: RunEvidence | Error | undefined): RunFlag[] {

@@ -45,7 +45,8 @@ export async function readRunEvidence(directory: string): Promise<RunEvidence | 
   const run = runIdOf({ swarm, roster })
   const journal = await jsonFile(directory, journalName, journalSchema).read()
   return {
-    status,
+    // After a crash, the saved model may be newer than the recorded status.
+    status: { ...status, step: Math.max(status.step, state.run.modelStep ?? 0) },
     journal: journal?.roster === run.roster ? journal : undefined,
     signed: await readSigned(directory, run),
   }
