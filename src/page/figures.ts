@@ -1,6 +1,6 @@
 /** Merges, averages and formats measurements such as loss and accuracy, for the page and its server. */
 import type { TestResult } from '../daemon/status/status.ts'
-import { joinCsv, metricTitles } from './csv.ts'
+import { joinCsv, metricTitles, spreadsheetText } from './csv.ts'
 import type { FiguresByName, PlottedPoint } from './page-state.ts'
 
 export type StepEvaluation = TestResult & { readonly step: number; readonly common?: TestResult | undefined }
@@ -77,7 +77,7 @@ export function formatCsv(
 ): string {
   const names = figureNames(points.map(({ figures }) => figures)).sort()
   const rows = points.map(({ curve, step, timeMs, figures }) => [
-    ...[curve, `${step}`, new Date(timeMs).toISOString()],
+    ...[spreadsheetText(curve), `${step}`, new Date(timeMs).toISOString()],
     ...names.map((name) => `${figures[name] ?? ''}`),
     ...(members.size > 0 ? [members.get(curve) ?? ''] : []),
   ])

@@ -67,3 +67,8 @@ test('a script that never evaluates has its figures under both names', async () 
   assert.match(text, /^medoid_loss\{.*\} 1$/m)
   assert.match(text, /^medoid_training_metric\{.*metric="loss"\} 1$/m)
 })
+
+test("the label of a curve, which has a study's values, becomes no formula", () => {
+  const csv = formatCsv([{ curve: 'config.net=a;=A1', step: 1, timeMs: 0, figures: {} }])
+  assert.match(csv, /^config\.net=a;'=A1,1,/m)
+})
