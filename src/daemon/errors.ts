@@ -121,6 +121,12 @@ export type DaemonProblem =
       readonly advice?: string | undefined
     }
   | { readonly code: 'DAEMON_SCRIPT_MOMENTUM'; readonly momentum: number }
+  | {
+      readonly code: 'DAEMON_FEW_ROUNDS'
+      readonly rounds: number
+      readonly bits: number
+      readonly maxExactParameters: number
+    }
   | { readonly code: 'DAEMON_OVERTAKEN'; readonly step: number }
   | {
       readonly code: 'DAEMON_TOO_FAR_BEHIND'
@@ -273,6 +279,8 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `${member === undefined ? 'This peer' : `The member ${member}`} missed ${missed} of ${steps} steps: ${describeMisses(missedBy)}.${advice ? ` ${advice}` : ''}`,
   DAEMON_SCRIPT_MOMENTUM: ({ momentum }) =>
     `The swarm adds a momentum of ${momentum} to the optimiser of a training script, which can ruin the model. Set training.scriptMomentum to 0 in the swarm file and start a new run, or set it to ${momentum} if that is intended.`,
+  DAEMON_FEW_ROUNDS: ({ rounds, bits, maxExactParameters }) =>
+    `The run ends after round ${rounds}, and its updates are quantised (bits=${bits}), so a small change beside a large one can be lost. Take more rounds${bits < 8 ? ', or set bits=8 in agreement.protocol' : ''}. In edition 2, a model of up to ${maxExactParameters} parameters is sent exactly.`,
   DAEMON_OVERTAKEN: ({ step }) =>
     `The others finished step ${step} while the trainer was still working or restarting. Until it answers, this peer goes on with the others and adds nothing to their steps. Members can vote to wait longer: ${medoidCommand('members', 'patience', '1h')}`,
   DAEMON_MODEL_NOT_SAVED: ({ step, reason }) =>
