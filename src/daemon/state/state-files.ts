@@ -45,7 +45,7 @@ export const stateFiles = {
   },
   'agreed.onnx': { about: 'the same for ONNX Runtime', copiedBy: result },
   'own.safetensors': {
-    about: 'the [own model](../guides/TRAINED-MODELS.md#a-model-of-ones-own)',
+    about: 'the [own model](../guides/TRAINED-MODELS.md#a-personalised-model)',
     copiedBy: result,
   },
   'own.onnx': { about: 'the same for ONNX Runtime', copiedBy: result },
@@ -177,7 +177,7 @@ export const stateFiles = {
   'data-facts.json.*.sent': { about: 'what this peer has sent in the agreement on them' },
   'medoid.log*': { about: '[the log](../guides/MONITORING.md#what-to-send-for-help)' },
   'runs.sqlite*': {
-    about: 'the curves and the last status, for [the page](../guides/MONITORING.md#the-page-of-a-run)',
+    about: 'the curves and the last status, for [the page](../guides/MONITORING.md#the-dashboard)',
   },
   'page.json': { about: "the page's port and token" },
   '.in-use': {
