@@ -53,11 +53,7 @@ export async function readIdentity(path: string): Promise<Identity | undefined> 
   // Windows does not have these permissions. Node.js reports there that everybody can read every file.
   if (process.platform !== 'win32' && (status.mode & 0o077) !== 0)
     throw peerError({ code: 'PEER_KEY_EXPOSED', path })
-  const key = decodeKey(path, await readFile(path))
-  // The file has both halves of the key. If one is damaged, every handshake would fail without a hint.
-  if (!(await key.publicKey.verify(key.publicKey.raw, await key.sign(key.publicKey.raw))))
-    throw peerError({ code: 'PEER_KEY_UNREADABLE', path })
-  return identityOf(key)
+  return identityOf(await decodeKey(path, await readFile(path)))
 }
 
 export async function readOrCreateIdentity(path: string): Promise<Identity> {
@@ -68,10 +64,15 @@ function identityOf(key: Ed25519PrivateKey): Identity {
   return { key, peer: peerIdFromPrivateKey(key).toString() }
 }
 
-function decodeKey(path: string, bytes: Uint8Array): Ed25519PrivateKey {
+/** The file has both halves of the key. If one is damaged, every handshake would fail without a hint. */
+async function halvesMatch(key: Ed25519PrivateKey): Promise<boolean> {
+  return key.publicKey.verify(key.publicKey.raw, await key.sign(key.publicKey.raw))
+}
+
+async function decodeKey(path: string, bytes: Uint8Array): Promise<Ed25519PrivateKey> {
   try {
     const key = privateKeyFromProtobuf(bytes)
-    if (key.type === 'Ed25519') return key
+    if (key.type === 'Ed25519' && (await halvesMatch(key))) return key
   } catch (cause) {
     throw peerError({ code: 'PEER_KEY_UNREADABLE', path }, { cause })
   }
