@@ -27,7 +27,8 @@ export async function temporaryDirectory(): Promise<string> {
 /** A process that ends with the test, if it runs in a `temporaryDirectory`. */
 export class MedoidProcess extends Medoid {
   constructor(cwd: string, ...args: readonly string[]) {
-    super(args, { cwd })
+    // A test may have replaced process.env, which a child does not inherit by default.
+    super(args, { cwd, env: process.env })
     started.set(cwd, [...(started.get(cwd) ?? []), this])
   }
 }
