@@ -74,7 +74,6 @@ async function addCuda(directory: string, signal: AbortSignal, digests: CudaDige
     recursive: true,
     dereference: true,
   })
-  const { HTTPS_PROXY, https_proxy, NO_PROXY, no_proxy } = process.env
   await using download = await makeTemporaryDirectory('download-', directory)
   await run(
     process.execPath,
@@ -82,8 +81,7 @@ async function addCuda(directory: string, signal: AbortSignal, digests: CudaDige
     directory,
     signal,
     {
-      GLOBAL_AGENT_HTTPS_PROXY: HTTPS_PROXY ?? https_proxy,
-      GLOBAL_AGENT_NO_PROXY: NO_PROXY ?? no_proxy,
+      ...proxyVariables(),
       ...process.env,
       ONNXRUNTIME_NODE_INSTALL: 'true',
       // The script's own dependencies are not copied.
@@ -93,6 +91,20 @@ async function addCuda(directory: string, signal: AbortSignal, digests: CudaDige
   )
   if (!existsSync(cudaProviderOf(copy))) throw new Error('the download ended early')
   await checkDownload(download.path, digests[versionOf('cuda')])
+}
+
+/**
+ * Makes the runtime's installer use HTTPS_PROXY. Its own proxy library hands over the socket during the TLS handshake,
+ * and Node.js 24.24 closes such a socket if the server has already answered. So Node.js opens the tunnel where it can.
+ */
+function proxyVariables(): NodeJS.ProcessEnv {
+  const { HTTPS_PROXY, https_proxy, NO_PROXY, no_proxy } = process.env
+  const proxy = HTTPS_PROXY ?? https_proxy
+  // The library refuses any other value. Node.js would ignore it, or print it with its password.
+  const isProxyUrl = proxy?.startsWith('http://') && URL.canParse(proxy)
+  if (isProxyUrl && process.allowedNodeEnvironmentFlags.has('--use-env-proxy'))
+    return { NODE_USE_ENV_PROXY: '1' }
+  return { GLOBAL_AGENT_HTTPS_PROXY: proxy, GLOBAL_AGENT_NO_PROXY: NO_PROXY ?? no_proxy }
 }
 
 async function addTensorflow(directory: string, signal: AbortSignal): Promise<void> {
