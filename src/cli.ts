@@ -100,6 +100,7 @@ Terms:
   state directory  a peer's key, membership and model (--data); training data go to --dataset
   rule             the aggregation rule: it combines the members' updates, and limits the effect of attackers
   n, f             the number of members, and how many of them may fail or attack
+  round            members train locally, then aggregate their updates; settings and status lines call it a step
   proven           n is large enough for f, by a mathematical proof for these settings
 
 Exit codes:

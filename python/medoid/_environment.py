@@ -22,7 +22,7 @@ state_directory: Path = Path(os.environ.get("MEDOID_STATE") or ".")
 dataset: Path | None = Path(os.environ["MEDOID_DATASET"]) if os.environ.get("MEDOID_DATASET") else None
 #: Whether the swarm lists this member under `membership.evaluators`. All its samples can then be test samples.
 evaluates_only: bool = os.environ.get("MEDOID_EVALUATES_ONLY") == "1"
-#: `swarm` in the run, `doctor`, `check` or `probe` before it, `alone` or `own` after it. Without medoid, `alone`.
+#: `swarm` during the run; `doctor`, `check` or `probe` before it; `alone` or `own` after it. Without medoid, `alone`.
 phase: str = os.environ.get("MEDOID_PHASE") or ("swarm" if "MEDOID_SOCKET" in os.environ else "alone")
 #: Whether medoid has started the script outside the swarm's run. It must then save no results.
 is_disposable: bool = is_outside_swarm() and "MEDOID_SOCKET" in os.environ

@@ -96,11 +96,11 @@ def _partition(members: int) -> dict[str, Any]:
             file.write_text(now)
         elif file.read_text() != now:
             sys.exit(
-                f"The members have changed, so the app would get {now}. If it cuts its data by these, earlier training "
-                f"records become test records. To keep its data, add --node-config '{file.read_text()}'."
+                f"The members have changed, so the app would get {now}. If it splits data by these, earlier training "
+                f"samples become test samples. To keep its data, add --node-config '{file.read_text()}'."
             )
     if share >= members:
-        _environment.warn(f"The app gets {now}, which is no partition. If it uses them, pass --node-config.")
+        _environment.warn(f"The app gets {now}, an invalid partition. If it uses them, pass --node-config.")
     return {"partition-id": share, "num-partitions": members}
 
 

@@ -119,7 +119,7 @@ def _roles_of(first: Arrays) -> dict[str, Role]:
     """All floating-point arrays travel, as in Flower. So the founder's frozen layers reach the others too."""
     if not any(array.dtype.kind in "fc" and array.size > 0 for array in first.values()):
         raise ValueError(
-            "The first model has no floating-point arrays. medoid combines weights of fixed shapes, and no trees."
+            "The initial model has no floating-point arrays. medoid combines weights of fixed shapes, and no trees."
         )
     # Whole numbers cannot be averaged. A single one is a counter, and a table of them must be equal for all members.
     tables = [name for name, array in first.items() if array.dtype.kind not in "fc" and array.ndim > 0]

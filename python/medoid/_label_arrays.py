@@ -41,7 +41,7 @@ def _opened(values: Any) -> Any:
         # pandas keeps rows and nullable numbers as objects.
         return array.tolist()
     if array.dtype.kind in "OSU":
-        raise TypeError("evaluate returned labels or scores that are no numbers. Number the classes from 0.")
+        raise TypeError("evaluate returned labels or scores that are not numbers. Number the classes from 0.")
     return array
 
 

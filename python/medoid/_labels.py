@@ -34,7 +34,7 @@ def take_labelled(metrics: dict[str, Any]) -> dict[str, object] | None:
         is_mask = is_mask or (is_array and labels.ndim > 1)
         for label, row in _some_records(labels, scores, chooser) if is_array else zip(labels, scores):
             if not isinstance(label, (int, float)) or label % 1:
-                raise TypeError("evaluate returned labels that are no class numbers. Number the classes from 0.")
+                raise TypeError("evaluate returned labels that are not class numbers. Number the classes from 0.")
             if label >= 0:
                 rows.setdefault(int(label), []).append(row if hasattr(row, "__len__") else [row])
     if not rows:

@@ -78,7 +78,7 @@ class PrivateModule(Module):
             raise RuntimeError("The script calls private_gradient outside a round. Call it between receive and send.")
         if self._steps >= privacy["steps"]:
             raise RuntimeError(
-                f"medoid has paid for {privacy['steps']} private gradient until the next send. "
+                f"medoid has charged the budget for {privacy['steps']} private gradient until the next send. "
                 "For more steps in a round, raise the protocol's parameter local."
             )
         is_indexed = hasattr(dataset, "__len__") and hasattr(dataset, "__getitem__")

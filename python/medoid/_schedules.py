@@ -106,7 +106,7 @@ class Schedules:
                 self.named = []
                 _environment.warn(
                     f"The script starts in round {self._first_round}, and medoid does not know its learning-rate "
-                    "schedule. Pass schedules=[schedule] to medoid.join, or schedules=[] if it needs no moving."
+                    "scheduler. Pass schedules=[scheduler] to medoid.join, or schedules=[] to leave it alone."
                 )
         return list(filter(None, (one() for one in self._found[optimizer])))
 
@@ -125,7 +125,7 @@ class Schedules:
         elif last is None and round == self._first_round:
             mark = mark._replace(is_placed=int(self._is_placed(schedule, stored)))
             if mark.is_placed:
-                _environment.say(f"The script seems to place its {type(schedule).__name__} itself, so it is not moved.")
+                _environment.say(f"The script seems to advance its {type(schedule).__name__}, so medoid does not.")
             else:
                 self._unplaced.add(schedule)
         if schedule in self._unplaced and known.pace > 0:
@@ -178,7 +178,7 @@ def _advance(schedule: lr_scheduler.LRScheduler, known: Mark, round: int) -> Non
     missing = known.position + known.pace * (round - known.round) - _position_of(schedule)
     if missing > 0:
         repeat(schedule.step, missing)
-        _environment.say(f"After the restart, the script's {type(schedule).__name__} moves to round {round}.")
+        _environment.say(f"After the restart, the script's {type(schedule).__name__} advances to round {round}.")
 
 
 def _read(path: Path) -> dict[str, Mark]:

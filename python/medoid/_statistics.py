@@ -137,7 +137,7 @@ def _moments(name: str, column: Sequence[Any]) -> tuple[float, float]:
         numbers = [float(value) for value in column if value is not None]
     except (TypeError, ValueError):
         # The cause would quote a patient's value in the log.
-        raise TypeError(f"The column {name} has a value that is no number. Encode it, or replace it by NaN.") from None
+        raise TypeError(f"The column {name} has a non-numeric value. Encode it, or replace it by NaN.") from None
     values = [number for number in numbers if not math.isnan(number)]
     low, high = min(values, default=0.0), max(values, default=0.0)
     if max(-low, high) > _MAX_VALUE:

@@ -60,28 +60,29 @@ def join(
     schedules: Sequence[LRScheduler] | None = None,
     facts: Mapping[str, object] | None = None,
 ) -> Swarm:
-    """Connects to medoid, with the first model. Under torchrun, every rank calls it.
+    """Connects the script to medoid and registers its initial model. Under torchrun, every rank must call it.
 
-    Write `with medoid.join(model) as swarm:`, and save the model after the block. It is then the final one, also after
-    a `break`, which is a vote to end the run. An exception that leaves the block is a failure, and no vote.
+    Write `with medoid.join(model) as swarm:`, and save the model after the block. There it holds the final global
+    model, even after a `break`. A `break` votes to end the run. An exception counts as a failure, not as a vote.
 
     model: a PyTorch module, a Keras model, a scikit-learn estimator or Pipeline, or a dict from names to tensors,
         arrays of NumPy or JAX, lists of numbers, or trees of these. It is changed in place.
     evaluate: a function without arguments that measures `model` and returns a dict, such as
-        `{"loss": 0.3, "accuracy": 0.9, "samples": 1000}`. medoid calls it now and then within `receive`. With the
-        arrays `labels` and `scores`, and the names `classes`, medoid checks your labels. They stay on this machine.
-    validate: like `evaluate`, but on training records on which the loop does not train. With it, the member gets a
-        model of its own after the run: the one with the highest `accuracy`, or else the lowest `loss`.
+        `{"loss": 0.3, "accuracy": 0.9, "samples": 1000}`. medoid calls it periodically within `receive`. If the dict
+        also has the arrays `labels` and `scores`, medoid checks your labels for mistakes; `classes` names the classes.
+        These arrays stay on this machine.
+    validate: like `evaluate`, but on a validation set held out from the training data. After the run, medoid uses it
+        to select a personalised model: the one with the highest `accuracy`, or else the lowest `loss`.
     exchange: names of tensors to exchange although they look frozen or constant. A `*` matches any text.
     local: names of tensors that each member keeps for itself, in its state directory.
-    tables: names of look-up tables beside the embeddings of PyTorch and Keras. The swarm then learns the rows that few
-        members use. The founder's script decides for all.
+    tables: names of embedding tables, in addition to the PyTorch and Keras embeddings that medoid finds itself. The
+        swarm then learns rows that few members use. The founder's script sets this for all members.
     check_output: whether to look for NaN in the output of a module.
     private_records: the number of training records. With it, the script promises to train only by
         `Swarm.private_gradient`. A private swarm needs this, and any other swarm refuses it.
-    optimizers: PyTorch's optimisers that train `model`. medoid checks that they start each round from the swarm's
+    optimizers: the PyTorch optimisers that train `model`. medoid checks that they start each round from the global
         model. By default it checks those that take a step.
-    schedules: PyTorch's learning-rate schedules that medoid moves to the swarm's round after a restart.
+    schedules: PyTorch learning-rate schedulers, which medoid advances to the current round after a restart.
     facts: values that must be equal at all members, by name: classes, a vocabulary, or the result of the preprocessing
         on one public sample. They are not secret. `id2label` and `peft_scaling` are added, unless they are None here.
     """
@@ -257,7 +258,7 @@ class Swarm:
         return earlier
 
     def receive(self) -> bool:
-        """Waits for the swarm's model and puts it into yours. Returns False when training is over.
+        """Waits for the global model and loads it into yours. Returns False when training is over.
 
         Raises `AbortedError` if medoid refuses this member or the run fails.
         """
@@ -315,7 +316,7 @@ class Swarm:
         self.__is_training, self.__is_last = True, request.get("last", False)
 
     def add_schedule(self, schedule: LRScheduler) -> None:
-        """Adds to the `schedules` of `join`. This is for a schedule whose length is `swarm.steps`."""
+        """Registers a scheduler after `join`, like `schedules=`. Use it if the scheduler needs `swarm.steps`."""
         added = scheduler_list([schedule])
         if self.__schedules is not None:
             self.__schedules.named = [*(self.__schedules.named or ()), *added]
@@ -323,7 +324,8 @@ class Swarm:
     def private_gradient(self, loss_of_one_record: Callable[[Batch], torch.Tensor], dataset: Records) -> None:
         """Sets `grad` of the model's parameters to one step of DP-SGD. Call it once after each `receive`.
 
-        It draws a secret batch, clips each record's gradient, and adds noise. It returns no loss: that has no noise.
+        It samples a secret batch, clips each record's gradient, and adds noise. It does not return the loss, because
+        the loss has no noise and would not be private.
 
         loss_of_one_record: gets a batch of one record, as from a `DataLoader`, calls the model, and returns the loss.
         dataset: all training records, such as a `TensorDataset`.
@@ -434,9 +436,9 @@ def _check_validate(validate: Evaluate, evaluate: Evaluate | None, local: Sequen
     if not callable(validate):
         raise TypeError(f"validate is a {type(validate).__name__}. Pass a function like evaluate.")
     if evaluate is None or evaluate == validate:
-        raise ValueError("validate uses held-out training records. Pass evaluate too, as another function.")
+        raise ValueError("validate uses held-out training samples. Pass evaluate too, as another function.")
     if local:
-        raise ValueError("An own model would lack the local tensors. Pass either validate or local.")
+        raise ValueError("A personalised model would lack the local tensors. Pass either validate or local.")
 
 
 def _leave_to_own_fallback() -> None:

@@ -59,7 +59,7 @@ def run(
     client: a `NumPyClient`, or the result of its `to_client()`.
     config: the configuration that Flower's strategy would send, or a function from the round to it.
         `server_round` and `current_round` are always set.
-    parameters: the first model, for a client without `get_parameters`.
+    parameters: the initial model, for a client without `get_parameters`.
     validate: as in `medoid.join`, but it gets the arrays to measure.
     facts: as in `medoid.join`.
     exchange, local: as in `medoid.join`.
@@ -70,7 +70,7 @@ def run(
     if parameters is None and hasattr(client, "get_parameters"):
         parameters = client.get_parameters(config={})
     if parameters is None or len(parameters) == 0:
-        raise ValueError("The client's get_parameters returns no arrays. Pass the first model as parameters=[...].")
+        raise ValueError("The client's get_parameters returns no arrays. Pass the initial model as parameters=[...].")
     model = _model_of(parameters)
 
     def configuration() -> Config:

@@ -203,7 +203,7 @@ class SwarmCallback(Callback):
             self._has_warned = True
             warn(
                 f"A checkpoint holds the swarm's model, but its score {min(monitors)!r} is that of this member's "
-                "own model. Monitor a metric of validation_step, and validate in each epoch that saves."
+                "local model. Monitor a metric of validation_step, and validate in each epoch that saves."
             )
 
     def on_train_end(self, trainer: Trainer, pl_module: LightningModule) -> None:

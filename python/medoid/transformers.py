@@ -41,7 +41,7 @@ class SwarmCallback(TrainerCallback):
     """Makes `epochs` epochs, or `steps` steps of the optimiser, one round. The swarm decides when `train` ends.
 
     By default a round is one epoch, or its share of `max_steps` if that is set. `evaluate` defaults to the Trainer's
-    evaluation on its `eval_dataset`. `samples` is the member's size, by default the number of records in the round.
+    evaluation on its `eval_dataset`. `samples` is the data set size, by default the number of samples in the round.
     `medoid.join` describes the other arguments.
     """
 

@@ -80,7 +80,7 @@ export const agreementSentences: Sentences<AgreementProblem> = {
   AGREEMENT_WRONG_POLICY: ({ policy, allowed }) =>
     `The protocol does not support the wait policy ${policy}. Set synchrony.policy to ${allowed}.`,
   AGREEMENT_NO_HISTORY: ({ rule }) =>
-    `The rule ${rule} remembers the rounds of local steps. Use it only as agreement.rule, under the protocol local-steps.`,
+    `The rule ${rule} keeps state between rounds. Use it only as agreement.rule, under the protocol local-steps.`,
   AGREEMENT_UNKNOWN_PROTOCOL: ({ name, known }) =>
     `There is no protocol "${printable(name, 40)}". Choose one of ${known.join(', ')}.`,
   AGREEMENT_BAD_PARAMETER: ({ protocol, value, allowed }) =>
@@ -88,7 +88,7 @@ export const agreementSentences: Sentences<AgreementProblem> = {
       ? `The protocol ${protocol} does not accept "${printable(value, 80)}". Use ${allowed}.`
       : badParameterSentence(protocol, value, allowed),
   AGREEMENT_DIVERGED: ({ step, phase }) =>
-    `Learning has diverged: the ${phase} of step ${step} is not finite. Lower the learning rate, or use a rule that withstands the attack.`,
+    `Learning has diverged: the ${phase} of round ${step} is not finite. Lower the learning rate, or use a rule that withstands the attack.`,
 }
 
 export const agreementError = createErrorFactory(agreementSentences)

@@ -128,6 +128,6 @@ function describeHalvings(halvings: Halvings): string {
   if (halvings === 'log2')
     return "every step t halves the spread of gradients ceil(log2 t) times and that of models once, as LEARN's theorem requires"
   if (halvings === 0)
-    return "every step halves the spread of models once, and gradients are not agreed on, as LEARN's theorem allows for data that are alike"
+    return "every step halves the spread of models once, and gradients are not agreed on, as LEARN's theorem allows for IID data"
   return `every step halves the spread of gradients ${halvings} times and that of models once; the models' spread settles in proportion to the learning rate divided by 2^${halvings}, which is not LEARN's theorem`
 }

@@ -154,7 +154,7 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
   ),
   oppose: searching(
     commonVector(
-      'steers the result against the honest member `target`, counted from 0, or against the mean of `all`. `largest` has the largest size, or without sizes the longest vector. It searches for the strength that moves the rule furthest that way',
+      'steers the result against the honest member `target`, counted from 0, or against the mean of `all`. `largest` has the largest size, or without sizes the vector with the largest norm. It searches for the strength that moves the rule furthest that way',
       { target: wordOr('largest', ['largest', 'all'], whole(0, maxWhole, 0)) },
       ({ target }) => oppose(target),
     ),
@@ -162,7 +162,7 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
   ),
   sideways: searching(
     individualVector(
-      "steers the result up the loss of the attackers' data, at right angles to all honest vectors; searches like `oppose`",
+      "steers the result so that the loss on the attackers' data rises, in a direction orthogonal to all honest vectors; searches like `oppose`",
       {},
       () => sideways,
     ),
@@ -190,7 +190,7 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
     forgeCoordinates,
   ),
   'anti-cge': commonVector(
-    'sends the reversed mean of the shorter honest vectors, with a length that CGE accepts',
+    'sends the reversed mean of the honest vectors with the smallest norms, scaled to a norm that CGE accepts',
     {},
     () => antiCge,
   ),
@@ -199,11 +199,11 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
     { length: number(10) },
     ({ length }) => antiClustering(length),
   ),
-  gaussian: individualVector('sends normal noise', { mu: number(0), sigma: number(1) }, ({ mu, sigma }) =>
+  gaussian: individualVector('sends Gaussian noise', { mu: number(0), sigma: number(1) }, ({ mu, sigma }) =>
     gaussian(mu, sigma),
   ),
   random: individualVector(
-    'sends normal noise with a large deviation (the Gaussian attack of the Krum paper)',
+    'sends Gaussian noise with a large standard deviation (the Gaussian attack of the Krum paper)',
     { mu: number(0), sigma: number(200) },
     ({ mu, sigma }) => gaussian(mu, sigma),
   ),
@@ -224,7 +224,7 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
   ),
   'sign-noise': individualVector(
     'sends noise of up to `scale` with as many positive and negative values as the honest mean, in random places (against SignGuard); ' +
-      'it harms averaging if `scale` is large against the gradients',
+      'it harms averaging if `scale` is large compared with the gradients',
     { scale: number(1) },
     ({ scale }) => signNoise(scale),
   ),
@@ -267,7 +267,7 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
   ),
   'in-noise': {
     ...individualVector(
-      'trains like `label-flip` without the noise of privacy, and sends the honest mean plus `z` honest radii in that direction; `chosen` finds the z that moves the rule most. In its first `wait` exchanges it sends the honest mean with noise',
+      'trains like `label-flip` without DP noise, and sends the honest mean plus `z` honest radii in that direction; `chosen` finds the z that moves the rule most. In its first `wait` exchanges it sends the honest mean with noise',
       { z: wordOr('chosen', ['chosen'], between(0, 1000, 1)), wait: whole(0, maxWhole, 0) },
       ({ z, wait }) => inNoise(z === 'chosen' ? undefined : z, wait),
       'label-flip',
@@ -276,7 +276,7 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
     sharesView: 'with-sizes',
   },
   'false-size': sendingAttack(
-    'sends its honest update, and claims a false size',
+    'sends its honest update, and claims a false data set size',
     { claim: claimParameter },
     (mesh) => mesh,
     {
@@ -305,7 +305,7 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
     },
   ),
   'withhold-gossip': sendingAttack(
-    'leaves the first `victims` honest members out of its gossip, to make them late; with 0, as many as there are attackers. The attackers take turns of `turn` steps; with 0, all withhold in every step',
+    'leaves the first `victims` honest members out of its gossip, to make them late; with 0, as many as there are attackers. The attackers take turns of `turn` rounds; with 0, all withhold in every round',
     { victims: whole(0, maxWhole, 0), turn: whole(0, maxWhole, 8) },
     (mesh, values, context) => gossipWithholdingMesh(mesh, values, context),
     { keepsUpdates: true },
@@ -317,12 +317,12 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
     { keepsUpdates: true },
   ),
   replay: sendingAttack(
-    'sends its vector of `age` steps ago, or the latest one before, as the current one',
+    'sends its vector of `age` rounds ago, or the latest one before, as the current one',
     { age: whole(1, 1000, 1) },
     (mesh, { age }, context) => replayingMesh(mesh, age, context),
   ),
   stale: sendingAttack(
-    'sends its vector, and repeats that of `age` steps ago, or the latest one before, under its old tag',
+    'sends its vector, and repeats that of `age` rounds ago, or the latest one before, under its old tag',
     { age: whole(1, 1000, 5) },
     (mesh, { age }, context) => staleMesh(mesh, age, context),
     {
@@ -332,7 +332,7 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
         ({ window }) =>
           age > window
             ? undefined
-            : `the attacker's own mesh does not repeat messages of the last ${window} steps. Choose a greater age`,
+            : `the attacker's own mesh does not repeat messages of the last ${window} rounds. Choose a greater age`,
     },
   ),
   flood: sendingAttack(

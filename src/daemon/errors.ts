@@ -200,13 +200,13 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   DAEMON_ALREADY_BEGAN: ({ data, swarm, run, protocol }) =>
     `The peer in ${data} already took part in run ${run} of swarm ${swarm}, and the protocol ${protocol} cannot take back a member that was away. Found or join a new swarm from a new directory with --data.`,
   DAEMON_FEW_FINAL_MODELS: ({ received }) =>
-    `This peer missed the last step, and only ${received} members sent their final model. If an attacker is among them, the model of this peer may be outdated. Compare its accuracy with that of another member.`,
+    `This peer missed the last round, and only ${received} members sent their final model. If an attacker is among them, the model of this peer may be outdated. Compare its accuracy with that of another member.`,
   DAEMON_MODEL_OVERWRITTEN: ({ path }) =>
     `The script has saved its own file over ${path}, so that may not be the swarm's model. Let the script use another name or a subfolder, and run medoid up again to restore the file.`,
   DAEMON_INTERRUPTED: ({ step, steps, endsLoop }) =>
     `This member was stopped after round ${step} of ${steps}, so ${endsLoop ? 'a model that its script saves after the loop is NOT the final one' : 'its script gets no final model'}. Start the member again to finish the run.`,
   DAEMON_LOST_FLOOR: ({ data }) =>
-    `${data}/floor.json is missing or damaged, so this peer does not know which steps it took part in. It listens, and takes part again when another member shows it one of its own messages. If none can, join from a new directory and ask the members to run: ${medoidCommand('members', 'replace', 'OLD', 'NEW')}`,
+    `${data}/floor.json is missing or damaged, so this peer does not know which rounds it took part in. It listens, and takes part again when another member shows it one of its own messages. If none can, join from a new directory and ask the members to run: ${medoidCommand('members', 'replace', 'OLD', 'NEW')}`,
   DAEMON_LOST_MESSAGES: ({ path, reason }) =>
     `Cannot read ${path}: ${printable(reason)}. Without it this peer could contradict its earlier messages, and the others would blame it. Make the file readable or restore it. If it is lost, join from a new directory and ask the members to run: ${medoidCommand('members', 'replace', 'OLD', 'NEW')}`,
   DAEMON_NO_STATE_DIRECTORY: ({ data, reason }) =>
@@ -224,28 +224,28 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   DAEMON_CANNOT_STREAM: ({ data, reason }) =>
     `Cannot keep the vectors of members in ${data}: ${printable(reason)}. Make room on the disk and start the peer again, or start it with --no-stream.`,
   DAEMON_OLD_STATE: ({ data, from }) =>
-    `${data} is older than the messages that other members have from this peer. It was probably restored from a copy. This peer publishes nothing before step ${from}.`,
+    `${data} is older than the messages that other members have from this peer. It was probably restored from a copy. This peer publishes nothing before round ${from}.`,
   DAEMON_BAD_CHANGE: ({ reason }) =>
     `Cannot change the roster: ${printable(reason)}. To see the members and the open votes, run: ${medoidCommand('members')}`,
   DAEMON_WEAKER_ROSTER: ({ n, f, before }) =>
-    `After this change ${f} of ${n} members may attack, instead of ${before}. Replace the member, or make the change all the same with --outside-proof.`,
+    `After this change ${f} of ${n} members may attack, instead of ${before}. Replace the member, or make the change anyway with --outside-proof.`,
   DAEMON_REMOVED: ({ data, successor }) =>
     `The members have ${successor === undefined ? 'removed this peer' : `replaced this peer by ${successor}`}. Its files stay in ${data}. To take part again, join from a new directory with --data.`,
   DAEMON_KEY_IN_USE: ({ self }) =>
     `Another process already takes part with the key of ${self}. Stop that process before you start this one. If it is not yours, the key was stolen: ask the members to run ${medoidCommand('members', 'replace', self, 'NEW')}`,
   DAEMON_RETURNED: ({ step, missed }) =>
-    `This peer takes part again from step ${step} on, with ${missed > 0 ? 'the model of the others' : 'the last model that it has'}.`,
+    `This peer takes part again from round ${step} on, with ${missed > 0 ? 'the model of the others' : 'the last model that it has'}.`,
   DAEMON_SKIPPED: ({ step, from }) =>
-    `Step ${step} cannot end, because too many members take part again only later. The swarm ${from > step ? `goes on at step ${from}` : 'takes it again'}.`,
+    `Round ${step} cannot end, because too many members rejoin only in a later round. The swarm ${from > step ? `goes on at round ${from}` : 'repeats it'}.`,
   DAEMON_WRONG_BACKEND: ({ protocol, backend }) =>
-    `Under ${protocol} members compare gradients bit by bit, and the backend ${backend} gives other bits than wasm, which all members use. Leave out --backend, or set it to wasm.`,
+    `Under ${protocol} members compare gradients bit by bit, and the backend ${backend} is not bit-identical to wasm, which all members use. Leave out --backend, or set it to wasm.`,
   DAEMON_NO_LEARNER: ({ dimension }) =>
     `The swarm trains a model of ${dimension} parameters that medoid does not have. Pass --trainer at every start of this peer, or start it from a program that gives runDaemon a learner. A new swarm may name an ONNX file or a built-in model instead.`,
   DAEMON_MODEL_WITHHELD: ({ founder, seconds }) =>
     `No member sent the model file within ${seconds} s. The founder ${founder} has the file, but withholds it or cannot be reached. Ask the founder, and then start this peer again with the same command.`,
   DAEMON_TRAINS_ON_TEST_DATA: ({ text }) => text,
   DAEMON_NO_DATASET: () =>
-    'This swarm trains on data of the members themselves. Name the file or directory with yours: --dataset PATH.',
+    "This swarm trains on the members' own data. Name the file or directory with yours: --dataset PATH.",
   DAEMON_WRONG_RULE: ({ setting, given }) =>
     setting.startsWith('own:')
       ? `This swarm aggregates by its own rule ${printable(setting)}, and this peer has ${given === undefined ? 'no copy of it' : `the rule ${printable(given)}`}. Find the file with which the swarm was created, and pass it with --rule FILE.`
@@ -272,30 +272,30 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   DAEMON_OTHER_FROZEN_WEIGHTS: ({ found, frozen }) =>
     `This peer's trainer has other frozen weights (${found.slice(0, 16)}) than the founder's (${frozen.slice(0, 16)}). They are not exchanged, so load the same checkpoint, in the same precision, at every member.`,
   DAEMON_TENSOR_HELD: ({ tensors, areTables }) =>
-    `The clamp removed most of this member's change to ${tensors.slice(0, 8).join(', ')}${tensors.length > 8 ? ' and more' : ''} in three rounds in a row, because too few other members move the same values. ${areTables ? 'The others change this table far less, so its leeway is small, and these rows learn slowly or not at all' : `To share such rows, found a new swarm with lookupTables: ${JSON.stringify(tensors.slice(0, 8))} in its file`}. Scripts can instead keep a tensor at each site, with local= in medoid.join.`,
+    `The clamp removed most of this member's change to ${tensors.slice(0, 8).join(', ')}${tensors.length > 8 ? ' and more' : ''} in three rounds in a row, because too few other members move the same values. ${areTables ? 'The others change this table far less, so the clamp allows only small changes, and these rows learn slowly or not at all' : `To share such rows, found a new swarm with lookupTables: ${JSON.stringify(tensors.slice(0, 8))} in its file`}. Scripts can instead keep a tensor at each site, with local= in medoid.join.`,
   DAEMON_MOSTLY_IGNORED: ({ ignored, steps }) =>
-    `The rule gave this peer's vector little or no weight in ${ignored} of ${steps} steps, so its data hardly shape the model. Either they differ from the others' or they teach nothing. Compare labels and units with the other members.`,
+    `The rule gave this peer's update little or no weight in ${ignored} of ${steps} rounds, so its data hardly shape the model. Either they differ from the others' or they contain no useful signal. Compare labels and units with the other members.`,
   DAEMON_MISSED_STEPS: ({ member, missed, steps, missedBy, advice }) =>
-    `${member === undefined ? 'This peer' : `The member ${member}`} missed ${missed} of ${steps} steps: ${describeMisses(missedBy)}.${advice ? ` ${advice}` : ''}`,
+    `${member === undefined ? 'This peer' : `The member ${member}`} missed ${missed} of ${steps} rounds: ${describeMisses(missedBy)}.${advice ? ` ${advice}` : ''}`,
   DAEMON_SCRIPT_MOMENTUM: ({ momentum }) =>
     `The swarm adds a momentum of ${momentum} to the optimiser of a training script, which can ruin the model. Set training.scriptMomentum to 0 in the swarm file and start a new run, or set it to ${momentum} if that is intended.`,
   DAEMON_FEW_ROUNDS: ({ rounds, bits, maxExactParameters }) =>
-    `The run ends after round ${rounds}, and its updates are quantised (bits=${bits}), so a small change beside a large one can be lost. Take more rounds${bits < 8 ? ', or set bits=8 in agreement.protocol' : ''}. In edition 2, a model of up to ${maxExactParameters} parameters is sent exactly.`,
+    `The run ends after round ${rounds}, and its updates are quantised (bits=${bits}), so a small change beside a large one can be lost. Train for more rounds${bits < 8 ? ', or set bits=8 in agreement.protocol' : ''}. In edition 2, a model of up to ${maxExactParameters} parameters is sent exactly.`,
   DAEMON_OVERTAKEN: ({ step }) =>
-    `The others finished step ${step} while the trainer was still working or restarting. Until it answers, this peer goes on with the others and adds nothing to their steps. Members can vote to wait longer: ${medoidCommand('members', 'patience', '1h')}`,
+    `The others finished round ${step} while the trainer was still working or restarting. Until it answers, this peer goes on with the others and adds nothing to their rounds. Members can vote to wait longer: ${medoidCommand('members', 'patience', '1h')}`,
   DAEMON_MODEL_NOT_SAVED: ({ step, reason }) =>
-    `The model of step ${step} could not be saved, and the peer goes on. Make room on the disk: the final model is kept in memory until it can be written. ${printable(reason, 400)}`,
+    `The model of round ${step} could not be saved, and the peer goes on. Make room on the disk: the final model is kept in memory until it can be written. ${printable(reason, 400)}`,
   DAEMON_NOT_RUNNING: ({ data }) =>
     `No peer runs in ${data}. A peer ends when its model is trained: medoid open shows finished runs. medoid up continues a stopped run, and --data names another directory.`,
   DAEMON_NO_ANSWER: ({ data, reason }) => `The peer in ${data} does not answer: ${reason}. See its log.`,
   DAEMON_TOO_FAR_BEHIND: ({ step, window, theirStep }) =>
-    `This peer is at step ${step} and the others are at step ${theirStep}. Members keep messages for ${window} steps, so it cannot catch up. The swarm goes on without it.`,
+    `This peer is at round ${step} and the others are at round ${theirStep}. Members keep messages for ${window} rounds, so it cannot catch up. The swarm goes on without it.`,
   DAEMON_STALLED: ({ step, missing, least }) =>
-    `Step ${step} is stalled: fewer than ${least} members answer. ${missing.length === 0 ? '' : `Missing: ${missing.join(', ')}. `}Training resumes when they return.`,
+    `Round ${step} is stalled: fewer than ${least} members answer. ${missing.length === 0 ? '' : `Missing: ${missing.join(', ')}. `}Training resumes when they return.`,
   DAEMON_TOO_FEW_PRESENT: ({ role, members, away, tolerated, advice }) =>
     `${away} of ${members} members with the role ${role} are disconnected, and at most ${tolerated} may be. Until ${away - tolerated} of them return, the proven guarantee does not hold.${advice ? ` ${advice}` : ''}`,
   DAEMON_UNPROVEN_ROUND: ({ step, phase, late }) =>
-    `Step ${step}: a round of ${phase}s missed ${late} vectors that may be honest, too many for the proof. It is counted as unproven.`,
+    `Round ${step}: an exchange of ${phase}s missed ${late} vectors that may be honest, too many for the proof. It is counted as unproven.`,
 }
 
 export const daemonError = createErrorFactory(daemonSentences)

@@ -122,7 +122,7 @@ function* findingsOfPart(part: PartSurvey, name: string, settings: DataSettings)
     )
   if (samples > 0 && part.brightest !== undefined && part.brightest <= nearlyBlack)
     yield warning(
-      `The ${name} pictures are nearly black: the brightest sampled pixel is ${part.brightest} of 255. If they are 12-bit scans in 16-bit files, scale them to the full range.`,
+      `The ${name} images are nearly black: the brightest sampled pixel is ${part.brightest} of 255. If they are 12-bit scans in 16-bit files, scale them to the full range.`,
     )
   for (const { column: raw, kind, missing, odd, oddValues, reason } of columns) {
     const isTarget = raw === settings.target
@@ -170,7 +170,7 @@ function* findingsOfClasses(
   const { target, classes, holdout } = settings
   if (train.classes.size === 1 && holdout < 1)
     yield warning(
-      `All training samples are of the class ${inQuotes([...train.classes.keys()].join())}, so these data cannot teach the model to tell classes apart. It learns that from the other members alone. A founder must list all classes under data.classes.`,
+      `All training samples are of the class ${inQuotes([...train.classes.keys()].join())}, so the model cannot learn from these data to tell classes apart. It learns that from the other members alone. A founder must list all classes under data.classes.`,
     )
   const absent = classes.filter((name) => !train.classes.has(name))
   const none = `None of the swarm's classes (${list(classes)}) is in "${target}"`

@@ -67,7 +67,7 @@ function differenceOfColumn(
     const known = terms.filter((term) => !term.startsWith('\0'))
     const cause = settings.levels
       ? 'data.levels does not list them'
-      : 'at most f members have them, or the model has no room for them, or its first weights never saw them'
+      : 'at most f members have them, or the model has no room for them, or its initial weights never saw them'
     return `The swarm does not know ${naming('categories', unknown, isRedacted)} of ${name}: ${cause}. They count as unknown. Rename them if they mean one of: ${listSome(known.map(inQuotes)) || 'none'}.`
   }
   const mine = own.numbers.get(column)

@@ -31,7 +31,7 @@ function isCharset(label: string): boolean {
 export const dataSettings = z
   .strictObject({
     kind: setting(
-      'The kind of sample. images: a picture and its class. table: a row of numbers and categories. text: a piece of text, to predict the next token. arrays: NumPy arrays.',
+      'The kind of sample. images: an image and its class. table: a row of numbers and categories. text: a piece of text, to predict the next token. arrays: NumPy arrays.',
       choiceSetting('images', 'table', 'text', 'arrays').default('images'),
     ),
     target: setting(
@@ -63,7 +63,7 @@ export const dataSettings = z
       names.default([]),
     ),
     scales: setting(
-      "For tables: each numeric column with its rough centre and spread, such as {age: [60, 15]}. With scales or levels, only their columns are inputs, members exchange no statistics, and scaled inputs are kept between -5 and 5. 'medoid data --draft' drafts both.",
+      "For tables: each numeric column with its rough centre and spread (mean and standard deviation), such as {age: [60, 15]}. With scales or levels, only their columns are inputs, members exchange no statistics, and scaled inputs are kept between -5 and 5. 'medoid data --draft' drafts both.",
       describeAllowed(
         'a mapping from columns to a centre and a spread above 0',
         z.record(column, z.tuple([z.number().min(-1e30).max(1e30), z.number().min(1e-30).max(1e30)])),
@@ -85,7 +85,7 @@ export const dataSettings = z
       choiceSetting('index', 'one-hot').default('index'),
     ),
     height: setting(
-      'For images: height in pixels. Images of another size are scaled.',
+      'For images: height in pixels. Images of another size are resized.',
       wholeSetting(1, 4096).default(28),
     ),
     width: setting('For images: width in pixels.', wholeSetting(1, 4096).default(28)),
@@ -108,7 +108,7 @@ export const dataSettings = z
       numberSetting(0, 0.9).default(0.1),
     ),
     group: setting(
-      'A column, such as a patient id, whose samples are held out together. It is no input. For images in folders: folder.',
+      'A column, such as a patient id, whose samples are held out together. It is not an input. For images in folders: folder.',
       name.optional(),
       '0.2.0',
     ),

@@ -44,7 +44,7 @@ export function declaredFacts(settings: DataSettings): DataSummary | undefined {
     categories.filter((column) => numbers.has(column)),
     'is in data.categories and in data.scales',
   )
-  refuseAny(group !== undefined && isDeclared(group) ? [group] : [], 'is data.group, which is no input')
+  refuseAny(group !== undefined && isDeclared(group) ? [group] : [], 'is data.group, which is not an input')
   refuseAny(
     predict === 'number' && !numbers.has(target) ? [target] : [],
     'is predicted, but not in data.scales',

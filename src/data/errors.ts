@@ -99,7 +99,7 @@ export const dataSentences: Sentences<DataProblem> = {
   DATA_BAD_ARRAYS: ({ path, reason }) =>
     `The arrays in ${printable(path)} cannot be used as samples: ${printable(reason, 400)}.`,
   DATA_BAD_PICTURES: ({ path, reason }) =>
-    `The pictures in ${printable(path)} cannot be used as samples: ${printable(reason, 400)}.`,
+    `The images in ${printable(path)} cannot be used as samples: ${printable(reason, 400)}.`,
   DATA_NO_INPUTS: ({ target }) =>
     `The members have no column in common besides "${printable(target, 80)}". List the columns to learn from under data.inputs.`,
   DATA_NO_ARRAY: ({ file }) =>

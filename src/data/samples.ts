@@ -114,7 +114,7 @@ export function elementsPerSample({ shape }: Pick<TensorSpec, 'shape'>): number 
 export async function readClasses({ size, target, readTargets }: Dataset): Promise<Int32Array> {
   if (target?.classes === undefined) {
     const reason =
-      'samples have no class, which balanced batches and unequal shares need; set training.batches and task.split to auto'
+      'samples have no class, which balanced batches and non-IID splits need; set training.batches and task.split to auto'
     throw dataError({ code: 'DATA_BAD_TARGET', target: target?.name ?? '', reason })
   }
   const targets = await readTargets(indicesBelow(size))

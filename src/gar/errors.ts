@@ -85,7 +85,7 @@ export const garSentences: Sentences<GarProblem> = {
   GAR_OWN_RULE_FAILED: ({ rule, reason }) =>
     `The rule ${printable(rule, 40)} threw an error: ${withFullStop(reason, 200)} Correct its function.`,
   GAR_NEEDS_ROUNDS: ({ rule }) =>
-    `${printable(rule, 40)} remembers the rounds of a swarm. Use it as agreement.rule under local-steps, without a pre-aggregator.`,
+    `${printable(rule, 40)} keeps state between rounds. Use it as agreement.rule under local-steps, without a pre-aggregator.`,
   GAR_BAD_KEEP: ({ keep, n }) =>
     `Cannot keep ${keep} of ${n} vectors. Set keep to a whole number from 1 to ${n}.`,
   GAR_UNKNOWN_RULE: ({ name, allowed }) =>

@@ -138,22 +138,22 @@ export const modelSentences: Sentences<ModelProblem> = {
   MODEL_TRAINER_NOT_FINITE: (p) =>
     `The trainer's model has a number that is not finite, in ${printable(p.tensor)}. Lower its learning rate, or clip its gradients.`,
   MODEL_TRAINER_EXCHANGES_STATISTICS: ({ tensor }) =>
-    `The tensor ${printable(tensor)} holds the common statistics, but members exchange it, so the swarm's first model would overwrite them. Scale the data outside the model, or use a parameter with requires_grad=False.`,
+    `The tensor ${printable(tensor)} holds the common statistics, but members exchange it, so the swarm's initial model would overwrite them. Scale the data outside the model, or use a parameter with requires_grad=False.`,
   MODEL_TRAINER_OTHER_MODEL: () =>
     'The restarted trainer has different tensors or frozen weights than before, or other columns or facts. The script must build the same model at every start.',
   MODEL_TRAINER_WASTES_BUDGET: (p) =>
-    `The trainer has failed in ${p.steps} steps that the ledger paid for, so this member stops and keeps the rest of its budget. Repair the script, try it with medoid rehearse, and start the member again. The last failure: ${printable(p.reason, 1024)}`,
+    `The trainer has failed in ${p.steps} steps that were charged to the privacy ledger, so this member stops and keeps the rest of its budget. Fix the script, try it with medoid rehearse, and start the member again. The last failure: ${printable(p.reason, 1024)}`,
   MODEL_TRAINER_UNCHANGED: (p) =>
     `The trainer returned the parameters unchanged in ${(p.steps ?? 0) > p.rounds ? `${p.unchangedSteps} of ${p.steps} steps, in ` : ''}${p.unchanged} of ${p.rounds} rounds. Check that it trains the object that it passed to medoid.join, in every round. A Lightning Trainer, for example, fits only once. List a site that only evaluates in membership.evaluators.`,
   MODEL_TRAINER_WARNING: (p) => `The trainer warns: ${printable(p.text, 1024)}`,
   MODEL_TRAINER_REPLACED: (p) => printable(p.text, 1024),
   MODEL_TRAINER_IGNORES_MODEL: (p) =>
-    `In several rounds up to round ${p.round}, the trainer's results did not depend on the swarm's model, so this member trains alone. Check that the script does not replace that model after receive, as by a checkpoint or a copy of its own. If it trains until it converges, train less in a round.`,
+    `In several rounds up to round ${p.round}, the trainer's results did not depend on the swarm's model, so this member trains alone. Check that the script does not replace that model after receive, for example with a checkpoint or a copy of its own. If it trains until it converges, train less in a round.`,
   MODEL_TRAINER_LOST_ROUND: (p) =>
-    `The trainer failed in round ${p.round} and could not repeat that training, so the model lacks it. The log has the failure. Repair the script before the next run.`,
+    `The trainer failed in round ${p.round} and could not repeat that training, so the model lacks it. The log has the failure. Fix the script before the next run.`,
   MODEL_TRAINER_LEFT: (p) =>
     p.isAlone
-      ? "The trainer left its loop in a run alone, and was started again to save the swarm's model. For a verdict, put the loop into `with medoid.join(model) as swarm:`."
+      ? "The trainer left its loop while it trained alone, and was started again to save the swarm's model. For a verdict, put the loop into `with medoid.join(model) as swarm:`."
       : 'The trainer left its loop and exited, and did not run to its end again with the final model. So its own files may not hold that model: it is model.safetensors in the state directory. To get it in the script, put the loop into `with medoid.join(model) as swarm:`.',
   MODEL_TRAINER_NO_SOCKET: () =>
     'The trainer began to train alone, because its environment lacks MEDOID_SOCKET. A wrapper such as docker, ssh or env -i must pass on all MEDOID_* variables, and share the temporary folder and /dev/shm. Or start medoid itself within that wrapper.',
@@ -165,12 +165,12 @@ export const modelSentences: Sentences<ModelProblem> = {
     `These files appeared or grew while the trainer ran alone, without noise: ${listOf(p.files)}. If the script wrote them, they are NOT private. Keep them as secret as the data.`,
   MODEL_TRAINER_UNPROTECTED: (p) =>
     p.isSkipped
-      ? `medoid does not start the trainer again, because ${p.reason}. ${p.remedy}. Then repeat the command; for a verdict and an own model, add --baseline.`
+      ? `medoid does not start the trainer again, because ${p.reason}. ${p.remedy}. Then repeat the command; for a verdict and a personalised model, add --baseline.`
       : `medoid starts the trainer again, although ${p.reason}. ${p.remedy}. --no-baseline skips training alone.`,
   MODEL_TRAINER_OTHER_SAMPLES: (p) =>
     `The trainer had ${p.inSwarm} ${p.of} samples in the swarm and ${p.alone} alone, so no verdict on the two models is valid. Let it read the same data in every phase, and repeat the command with --baseline.`,
   MODEL_TRAINER_UNGUARDED: () =>
-    'The trainer left its loop early and ran on, so a run alone could overwrite the files that it saves. It runs alone only with --baseline. Put the loop into `with medoid.join(model) as swarm:`, and save after that block.',
+    'The trainer left its loop early and kept running, so training alone could overwrite the files that it saves. It runs alone only with --baseline. Put the loop into `with medoid.join(model) as swarm:`, and save after that block.',
   MODEL_TRAINER_NO_FINAL_MODEL: (p) =>
     p.isStopped
       ? `The trainer was busy or had ended when this member stopped, so it did not receive the latest model. ${afterStop}`
@@ -201,7 +201,7 @@ export const modelSentences: Sentences<ModelProblem> = {
   MODEL_QUANTISED_WEIGHTS: (p) =>
     `The tensor ${printable(p.tensor, 64)} ${printable(p.reason)}, which medoid does not support. Save the weights as float32, float16 or bfloat16.`,
   MODEL_BAD_SHARDS: (p) =>
-    `${p.file} is no valid index of shards: ${printable(p.reason)}. Copy the whole checkpoint again, or name a safetensors file.`,
+    `${p.file} is not a valid index of shards: ${printable(p.reason)}. Copy the whole checkpoint again, or name a safetensors file.`,
   MODEL_FILE_FAILED: (p) =>
     `Cannot read or write ${p.file}: ${p.reason}. Check the path and its permissions.`,
   MODEL_UNKNOWN: (p) =>

@@ -21,12 +21,12 @@ const tested = ({ evaluation }: DaemonStatus) =>
 const metrics: readonly Metric[] = [
   {
     name: 'medoid_step',
-    help: 'The last completed learning step.',
+    help: 'The last completed round.',
     values: ({ step }) => [[step]],
   },
   {
     name: 'medoid_steps_planned',
-    help: 'The number of learning steps of the whole run.',
+    help: 'The number of rounds of the whole run.',
     values: ({ swarm }) => [[swarm.steps]],
   },
   {
@@ -41,12 +41,12 @@ const metrics: readonly Metric[] = [
   },
   {
     name: 'medoid_stalled',
-    help: '1 if too few members answer for the step to end, else 0.',
+    help: '1 if too few members answer for the round to end, else 0.',
     values: ({ stalled }) => [[stalled ? 1 : 0]],
   },
   {
     name: 'medoid_epsilon_spent',
-    help: 'In a private swarm: the epsilon that the records have spent, in this run and in all runs.',
+    help: "In a private swarm: the epsilon spent on this member's data, in this run and in all runs.",
     labels: ['runs'],
     values: ({ privacy }) => [
       [privacy?.epsilon, 'this'],
@@ -71,7 +71,7 @@ const metrics: readonly Metric[] = [
   },
   {
     name: 'medoid_training_metric',
-    help: 'What a script that did not measure the model has reported for its last training, such as its loss.',
+    help: 'Metrics that a script without evaluation reported for its last training, such as its loss.',
     labels: ['metric'],
     values: ({ evaluation }) => {
       if (evaluation?.fromScript !== 'training') return []
@@ -102,7 +102,7 @@ const metrics: readonly Metric[] = [
   },
   {
     name: 'medoid_unproven_rounds_total',
-    help: 'Rounds that missed too many vectors for the proof.',
+    help: 'Exchanges that missed too many vectors for the proof.',
     values: ({ unprovenRounds }) => [[unprovenRounds]],
   },
   {

@@ -181,7 +181,7 @@ export function sendPageFile(response: ServerResponse, requested: string): void 
     return
   }
   const content = readBuilt(import.meta.url, `browser/${name}`)
-  if (content === undefined) refuseRequest(response, 404, 'The page is not built. Run: npm run build')
+  if (content === undefined) refuseRequest(response, 404, 'The dashboard is not built. Run: npm run build')
   else response.writeHead(200, { 'content-type': type }).end(content)
 }
 

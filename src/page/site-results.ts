@@ -79,7 +79,7 @@ function summarise(group: readonly SiteRow[], lastStep: number): ResultSummary |
     meansOfSites: Object.keys(metrics).filter((metric) => !canPool(metric)),
     leftOut: group
       .filter((row) => !rows.includes(row))
-      .map((row) => `${row.name} (${row.obstacle ?? `step ${row.step}`})`),
+      .map((row) => `${row.name} (${row.obstacle ?? `round ${row.step}`})`),
     ...(first.evaluatesOnly && { evaluatesOnly: true }),
   }
 }
@@ -108,13 +108,13 @@ function summaryRows(summary: ResultSummary): Row[] {
 function explain(summaries: readonly ResultSummary[], lastStep: number): string[] {
   if (summaries.length === 0)
     return [
-      'Nothing is pooled: that needs two training sites that publish their test samples at the same step.',
+      'Nothing is pooled: that needs two training sites that publish their test samples at the same round.',
     ]
   const sentences: string[] = []
   for (const { leftOut = [], step, evaluatesOnly } of summaries) {
     const subject = evaluatesOnly ? "The evaluating sites' summary" : 'The summary'
     if (leftOut.length > 0) sentences.push(`${subject} leaves out ${leftOut.join(', ')}.`)
-    if (step < lastStep) sentences.push(`${subject} is of step ${step}, not ${lastStep}.`)
+    if (step < lastStep) sentences.push(`${subject} is of round ${step}, not ${lastStep}.`)
   }
   const metrics = summaries.flatMap((summary) => Object.keys(summary.metrics))
   if (metrics.some(canPool))

@@ -95,7 +95,7 @@ export const peerSentences: Sentences<PeerProblem> = {
       ? `${variable} does not begin with http:// or https://, so WebSockets are dialled without the proxy. Write it as http://HOST:PORT`
       : `${variable} is not a valid URL, so no WebSocket can be dialled through it. Check its host and port. In a password, write # as %23, / as %2F, ? as %3F and % as %25`,
   PEER_LONG_WAIT: ({ peer, size, votes }) =>
-    `The swarm waits past its deadline for ${peer}, which ${size === null ? 'still names no size' : `claims ${size.toLocaleString('en')} records, far more than others, but then sent no update`}. Nobody can check a size. To stop waiting, run at ${votes} members: ${medoidCommand('members', 'patience', '0s')}`,
+    `The swarm waits past its deadline for ${peer}, which ${size === null ? 'has not reported its data set size' : `claims ${size.toLocaleString('en')} samples, far more than others, but then sent no update`}. Nobody can check a size. To stop waiting, run at ${votes} members: ${medoidCommand('members', 'patience', '0s')}`,
   PEER_BAD_LIMITS: ({ reason }) =>
     `The network limits contradict each other: ${reason}. Correct the swarm file.`,
   PEER_NOT_IN_ROSTER: ({ self }) =>

@@ -36,7 +36,7 @@ export type PrivacyProblem =
 export const privacySentences: Sentences<PrivacyProblem> = {
   PRIVACY_UNSUPPORTED: ({ subject, remedy }) => `A private swarm cannot use ${subject}. ${remedy}.`,
   PRIVACY_NO_FACTS: ({ missing, remedy }) =>
-    `A private swarm takes no facts from the members' data, so its file must state ${missing.join(', and ')}. ${remedy}.`,
+    `A private swarm takes no statistics from the members' data, so its file must state ${missing.join(', and ')}. ${remedy}.`,
   PRIVACY_NOT_OFFERED: ({ subject, cause, remedy }) => `${subject}, but ${cause}. ${remedy}.`,
   PRIVACY_OTHER_UNIT: ({ found, expected }) =>
     `The swarm protects each ${printable(found)}, but this member has promised to protect each ${printable(expected)}. Ask the founder to change data.group.`,
@@ -47,15 +47,15 @@ export const privacySentences: Sentences<PrivacyProblem> = {
   PRIVACY_BUDGET_FIXED: ({ ledger, budget }) =>
     `The ledger ${ledger} has the budget ${budget}, which cannot change. Leave out --budget.`,
   PRIVACY_RUN_SPENT: ({ ledger }) =>
-    `These data have paid for all steps of this swarm, according to ${ledger}. For another run, the founder must change the swarm's name.`,
+    `The privacy budget for all steps of this swarm is already spent on these data, according to ${ledger}. For another run, the founder must change the swarm's name.`,
   PRIVACY_STEPS_SPENT: ({ steps }) =>
-    `This member has paid for ${steps} steps, and its epsilon allows no more. It stays in the run and receives the model, but no longer trains.`,
+    `This member has spent the budget for ${steps} steps, and its epsilon allows no more. It stays in the run and receives the model, but no longer trains.`,
   PRIVACY_LEDGER_UNCLEAR: ({ reason }) =>
     `It is unclear which ledger belongs to these data: ${reason}. Name it with --ledger FILE. A new file starts a new budget, so choose one only for other records.`,
   PRIVACY_LEDGER_MISSING: ({ ledger, namedBy }) =>
     `The ledger ${ledger} is missing, although ${namedBy} relies on it. Put it back, or name its new place with --ledger FILE.`,
   PRIVACY_LEDGER_DAMAGED: ({ path, reason }) =>
-    `The file ${path} no longer proves what these data have spent: ${reason}. Put back its latest copy, or count the budget as spent.`,
+    `The file ${path} no longer proves how much privacy budget is spent: ${reason}. Put back its latest copy, or count the budget as spent.`,
   PRIVACY_LEDGER_IN_USE: ({ ledger }) =>
     `Another peer is using the ledger ${ledger}, and so the same data. Wait until it has ended.`,
   PRIVACY_LEDGER_FAILED: ({ path, reason }) =>

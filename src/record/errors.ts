@@ -14,11 +14,11 @@ export const recordSentences: Sentences<RecordProblem> = {
   RECORD_UNREADABLE: ({ file, reason }) =>
     `Cannot read ${file}: ${printable(reason, 200)}. Pass record.json, and then model.safetensors or model.onnx, of a member's state directory.`,
   RECORD_CHANGED: ({ file, reason }) =>
-    `${file} is not as a member saved it: ${reason}. Ask a member for its record.json.`,
+    `${file} has changed since a member saved it: ${reason}. Ask a member for its record.json.`,
   RECORD_OTHER_RUN: ({ option, found }) =>
     `The record has ${found}, which is not the value of ${option}. Ask a member for the record of your run.`,
   RECORD_OTHER_MODEL: ({ file }) =>
-    `No member has signed the model in ${file}. It was changed, or it is an own model, an earlier round, a file that a script saved, or of another run. Ask a member for model.safetensors of its state directory.`,
+    `No member has signed the model in ${file}. It was changed, or it is a personalised model, an earlier round, a file that a script saved, or of another run. Ask a member for model.safetensors of its state directory.`,
   RECORD_OTHER_SIGNERS: ({ missing }) =>
     `No signature of ${missing.join(', ')} vouches for the model. Ask each of these members for its record.json and its model.`,
   RECORD_NOT_ACCEPTED: ({ reservations }) =>

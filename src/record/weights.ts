@@ -49,7 +49,7 @@ const readSpan = (path: string, begin: number, end: number) => buffer(readSpans(
 
 export async function digestOfFile(path: string): Promise<string> {
   const status = await stat(path)
-  if (!status.isFile()) throw new Error('it is no regular file')
+  if (!status.isFile()) throw new Error('it is not a regular file')
   return digestOf(readSpans(path, [{ begin: 0, end: status.size }]))
 }
 
@@ -116,7 +116,8 @@ export async function digestsOfOnnx(path: string) {
     const [key, value] = [head.uint32(), head.uint32()]
     const end = begin + head.pos + ((key & 7) === 2 ? value : 0)
     // ONNX has only numbers (0) and messages (2) at this level.
-    if ((key & 5) !== 0 || end > size || count === maxOnnxFields) throw new Error('it is no whole ONNX file')
+    if ((key & 5) !== 0 || end > size || count === maxOnnxFields)
+      throw new Error('it is not a complete ONNX file')
     if (start[0] !== onnxMetadataKey || value > maxNoteBytes) spans.push({ begin, end })
     else {
       const note = new Message(await readSpan(path, begin, end)).message(14)

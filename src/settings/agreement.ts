@@ -20,22 +20,22 @@ export const agreementSchema = z.strictObject({
     textSetting('a protocol, such as learn or draco:code=cyclic', /^.{1,256}$/).default('learn'),
   ),
   profile: setting(
-    "How many rounds LEARN takes in a step. practical: one for gradients and one for models. proven: as many as LEARN's theorem requires. garfield: 1 + ceil(log2 t) for gradients at step t and one for models, as in the code of LEARN's authors. single: one for gradients and none for models, outside the proof.",
+    "How many exchanges LEARN makes in a step. practical: one for gradients and one for models. proven: as many as LEARN's theorem requires. garfield: 1 + ceil(log2 t) for gradients at step t and one for models, as in the code of LEARN's authors. single: one for gradients and none for models, outside the proof.",
     choiceSetting(...profiles).default('practical'),
   ),
   halvings: setting(
-    'For the profile proven: how often step t halves the spread of the gradients. log2: ceil(log2 t) times, for members whose data differ. A number: the same at every step; 0 leaves out the agreement on gradients, for members whose data are alike.',
+    'For the profile proven: how often step t halves the spread of the gradients. log2: ceil(log2 t) times, for non-IID data. A number: the same at every step; 0 leaves out the agreement on gradients, for IID data.',
     describeAllowed(
       'log2 or a whole number from 0 to 64',
       z.union([z.literal('log2'), z.int().min(0).max(64)]),
     ).default('log2'),
   ),
   rounds: setting(
-    'Rounds of each agreement on gradients. derived: as many as the profile requires. A number overrides the profile, outside the proof.',
+    'Exchanges in each agreement on gradients. derived: as many as the profile requires. A number overrides the profile, outside the proof.',
     roundCount.default('derived'),
   ),
   modelRounds: setting(
-    'Rounds of each agreement on models. The values mean the same as for rounds.',
+    'Exchanges in each agreement on models. The values mean the same as for rounds.',
     roundCount.default('derived'),
   ),
   growingBatch: setting(
@@ -65,7 +65,7 @@ export interface SynchronyDefaults {
 export function synchronySchema({ maxMembers, late, deadlineMs }: SynchronyDefaults) {
   return z.strictObject({
     policy: setting(
-      'How long a member waits for the vectors of a round. synchronous: for all members, until the deadline. quorum: for the first n - f vectors. reliable: without a deadline, by reliable broadcast and n - f witnesses. With reliable, n >= 3f+1 suffices however late messages are, but each round takes three more message delays.',
+      'How long a member waits for the vectors of an exchange. synchronous: for all members, until the deadline. quorum: for the first n - f vectors. reliable: without a deadline, by reliable broadcast and n - f witnesses. With reliable, n >= 3f+1 suffices however late messages are, but each exchange takes three more message delays.',
       choiceSetting('synchronous', 'quorum', 'reliable').default('synchronous'),
     ),
     late: setting(
@@ -76,7 +76,7 @@ export function synchronySchema({ maxMembers, late, deadlineMs }: SynchronyDefau
       ).default(late),
     ),
     deadlineMs: setting(
-      'How long a round waits for missing members, counted from its start, in milliseconds. It must cover the lag between members. Against attackers it must be four times the time to compute once and send twice. auto: the deadline follows the pace of the swarm. A peer may take about four times as long as the others, and a worker one and a half times. A script with more records gets longer (docs/guides/WAITING.md). Protocols under which a member cannot return (liubei, two-server, btard, allreduce, the profile single) wait 10 s.',
+      'How long an exchange waits for missing members, counted from its start, in milliseconds. It must cover the lag between members. Against attackers it must be four times the time to compute once and send twice. auto: the deadline follows the pace of the swarm. A peer may take about four times as long as the others, and a worker one and a half times. A script with more samples gets more time (docs/guides/WAITING.md). Protocols under which a member cannot return (liubei, two-server, btard, allreduce, the profile single) wait 10 s.',
       describeAllowed(
         `auto or a whole number from 10 to ${day}`,
         z.union([z.literal('auto'), z.int().min(10).max(day)]),

@@ -43,7 +43,7 @@ const configSchema = z
   .overwrite((config) => ({ ...config }))
 
 export const configSetting = setting(
-  'Values for the training script, such as {lr: 0.1, net: small}. Python reads them from medoid.config. They are no secret: anyone who reaches the founder can read the settings.',
+  'Values for the training script, such as {lr: 0.1, net: small}. Python reads them from medoid.config. They are not secret: anyone who reaches the founder can read the settings.',
   describeAllowed(
     `a number within ±9e15, true, false or a line of up to ${maxTextLength} characters for each of at most ${maxKeys} keys; a key starts with a letter, and has up to 64 letters, digits, _ and -`,
     configSchema,

@@ -7,7 +7,7 @@ export const epsilonRange = { min: 0.1, max: 20 } as const
 
 export const privacySettings = z.strictObject({
   epsilon: setting(
-    'The most that a run may cost each member; smaller is more private. A member may choose less, with --epsilon.',
+    'The maximum epsilon that each member spends in a run; smaller is more private. A member may choose less, with --epsilon.',
     numberSetting(epsilonRange.min, epsilonRange.max),
   ),
   // The upper bound keeps a founder from emptying the promise of a member's --epsilon.
@@ -16,11 +16,11 @@ export const privacySettings = z.strictObject({
     numberSetting(1e-12, 1e-5).default(1e-5),
   ),
   sampling: setting(
-    'The probability that a record is in a step. It replaces training.batch and training.batches.',
+    'The sampling rate of DP-SGD: the probability that a record is in a batch. It replaces training.batch and training.batches.',
     numberSetting(0.0001, 1).default(0.1),
   ),
   clip: setting(
-    "Each record's gradient is divided by this number or by its own length, whichever is greater.",
+    "The clipping norm. Each record's gradient is divided by this number or by its own norm, whichever is greater.",
     numberSetting(0.001, 1000).default(1),
   ),
 })

@@ -13,7 +13,7 @@ import { numberAboveSetting, setting, wholeSetting } from '../util/settings-tabl
  */
 export function alphaSetting(splits: string) {
   return setting(
-    `For ${splits}: the smaller, the more the classes of the shares differ.`,
+    `For ${splits}: the Dirichlet concentration. Smaller values make the class distributions more non-IID.`,
     numberAboveSetting(0, 1_000_000).default(0.5),
   )
 }
@@ -29,11 +29,11 @@ export const modelSetting = {
 export function evaluationSchema(everySteps: number) {
   return z.strictObject({
     everySteps: setting(
-      'Steps from one measurement on the test data to the next; 0 measures only at the end.',
+      'Rounds between two evaluations on the test data; 0 evaluates only at the end.',
       wholeSetting(0, 100_000_000).default(everySteps),
     ),
     samples: setting(
-      'Test samples for each measurement but the last, which uses all of them.',
+      'Test samples for each evaluation except the last, which uses all of them.',
       wholeSetting(1, 100_000_000).default(1000),
     ),
   })

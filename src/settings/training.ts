@@ -15,18 +15,18 @@ import {
 const learningRate = z
   .strictObject({
     kind: setting(
-      'The schedule. constant: always rate. step: rate, multiplied by factor at intervals of everySteps. inverse: rate / (1 + decay * (step - 1)). cosine: cosine decay from rate to 0 at the last step.',
+      'The learning-rate schedule. constant: always rate. step: rate, multiplied by factor at intervals of everySteps. inverse: rate / (1 + decay * (round - 1)). cosine: cosine decay from rate to 0 at the last round.',
       choiceSetting('constant', 'step', 'inverse', 'cosine').default('constant'),
     ),
     rate: setting('The initial learning rate, apart from warm-up.', numberAboveSetting(0, 1000).default(0.5)),
-    factor: setting('For step: the multiplier of the rate.', numberAboveSetting(0, 1).default(0.5)),
+    factor: setting('For step: the multiplier of the learning rate.', numberAboveSetting(0, 1).default(0.5)),
     everySteps: setting(
-      'For step: steps between two reductions.',
+      'For step: rounds between two reductions.',
       wholeSetting(1, 1_000_000_000).default(100),
     ),
-    decay: setting('For inverse: how fast the rate falls.', numberSetting(0, 1000).default(0.01)),
+    decay: setting('For inverse: how fast the learning rate falls.', numberSetting(0, 1000).default(0.01)),
     warmUp: setting(
-      'Initial steps during which the rate rises to its full value.',
+      'Warm-up: initial rounds during which the learning rate rises to its full value.',
       wholeSetting(0, 1_000_000_000).default(0),
     ),
   })
@@ -38,10 +38,10 @@ export const modelNames = ['mlp', 'cnn'] as const
 export type ModelName = (typeof modelNames)[number]
 
 const stepSettings = z.strictObject({
-  steps: setting('The number of training steps.', wholeSetting(1, 100_000_000).default(400)),
+  steps: setting('The number of training rounds.', wholeSetting(1, 100_000_000).default(400)),
   batch: setting('The batch size: samples per gradient.', wholeSetting(1, 65_536).default(64)),
   batches: setting(
-    'How each peer samples its batches. uniform: all samples are equally likely. balanced: all classes that the peer has are equally likely, and the cross-entropy leaves out the others. Then peers with uneven data send vectors that are more alike, and the rules withstand more attacks. The trained model expects all classes to be equally frequent. auto: balanced if samples have classes, otherwise uniform.',
+    'How each peer samples its batches. uniform: all samples are equally likely. balanced: all classes that the peer has are equally likely, and the cross-entropy leaves out the others. Then peers with non-IID data send vectors that are more alike, and the rules withstand more attacks. The trained model expects all classes to be equally frequent. auto: balanced if samples have classes, otherwise uniform.',
     choiceSetting('auto', 'uniform', 'balanced').default('auto'),
   ),
   momentum: setting(

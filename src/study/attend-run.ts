@@ -196,7 +196,7 @@ class AttendedRun {
     const { book, options } = this.#site
     const { data, identity, startProcess, signal } = options
     this.#site.awaitsRoom = await isDiskFull(data)
-    if (this.#site.awaitsRoom) return `waits for room, because the disk of ${data} is full`
+    if (this.#site.awaitsRoom) return `waits for disk space, because the disk of ${data} is full`
     const launch = await this.#role.prepare(this.#run, this.#settings)
     if (typeof launch === 'string') return launch
 

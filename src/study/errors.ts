@@ -37,9 +37,9 @@ export const studySentences: Sentences<StudyProblem> = {
   STUDY_IN_USE: ({ data }) =>
     `Another medoid study command is using ${data}. Stop it, or wait until it has ended.`,
   STUDY_DAMAGED: ({ path, reason, remedy = 'Restore it from a backup' }) =>
-    `${path} is not as medoid wrote it: ${printable(reason)}. ${remedy}.`,
+    `${path} is damaged or was changed: ${printable(reason)}. ${remedy}.`,
   STUDY_NO_ROOM: ({ reason }) =>
-    `There is no room for the run: ${reason}. Move the folders work of earlier runs to another disk, or raise --disk.`,
+    `There is not enough disk space for the run: ${reason}. Move the work folders of earlier runs to another disk, or raise --disk.`,
 }
 
 export const studyError = createErrorFactory(studySentences)

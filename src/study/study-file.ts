@@ -99,5 +99,5 @@ function checkVaried(path: string, { config = {}, privacy }: SwarmSettings): voi
       'config.KEY, f, seed, saveEverySteps, or a setting under training, privacy, agreement, synchrony, evaluation or limits',
     )
   if (path.startsWith('privacy.') && privacy === undefined)
-    throw refuse('another one, because the file has no section privacy')
+    throw refuse('another one, because the file has no privacy section')
 }

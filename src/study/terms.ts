@@ -25,7 +25,7 @@ export const termsSchema = z.strictObject({
     describeAllowed('a peer id, as medoid key prints it', peerIdSchema.clone()),
   ),
   runs: setting(
-    'The most runs. A run counts once all sites have joined it.',
+    'The maximum number of runs. A run counts once all sites have joined it.',
     wholeSetting(1, maxStudyRuns).default(100),
   ),
   until: setting(
@@ -38,7 +38,7 @@ export const termsSchema = z.strictObject({
     numberAboveSetting(0, hoursInYear).default(24),
   ),
   diskGB: setting(
-    'The most that the study may store at each site. Nothing is deleted.',
+    'The disk limit for the study at each site. Nothing is deleted.',
     numberAboveSetting(0, 1_000_000).default(50),
   ),
   pauseAfter: setting(

@@ -115,7 +115,7 @@ test('no kind of test data is trained on in silence', async () => {
     const said = async (holdout: number) =>
       JSON.stringify(await checkData({ ...dataSettings.parse({ kind }), holdout }, join(directory, path)))
     assert.match(await said(0.1), /as test data, and they are trained on/)
-    assert.doesNotMatch(await said(1), /trained on|training rows|cannot teach/)
+    assert.doesNotMatch(await said(1), /trained on|training rows|cannot learn/)
   }
   await writeFile(join(directory, 'c/heartTest.csv'), 'age,label,split\n3,a,test\n')
   const ofFirstReading = await checkData(

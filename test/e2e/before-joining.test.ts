@@ -42,7 +42,7 @@ test('doctor trains one round of a script, and leaves nothing behind', async () 
     text,
     /^3 numbers .* cuda:3\na round takes .* for 12 samples\ntraffic: .*\nthe swarm waits that long/m,
   )
-  assert.match(text, /transfer takes about 0.1 s at 10 Mbit.* \d+ B on each line/)
+  assert.match(text, /transfer takes about 0.1 s at 10 Mbit.* \d+ B on each link/)
   assert.match((await examine({ trainer })).text, /cuda:3\na round takes/)
   for (const [command, code] of [
     ['exit 3', 'MODEL_TRAINER_EXITED'],

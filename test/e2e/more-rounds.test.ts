@@ -57,7 +57,7 @@ test('scripts go on from their model without the founder, and with a new member'
     [{ rounds: 2 }, /pass --rounds 4/],
     [{ add: [dropped] }, /--add names/],
     [{ drop: [added] }, /--drop names/],
-    [{ data: founder, drop: [dropped] }, /no member of the next run/],
+    [{ data: founder, drop: [dropped] }, /not a member of the next run/],
   ] as const)
     await assert.rejects(readNextOrigin({ ...change, ...flags }), { code: 'DAEMON_CANNOT_CONTINUE', message })
 

@@ -70,7 +70,7 @@ test('each script gets its number and its data, and the rehearsal ends with its 
     peers.map(({ verdict }) => verdict?.alone?.metrics?.x),
     [...[10, 11, 12].map((data) => data * (1 - 2 ** -8)), undefined],
   )
-  assert.match(rehearsal.output, /^For an own model, pass validate to medoid\.join\.$/m)
+  assert.match(rehearsal.output, /^For a personalised model, pass validate to medoid\.join\.$/m)
   const kept = await readdir(join(directory, '.medoid/rehearsal/run-1/peer-2'))
   assert.deepEqual(kept.sort(), ['format.json', 'model.safetensors', 'notes.txt', 'record.json'])
   assert.deepEqual((await readdir(join(directory, '.medoid/founder'))).sort(), ['.in-use', 'identity.key'])

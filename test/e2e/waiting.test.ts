@@ -67,9 +67,9 @@ test('all members name a slow and a failing script with their causes, and the sl
     )
     assert.match(
       peers[i]?.output ?? '',
-      /^warning .* missed 4 of 5 steps: in 4 its script was still training/m,
+      /^warning .* missed 4 of 5 rounds: in 4 its script was still training/m,
     )
-    assert.match(peers[i]?.output ?? '', /^warning .* missed 3 of 5 steps: in 3 its script had failed/m)
+    assert.match(peers[i]?.output ?? '', /^warning .* missed 3 of 5 rounds: in 3 its script had failed/m)
   }
   assert.partialDeepStrictEqual(slow.evaluation, { step: 5, loss: 7, fromScript: 'evaluation' })
   assert.equal(await readFile(join(data[0] ?? '', 'rounds'), 'utf8'), '1 2')

@@ -161,7 +161,7 @@ test('a row has the number of steps taken, and a note below the table has the re
   assert.deepEqual(rows[0]?.slice(0, 7), ['a', '11', 'proven', '0.010', 'diverged at 8', '0.030', '20'])
   assert.deepEqual(rows[1]?.slice(3, 7), ['diverged at 5', 'diverged at 6', 'diverged at 7', '4 of 20'])
   assert.deepEqual(rows[1]?.slice(7, 11), ['220', '80', '25 MB', '30 MB'])
-  assert.ok(lines.includes('  a, nobody attacking: 3 of 20 steps refused, the model left as it was'))
+  assert.ok(lines.includes('  a, nobody attacking: 3 of 20 rounds refused, which left the model unchanged'))
 })
 
 test('a comparison and its charts describe the network to which the virtual times belong', async () => {
@@ -190,7 +190,7 @@ test('the chart of errors has a row for each system, with dots, notes on failed 
   )
   const pictures = await drawComparison(scenario, points)
   const svg = pictures.find(({ name }) => name === 'error-f1')?.svg ?? ''
-  assert.match(svg, /share classified wrongly: 1; group: learn, arc&gt;caf; series: ipm/)
+  assert.match(svg, /error rate: 1; group: learn, arc&gt;caf; series: ipm/)
   assert.match(svg, />stalled</)
   assert.match(svg, />ps-average \*</)
   assert.match(svg, /\* outside the proof/)

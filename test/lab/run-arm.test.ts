@@ -104,7 +104,7 @@ seeded('an arm that diverges or stalls has a result too', async (seeded) => {
   assert.match(diverged.sentence ?? '', /^AGREEMENT_DIVERGED: /)
   assert.ok(diverged.curve.length > 0)
   // The error names the step that failed. The work of all steps before it is counted.
-  assert.match(diverged.sentence ?? '', new RegExp(`of step ${diverged.steps + 1} `))
+  assert.match(diverged.sentence ?? '', new RegExp(`of round ${diverged.steps + 1} `))
   const honest = 7
   assert.ok((diverged.work?.gradients ?? 0) >= diverged.steps * honest && (diverged.work?.bytes ?? 0) > 0)
   assert.ok(diverged.virtualMs > 0)

@@ -32,11 +32,11 @@ test('only counted results of one step are pooled, and only metrics that all of 
   ])
   assert.match(
     `${sentences}`,
-    /leaves out behind \(step 8\), future .* silent \(no result\), trains \(no count/,
+    /leaves out behind \(round 8\), future .* silent \(no result\), trains \(no count/,
   )
   assert.match(
     `${resultsTable(sites.slice(0, 2), { step: 12 })?.sentences}`,
-    /^The summary is of step 9, not 12/,
+    /^The summary is of round 9, not 12/,
   )
   assert.match(`${sentences}`, /mean of sites.*not the figure of all samples/)
 })

@@ -97,7 +97,7 @@ test('an attack without effect under a protocol is refused, and the error names 
       /differences between honest vectors, but the attacker knows only its own/,
     )
   assert.match(reasonOf('withhold:hearers=8', 'learn') ?? '', /to 8 members\. Choose/)
-  assert.match(reasonOf('stale', 'kardam') ?? '', /of the last 36 steps\. Choose a greater age/)
+  assert.match(reasonOf('stale', 'kardam') ?? '', /of the last 36 rounds\. Choose a greater age/)
   for (const attack of ['withhold', 'stale', 'dissensus', 'alie'])
     assert.equal(reasonOf(attack, 'learn'), undefined)
 })

@@ -172,7 +172,7 @@ def test_a_script_that_validates_gets_an_own_model_and_its_last_lines_see_only_t
     options = [f"--trainer='{sys.executable}' train.py {kind}", "--no-page", "--report=report.json"]
     done = medoid(tmp_path, "rehearse", "--swarm=swarm.yaml", *options)
     assert done.returncode == 0, done
-    assert ("An own model is NOT private" in done.stdout) == (kind == "private")
+    assert ("A personalised model is NOT private" in done.stdout) == (kind == "private")
     for number, peer in enumerate(json.loads((tmp_path / "report.json").read_text())["peers"], 1):
         phase, weight = (tmp_path / f"final-{number}").read_text().split()
         assert (phase, float(weight)) == ("swarm", load_file(tmp_path / peer["modelPath"])["weight"].item())

@@ -68,7 +68,7 @@ def test_statistics_are_found_among_arrays_without_names(daemon, counter):
 
 
 def test_a_client_without_arrays_is_refused(daemon):
-    with pytest.raises(ValueError, match="Pass the first model"):
+    with pytest.raises(ValueError, match="Pass the initial model"):
         flower.run(Echo())
     daemon()
     with pytest.raises(ValueError, match="returned 0 arrays"):

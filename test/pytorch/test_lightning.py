@@ -124,7 +124,7 @@ def test_a_checkpoint_has_the_score_of_the_model_that_it_holds(daemon, tmp_path,
 def test_a_checkpoint_by_the_loss_of_training_gets_a_warning(daemon, tmp_path, capsys):
     daemon()
     fit(SwarmCallback(), lightning.pytorch.callbacks.ModelCheckpoint(tmp_path, monitor="train"))
-    assert "its score 'train' is that of this member's own model" in capsys.readouterr().err
+    assert "its score 'train' is that of this member's local model" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize("checkpoint", [None, 1, 7])

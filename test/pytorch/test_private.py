@@ -159,7 +159,7 @@ def test_no_buffer_and_no_figure_is_sent(daemon):
 @pytest.mark.parametrize(
     ("misuse", "message"),
     [
-        (lambda swarm, model: [swarm.private_gradient(loss_for(model), DATA) for _ in "12"], "has paid for 1"),
+        (lambda swarm, model: [swarm.private_gradient(loss_for(model), DATA) for _ in "12"], "the budget for 1"),
         (lambda swarm, model: swarm.private_gradient(loss_for(model), [DATA[0]]), "Pass the whole data set"),
         (lambda swarm, model: swarm.private_gradient(lambda batch: batch.typo, DATA), "typo"),
         (lambda swarm, model: swarm.private_gradient(loss_for(model.train()), DATA), "Use GroupNorm"),

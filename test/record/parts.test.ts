@@ -128,7 +128,7 @@ test('the digest of a script is that of its bytes, and a device has none', async
   const [path, bytes] = [join(directory, 'script'), Buffer.alloc(2 ** 20 + 3, 'ab')]
   await writeFile(path, bytes)
   assert.equal(await digestOfFile(path), createHash('sha256').update(bytes).digest('hex'))
-  await assert.rejects(digestOfFile('/dev/null'), /no regular file/)
+  await assert.rejects(digestOfFile('/dev/null'), /not a regular file/)
 })
 
 test('near models are listed by distance, whichever arrives first', async () => {

@@ -40,7 +40,7 @@ test('a majority ends the run with the current round, and fewer members do not',
     for (let i = 0; i < 3; i++) await swarm.learnTogether(swarm.machines)
     await setTimeout(300)
     const current = a.step + 1
-    assert.match(await d.members('end'), /it ends after the current step/)
+    assert.match(await d.members('end'), /it ends after the current round/)
     await swarm.finish()
     const { step, weight } = await assertOneEnd(swarm.machines)
     assert.equal(step, current)
@@ -142,7 +142,7 @@ test('where earlier releases can join, a member that has not shown its release k
 test('a protocol without returns refuses the vote', () =>
   play(async (swarm) => {
     const [a] = await gather(swarm, { n: 2, f: 0, agreement: { protocol: 'allreduce' } })
-    assert.match(await a.members('end'), /^exit \d: DAEMON_CANNOT_END: .*allreduce.* takes all its steps/)
+    assert.match(await a.members('end'), /^exit \d: DAEMON_CANNOT_END: .*allreduce.* takes all its rounds/)
   }))
 
 for (const name of shortOrFull<SwarmName[]>(['rpel', 'ps-average'], swarmNames))

@@ -96,7 +96,10 @@ test('a training that hangs pauses the others, whatever their patience', () =>
     await trainUntil(swarm, 4, { n: 2 }, 60_000)
     await swarm.until(() => swarm.at(0).status?.stalled)
     await swarm.at(1).members('patience', '0s')
-    assert.match(await swarm.at(0).members('patience', '0s'), /Patience ends no pause/)
+    assert.match(
+      await swarm.at(0).members('patience', '0s'),
+      /Waiting longer does not resume paused training/,
+    )
     await assertPaused(swarm, [swarm.at(0)], [swarm.at(1)])
     await swarm.finish()
     assert.equal(swarm.at(1).life.gradients.length, steps)
@@ -157,6 +160,6 @@ test('a swarm of edition 1 trains on, and its warnings name the setting and coun
     await swarm.finish()
     for (const { status } of swarm.machines) {
       const { message = '' } = status?.warnings?.find(({ code }) => code === 'DAEMON_MISSED_STEPS') ?? {}
-      assert.match(message, /missed \d of 12 steps.* synchrony.policy: quorum or edition: 2 in its file\.$/)
+      assert.match(message, /missed \d of 12 rounds.* synchrony.policy: quorum or edition: 2 in its file\.$/)
     }
   }))

@@ -134,7 +134,7 @@ suite('real processes', { concurrency: true }, () => {
       `step 257 ended ${Math.round(performance.now() - since)} ms after the start of the third process`,
     )
     await until(() => first.step >= 357)
-    for (const { log } of members.slice(0, 3)) assert.match(log, /DAEMON_RETURNED .* step 257 on/)
+    for (const { log } of members.slice(0, 3)) assert.match(log, /DAEMON_RETURNED .* round 257 on/)
     last.start()
     await untilReturned()
     await until(() => members.every(({ child }) => child?.exitCode === 0))

@@ -73,6 +73,6 @@ for (const round of [3, 4, 7, 8])
       }
       const { log } = swarm.at(0).life
       assert.equal(log.match(/continue in a new swarm/g)?.length, 1)
-      for (const [text, step] of log.matchAll(/(?:Step|at step|from step) (\d+)/g))
+      for (const [text, step] of log.matchAll(/(?:Round|(?:at|from) (?:round|step)) (\d+)/g))
         assert.ok(Number(step) <= steps, text)
     }))

@@ -258,7 +258,7 @@ test('a run that a full disk has stopped waits for room, and then goes on', asyn
     syncBuiltinESMExports()
   })
   await sites.exit(['Lugano'], { status: 1, code: 'DAEMON_CANNOT_RECORD' })
-  await sites.notes('Lugano', /waits for room/)
+  await sites.notes('Lugano', /waits for disk space/)
   freeBytes = 1e9
   await sites.finish(1)
 })

@@ -31,7 +31,7 @@ export async function audit(
   const target = privacyTarget(swarm, flags.epsilon)
   const refuse = (reason: string) => privacyError({ code: 'PRIVACY_NOT_AUDITABLE', reason })
   if (target === undefined || settings.privacy === undefined)
-    throw refuse('it has no section privacy, so its updates have no noise')
+    throw refuse('it has no privacy section, so its updates have no noise')
   if (typeof settings.model === 'number') throw refuse('a script or your own learner computes its gradients')
   const { epsilon, delta, sampling, steps } = target
   const privacy = { ...calibrateNoise(target), sampling, clip: settings.privacy.clip, heldOutKey: 'audit' }

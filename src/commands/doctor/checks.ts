@@ -135,11 +135,11 @@ export async function checkReach(host: Host, say: ReportFinding): Promise<void> 
     if (!isReached)
       say(
         'warning',
-        `not at ${address}: a router or firewall stopped the member's dial. Members will relay for this peer, and try to punch a hole. For direct connections, open the port or add --upnp.`,
+        `not at ${address}: a router or firewall stopped the member's dial. Members will relay for this peer, and try NAT hole punching. For direct connections, open the port or add --upnp.`,
       )
     else if (own.some((text) => text.startsWith(`${address}/p2p/`) || text.startsWith('/dns')))
       say('ok', `directly: the member reached this machine at ${address}`)
-    else say('warning', `at ${address}, which this peer does not tell to others. Add --announce ${address}`)
+    else say('warning', `at ${address}, which this peer does not announce. Add --announce ${address}`)
 }
 
 export function describeReach(addresses: readonly ReachableAddress[], say: ReportFinding): void {
@@ -292,7 +292,7 @@ export function describeEngines(
 ): void {
   const used = engines.find(({ reason }) => reason === undefined)
   const device = used?.card === undefined ? '' : ` (${used.card})`
-  const reason = hasCard ? '' : '; this machine has no graphics card'
+  const reason = hasCard ? '' : '; this machine has no GPU'
   say('ok', `${used?.engine}${device} trains ${model}${reason}`)
   // An engine without a measured time did not work. One with a time was only slower.
   for (const { engine, card, milliseconds, reason } of engines)

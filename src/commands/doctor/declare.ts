@@ -11,7 +11,8 @@ const listed: Readonly<Record<string, string | true>> = {
     'also check the swarm of this invitation or address, and whether its members and this machine reach each other',
   '--swarm-id': 'accept only the swarm with this id',
   '--data': 'state directory, which is only read (default: the one that medoid up would take)',
-  '--trainer': 'start this script, and let it train one round outside the swarm and outside any ledger',
+  '--trainer':
+    'start this script, and let it train one round outside the swarm, without spending privacy budget',
   '--outside-proof': 'accept a swarm even if no proof covers its settings',
   '--json': 'print one line of JSON',
   ...Object.fromEntries(
@@ -27,7 +28,9 @@ export function parseLine(text: string): LineSpeed {
   const line = { mbitPerSecond: Number(`${rate}e${/g/i.test(unit) ? 3 : 0}`), roundTripMs: Number(delay) }
   // MBps would be bytes.
   if (!text.includes('Bps') && line.mbitPerSecond > 0 && line.roundTripMs >= 0) return line
-  throw new InvalidArgumentError('It must be a rate in Mbit or Gbit and a round trip, such as 50Mbit,30ms.')
+  throw new InvalidArgumentError(
+    'It must be a bandwidth in Mbit or Gbit and a round-trip time, such as 50Mbit,30ms.',
+  )
 }
 
 export function declareDoctor(program: Command, context: CommandContext): void {
@@ -35,7 +38,11 @@ export function declareDoctor(program: Command, context: CommandContext): void {
   const command = program
     .command('doctor')
     .description('check whether this machine can run a peer, and say what to change')
-    .option('--line <rate,round-trip>', "predict a round's transfer on this line: 50Mbit,30ms", parseLine)
+    .option(
+      '--line <rate,round-trip>',
+      "predict a round's transfer time for this bandwidth and round-trip time, such as 50Mbit,30ms",
+      parseLine,
+    )
     .addHelpText(
       'after',
       `${examples(

@@ -26,11 +26,11 @@ export function checkLine(swarm: ResolvedSwarm, given: LineSpeed | undefined, sa
   const bytes = meanCost(swarm, 'bytes') / (servers || members)
   const exchanges = servers ? 2 : Math.max(1, meanCost(swarm, 'messages') / (members * (members - 1)))
   const roundMs = (line: LineSpeed) => transferMs(bytes, line) + 2 * exchanges * line.roundTripMs
-  const basis = `${members} members, ${formatBytes(bytes)} ${servers ? 'through a server' : 'on each line'}, round trips of ${lines[0]?.roundTripMs} ms`
-  const hint = given ? '' : ' Name your line with --line.'
+  const basis = `${members} members, ${formatBytes(bytes)} ${servers ? 'through a server' : 'on each link'}, round trips of ${lines[0]?.roundTripMs} ms`
+  const hint = given ? '' : ' Give your bandwidth and latency with --line.'
   say(
     'ok',
-    `a round's transfer takes about ${times(roundMs)} (${basis}). Training, the rule and congestion come on top.${hint}`,
+    `a round's transfer takes about ${times(roundMs)} (${basis}). This excludes training, aggregation and congestion.${hint}`,
   )
 
   const toAllMs = (size: number) => (line: LineSpeed) => transferMs((members - 1) * size, line)
@@ -38,7 +38,7 @@ export function checkLine(swarm: ResolvedSwarm, given: LineSpeed | undefined, sa
   const fileMs = toAllMs(settings.continues ? 0 : settings.modelFile.bytes)
   const firstMs = swarm.modelKind === 'own' && !settings.continues ? modelMs : fileMs
   const matters = (ms: (line: LineSpeed) => number) => lines.some((line) => ms(line) > delayBudgetMs)
-  if (matters(firstMs)) say('ok', `the founder sends the first model in up to ${times(firstMs)}`)
+  if (matters(firstMs)) say('ok', `the founder sends the initial model in up to ${times(firstMs)}`)
   if (protocol.updateBits && matters(modelMs))
     say(
       'ok',
@@ -47,10 +47,15 @@ export function checkLine(swarm: ResolvedSwarm, given: LineSpeed | undefined, sa
   if (given === undefined) return
 
   const requireWithin = (limitMs: number, ms: number, what: string, setting: string) => {
-    const text = `${what} can take ${formatMs(ms)} on this line, and its deadline is ${formatMs(limitMs)}`
+    const text = `${what} can take ${formatMs(ms)} on this link, and its deadline is ${formatMs(limitMs)}`
     if (ms > limitMs) say('warning', `${text}. The founder should raise ${setting}.`)
   }
-  requireWithin(startTimeoutMs(settings, members), fileMs(given), 'the first model', 'limits.readyTimeoutMs')
+  requireWithin(
+    startTimeoutMs(settings, members),
+    fileMs(given),
+    'the initial model',
+    'limits.readyTimeoutMs',
+  )
   const { policy, deadlineMs } = settings.synchrony
   const exchangeMs = roundMs(given) / exchanges
   if (policy !== 'synchronous') return
@@ -59,6 +64,6 @@ export function checkLine(swarm: ResolvedSwarm, given: LineSpeed | undefined, sa
   else if (exchangeMs > delayBudgetMs)
     say(
       'ok',
-      "the deadline follows the swarm's pace. If the others' lines are much faster, this member can miss rounds",
+      "the deadline follows the swarm's pace. If the others' links are much faster, this member can miss rounds",
     )
 }

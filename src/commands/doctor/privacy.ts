@@ -70,7 +70,7 @@ export async function checkPrivacy(
   if (begun && begun.charged < begun.steps)
     return say(
       'ok',
-      `the run in ${flags.data} has paid for ${begun.charged} of ${begun.steps} steps, and can go on`,
+      `the run in ${flags.data} has spent the budget for ${begun.charged} of ${begun.steps} steps, and can go on`,
     )
   ledger.requireRoomFor(planRun({ ...target, swarm: 'a new run', unit: protectedUnit(swarm.settings) }))
 }

@@ -156,7 +156,7 @@ export function judgeWaiting(
       `${usual} for ${size} samples, and at least ${formatMs(ms / (tolerance + maxStretch))} for a round`,
     ]
   if (ms <= delayBudgetMs) return ['ok', `${usual} for a round`]
-  const sizes = privacy ? '' : 'Pass samples to send, so that they wait by size. Or: '
+  const sizes = privacy ? '' : 'Pass samples to send, so that they wait longer for a larger data set. Or: '
   return ['warning', `${usual} for a round. If they are faster: ${sizes}${remedy}`]
 }
 

@@ -12,7 +12,7 @@ export function declareData(program: Command, { print }: CommandContext): void {
   program
     .command('data')
     .description('check your own data: classes, missing values, unreadable files, duplicates')
-    .argument('<path>', `a directory or file: ${tableFormatNames.join(', ')}, pictures, text, NumPy or IDX`)
+    .argument('<path>', `a directory or file: ${tableFormatNames.join(', ')}, images, text, NumPy or IDX`)
     .option('--swarm <file>', 'check that the data fit the task of this swarm file')
     .option(
       '--set <setting=value>',
@@ -109,7 +109,7 @@ const withTrainedModel = (command: Command) =>
       [],
     )
     .option('--batch <n>', 'samples in a batch', wholeNumber, 64)
-    .option('--own', "use the member's own model in the state directory, and not the swarm's")
+    .option('--own', "use the member's personalised model in the state directory instead of the global model")
     .option('--no-calibration', "do not add the member's log class frequencies to the outputs")
 
 export function declareEvaluate(program: Command, { print, signal }: CommandContext): void {

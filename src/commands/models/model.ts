@@ -116,8 +116,8 @@ function engineText({ engine, card, milliseconds, difference, reason }: EngineRe
 
 function checkText({ difference, reason }: EngineResult): string {
   if (difference === undefined) return `none: ${reason}`
-  const size = `they differ by ${difference.toExponential(1)} of their length`
+  const size = `they differ by ${difference.toExponential(1)} of their norm`
   return reason === undefined
     ? `TensorFlow.js finds the same gradient: ${size}`
-    : `TensorFlow.js finds another gradient: ${size}. Report this with the model`
+    : `TensorFlow.js finds a different gradient: ${size}. Report this with the model`
 }

@@ -88,7 +88,7 @@ async function openGraph({ model, own }: TrainedFlags): Promise<{ graph: Graph; 
   const isOwn = own || weights === 'own'
   if (isOwn && (await isOwnModelStale(directory)))
     throw refuse(
-      'a directory whose own model belongs to its latest run. The earlier one is in round-N; medoid up --baseline makes a new one',
+      'a directory whose personalised model belongs to its latest run. The earlier one is in round-N; medoid up --baseline makes a new one',
     )
   const file = join(directory, isOwn ? ownOnnxName : onnxName)
   const graph = existsSync(file)
@@ -103,7 +103,7 @@ async function openGraph({ model, own }: TrainedFlags): Promise<{ graph: Graph; 
   throw refuse(
     isOwn
       ? `a directory with ${ownOnnxName}, which medoid up --baseline writes for built-in and ONNX models`
-      : `a directory with ${onnxName}, which a peer writes every saveEverySteps steps and at the end`,
+      : `a directory with ${onnxName}, which a peer writes every saveEverySteps rounds and at the end`,
   )
 }
 

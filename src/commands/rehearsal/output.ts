@@ -28,7 +28,7 @@ export function statusTable(
   statuses: readonly (DaemonStatus | undefined)[],
 ): string[] {
   return [
-    row('peer', 'role', 'step', 'spread', 'doing'),
+    row('peer', 'role', 'round', 'spread', 'doing'),
     ...members.map(({ name, attack = 'honest' }, i) => {
       const status = statuses[i]
       if (status === undefined) return row(name, attack, '', '', 'starting or ended')
@@ -102,7 +102,7 @@ export function resultTable({ peers }: RehearsalReport): string[] {
   return alignColumns([
     [
       ...['peer', 'role', 'data', 'test samples', 'accuracy', 'loss'],
-      ...[...metrics.map((name) => printable(name, 32)), 'backdoor success', 'epsilon', 'sent', 'a step'],
+      ...[...metrics.map((name) => printable(name, 32)), 'backdoor success', 'epsilon', 'sent', 'per round'],
     ],
     ...peers.map((member, i) => [
       `peer ${i + 1}`,
@@ -173,7 +173,7 @@ function resultPhrases({ swarm, peers, seconds }: RehearsalReport, samples: stri
         : `${attacks.length} of ${peers.length} peers attacked (${attacks.join(', ')})`,
     rules: `with ${swarm.rule} on gradients and ${swarm.modelRule} on models`,
     got: describeQuality(peers, samples),
-    took: `${steps} steps in ${seconds.toFixed(0)} s`,
+    took: `${steps} rounds in ${seconds.toFixed(0)} s`,
   }
 }
 

@@ -97,7 +97,7 @@ export async function runRehearsal(
     const rules = `${swarm.plan.rule.text} on gradients and ${agreement.modelRule} on models`
     const trained = trainer === undefined ? model : "the script's model"
     screen.print(
-      introduction(members.length, attacks, `${trained} for ${training.steps} steps with ${rules}`),
+      introduction(members.length, attacks, `${trained} for ${training.steps} rounds with ${rules}`),
     )
     const swarmFile = join(root, 'swarm.yaml')
     await writeFile(swarmFile, formatSwarmFile(withMembers(swarm, members)))

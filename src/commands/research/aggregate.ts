@@ -223,7 +223,7 @@ export function explanationLines({ explanation, n, f, ids }: ExplanationTable): 
     ...(columns.length > 1 ? ['', line(columns.map(([title]) => title)), ...rows] : []),
     ...(weights
       ? []
-      : ['', 'The vectors have no overall shares: this rule weighs them anew in each coordinate.']),
+      : ['', 'The vectors have no overall shares: this rule weights them separately for each coordinate.']),
     ...(scores && scores.length !== n
       ? ['', `scores after pre-aggregation: ${Array.from(scores, digits).join(', ')}`]
       : []),

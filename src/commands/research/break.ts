@@ -176,7 +176,7 @@ function conclusion({ rule, steps }: BreakFlags, unharmed: number, attacks: read
   const [worst] = attacks
   if (worst === undefined) return 'there was no attack to try'
   if (unharmed >= brokenHarm)
-    return `${rule} learns nothing in ${steps} steps even without an attack. Use more --steps.`
+    return `${rule} learns nothing in ${steps} rounds even without an attack. Use more --steps.`
   if (worst.above <= 0)
     return `no harm found: none of ${attacks.length} attacks makes ${rule} worse than without an attack`
   const breaking = attacks.filter(({ harm }) => harm >= brokenHarm)

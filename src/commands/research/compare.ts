@@ -96,7 +96,7 @@ function headOf({ attacks }: ComparisonPoint): string[] {
     'members',
     'standing',
     ...names,
-    'steps',
+    'rounds',
     'gradients',
     ...perMember,
     'virtual time',
@@ -104,7 +104,7 @@ function headOf({ attacks }: ComparisonPoint): string[] {
   ]
 }
 
-const perMember = ['messages a member', 'bytes a member', 'by the busiest']
+const perMember = ['messages per member', 'bytes per member', 'by the busiest']
 
 function linksOf({ links }: ComparisonPoint): string {
   return links ?? 'under the network that the system names, or else the one of the scenario'
@@ -119,8 +119,8 @@ function rowOf(row: ComparedSystem): string[] {
 function standingOf({ standing, hasOwnRule, unprovenRounds, fallbackRounds }: ComparedSystem): string {
   if (standing === 'refused') return standing
   const rounds = [
-    ...(standing === 'proven' && unprovenRounds > 0 ? [`but for ${unprovenRounds} rounds`] : []),
-    ...(fallbackRounds > 0 ? [`${fallbackRounds} rounds by trimmed mean instead`] : []),
+    ...(standing === 'proven' && unprovenRounds > 0 ? [`except for ${unprovenRounds} exchanges`] : []),
+    ...(fallbackRounds > 0 ? [`${fallbackRounds} exchanges by trimmed mean instead`] : []),
   ]
   const proven = hasOwnRule ? 'proven for models only' : 'proven'
   return [standing === 'proven' ? proven : 'outside the proof', ...rounds].join(', ')
@@ -173,14 +173,14 @@ function notesOf({ attacks, systems }: ComparisonPoint): string[] {
     const refused = cells.flatMap((cell, i) =>
       cell?.kind === 'done' && cell.refusedSteps > 0
         ? [
-            `${system}, ${underAttack(attacks[i])}: ${brief(cell.refusedSteps)} of ${steps} steps refused, the model left as it was`,
+            `${system}, ${underAttack(attacks[i])}: ${brief(cell.refusedSteps)} of ${steps} rounds refused, which left the model unchanged`,
           ]
         : [],
     )
     const isUsual = cost === undefined || cost.attack === referenceAttack(attacks)
     return [
       ...refused,
-      ...(isUsual ? [] : [`${system}: steps and costs are those ${underAttack(cost.attack)}`]),
+      ...(isUsual ? [] : [`${system}: rounds and costs are those ${underAttack(cost.attack)}`]),
     ]
   })
 }

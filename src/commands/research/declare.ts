@@ -94,9 +94,9 @@ const scenarioOptions = {
   ).argParser(wholeNumber),
   out: new Option(
     '--out <dir>',
-    'directory for results, tables and pictures; runs with a result there are not repeated',
+    'directory for results, tables and plots; runs with a result there are not repeated',
   ),
-  jobs: new Option('--jobs <n>', 'parallel processes (default: one for each processor)').argParser(
+  jobs: new Option('--jobs <n>', 'parallel processes (default: one for each CPU core)').argParser(
     wholeNumber,
   ),
   shard: new Option(
@@ -109,7 +109,7 @@ export function declareSimulate(program: Command, { screen, signal }: CommandCon
   program
     .command('simulate')
     .description(
-      'simulate the swarms and attacks of a scenario file, and show the results as tables and pictures',
+      'simulate the swarms and attacks of a scenario file, and show the results as tables and plots',
     )
     .argument('<file>', 'scenario file (.ts, .js or .yaml); see docs/reference/SCENARIOS.md')
     .addOption(scenarioOptions.seed)
@@ -118,7 +118,7 @@ export function declareSimulate(program: Command, { screen, signal }: CommandCon
     .option('--json <file>', 'write the final table to this JSON file')
     .addOption(scenarioOptions.jobs)
     .addOption(scenarioOptions.shard)
-    .option('--no-page', 'do not serve the web page that shows the runs')
+    .option('--no-page', 'do not serve the dashboard')
     .option('--trace <file>', 'write a line for each delivered message to this file; only for a single run')
     .addHelpText(
       'after',
@@ -145,7 +145,7 @@ export function declareCompare(program: Command, { screen, signal }: CommandCont
     .option('--json <file>', 'write the comparison to this JSON file')
     .addOption(scenarioOptions.jobs)
     .addOption(scenarioOptions.shard)
-    .option('--no-page', 'do not serve the web page that shows the runs')
+    .option('--no-page', 'do not serve the dashboard')
     .addHelpText('after', examples('medoid compare examples/compare-all.ts --out results'))
     .action(async (file: string, flags: Omit<CompareFlags, 'file'>) => {
       const { compare } = await import('./compare.ts')
@@ -167,7 +167,7 @@ export function declareBreak(program: Command, { screen, signal }: CommandContex
       'attacks to try, as names without parameters, separated by commas (default: all that do not poison data)',
       list,
     )
-    .option('--steps <steps>', 'training steps', wholeNumber, 40)
+    .option('--steps <steps>', 'training rounds', wholeNumber, 40)
     .option('--seed <seed>', 'random seed of the simulation', wholeNumber, 1)
     .option('--json <file>', 'write the result to this JSON file')
     .addHelpText(

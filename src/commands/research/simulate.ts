@@ -243,7 +243,7 @@ function besides(runs: readonly Run[], { results, unmatched: others }: JournalMa
     ...(others.length === 0
       ? []
       : [
-          `${count(others.length, 'run')} of other settings, perhaps of an older version of the scenario, are kept in runs.jsonl and in no table or picture`,
+          `${count(others.length, 'run')} of other settings, perhaps of an older version of the scenario, are kept in runs.jsonl and in no table or plot`,
         ]),
   ]
 }

@@ -108,7 +108,7 @@ export function summaryTable(summaries: readonly ArmSummary[]): string[] {
     'loss',
     'honest spread',
     ...left,
-    'steps',
+    'rounds',
     'forged',
     'honest seen',
     'unproven',
@@ -128,7 +128,7 @@ export function summaryTable(summaries: readonly ArmSummary[]): string[] {
     `${row.steps}`,
     row.attackCounts ? `${row.attackCounts.forged} of ${row.attackCounts.updates}` : '',
     `${row.attackCounts?.honestSeen ?? ''}`,
-    row.standing === 'proven' && row.unprovenRounds > 0 ? `${row.unprovenRounds} rounds` : '',
+    row.standing === 'proven' && row.unprovenRounds > 0 ? `${row.unprovenRounds} exchanges` : '',
     notesOf(row),
   ])
   return alignColumns([head, ...rows])
@@ -167,8 +167,8 @@ function notesOf({ outcomes, standing, sentence, runs, fallbackRounds, refusedSt
   const notes = [
     ...others,
     ...(standing === 'outside-proof' && outcomes.refused === undefined ? ['outside the proof'] : []),
-    ...(refusedSteps === 0 ? [] : [`${refusedSteps} steps refused`]),
-    ...(fallbackRounds === 0 ? [] : [`${fallbackRounds} rounds by trimmed mean instead`]),
+    ...(refusedSteps === 0 ? [] : [`${refusedSteps} rounds refused`]),
+    ...(fallbackRounds === 0 ? [] : [`${fallbackRounds} exchanges by trimmed mean instead`]),
   ]
   return [notes.join(', '), ...(outcomes.refused === undefined ? [] : [sentence ?? ''])].join(': ').trim()
 }

@@ -84,6 +84,6 @@ function notesOf(ending: RunEnding): string[] {
   if ('failure' in ending) return [`failed: ${ending.failure}`]
   const { outcome, sentence, standing, unprovenRounds } = ending.result
   if (outcome === 'refused') return [`refused: ${sentence}`]
-  const proof = unprovenRounds > 0 ? 'some rounds beyond the proof' : 'within the proof'
+  const proof = unprovenRounds > 0 ? 'some exchanges beyond the proof' : 'within the proof'
   return [standing === 'proven' ? proof : 'outside the proof', ...(outcome === 'done' ? [] : [outcome])]
 }

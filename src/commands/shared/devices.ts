@@ -37,7 +37,7 @@ export function applyDeviceFlags<Flags extends DeviceFlags>(
   if (!ready.some(({ number }) => number === gpu)) {
     const allowed =
       ready.map(({ number, name }) => `${number} (${name})`).join(' or ') ||
-      'the number of a card of NVIDIA, but none is ready here. Run medoid doctor'
+      'the number of an NVIDIA GPU, but none is ready here. Run medoid doctor'
     throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--gpu', value: `${gpu}`, allowed })
   }
   env.CUDA_DEVICE_ORDER = 'PCI_BUS_ID'

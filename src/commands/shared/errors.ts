@@ -70,7 +70,7 @@ export const commandSentences: Sentences<CommandProblem> = {
   COMMAND_INPUT_NOT_FLOAT: ({ file, position, coordinate, value }) =>
     `${file}: coordinate ${coordinate} of vector ${position} is ${printable(value, 40)}, which is not a finite float32 number. Use numbers up to 3.4e38.`,
   COMMAND_INPUT_BAD_IDS: ({ file, vectors }) =>
-    `${file}: "ids" must be a list of ${vectors} unique texts, one for each vector.`,
+    `${file}: "ids" must be a list of ${vectors} unique strings, one for each vector.`,
   COMMAND_INPUT_NOT_ONE: ({ file, vectors }) =>
     `${file} has ${vectors} vectors and must have one, such as [1, 2].`,
   COMMAND_DATASET_COUNT: ({ given, members, servers }) =>
@@ -86,7 +86,7 @@ export const commandSentences: Sentences<CommandProblem> = {
   COMMAND_NOT_WRITTEN: ({ file, reason }) =>
     `Cannot write ${file}: ${printable(reason, 200)}. Choose another file, or make room if the disk is full.`,
   COMMAND_NO_OWN_MODEL: () =>
-    'The function validate of the script returned no finite accuracy or loss, so no own model can be chosen. Return one of them, such as {"loss": 1 - dice}.',
+    'The function validate of the script returned no finite accuracy or loss, so no personalised model can be chosen. Return one of them, such as {"loss": 1 - dice}.',
   COMMAND_NO_RUNS: ({ data }) =>
     `No peer has run in ${data}. Start one with medoid up, or name another state directory with --data.`,
   COMMAND_PEER_FAILED: ({ peer, reason }) => `The run ended because ${peer} failed. ${reason}`,

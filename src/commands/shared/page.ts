@@ -71,7 +71,7 @@ export async function watchRun(
       await writeFileAtomic(addressPath(directory), JSON.stringify({ port, token }), { mode: 0o600 })
     }
   } catch (error) {
-    warn(`medoid open will not find the page of this run: ${String(error)}`)
+    warn(`medoid open will not find the dashboard of this run: ${String(error)}`)
   }
   return {
     url: server?.url,
@@ -141,7 +141,7 @@ export async function open(
   // The address is a new one, so that the peer finds its own port free when it starts again.
   await using page = await servePage({ watcher })
   show(page.url)
-  print(`This page shows the runs that are recorded in ${directory}. Ctrl-C ends it.`)
+  print(`This dashboard shows the runs that are recorded in ${directory}. Ctrl-C ends it.`)
   if (!signal.aborted) await once(signal, 'abort')
 }
 

@@ -88,12 +88,13 @@ export function describeActivity(status: DaemonStatus): string {
 /** Says how much longer than the usual deadline this peer waits for a member that is still working. */
 export function patienceText({ patience }: DaemonStatus): string {
   const { leastMs = 0, mostMs } = patience ?? {}
-  if (leastMs === mostMs) return `a working member gets ${formatDuration(leastMs)} more, by vote`
+  if (leastMs === mostMs)
+    return `a member that is still training gets ${formatDuration(leastMs)} more, by vote`
   const bounds = [
     ...(leastMs > 0 ? [`at least ${formatDuration(leastMs)}`] : []),
     ...(mostMs === undefined ? [] : [`at most ${formatDuration(mostMs)}`]),
   ]
-  return `a working member gets the time that its size explains${bounds.length > 0 ? `, and by vote ${bounds.join(' and ')} more` : ''}`
+  return `a member that is still training gets time according to its data set size${bounds.length > 0 ? `, and by vote ${bounds.join(' and ')} more` : ''}`
 }
 
 /** Describes the protocol, the size of the swarm, and the rule of each phase. */

@@ -64,29 +64,29 @@ function declareStudyUp(study: Command, { print, signal, setGraceMs, outliveOutp
       '--certificate <file>',
       'PEM file with a certificate and its key, for a --listen address with /tls/ws',
     )
-    .option('--publish-metrics', "tell the other sites each run's metrics on this site's test data")
+    .option('--publish-metrics', "share each run's metrics on this site's test data with the other sites")
     .option(
       '--new-code',
       'freeze the folder of --code again, for the runs that this site has not accepted yet',
     )
     .option(
       '--disk <gb>',
-      'the most gigabytes that the study may store here (default: study.diskGB)',
+      'disk limit for the study at this site, in GB (default: study.diskGB)',
       decimalNumber,
     )
     .option(
       '--budget <b>',
-      'needed in a private study: the most that all runs on these data may cost',
+      'required in a private study: the privacy budget (total epsilon) for all runs on these data',
       decimalNumber,
     )
     .option(
       '--epsilon <e>',
-      "the most that one run may cost your records (default: the run's)",
+      "maximum epsilon that one run may spend on your data (default: the run's)",
       decimalNumber,
     )
     .option(
       '--ledger <file>',
-      'file that records what these data have spent (default: found by the path of --dataset)',
+      'file that records the privacy budget spent on these data (default: found by the path of --dataset)',
     )
     .option(
       '--trainer-timeout <s>',
@@ -94,11 +94,7 @@ function declareStudyUp(study: Command, { print, signal, setGraceMs, outliveOutp
       wholeNumber,
     )
     .option('--gpu <n>', 'train on the NVIDIA GPU with this number in nvidia-smi', wholeNumber)
-    .option(
-      '--threads <n>',
-      'threads that train and aggregate (default: one for each processor)',
-      wholeNumber,
-    )
+    .option('--threads <n>', 'threads that train and aggregate (default: one for each CPU core)', wholeNumber)
     .option('--outside-proof', 'also accept runs that no proof covers under f attackers', false)
     .addOption(
       new Option('--log <format>', 'format of the log, which goes to stderr')
@@ -205,7 +201,7 @@ function declareRehearsal(study: Command, { print, signal, setGraceMs }: Command
     .option('--leave-one-out', 'after the grid, also run the folds of each combination')
     .option(
       '--budget <b>',
-      'needed in a private study: the most that all runs may cost a site',
+      "required in a private study: each site's privacy budget (total epsilon) for all runs",
       decimalNumber,
     )
     .option(

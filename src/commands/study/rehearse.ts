@@ -52,7 +52,9 @@ export async function rehearseStudy(
   const data = siteFolder(out, 0)
   print(`Rehearsing the study ${study.settings.name} with ${sites.length} sites, in ${out}.`)
   if (study.settings.privacy !== undefined)
-    print('note: a rehearsal charges no real ledger. Keep its models and figures on this machine.')
+    print(
+      'note: a rehearsal is not charged to the real privacy budget. Keep its models and figures on this machine.',
+    )
   {
     await using local = new LocalStudy(signal)
     await local.start(sites, threadsOfSite(study))

@@ -58,7 +58,11 @@ function checkPrivacyFlags(flags: StudyUpFlags, { settings }: Study): void {
   }
   // Otherwise the first run would fix the budget at its own epsilon, which the founder chooses.
   if (budget === undefined)
-    throw badOption('--budget', budget, 'the most that all runs of this private study may cost your data')
+    throw badOption(
+      '--budget',
+      budget,
+      'your privacy budget: the total epsilon for all runs of this private study',
+    )
   requireBudget(budget)
   requireEpsilon(epsilon)
   if (dataset === undefined && ledger === undefined)

@@ -12,7 +12,7 @@ export function declareSupport(program: Command, { print }: CommandContext): voi
     .command('curves')
     .description("write a run's learning curves as CSV")
     .addOption(data)
-    .option('--run <n>', "the run's number on the page (default: the latest)", wholeNumber)
+    .option('--run <n>', "the run's number on the dashboard (default: the latest)", wholeNumber)
     .option('--out <file>', 'the CSV file (default: standard output)')
     .addHelpText('after', examples('medoid curves --out curves.csv'))
     .action(async (flags: CurvesFlags) => (await import('./pack.ts')).curves(flags, print))

@@ -83,7 +83,7 @@ export async function check(
   if (!json)
     for (const warning of [...warnings, ...(forecast?.warnings ?? [])]) print(`warning    ${warning}`)
   if (!json && swarm.settings.saveEverySteps === 0)
-    print('warning    with saveEverySteps=0, a power cut of all members leads back to the first model')
+    print('warning    with saveEverySteps=0, a power cut of all members resets training to the initial model')
   requireGuarantee(swarm, outsideProof)
 }
 

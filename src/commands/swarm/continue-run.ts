@@ -115,7 +115,7 @@ async function findNextSwarm(
   const swarmId = swarmIdOf({ description: formatSwarmDescription(swarm.settings), founder })
   const { peers } = swarm.settings.membership
   const refuse = (reason: string) => daemonError({ code: 'DAEMON_CANNOT_CONTINUE', data, reason })
-  if (!peers.includes(peer)) throw refuse('this peer is no member of the next run')
+  if (!peers.includes(peer)) throw refuse('this peer is not a member of the next run')
 
   if (peer === founder) {
     if (state.kind !== 'finished' || !state.hasCheckpoint)

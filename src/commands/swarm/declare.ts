@@ -31,7 +31,7 @@ const trainingOptions = () => ({
   trainer: new Option('--trainer <command>', "train with your own script, such as 'python train.py'"),
   trainerTimeout: new Option(
     '--trainer-timeout <s>',
-    'restart the script of --trainer if it does not answer within this many seconds (default: a day, and after its first training four times the longest one, at least 3 hours)',
+    'restart the script of --trainer if it does not answer within this many seconds (default: one day at first; once the script has trained, four times its longest training time, but at least 3 hours)',
   ).argParser(wholeNumber),
   rule: new Option(
     '--rule <file>',
@@ -49,9 +49,9 @@ export const withDevices = async <Flags extends DeviceFlags>(flags: Flags) =>
 export function declareInstall(program: Command, { print, signal }: CommandContext): void {
   program
     .command('install')
-    .description('download an engine that trains on a graphics card of NVIDIA')
+    .description('download an engine that trains on an NVIDIA GPU')
     .addArgument(
-      new Argument('<engine>', 'the engine; cuda suits current cards').choices(['cuda', 'tensorflow']),
+      new Argument('<engine>', 'the engine; cuda suits current GPUs').choices(['cuda', 'tensorflow']),
     )
     .addHelpText('after', examples('medoid install cuda', 'medoid install tensorflow'))
     .action(async (engine: 'cuda' | 'tensorflow') => {
@@ -75,7 +75,10 @@ export function declareInit(program: Command, { print }: CommandContext): void {
       collectValues,
       [],
     )
-    .option('--script', 'write a short file, with only the settings that count for a script of --trainer')
+    .option(
+      '--script',
+      'write a short file, with only the settings that apply to a training script (--trainer)',
+    )
     .addOption(
       new Option('--study', 'write a study file, for many runs of one script; needs --admit').conflicts([
         'rule',
@@ -99,8 +102,8 @@ export function declareInit(program: Command, { print }: CommandContext): void {
     .addOption(
       recordsOption('for --private: about how many records a member has; it decides the learning rate'),
     )
-    .option('--facts <file>', 'take the section data from this file, which medoid data --draft writes')
-    .option('--from <dir>', 'take over settings, key and model from the state directory of an earlier run')
+    .option('--facts <file>', 'take the data section from this file, which medoid data --draft writes')
+    .option('--from <dir>', 'reuse the settings, key and model from the state directory of an earlier run')
     .addHelpText(
       'after',
       examples(
@@ -207,9 +210,9 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
     )
     .option(
       '--publish-metrics',
-      "tell the other members the model's metrics on this peer's test data, and its findings",
+      "share the metrics on this peer's test data, and the findings about its data, with the other members",
     )
-    .option('--no-publish-metrics', 'keep them to this peer, although its last start published them')
+    .option('--no-publish-metrics', 'stop sharing metrics and findings, after a start with --publish-metrics')
     .option('--evaluate-only', 'never train: refuse a swarm whose membership.evaluators lacks this peer')
     .option('--common-test <path>', 'test data that all members have; the model is measured on them too')
     .option('--calibration', 'calibrate the outputs again, after a start with --no-calibration')
@@ -219,16 +222,16 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
     )
     .option(
       '--baseline',
-      'afterwards train alone, to show whether the swarm helped, and make an own model (default: with --dataset, if training took under a minute; for a script with validate)',
+      'afterwards train alone, to show whether the swarm helped, and make a personalised model (default: on with --dataset if training took under a minute, and for a script that passes validate)',
     )
     .option('--no-baseline', 'do not train alone afterwards')
-    .option('--own', 'make an own model again, after a start with --no-own')
-    .option('--no-own', 'make no own model, own.safetensors')
+    .option('--own', 'make a personalised model again, after a start with --no-own')
+    .option('--no-own', 'do not make a personalised model (own.safetensors)')
     .option('--sign-script <file>', "add this file's SHA-256 to this member's statement in the record")
     .optionsGroup('Options to continue a run:')
     .option(
       '--rounds <n>',
-      'continue the finished run until this round; every member runs the same',
+      'continue the finished run until this round; every member runs the same command',
       wholeNumber,
     )
     .option('--add <peers>', 'with --rounds: new members; peer ids, separated by commas', list)
@@ -240,36 +243,35 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
     .optionsGroup('Options for differential privacy:')
     .option(
       '--epsilon <e>',
-      "the most that this run may cost your records; refuses a swarm that is not private (default: the swarm's)",
+      "maximum epsilon that this run may spend on your data; refuses a swarm that is not private (default: the swarm's)",
       decimalNumber,
     )
     .option(
       '--budget <b>',
-      "the most that all runs on these data may cost; fixed by the first run (default: that run's epsilon)",
+      "privacy budget: the total epsilon for all runs on these data; fixed by the first run (default: that run's epsilon)",
       decimalNumber,
     )
     .option(
       '--unit <column>',
-      'refuse a swarm that does not protect all rows with one value of this column together',
+      'unit of privacy, such as a patient id column; refuses a swarm that does not protect all rows with the same value together',
     )
     .option(
       '--ledger <file>',
-      'file that records what these data have spent (default: found by the path of --dataset)',
+      'file that records the privacy budget spent on these data (default: found by the path of --dataset)',
     )
-    .option('--no-ledger', 'take part in a swarm that is not private, although these data have a ledger')
+    .option(
+      '--no-ledger',
+      'take part in a swarm that is not private, although these data have a privacy ledger',
+    )
     .optionsGroup('Options for this machine:')
     .addOption(trainingOptions().trainerTimeout)
     .addOption(backendOption())
     .option(
       '--gpu <n>',
-      'train on the NVIDIA card with this number in nvidia-smi (default: the first, if it is faster than the CPU)',
+      'train on the NVIDIA GPU with this number in nvidia-smi (default: the first, if it is faster than the CPU)',
       wholeNumber,
     )
-    .option(
-      '--threads <n>',
-      'threads that train and aggregate (default: one for each processor)',
-      wholeNumber,
-    )
+    .option('--threads <n>', 'threads that train and aggregate (default: one for each CPU core)', wholeNumber)
     .addOption(kernelsOption())
     .option(
       '--stream',
@@ -279,13 +281,9 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
     .optionsGroup('Output options:')
     .option('--report <file>', 'write a JSON report to this file at the end')
     .option('--json', 'print the status as lines of JSON', false)
-    .option('--page', 'serve the web page again, after a start with --no-page')
-    .option('--no-page', 'do not serve the web page that shows this run')
-    .addOption(
-      new Option('--log-level <level>', 'the least important messages to log')
-        .choices(logLevels)
-        .default('info'),
-    )
+    .option('--page', 'serve the dashboard again, after a start with --no-page')
+    .option('--no-page', 'do not serve the dashboard')
+    .addOption(new Option('--log-level <level>', 'lowest severity to log').choices(logLevels).default('info'))
     .addOption(
       new Option('--log <format>', 'format of the log, which goes to stderr')
         .choices(logFormats)
@@ -395,7 +393,7 @@ export function declareOpen(program: Command, { print, signal }: CommandContext)
 const withRehearsalOptions = (command: Command) =>
   command
     .addOption(backendOption())
-    .option('--no-page', 'do not serve the web page that shows this run')
+    .option('--no-page', 'do not serve the dashboard')
     .option('--report <file>', 'write a JSON report to this file')
     .option('--keep', 'keep the temporary directory with keys, logs and models', false)
 
@@ -427,7 +425,7 @@ export function declareRehearse(program: Command, { screen, signal, setGraceMs }
       .addOption(
         new Option(
           '--stress',
-          'measure how much one site can hurt the model, beside FedAvg; tries the strongest attacks, or each of --attack',
+          'measure how much one site can hurt the model, compared with FedAvg; tries the strongest attacks, or each of --attack',
         ).conflicts(['byzantine', 'baseline']),
       )
       .option(
@@ -441,13 +439,13 @@ export function declareRehearse(program: Command, { screen, signal, setGraceMs }
       )
       .addOption(trainingOptions().rule)
       .addOption(trainingOptions().outsideProof)
-      .option('--threads <n>', 'threads of each member (default: its share of the processors)', wholeNumber)
+      .option('--threads <n>', 'threads of each member (default: its share of the CPU cores)', wholeNumber)
       .option(
         '--baseline',
-        'afterwards train each member alone, to show whether the swarm helped it (default: without --trainer; for a script with validate)',
+        'afterwards train each member alone, to show whether the swarm helped it (default: on without --trainer, and for a script that passes validate)',
       )
       .option('--no-baseline', 'do not train each member alone afterwards')
-      .option('--no-own', 'make no own model, own.safetensors, for each member')
+      .option('--no-own', 'do not make a personalised model (own.safetensors) for each member')
       .option('--out <dir>', 'new directory for the trained models (default: .medoid/rehearsal/run-1, ...)'),
   )
     .addHelpText(
@@ -480,12 +478,12 @@ export function declareDemo(program: Command, { screen, signal }: CommandContext
       .option('--private', 'train with differential privacy, a smaller model and the rule history')
       .option(
         '--epsilon <e>',
-        'the most that the run may cost each peer; implies --private (default: 3)',
+        'maximum epsilon that each peer spends; implies --private (default: 3)',
         decimalNumber,
       )
       .option('--rule <rule>', 'rule that aggregates gradients, or a file that exports one', 'lenient>clamp')
       .option('--model-rule <rule>', 'rule that aggregates models', 'trmean')
-      .option('--steps <steps>', 'training steps', wholeNumber, 28)
+      .option('--steps <steps>', 'training rounds', wholeNumber, 28)
       .addOption(new Option('--model <model>', 'model to train').choices(modelChoices).default('mlp'))
       .option(
         '--seed <seed>',

@@ -18,7 +18,7 @@ export async function readFactsFile(path: string): Promise<string[]> {
       code: 'COMMAND_BAD_OPTION',
       option: '--facts',
       value: path,
-      allowed: 'a YAML file with only the section data, as medoid data --draft prints it',
+      allowed: 'a YAML file with only the data section, as medoid data --draft prints it',
       explanation,
     })
   let contents: unknown

@@ -123,7 +123,7 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   print(`swarm file   ${file}`)
   if (earlier?.model !== undefined)
     print(
-      `weights      ${settings.weights}: the model of step ${earlier.model.step}. The new run counts its steps from 1`,
+      `weights      ${settings.weights}: the model of round ${earlier.model.step}. The new run counts its rounds from 1`,
     )
   print(`key          ${join(data, 'identity.key')} (the founder's identity: back it up, and keep it secret)`)
   print(`founder      ${peer}`)
@@ -163,7 +163,9 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   } else {
     print(`next         ${rehearse}`)
     print(`then         ${up}`)
-    print('             up spends the whole budget of the data for good, unless --budget names a larger one')
+    print(
+      '             up permanently spends the whole privacy budget of the data, unless --budget names a larger one',
+    )
   }
   if (settings.task.data === 'mnist' && trainer.length === 0)
     print(
@@ -193,7 +195,7 @@ function privacyNotes(
   return [
     `epsilon ${privacy.epsilon}, delta ${privacy.delta} for each ${protectedUnit(swarm.settings)}; medoid check says what that costs`,
     ...(isAssumed
-      ? [`the learning rate suits ${assumedRecords} records a member; --records N chooses another`]
+      ? [`the learning rate suits ${assumedRecords} records per member; --records N chooses another`]
       : []),
     ...missing.map(
       (facts) => `the file must still state ${facts}; medoid data PATH --swarm FILE --draft drafts them`,

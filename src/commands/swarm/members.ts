@@ -79,7 +79,9 @@ export async function members(
     const status = await askStatus(data)
     show({ voteMs: patienceMs, ...status.patience }, [
       ...formatPatience(status, patienceMs),
-      ...(status.stallAdvice ? [`Patience ends no pause. ${status.stallAdvice}`] : []),
+      ...(status.stallAdvice
+        ? [`Waiting longer does not resume paused training. ${status.stallAdvice}`]
+        : []),
     ])
   } else {
     const status = await askStatus(data)
@@ -113,11 +115,11 @@ function formatPatience(status: DaemonStatus, ms: number | null): string[] {
 function formatEnding({ ending }: DaemonStatus): string[] {
   if (ending === undefined) return []
   const { voters, needed, unable, step } = ending
-  if (step !== undefined) return [`decided: the run ends with step ${step}`]
+  if (step !== undefined) return [`decided: the run ends with round ${step}`]
   const count = `${voters.length} of ${needed} members want to end the run`
   if (unable.length > 0) return [count, cannotEndWith(unable).message]
   const next = `run ${medoidCommand('members', 'end')} at ${needed - voters.length} more`
-  return [`${count}; ${voters.length < needed ? next : 'it ends after the current step'}`]
+  return [`${count}; ${voters.length < needed ? next : 'it ends after the current round'}`]
 }
 
 function parseProposal([action, ...peers]: readonly string[]): Proposal {

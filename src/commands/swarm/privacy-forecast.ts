@@ -71,10 +71,10 @@ export function forecastPrivacy(swarm: ResolvedSwarm, sizes: KnownSizes): Privac
     ratio !== null && ratio > maxSafeNoiseRatio && noiseWarning(ratio),
     records !== null &&
       delta > 1 / records &&
-      `privacy.delta is above 1 / ${records} records, so the promise allows a few whole records to leak. Lower it.`,
+      `privacy.delta is above 1 / ${records} records, so the guarantee allows a few whole records to leak. Lower it.`,
     settings.f > 0 &&
       !settings.agreement.rule.includes('history') &&
-      `Under noise, rules such as ${settings.agreement.rule} prefer the quiet vectors of attackers. Set agreement.rule to history.`,
+      `Under noise, rules such as ${settings.agreement.rule} prefer the noise-free vectors of attackers. Set agreement.rule to history.`,
   ]
   return {
     epsilon,
@@ -138,7 +138,7 @@ export function forecastLines(forecast: PrivacyForecast): string[] {
   const promise = `epsilon ${epsilon}, delta ${delta} for each ${printable(unit)}: ${steps} steps with noise ${noise.toPrecision(3)}`
   if (parameters === null || enoughRecords === null)
     return [promise, 'the noise ratio depends on the data; medoid doctor --dataset PATH prints it']
-  const enough = `at most ${maxSafeNoiseRatio} from ${counted(enoughRecords)} records a member`
+  const enough = `at most ${maxSafeNoiseRatio} from ${counted(enoughRecords)} records per member`
   return [
     promise,
     `${printable(model)} trains ${counted(parameters)} parameters`,

@@ -83,7 +83,7 @@ async function prepare(flags: RehearseFlags, context: RehearsalContext): Promise
     )
   if (swarm.settings.privacy !== undefined)
     context.screen.print(
-      'note: a rehearsal charges no ledger. Keep its models and figures on this machine, and remember that settings tuned on real records tell something about them.',
+      'note: a rehearsal is not charged to the privacy budget. Keep its models and figures on this machine, and remember that settings tuned on real records reveal something about them.',
     )
   return { ...flags, kind: 'rehearsal', swarm, datasets, attacks, ruleFile }
 }

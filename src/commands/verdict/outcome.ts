@@ -44,7 +44,7 @@ export const isWithheld = (error: unknown): error is CodedError =>
   isCodedError(error, 'MODEL_TRAINER_UNPROTECTED') || isCodedError(error, 'MODEL_TRAINER_OTHER_SAMPLES')
 
 export const notPrivate =
-  'An own model is NOT private: it is trained and chosen without noise. Keep it as secret as the data.'
+  'A personalised model is NOT private: it is trained and chosen without noise. Keep it as secret as the data.'
 
 /** Returns the lines with the verdicts and the own models. The keys are the members' names. */
 export function outcomeLines(
@@ -59,6 +59,6 @@ export function outcomeLines(
     ...(verdicts.size === 0 ? [] : verdictLines(verdicts, isPrivate)),
     ...models,
     ...(isPrivate && models.length > 0 ? [notPrivate] : []),
-    ...(isScript && models.length === 0 ? ['For an own model, pass validate to medoid.join.'] : []),
+    ...(isScript && models.length === 0 ? ['For a personalised model, pass validate to medoid.join.'] : []),
   ]
 }

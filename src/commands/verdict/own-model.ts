@@ -78,10 +78,10 @@ export async function ownNotes(
 
 export function describeOwnModel(name: string, { from, rounds, heldOut, path }: OwnModel): string {
   const count = `${rounds} ${rounds === 1 ? 'round' : 'rounds'}`
-  const ofSwarm = rounds === 0 ? "the swarm's model" : `the swarm's model after ${count} of its own`
+  const ofSwarm = rounds === 0 ? "the swarm's model" : `the swarm's model after ${count} of local fine-tuning`
   const choice =
     heldOut === 0
       ? 'as it has too few samples to choose'
       : `chosen on ${heldOut ?? 'its'} held-out training samples`
-  return `The own model of ${name} is ${from === 'swarm' ? ofSwarm : `its model after ${count} alone`}, ${choice}: ${path}`
+  return `The personalised model of ${name} is ${from === 'swarm' ? ofSwarm : `its model after ${count} alone`}, ${choice}: ${path}`
 }

@@ -41,7 +41,7 @@ export async function findOwnVerdict(
   const hasNewModel = report.stepMs.length > 0 && report.modelPath !== undefined
   if (hasNewModel || (await isOwnModelStale(data)))
     await retireOwnModel(data).then(
-      (path) => path && log.info('the own model of the earlier run is moved', { path }),
+      (path) => path && log.info('the personalised model of the earlier run is moved', { path }),
       (error) => log.warn('own.safetensors belongs to an earlier run', { reason: reasonOf(error) }),
     )
   if (hasNewModel || report.modelPath === undefined) return trainAlone(report, options)

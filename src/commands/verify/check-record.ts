@@ -34,7 +34,7 @@ export type RecordFindings = Awaited<ReturnType<typeof checkRecord>>
 export async function checkRecord(content: unknown, file: string) {
   const { data: record, error } = recordSchema.safeParse(content)
   if (record === undefined) {
-    const reason = `it is no record, because ${error.issues[0]?.path.join('.') || 'its content'} is missing or invalid`
+    const reason = `it is not a record, because ${error.issues[0]?.path.join('.') || 'its content'} is missing or invalid`
     throw recordError({ code: 'RECORD_UNREADABLE', file, reason })
   }
   const changed = (reason: string) => recordError({ code: 'RECORD_CHANGED', file, reason })

@@ -12,7 +12,7 @@ function wordsFor(codes: readonly string[]): string {
 }
 
 function lastResult(codes: readonly string[] | undefined, isChecked: boolean | undefined): string {
-  if (codes === undefined) return 'unknown, because no published check is at hand'
+  if (codes === undefined) return 'unknown, because no published check is available'
   if (codes.length > 0) return `${wordsFor(codes)}${isChecked === false ? '; labels not checked' : ''}`
   if (isChecked === undefined)
     return 'unknown, because medoid 0.4.0 does not record whether the check could run'

@@ -54,7 +54,9 @@ export function describeRecord(findings: RecordFindings, isPinned: boolean): Sec
   const vouching = findings.models.map(({ weights, vouchers, savedBy, distance, role, vouching, of, f }) => {
     const near = vouchers.filter((peer) => !savedBy.includes(peer))
     const how =
-      near.length > 0 ? `; ${names(near)} found them near their own, within ${distanceText(distance)}` : ''
+      near.length > 0
+        ? `; ${names(near)} report that these weights are close to their own, within ${distanceText(distance)}`
+        : ''
     const count = `${vouching} of ${of}${role === 'peer' ? '' : ` as ${role}`}, ${vouching > f ? '' : 'not '}more than f = ${f}`
     return `Weights ${weights}: signed by ${names(savedBy)}${how} (${count}).`
   })
@@ -81,7 +83,7 @@ export function describeRecord(findings: RecordFindings, isPinned: boolean): Sec
     ),
     ...vouching,
     setAside.length > 0 &&
-      `Not counted, as malformed or not of a member: the statement of ${names(setAside)}.`,
+      `Not counted, because it is malformed or not from a member: the statement of ${names(setAside)}.`,
   ]
   const observed = [
     tallied.length > 0 && `The names ${names(tallied)} are those that more than f members report.`,
@@ -91,7 +93,7 @@ export function describeRecord(findings: RecordFindings, isPinned: boolean): Sec
       `After a restart, the last round was signed under the number ${step}.`,
     unobservedRounds.length > 0 &&
       `Who trained in the rounds ${roundsText(unobservedRounds)} is unknown: too few signers have observed them. If a restart has skipped them, nobody did.`,
-    firstWeights && `The first weights were ${firstWeights}.`,
+    firstWeights && `The initial weights were ${firstWeights}.`,
     ...sorted.map(
       ({ peer, observed: { waitedMs = 0 } }) =>
         waitedMs >= 1000 && `The others waited ${formatDuration(waitedMs)} in all for ${nameOf(peer)}.`,
@@ -179,7 +181,7 @@ function describeLineage(findings: RecordFindings): Section {
     ]
   })
   return {
-    title: 'All runs behind the model, as observed and stated',
+    title: 'All runs that trained the model, as observed and stated',
     sentences: present(sentences),
     table: [['member', 'rounds trained', 'epsilon at most'], ...rows.sort()],
   }

@@ -41,7 +41,7 @@ export function judge(findings: RecordFindings, model: VouchedModel, { file, isP
     "with one site's statistics":
       statisticsSigners &&
       !suffice(known(statisticsSigners)) &&
-      `Its statistics of batch normalisation can ruin its predictions elsewhere. ${agreed ? 'Ask a member for agreed.onnx or agreed.safetensors' : 'The members have agreed on no statistics'}.`,
+      `Its batch normalisation statistics can ruin its predictions elsewhere. ${agreed ? 'Ask a member for agreed.onnx or agreed.safetensors' : 'The members have agreed on no statistics'}.`,
   }).filter((entry): entry is [string, string] => typeof entry[1] === 'string')
   const reasons = reservations.map(([reason]) => reason)
   const head = `${reasons.length > 0 ? 'Consistent' : 'Accepted'}${isNear && suffice(known(nearVouchers)) ? ' as near' : ''}`

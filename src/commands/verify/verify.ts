@@ -108,7 +108,7 @@ function readJsonFile(file: string) {
 async function reading<T>(file: string, read: (path: string, size: number) => Promise<T>): Promise<T> {
   try {
     const status = await stat(file)
-    if (!status.isFile()) throw new Error('it is no regular file')
+    if (!status.isFile()) throw new Error('it is not a regular file')
     return await read(file, status.size)
   } catch (cause) {
     throw recordError({ code: 'RECORD_UNREADABLE', file, reason: reasonOf(cause) }, { cause })

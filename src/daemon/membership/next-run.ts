@@ -71,7 +71,7 @@ export async function planNextRun(
   for (const peer of drop)
     if (members.find((member) => member.peer === peer)?.role !== protocol.trainer)
       throw refuse(
-        `--drop names ${peer}, which is no member that trains. The members are ${members.map((one) => withNames(one.peer, names)).join(', ')}`,
+        `--drop names ${peer}, which is not a member that trains. The members are ${members.map((one) => withNames(one.peer, names)).join(', ')}`,
       )
   for (const peer of add)
     if (!isPeerId(peer) || removed.has(peer) || members.some((member) => member.peer === peer))

@@ -225,7 +225,7 @@ export class RosterService implements Pick<RosterControl, 'request' | 'withdraw'
     const { current, changes } = history
     if (!canChangeRoster(swarm)) return badChange(`the members of a run of ${swarm.protocol.text} are fixed`)
     if (changes.length >= maxRosterChanges) return badChange(`a run has at most ${maxRosterChanges} changes`)
-    if (proposal.end !== undefined) return badChange('only the daemon chooses the last step')
+    if (proposal.end !== undefined) return badChange('only the daemon chooses the last round')
     const obstacle = findProposalProblem(proposal, current)
     if (obstacle !== undefined) return badChange(obstacle)
     const gone = [...current.removed.keys(), proposal.out]

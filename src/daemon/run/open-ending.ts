@@ -63,11 +63,11 @@ export async function openEnding(
     async vote(wish) {
       const refuse = (reason: string) => daemonError({ code: 'DAEMON_CANNOT_END', reason })
       if (!canChangeRoster(swarm))
-        throw refuse(`a run of ${swarm.protocol.text} takes all its steps. Ctrl-C saves this member's model`)
+        throw refuse(`a run of ${swarm.protocol.text} takes all its rounds. Ctrl-C saves this member's model`)
       if (isLeftOut(swarm.settings, identity.peer))
         throw refuse('this site is left out of the fold, so it follows the vote of the sites that train')
       const { end } = rosters.current
-      if (end !== undefined && !wish) throw refuse(`the members have ended it already, after step ${end}`)
+      if (end !== undefined && !wish) throw refuse(`the members have ended it already, after round ${end}`)
       wishes.set(identity.peer, wish)
       if (!wish) sign(undefined)
       stored = stored.catch(() => {}).then(() => writeEndVote(data, { run, isWanted: wish }))

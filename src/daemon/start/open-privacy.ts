@@ -46,7 +46,7 @@ export async function openPrivacy(
     if (options.learner && isExternal(options.learner) && options.learner.isPrivate)
       throw privacyError({
         code: 'PRIVACY_NOT_OFFERED',
-        subject: 'The swarm has no section privacy',
+        subject: 'The swarm has no privacy section',
         cause: 'the script declares itself private',
         remedy: 'Take part only in a swarm from medoid init --private',
       })

@@ -73,7 +73,7 @@ function requireInRange(field: string, value: number | undefined, max: number): 
 export async function requireNoPromise(
   options: PrivacyOptions,
   { dataset, remembered, fallback }: PrivacyChoices,
-  subject = 'The swarm has no section privacy, and sends updates without noise',
+  subject = 'The swarm has no privacy section, and sends updates without noise',
 ): Promise<void> {
   const option = (['epsilon', 'budget', 'ledger', 'unit'] as const).find((name) => options[name])
   if (option !== undefined) {
@@ -89,7 +89,7 @@ export async function requireNoPromise(
   const known: FoundBookmark | undefined =
     remembered ?? (dataset === undefined ? undefined : await findBookmark(dataset))
   if (known === undefined) return
-  const remedy = 'To give up the privacy that the ledger has kept so far, add --no-ledger'
+  const remedy = 'To give up the privacy guarantee of these data, add --no-ledger'
   throw privacyError({
     code: 'PRIVACY_NOT_OFFERED',
     subject,

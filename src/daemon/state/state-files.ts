@@ -38,28 +38,28 @@ export const stateFiles = {
     about: 'the model. Its metadata has the swarm, step, seed and accuracy',
     copiedBy: result,
   },
-  'model.onnx': { about: 'the same for ONNX Runtime; absent with `--trainer`', copiedBy: result },
+  'model.onnx': { about: 'the model in ONNX format; absent with `--trainer`', copiedBy: result },
   'agreed.safetensors': {
-    about: 'with batch normalisation: the model that [all vouch for](../guides/RECORD.md)',
+    about: 'with batch normalisation: the model that [all members vouch for](../guides/RECORD.md)',
     copiedBy: result,
   },
-  'agreed.onnx': { about: 'the same for ONNX Runtime', copiedBy: result },
+  'agreed.onnx': { about: '`agreed.safetensors` in ONNX format', copiedBy: result },
   'own.safetensors': {
-    about: 'the [own model](../guides/TRAINED-MODELS.md#a-personalised-model)',
+    about: 'the [personalised model](../guides/TRAINED-MODELS.md#a-personalised-model)',
     copiedBy: result,
   },
-  'own.onnx': { about: 'the same for ONNX Runtime', copiedBy: result },
+  'own.onnx': { about: 'the personalised model in ONNX format', copiedBy: result },
   'local.safetensors': {
     about: "a script's tensors under `local=`. Only their own swarm and its continuations use them",
     copiedBy: ['from', ...result],
   },
   'medoid-local.safetensors': {
-    about: 'takes its place if the script has a `local.safetensors` of its own',
+    about: 'alternative name, used if the script has a `local.safetensors` of its own',
     copiedBy: ['from', ...result],
   },
   'medoid-local-from.json': { about: 'the swarm whose local tensors `--from` has taken over' },
   'local-*.safetensors': {
-    about: 'earlier ones that did not fit the script or the swarm',
+    about: 'earlier local tensors that did not fit the script or the swarm',
     copiedBy: ['rehearse'],
   },
   'calibration.json': {
@@ -70,13 +70,18 @@ export const stateFiles = {
     about: "a script's [common statistics](PYTHON.md#medoidcommon_statistics): `columns`, `mean` and `std`",
     copiedBy: result,
   },
-  'medoid-statistics.json.*.sent': { about: 'what this peer has sent in the agreement on them' },
+  'medoid-statistics.json.*.sent': {
+    about: "this peer's messages in the agreement on the common statistics",
+  },
   'medoid-first-statistics.json': { about: 'at the founder: the statistics that came with `weights`' },
   'record.json': {
     about: "the members' [signed record](../guides/RECORD.md) of the finished run",
     copiedBy: result,
   },
-  'journal.json': { about: 'what this peer has observed for the record', copiedBy: ['rounds'] },
+  'journal.json': {
+    about: "this peer's observations, from which it writes its part of the signed record",
+    copiedBy: ['rounds'],
+  },
   'best-*': {
     about: 'the model of the [best round](../guides/TRAINED-MODELS.md#the-best-round) by a metric',
     copiedBy: ['rehearse'],
@@ -109,18 +114,18 @@ export const stateFiles = {
     about: 'the vote on [how long to wait](../guides/WAITING.md#change-the-patience-during-a-run)',
   },
   'findings.json': { about: 'the [findings](../guides/FINDINGS.md) of the run' },
-  'medoid-findings.json': { about: 'takes its place if you have a `findings.json` of your own' },
+  'medoid-findings.json': { about: 'alternative name, used if you have a `findings.json` of your own' },
   'end.json': { about: 'the vote to [end the run early](../guides/MEMBERS.md#end-a-run-early)' },
   'floor.json': {
     about:
-      'a step after which the peer has published nothing. It keeps a restarted peer from [signing a step twice](ARCHITECTURE.md#recovery)',
+      'a round after which the peer has published nothing. It keeps a restarted peer from [signing a round twice](ARCHITECTURE.md#recovery)',
   },
   'addresses.json': {
     about: 'the latest addresses of the members, and those of `--join`',
     copiedBy: ['doctor'],
   },
   'medoid-addresses.json': {
-    about: 'takes its place if you have an `addresses.json` of your own',
+    about: 'alternative name, used if you have an `addresses.json` of your own',
     copiedBy: ['doctor'],
   },
   'member-ips.json': { about: 'the IP address from which each member last connected' },
@@ -130,7 +135,7 @@ export const stateFiles = {
   },
   'privacy.json': {
     about:
-      "in a [private swarm](../guides/PRIVACY.md#the-ledger): where the ledger lies, and the member's own limits",
+      "in a [private swarm](../guides/PRIVACY.md#the-ledger): the path of the privacy ledger, and the member's own limits",
     copiedBy: ['doctor', 'from'],
   },
   'privacy.ledger': { about: "the ledger of a private swarm on the demo's data" },
@@ -139,24 +144,23 @@ export const stateFiles = {
     about: 'empty; marks a private run that [reads each record on its own](DATA.md#in-a-private-swarm)',
     copiedBy: ['doctor'],
   },
-  'first-model.onnx': { about: 'the first model of the run, if members get it as a file' },
+  'first-model.onnx': { about: 'the initial model of the run, if members get it as a file' },
   'first-model.bin': {
-    about: 'the same with `--trainer`, as one vector',
+    about: 'the initial model with `--trainer`, as one vector',
     copiedBy: ['doctor'],
     isLinked: true,
   },
-  'trial-model.onnx': { about: 'the first model while the founder tries it' },
+  'trial-model.onnx': { about: 'the initial model while the founder tests it' },
   'medoid-rule.safetensors': {
-    about:
-      'what [a rule with state](../guides/OWN-CODE.md#a-rule), such as `history`, remembers of earlier rounds',
+    about: 'the state of a [stateful rule](../guides/OWN-CODE.md#a-rule), such as `history`',
   },
-  'medoid-schedules.json': { about: "how far a script's schedules of the learning rate have advanced" },
+  'medoid-schedules.json': { about: "how far a script's learning-rate schedulers have advanced" },
   'flower-state.pb': {
     about: 'the `context.state` of a [Flower app](../guides/FLOWER.md)',
     copiedBy: ['rehearse'],
   },
   'flower-partition': {
-    about: 'the part of the data with which that app has trained',
+    about: 'the data partition on which the Flower app has trained',
     copiedBy: ['rehearse'],
   },
   'medoid-kept-*': {
@@ -164,22 +168,27 @@ export const stateFiles = {
     copiedBy: ['rehearse'],
   },
   'script-left': { about: 'empty; marks a script that went on after a `break`' },
-  'overwritten-*': { about: "copies of a script's files that its run alone has overwritten" },
+  'overwritten-*': { about: "copies of a script's files that it overwrote while it trained alone" },
   'medoid-started.json': {
-    about: "the time of the script's first start, which tells its results from its inputs",
+    about: "the time of the script's first start, by which medoid distinguishes its outputs from its inputs",
   },
   'medoid-samples.json': { about: 'the `samples` with which the script has trained in the swarm' },
   'medoid-backup-*': {
-    about: "a script's files while it [runs outside the swarm](SCRIPT-REFERENCE.md#runs-outside-the-swarm)",
+    about:
+      "backups of a script's files while it [runs outside the swarm](SCRIPT-REFERENCE.md#runs-outside-the-swarm)",
   },
-  'medoid-second-run-*': { about: 'the versions that such a run wrote over them. They are never private' },
-  'data-facts.json': { about: 'the [facts about the data](DATA.md#what-members-agree-on) that all share' },
-  'data-facts.json.*.sent': { about: 'what this peer has sent in the agreement on them' },
+  'medoid-second-run-*': {
+    about: 'the versions of those files that the script wrote outside the swarm. They are never private',
+  },
+  'data-facts.json': {
+    about: 'the [facts about the data](DATA.md#what-members-agree-on) that all members share',
+  },
+  'data-facts.json.*.sent': { about: "this peer's messages in the agreement on these facts" },
   'medoid.log*': { about: '[the log](../guides/MONITORING.md#what-to-send-for-help)' },
   'runs.sqlite*': {
-    about: 'the curves and the last status, for [the page](../guides/MONITORING.md#the-dashboard)',
+    about: 'the curves and the last status, for [the dashboard](../guides/MONITORING.md#the-dashboard)',
   },
-  'page.json': { about: "the page's port and token" },
+  'page.json': { about: "the dashboard's port and token" },
   '.in-use': {
     about:
       'empty. A running peer keeps it locked, so that no second peer uses the directory. This also works between containers with a common volume, and on network disks that support locks (NFS with its lock service, SMB)',
@@ -190,7 +199,7 @@ export const stateFiles = {
       'while the peer runs: the socket for `medoid status`. If this path is too long, or the disk has no sockets, it is in a temporary directory',
   },
   '*.tmp': { about: 'a file that is being written. The next start removes those of a killed peer' },
-  '.replaced-*': { about: 'the best round while a better one takes its place' },
+  '.replaced-*': { about: 'the previous best round, while medoid replaces it' },
   '.unfinished-*': { about: 'a folder that is being written' },
 } as const satisfies Record<string, StateFile>
 

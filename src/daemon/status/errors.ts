@@ -22,13 +22,13 @@ export type SiteFinding = {
 
 /** The findings that a member publishes, as the others word them. Only the code travels. */
 export const publishedFindings: ReadonlyMap<string, string> = new Map<keyof Evidence, string>([
-  ['FINDING_EXCHANGED', 'two of its classes look exchanged'],
+  ['FINDING_EXCHANGED', 'the labels of two of its classes look swapped'],
   ['FINDING_UNFIT', 'its labels do not seem to fit its inputs'],
-  ['FINDING_CHANCE', "the swarm's model is no better than chance on its records"],
+  ['FINDING_CHANCE', "the swarm's model is no better than chance on its samples"],
   ['FINDING_EMPTY_MASKS', 'its masks look empty'],
   ['FINDING_UNITS', 'one of its columns may have another unit'],
   ['FINDING_SCALE', 'its inputs may have other units'],
-  ['FINDING_WORSE', "the swarm's model does worse on its records than an untrained one"],
+  ['FINDING_WORSE', "the swarm's model does worse on its samples than an untrained one"],
 ])
 
 const rounded = (value: number) => Number(value.toPrecision(2))
@@ -36,11 +36,11 @@ const named = (name: string) => `"${printable(name, 64)}"`
 
 export const findingSentences: Sentences<SiteFinding> = {
   FINDING_EXCHANGED: ({ classes: [a, b], records, auc }) =>
-    `The classes ${named(a)} and ${named(b)} look exchanged here, on ${records} records: the swarm's model orders them with an AUC of ${auc.toFixed(2)}, and guessing gives 0.5. This site differs from the others. Compare how the labels are coded with another member.`,
+    `The classes ${named(a)} and ${named(b)} look swapped here, on ${records} samples: the swarm's model ranks them with an AUC of ${auc.toFixed(2)}, and guessing gives 0.5. This site differs from the others. Compare how the labels are coded with another member.`,
   FINDING_UNFIT: ({ records, auc, others }) =>
-    `The labels do not seem to fit the inputs here: on ${records} records, the swarm's model has an AUC of ${auc.toFixed(2)}, and the others report ${others.toFixed(2)}. Check that each label belongs to its record, and compare coding and preprocessing with another member.`,
+    `The labels do not seem to fit the inputs here: on ${records} samples, the swarm's model has an AUC of ${auc.toFixed(2)}, and the others report ${others.toFixed(2)}. Check that each label belongs to its sample, and compare coding and preprocessing with another member.`,
   FINDING_CHANCE: ({ records, auc }) =>
-    `The swarm's model is no better than chance here: its AUC is ${auc.toFixed(2)} on ${records} records. Ask whether it works for the others. If so, compare how the labels are coded, and check that each belongs to its record.`,
+    `The swarm's model is no better than chance here: its AUC is ${auc.toFixed(2)} on ${records} samples. Ask whether it works for the others. If so, compare how the labels are coded, and check that each belongs to its sample.`,
   FINDING_EMPTY_MASKS: () =>
     'The masks look empty here: all checked pixels or tokens have one class. If that is not intended, check how they are read, such as a threshold of 128 on values of 0 and 1.',
   FINDING_UNITS: ({ sentence }) => sentence,
@@ -49,9 +49,9 @@ export const findingSentences: Sentences<SiteFinding> = {
   FINDING_WORSE: ({ metric, value, expected }) =>
     `The swarm's model has the ${metric} ${Number(value.toPrecision(3))} here, which is worse than the ${Number(expected.toPrecision(3))} without this training. Compare labels and units with another member. If all members see this, lower the learning rate.`,
   FINDING_UPDATES: ({ member, ratio, rounds }) =>
-    `${member === undefined ? 'This peer' : `The member ${member}`} has sent updates of about ${rounded(ratio)} times the median length or ${ratio < 1 ? 'less' : 'more'}, in ${rounds} rounds in a row. Compare its learning rate, its steps in a round and the units of its inputs with the others'.`,
+    `${member === undefined ? 'This peer' : `The member ${member}`} has sent updates of about ${rounded(ratio)} times the median norm or ${ratio < 1 ? 'less' : 'more'}, in ${rounds} rounds in a row. Compare its learning rate, its optimiser steps per round and the units of its inputs with the others'.`,
   FINDING_LEFT_OUT: ({ member, ignored, steps }) =>
-    `The member ${member} differs from the others: the rule gave it little or no weight in ${ignored} of ${steps} steps. Ask its operator to compare labels and units with yours.`,
+    `The member ${member} differs from the others: the rule gave it little or no weight in ${ignored} of ${steps} rounds. Ask its operator to compare labels and units with yours.`,
   FINDING_REPORTED: ({ member, codes }) =>
     `The member ${member} reports that ${codes.map((code) => publishedFindings.get(code)).join(', and that ')}. Ask its operator, whose medoid status has the evidence.`,
   FINDING_ATTACKER: ({ member, command }) =>

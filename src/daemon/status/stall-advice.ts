@@ -19,7 +19,7 @@ export function stallAdvice(stall: Stall): string | undefined {
   const goal = `${describePause(stall, missing)} To go on without the missing ${missing.length === 1 ? 'member' : 'members'}`
   if (staying.length < roster.needed) return `${goal}, ${foundNewSwarm(stall, staying)}`
   const each = missing.length === 1 ? '' : ', and likewise for the other missing ones'
-  return `${goal} for good, run at ${roster.needed} members (each with its own --data)${each}: ${medoidCommand('members', 'remove', first.peer)}`
+  return `${goal} permanently, run at ${roster.needed} members (each with its own --data)${each}: ${medoidCommand('members', 'remove', first.peer)}`
 }
 
 /** Going on without a member is final, so the operator must know what this peer cannot tell. */

@@ -49,17 +49,20 @@ export function checkPrivateSettings({ settings, protocol, plan }: ResolvedSwarm
   if (training.steps > maxRounds) throw refuse(`more than ${maxRounds} rounds`, 'Lower training.steps')
   if (claimsSizes(plan))
     throw refuse(
-      `the rule ${plan.rule.text}, under which members tell their true number of records`,
+      `the rule ${plan.rule.text}, under which members reveal their true number of records`,
       'Set agreement.rule to history, or state rounded sizes in membership.sizes',
     )
   if (!readsOwnData(settings)) return
   if (task.split !== 'auto' && task.split !== 'own')
-    throw refuse(`task.split: ${task.split}, under which one record moves others`, 'Set it to own')
+    throw refuse(
+      `task.split: ${task.split}, under which adding one record changes where others go`,
+      'Set it to own',
+    )
   if (isFirstReading(data)) throw refuse('data.reading: 1', 'Remove this setting')
   if (data.kind === 'text' && data.tokens !== 'bytes')
     throw refuse(`data.tokens: ${data.tokens}, which are taken from the members' texts`, 'Set it to bytes')
   if (data.kind === 'images' && data.normalise === 'all')
-    throw refuse("data.normalise: all, which needs the means of the members' pictures", 'Set it to numbers')
+    throw refuse("data.normalise: all, which needs the means of the members' images", 'Set it to numbers')
   if (data.kind === 'arrays' && data.normalise === 'arrays')
     throw refuse(
       "data.normalise: arrays, which needs the means of the members' arrays",

@@ -134,7 +134,7 @@ export function checkFounder(
   const { policy, peers, evaluators } = settings.membership
   if (evaluators?.includes(founder) && settings.continues === undefined && !buildsAlike)
     throw badEvaluators(
-      'without the founder, whose data can shape the first model, unless the swarm is for a script and has no weights',
+      'without the founder, whose data can shape the initial model, unless the swarm is for a script and has no weights',
     )
   const others = [...roles.named.keys()].filter((peer) => peer !== founder)
   if (others.length > memberCount(roles) - 1) throw badRoles(`no role is left for the founder ${founder}`)
@@ -228,7 +228,7 @@ function checkBuffers({ model, scriptModel }: SwarmSettings): void {
 
 function checkContinued({ continues, training: { steps } }: SwarmSettings): void {
   if (continues === undefined || continues.step < steps) return
-  const allowed = `more than the ${continues.step} steps of the earlier run`
+  const allowed = `more than the ${continues.step} rounds of the earlier run`
   throw daemonError({ code: 'SWARM_BAD_VALUE', field: 'training.steps', value: `${steps}`, allowed })
 }
 

@@ -111,22 +111,22 @@ export function labelByFolder(
           ? '; if its folder is a class and no test data, list it in data.classes or rename the folder'
           : ''
       throw refuse(
-        `${file} lies in no folder with the name of its class; move it, or add a table of file names and classes${other}`,
+        `${file} is not in a folder named after its class; move it, or add a table of file names and classes${other}`,
       )
     }
     if (masks.size > 0 && isImagesFolder(label))
       throw refuse(
-        'they have masks and no classes; for segmentation, save pictures and masks as arrays in an .npz file, and set data.kind to arrays',
+        'they have masks and no classes; for segmentation, save images and masks as arrays in an .npz file, and set data.kind to arrays',
       )
     const owner = folders.filter((name) => name !== label && !isImagesFolder(name)).slice(0, 1)
     if (settings.group !== undefined && owner.length === 0)
       throw refuse(
-        `data.group is set, but ${file} lies in no folder of its patient; use folders such as CLASS/PATIENT, or a table with that column`,
+        `data.group is set, but ${file} is not in a folder for its patient; use folders such as CLASS/PATIENT, or a table with that column`,
       )
     const key = settings.group === undefined ? [...folders, basename(file)].join('/') : owner.join()
     return { file, label, isTest: part === 'test', key: spellingKey(key) }
   })
-  const maskWarning = `${masks.size} pictures look like masks, and are left out: ${listSome([...masks])}. Rename them if they are samples.`
+  const maskWarning = `${masks.size} images look like masks, and are left out: ${listSome([...masks])}. Rename them if they are samples.`
   const isDecided = settings.classes.length > 0
   return {
     pictures,
@@ -172,7 +172,7 @@ export function labelByFirstReading(root: string, { train, test }: FoundFiles): 
     files.map((file) => {
       const label = foldersOf(file)[depth]
       if (label !== undefined) return { file, label, isTest: files === test, key: file }
-      const reason = `${file} lies in no folder with the name of its class; move it, rename the folder if it is a class, or add a table of file names and classes`
+      const reason = `${file} is not in a folder named after its class; move it, rename the folder if it is a class, or add a table of file names and classes`
       throw dataError({ code: 'DATA_BAD_PICTURES', path: root, reason })
     })
   const tested = labelled(test, 1)

@@ -43,7 +43,7 @@ export function labelByOwnPath(
   if (masksAmong(root, files).size > 0)
     throw notIsolated(
       root,
-      'some pictures look like the masks of others. Remove them, or rename them if they are samples',
+      'some images look like the masks of others. Remove them, or rename them if they are samples',
     )
   const findClass = classMatcher(settings)
   const pictures = files.map(picturePlacer(root, settings)).map(({ file, part, folders }) => {
@@ -51,12 +51,12 @@ export function labelByOwnPath(
     const label = listed ?? folders[0]
     if (label === undefined)
       throw refuse(
-        `${file} lies in no folder with the name of its class; move it, or add a table of file names and classes`,
+        `${file} is not in a folder named after its class; move it, or add a table of file names and classes`,
       )
     const owner = folders.find((name) => name !== listed && !isImagesFolder(name))
     if (settings.group !== undefined && (owner === undefined || !namesGroup(owner)))
       throw refuse(
-        `data.group is set, but ${file} lies in no folder of its patient; use folders such as CLASS/PATIENT, or a table with that column`,
+        `data.group is set, but ${file} is not in a folder for its patient; use folders such as CLASS/PATIENT, or a table with that column`,
       )
     const key =
       settings.group === undefined ? relative(root, file).replaceAll(sep, '/') : spellingKey(owner ?? '')
@@ -65,7 +65,7 @@ export function labelByOwnPath(
   if (pictures.length > 1 && new Set(pictures.map(({ key }) => key)).size === 1)
     throw notIsolated(
       root,
-      'all pictures lie in one folder, which counts as their patient. Name that folder in --dataset',
+      'all images lie in one folder, which counts as their patient. Name that folder in --dataset',
     )
   return pictures
 }
@@ -86,12 +86,12 @@ export async function labelByOwnRow(
   if (listed.unreadable.length > 0)
     throw notIsolated(
       table.file,
-      `${listed.unreadable.length} of its rows name no picture, or several. Correct or remove these rows`,
+      `${listed.unreadable.length} of its rows name no image, or several. Correct or remove these rows`,
     )
   if (!(await isOnlyColumn(table, listed.column, find, settings)))
     throw notIsolated(
       table.file,
-      'it does not show which column names the pictures. Remove the columns that are not used',
+      'it does not show which column names the images. Remove the columns that are not used',
     )
   const place = picturePlacer(root, settings)
   const tablePart = partOfPath(root, table.file)

@@ -102,7 +102,7 @@ export async function labelByTable(
   requireColumns(table, group === undefined || holdout === 1 ? [target] : [target, group])
   const column = await columnOfNames(table, settings, find)
   if (column === undefined) {
-    const reason = `no column of ${table.file} names pictures that are there; write their names as they are on the disk`
+    const reason = `no column of ${table.file} names images that are there; write their names as they are on the disk`
     throw dataError({ code: 'DATA_BAD_PICTURES', path: table.file, reason })
   }
   const split = isFirstReading(settings) ? undefined : await findSplitColumn(table, settings)
@@ -130,7 +130,7 @@ export async function labelByTable(
       else if (file === undefined)
         unreadable.push({
           file: textOf(name ?? ''),
-          reason: `${table.file} names it, but no picture or more than one has that name`,
+          reason: `${table.file} names it, but no image or more than one has that name`,
         })
       else {
         const owner = textOf(cellIn(row, group) ?? relative(root, file).replaceAll(sep, '/'))
@@ -179,9 +179,9 @@ export function withoutRepeats(listed: readonly LabelledPicture[], settings: Dat
   }
   const warnings = [
     repeated.length > 0 &&
-      `${repeated.length} pictures are listed more than once, and count once: ${listSome(repeated)}. Remove the other rows.`,
+      `${repeated.length} images are listed more than once, and count once: ${listSome(repeated)}. Remove the other rows.`,
     conflicting.length > 0 &&
-      `${conflicting.length} pictures are left out, because they are listed with different classes: ${listSome(conflicting)}. Keep one row for each, or join the classes with data.merge.`,
+      `${conflicting.length} images are left out, because they are listed with different classes: ${listSome(conflicting)}. Keep one row for each, or join the classes with data.merge.`,
   ]
   return { pictures, findings: warnings.flatMap((text) => (text ? warningFinding(text) : [])) }
 }

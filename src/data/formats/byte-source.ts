@@ -56,7 +56,7 @@ export async function openFile(file: string): Promise<ByteSource> {
 }
 
 async function opened(file: string): Promise<FileHandle> {
-  let reason = 'it is no regular file'
+  let reason = 'it is not a regular file'
   try {
     if ((await stat(file)).isFile()) return await open(file)
   } catch (cause) {

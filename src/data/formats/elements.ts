@@ -44,7 +44,7 @@ export function copyNumbers<T extends Float32Array | Float64Array | Int32Array>(
   into: T,
 ): T {
   const get = getters[`${kind}${size}`]
-  if (get === undefined) throw new Error(`elements of ${kind}${size} are no numbers`)
+  if (get === undefined) throw new Error(`elements of ${kind}${size} are not numbers`)
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   for (let i = 0; i < into.length; i++) into[i] = get(view, i * size, !isBigEndian)
   return into

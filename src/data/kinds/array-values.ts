@@ -96,7 +96,7 @@ export function targetFindings({ name }: ArrayFile, range: ValueRange, { predict
   if (predict !== 'class') return []
   const array = `The array "${printable(name, 80)}"`
   if (!range.isWhole) {
-    const text = `${array} has fractions, so its values are no classes. Set data.predict to number, or training.loss to bce-logits for probabilities.`
+    const text = `${array} has fractions, so its values are not classes. Set data.predict to number, or training.loss to bce-logits for probabilities.`
     return [{ level: 'warning', text }]
   }
   if (range.highest !== 255) return []

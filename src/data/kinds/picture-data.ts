@@ -123,7 +123,7 @@ async function openParts(
 ): Promise<{ readonly train: Part; readonly test?: Part }> {
   if ((await findFiles(path, arrayPattern, settings)).train.length > 0) {
     if (options.isolated && (await listFiles(path, picturePattern)).length > 0)
-      throw notIsolated(path, 'it has both arrays and picture files. Remove one of the two')
+      throw notIsolated(path, 'it has both arrays and image files. Remove one of the two')
     const arrays = await findArrays(path, settings, options)
     try {
       const part = await partOfArrays(arrays.train, settings, options)
@@ -200,7 +200,7 @@ async function partOfArrays(
 ): Promise<Part> {
   const pictures = storedPictures(inputs, size, target.file, options)
   if (elementsPerSample({ shape: target.shape.slice(1) }) !== 1) {
-    const reason = `${target.name} (${target.shape.join(', ')}) has more than one class for each picture; for labels and masks set data.kind to arrays`
+    const reason = `${target.name} (${target.shape.join(', ')}) has more than one class for each image; for labels and masks set data.kind to arrays`
     throw dataError({ code: 'DATA_BAD_PICTURES', path: target.file, reason })
   }
   const labels = textsOf(await target.readRows(indicesBelow(pictures.count)), target.format)
@@ -234,7 +234,7 @@ export function storedPictures(
     array.format.kind !== 'uint' ||
     array.format.bytes !== 1
   ) {
-    const reason = `${inputs.map(({ name, shape }) => `${name} (${shape.join(', ')})`).join('; ')}: pictures are one array of bytes, [n][height][width] or [n][height][width][channels]; for other arrays set data.kind to arrays`
+    const reason = `${inputs.map(({ name, shape }) => `${name} (${shape.join(', ')})`).join('; ')}: images are one array of bytes, [n][height][width] or [n][height][width][channels]; for other arrays set data.kind to arrays`
     throw dataError({ code: 'DATA_BAD_PICTURES', path, reason })
   }
   const stored = { height, width, channels: channels as 1 | 3 }

@@ -92,7 +92,7 @@ export async function findPictures(
     if (found !== usual && found.train.length > 0)
       throw notIsolated(
         root,
-        'a text file may be the table of its pictures. Name that file in --dataset, or rename it to .csv',
+        'a text file may be the table of its images. Name that file in --dataset, or rename it to .csv',
       )
     return isolatedPictures({ root, files, tables: usual, isTableGiven: root !== path }, settings, options)
   }
@@ -108,7 +108,7 @@ export async function findPictures(
       : isFirstReading(settings)
         ? labelByFirstReading(root, await findFiles(root, picturePattern, settings))
         : labelByFolder(root, files, settings)
-  const ignored = `These tables are left out, because they have neither file names of pictures nor a column ${inQuotes(settings.target)}: ${listSome(unrelated)}.`
+  const ignored = `These tables are left out, because they have neither file names of images nor a column ${inQuotes(settings.target)}: ${listSome(unrelated)}.`
   const findings = [...labelled.findings, ...(unrelated.length > 0 ? [warningFinding(ignored)] : [])]
   const [train, test] = [pictures.filter(({ isTest }) => !isTest), pictures.filter(({ isTest }) => isTest)]
   findings.push(
@@ -148,12 +148,12 @@ async function isolatedPictures(
   const listed = new Set(pictures.map(({ file }) => file))
   const unlabelled = new Set(lists.flatMap((list) => list.unlabelled))
   if (listed.size < pictures.length || [...unlabelled].some((file) => listed.has(file)))
-    throw notIsolated(root, 'some pictures are listed more than once. Keep one row for each')
+    throw notIsolated(root, 'some images are listed more than once. Keep one row for each')
   const unlisted = files.filter((file) => !listed.has(file) && !unlabelled.has(file))
   if (unlisted.length > 0 && !isTableGiven)
     throw notIsolated(
       root,
-      `no table lists ${unlisted.length} of its pictures. Remove them, or name the table in --dataset`,
+      `no table lists ${unlisted.length} of its images. Remove them, or name the table in --dataset`,
     )
   const { train = [], test = [] } = Object.groupBy(pictures, ({ isTest }) => (isTest ? 'test' : 'train'))
   if (train.length === 0 && test.length > 0) throw onlyTestData(root)
@@ -173,7 +173,7 @@ async function isolatedPictures(
 }
 
 function findingsOfUnlisted(files: readonly string[]): Finding[] {
-  const text = `${files.length} pictures are left out, because no table lists them: ${listSome(files)}. Add them to the table if they are samples.`
+  const text = `${files.length} images are left out, because no table lists them: ${listSome(files)}. Add them to the table if they are samples.`
   return files.length > 0 ? [warningFinding(text)] : []
 }
 

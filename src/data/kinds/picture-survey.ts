@@ -67,7 +67,7 @@ export async function surveyPictures(
 }
 
 function stackWarning(stacks: readonly string[]): string {
-  return `${stacks.length} pictures are stacks, such as ${stacks[0]}, and only their first page is read. Save volumes as one array with data.kind arrays, or read them in a script with --trainer.`
+  return `${stacks.length} images are stacks, such as ${stacks[0]}, and only their first page is read. Save volumes as one array with data.kind arrays, or read them in a script with --trainer.`
 }
 
 /** The range of values is measured on at most this many pictures of each depth. */
@@ -81,12 +81,12 @@ async function depthWarnings(
 ): Promise<string[]> {
   const { file, depth } = pictures[0] ?? {}
   if (file === undefined || depth === undefined) return []
-  const subject = `${pictures.length} ${depth.name} pictures, such as ${printable(file)},`
+  const subject = `${pictures.length} ${depth.name} images, such as ${printable(file)},`
   if (isFirstReading(settings))
     return depth.name === '16-bit'
       ? []
       : [
-          `${subject} are cut off to the range of a byte, because this swarm or model has data.reading 1. Convert them to 8 bits.`,
+          `${subject} are clipped to the range of a byte, because this swarm or model has data.reading 1. Convert them to 8 bits.`,
         ]
   let [lowest, highest] = [Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY]
   const count = Math.min(measuredPictures, pictures.length)
@@ -102,7 +102,7 @@ async function depthWarnings(
   if (lowest > highest || (extent > 0.1 && extent < 2) || (settings.normalise === 'all' && !isMixed))
     return []
   const remedy = isMixed
-    ? 'The other pictures have another depth: save all with the same depth and range'
+    ? 'The other images have a different bit depth: save all with the same depth and range'
     : 'Set data.normalise to all'
   const range = `${Number(lowest.toPrecision(2))} to ${Number(highest.toPrecision(2))}`
   return [`${subject} have the range ${range}, where black is 0 and white is 1. ${remedy}.`]

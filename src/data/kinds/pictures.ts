@@ -87,7 +87,7 @@ export async function decodePicture(
     if (info.channels === channels) return new Uint8Array(data)
     return withChannels(data, info.channels, channels)
   } catch (cause) {
-    const file = typeof input === 'string' ? input : 'a picture'
+    const file = typeof input === 'string' ? input : 'an image'
     throw dataError({ code: 'DATA_UNREADABLE', file, reason: printableReason(cause) }, { cause })
   }
 }

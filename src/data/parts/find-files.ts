@@ -134,7 +134,7 @@ export function findingsOfTestWords(root: string, train: readonly string[]): Fin
   if (doubtful.length === 0 || doubtful.length === paths.length) return []
   return [
     warningFinding(
-      `These files are trained on, although their paths speak of testing: ${listSome(doubtful)}. If they are test data, move them into a folder test at the top of the data set.`,
+      `These files are trained on, although their paths suggest test data: ${listSome(doubtful)}. If they are test data, move them into a folder test at the top of the data set.`,
     ),
   ]
 }

@@ -28,7 +28,7 @@ export async function decodeText(
 ): Promise<DecodedText> {
   const wide = utf16Of(await source.read(0, Math.min(source.size, 1024)))
   if (isolated && (wide !== undefined || (await hasZeroByte(source))))
-    throw notIsolated(source.file, 'all or part of it is in UTF-16, or is no text. Save it as UTF-8')
+    throw notIsolated(source.file, 'all or part of it is in UTF-16, or is not text. Save it as UTF-8')
   if (wide !== undefined) return { pieces: () => decode(source, wide) }
   const foreign = await firstForeignLines(source)
   if (foreign === undefined) return { pieces: () => decode(source, 'utf-8') }

@@ -56,7 +56,7 @@ async function* recordsOf(
         : line
       const value: unknown = JSON.parse(json.trim())
       if (typeof value !== 'object' || value === null || Array.isArray(value))
-        throw new Error('it is no object')
+        throw new Error('it is not an object')
       record = new Map(Object.entries(value).map(([key, part]) => [key, jsonCell(part)]))
     } catch (cause) {
       const reason = `line ${number} must be one JSON object (${printableReason(cause)})`

@@ -111,7 +111,7 @@ export function splitWarnings(
   }
   const column = inQuotes(split.column)
   const others = split.others.map((value) => (value === '' ? 'an empty cell' : inQuotes(value)))
-  const remedy = isTable ? ', and is no input. List it under data.inputs to learn from it' : ''
+  const remedy = isTable ? ', and is not an input. List it under data.inputs to learn from it' : ''
   return [
     others.length > 0 &&
       `In ${column}, ${listSome(others)} names neither training nor test data, so these rows are trained on. Rename the value to test, or remove the rows, if they must not be.`,

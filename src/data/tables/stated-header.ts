@@ -55,7 +55,7 @@ export function findStatedHeader(
     const { header, names } = findHeader(rows, expected, known)
     if (header === undefined)
       return { names: Array.from(rows[0]?.cells ?? names, () => undefined), skipped: [], dataAt: 0 }
-    const reason = `the swarm names its columns by position, but line ${header.line} looks like a header. Remove that line, or found the swarm with names that are no numbers`
+    const reason = `the swarm names its columns by position, but line ${header.line} looks like a header. Remove that line, or found the swarm with names that are not numbers`
     throw notIsolated(file, reason)
   }
   const scoreOf = headerScorer(expected)

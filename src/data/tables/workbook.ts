@@ -95,7 +95,7 @@ function cellsIn(xml: string): number {
   const tags = /<(?:\w{1,20}:)?(?:row|c)\s[^<>]{0,500}?\br\s*=\s*["']([^"'<>]*)["'][^<>]*>/g
   for (const [tag, address = ''] of xml.matchAll(tags)) {
     const [, letters = '', row] = /^([A-Z]{0,3})(\d+)$/.exec(address) ?? []
-    if (row === undefined) throw new Error(`${inQuotes(address)} is no address of a cell`)
+    if (row === undefined) throw new Error(`${inQuotes(address)} is not a cell address`)
     rows = Math.max(rows, Number(row))
     const column = [...letters].reduce((sum, letter) => 26 * sum + letter.charCodeAt(0) - 64, 0)
     if (!tag.endsWith('/>')) columns = Math.max(columns, column)

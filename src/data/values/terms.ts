@@ -113,7 +113,7 @@ function findingsOfSpellings(
   if (joined.length === 0) return []
   return [
     warningFinding(
-      `${inQuotes(column)} has several spellings that count as one value: ${listSome(joined)}. If they are different values, list the column under data.exact.${needsExact ? ' The founder of a new swarm with such a table does so by itself.' : ''}`,
+      `${inQuotes(column)} has several spellings that count as one value: ${listSome(joined)}. If they are different values, list the column under data.exact.${needsExact ? ' medoid does this automatically if you found a new swarm with this table.' : ''}`,
     ),
   ]
 }

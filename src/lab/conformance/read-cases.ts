@@ -27,7 +27,7 @@ export const caseSchema = z.object({
   inputRef: z
     .string()
     .max(maxText)
-    .regex(/^\w[\w-]*(?:\/\w[\w-]*)*\.json$/, 'is no path of a JSON file below the cases')
+    .regex(/^\w[\w-]*(?:\/\w[\w-]*)*\.json$/, 'is not the path of a JSON file below the cases')
     .optional(),
   expected: z.union([vectorSchema, rowsSchema]).optional(),
   conformance: z.enum(['canonical', 'variant', 'informational']).optional(),

@@ -65,7 +65,10 @@ interface ParameterMeaning {
 /** A permutation: a list that contains each position exactly once. */
 const permutationSchema = z
   .array(z.int())
-  .refine((positions) => [...positions].sort((a, b) => a - b).every((p, i) => p === i), 'is no permutation')
+  .refine(
+    (positions) => [...positions].sort((a, b) => a - b).every((p, i) => p === i),
+    'is not a permutation',
+  )
 
 const readers: Readonly<Record<string, (one: Case) => ParameterMeaning>> = {
   neighbors: (one) => ({

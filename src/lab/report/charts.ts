@@ -188,8 +188,7 @@ export function drawLines({ x, y, panels, guides = [], ...heading }: LinesChart)
   })
   const columns = panels.length === 4 ? 2 : Math.min(panels.length, 3)
   const seeds = Math.max(...panels.flatMap(({ series }) => series.map((one) => one.seeds.length)))
-  const band =
-    seeds > 1 ? `Line: mean over ${seeds} seeds. Band: from the least to the greatest of them.` : ''
+  const band = seeds > 1 ? `Line: mean over ${seeds} seeds. Band: minimum to maximum.` : ''
   return render(withSentence(heading, band), {
     data: { values },
     facet: { field: 'panel', type: 'nominal', title: null, sort: panels.map(({ title }) => title) },

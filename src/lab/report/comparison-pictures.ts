@@ -88,7 +88,7 @@ function drawError(
   return drawDots({
     title: `${scenario.name}: test error, f = ${f}`,
     subtitle: `${subtitleOf(scenario, systems)} The bar in each row: nobody attacks.`,
-    value: { title: 'share classified wrongly', scale: 'log' },
+    value: { title: 'error rate', scale: 'log' },
     series: others.map(({ attack }) => attack),
     groups,
   })
@@ -115,9 +115,9 @@ function drawTraffic(scenario: Scenario, { f, systems }: ComparisonPoint): Promi
   })
   if (groups.length === 0) return undefined
   return drawBars({
-    title: `${scenario.name}: bytes sent a step, f = ${f}`,
+    title: `${scenario.name}: bytes sent per round, f = ${f}`,
     subtitle: describeSharedSettings(scenario),
-    value: { title: 'MB a step', scale: scaleFor(groups.flatMap(({ values }) => values)) },
+    value: { title: 'MB per round', scale: scaleFor(groups.flatMap(({ values }) => values)) },
     series: ['an honest member, on average', 'the one that sends most'],
     groups,
   })
@@ -133,9 +133,9 @@ function drawTime(scenario: Scenario, { f, systems, links }: ComparisonPoint): P
   if (groups.length === 0) return undefined
   const network = links === undefined ? '' : ` Under ${links}.`
   return drawBars({
-    title: `${scenario.name}: virtual time a step, f = ${f}`,
+    title: `${scenario.name}: virtual time per round, f = ${f}`,
     subtitle: `${describeSharedSettings(scenario)}${network}`,
-    value: { title: 'ms a step', scale: scaleFor(groups.flatMap(({ values }) => values)) },
+    value: { title: 'ms per round', scale: scaleFor(groups.flatMap(({ values }) => values)) },
     series: ['ms'],
     groups,
   })

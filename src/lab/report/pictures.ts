@@ -55,7 +55,7 @@ async function drawMetric(
   const svg = await drawLines({
     title: `${scenario.name}: ${title}`,
     subtitle: describeSharedSettings(scenario),
-    x: { title: 'step' },
+    x: { title: 'round' },
     y: axisOf(metric, drawn),
     panels: drawn,
   })

@@ -50,7 +50,7 @@ const anAttack = describeAllowed(
 const task = z
   .strictObject({
     data: setting(
-      'The training data: mnist, quadratic, or the path of a file or directory in the format of the section data. quadratic needs no data: each member minimises the squared distance to its own center.',
+      'The training data: mnist, quadratic, or the path of a file or directory in the format of the data section. quadratic needs no data: each member minimises the squared distance to its own center.',
       textSetting('mnist, quadratic or a path', /^\S.{0,255}$/).default('mnist'),
     ),
     split: setting(
@@ -67,13 +67,13 @@ const task = z
       describeAllowed('a list of whole numbers', z.array(z.int().min(1)).max(maxMembers)).default([]),
     ),
     datasets: setting(
-      'Instead of data and split: a file or directory for each of the n members, in the format of the section data. Each member trains and is measured on its own.',
+      'Instead of data and split: a file or directory for each of the n members, in the format of the data section. Each member trains and is measured on its own.',
       describeAllowed(
         'a list of paths',
         z.array(z.string().regex(/^\S\P{C}{0,1023}$/u)).max(maxMembers),
       ).optional(),
     ),
-    dimension: setting('For quadratic: length of the vectors.', wholeSetting(1, 10_000_000).default(100)),
+    dimension: setting('For quadratic: dimension of the vectors.', wholeSetting(1, 10_000_000).default(100)),
     apart: setting(
       'For quadratic: standard deviation of each coordinate of the centers. The mean is 1.',
       numberSetting(0, 1_000_000).default(0.2),
@@ -184,7 +184,7 @@ const evaluation = evaluationSchema(25)
       wholeSetting(1, maxMembers).default(3),
     ),
     sites: setting(
-      'The entries of task.datasets whose test data count in the means. Without it, those of the sites that neither attack nor crash in any arm.',
+      'The entries of task.datasets whose test data count in the means. The default is the sites that neither attack nor crash in any arm.',
       describeAllowed('a list of paths', z.array(z.string()).min(1).max(maxMembers)).optional(),
     ),
   })

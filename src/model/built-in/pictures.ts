@@ -21,7 +21,7 @@ function pictureOf(writer: ModelWriter, model: string, task: ModelTask, smallest
   const [width = 0, height = 0, channels = 1, ...rest] = input?.shape.toReversed() ?? []
   const isPicture = others.length === 0 && rest.length === 0 && !input?.cardinalities
   if (input === undefined || !isPicture || Math.min(width, height) < smallest)
-    return refuseData(model, `one picture of at least ${smallest} x ${smallest}, channels first`, task)
+    return refuseData(model, `one image of at least ${smallest} x ${smallest}, channels first`, task)
   const x = writer.input(input)
   const isComplete = input.shape.length === 3
   return {
@@ -39,7 +39,7 @@ const digits: ModelTask = { inputs: [{ name: 'image', type: 'float32', shape: [1
  * shapes are 28 x 28 -> 12 x 12 x 20 -> 4 x 4 x 50 -> 80 -> 10.
  */
 export const cnn = builtIn(
-  'small pictures, such as digits: two convolutions and two dense layers',
+  'small images, such as digits: two convolutions and two dense layers',
   { hidden: whole(1, 65_536, 80) },
   digits,
   (writer, { hidden }, task) => {
@@ -67,7 +67,7 @@ export const cnn = builtIn(
  * gradients would be further apart.
  */
 export const resnet = builtIn(
-  'larger pictures, such as photographs: a residual network with group normalisation',
+  'larger images, such as photographs: a residual network with group normalisation',
   { width: whole(1, 1024, 16), blocks: whole(1, 16, 1), stages: whole(1, 5, 3) },
   { inputs: [{ name: 'image', type: 'float32', shape: [3, 32, 32] }], outputs: 10 },
   (writer, { width, blocks, stages }, task) => {

@@ -5,7 +5,7 @@ import { builtIn, flattenInput, refuseData } from './define-model.ts'
 
 /** A network with one hidden layer. For MNIST, the layer sizes are 784, 100 and 10. */
 export const mlp = builtIn(
-  'a first try on any numbers: one hidden layer',
+  'a simple baseline for numeric data: one hidden layer',
   { hidden: whole(1, 65_536, 100) },
   { inputs: [{ name: 'image', type: 'float32', shape: [1, 28, 28] }], outputs: 10 },
   (writer, { hidden }, task) => {
@@ -20,7 +20,7 @@ export const mlp = builtIn(
 )
 
 export const table = builtIn(
-  'tables: numbers as they are, a trained vector for each category, and dense layers',
+  'tables: numeric inputs, an embedding for each category, and dense layers',
   { hidden: whole(1, 65_536, 64), layers: whole(0, 16, 2), embedding: whole(1, 1024, 8) },
   {
     inputs: [

@@ -127,7 +127,7 @@ type Result = EngineResult & { readonly name: EngineName }
 /** How to get an engine from the CPU to the graphics card. */
 const remedies: Partial<Record<EngineName, string>> = {
   tensorflow: `install ${tensorflowNeeds}`,
-  webgpu: "install the card's Vulkan driver",
+  webgpu: "install the GPU's Vulkan driver",
 }
 
 /** Returns the name of the card on which a trial ran; undefined if it ran on the CPU. */
@@ -181,7 +181,7 @@ function judge(
     ...(warning && { warning }),
   }
   if (difference <= largestDifference) return measured
-  const reason = `its gradient differs from that of the CPU by ${(100 * difference).toPrecision(2)} % of its length`
+  const reason = `its gradient differs from that of the CPU by ${(100 * difference).toPrecision(2)} % of its norm`
   return { ...measured, reason }
 }
 
@@ -211,7 +211,7 @@ export async function requireEngine(
   if (cards.length === 0) return undefined
   const [, cuda] = (await compareEngines(smallTask(), { ...options, cards })).engines
   if (cuda === undefined || Number(cuda.difference) <= largestDifference) return undefined
-  return `${cuda.engine} cannot use ${cuda.card}: ${cuda.reason}. This peer trains on the CPU, unless another backend can use the card`
+  return `${cuda.engine} cannot use ${cuda.card}: ${cuda.reason}. This peer trains on the CPU, unless another backend can use the GPU`
 }
 
 function smallTask(): GradientTask {

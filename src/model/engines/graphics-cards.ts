@@ -28,7 +28,7 @@ export interface SearchOptions {
 const makers: Readonly<Record<string, string>> = { '0x10de': 'NVIDIA', '0x1002': 'AMD', '0x8086': 'Intel' }
 
 const noDriver =
-  'its driver is not installed, or this container may not use the card; install the driver, or start the container with the card'
+  'its driver is not installed, or this container may not use the GPU; install the driver, or start the container with GPU access'
 
 /** WSL 2 mounts the Windows driver's libraries and programs here. */
 const wslDriver = 'usr/lib/wsl/lib'
@@ -42,7 +42,7 @@ export function findGraphicsCards({
   platform = process.platform,
   env = process.env,
 }: SearchOptions = {}): GraphicsCard[] {
-  if (platform !== 'linux') return [{ name: 'graphics card', engines: ['webgpu'] }]
+  if (platform !== 'linux') return [{ name: 'GPU', engines: ['webgpu'] }]
   const devices = displayControllers(root)
   const nvidia = findNvidia(root, env, devices)
   const others = devices
@@ -52,7 +52,7 @@ export function findGraphicsCards({
       const own = entriesOf(join(root, 'sys/bus/pci/devices', address, 'drm')).filter(isRenderer)
       const files = own.map((name) => `/dev/dri/${name}`).filter((file) => existsSync(join(root, file)))
       return {
-        name: `${maker} graphics card`,
+        name: `${maker} GPU`,
         engines: ['webgpu'],
         files,
         ...(files.length === 0 && { obstacle: noDriver }),
@@ -60,7 +60,7 @@ export function findGraphicsCards({
     })
   const visible = visibleOf(nvidia, env.CUDA_VISIBLE_DEVICES)
   const hidden = nvidia.filter((card) => !visible.includes(card))
-  const obstacle = '--gpu or CUDA_VISIBLE_DEVICES excludes the card'
+  const obstacle = '--gpu or CUDA_VISIBLE_DEVICES excludes the GPU'
   const cards = [
     ...visible.map(({ card }) => card),
     ...hidden.map(({ card }) => ({ ...card, obstacle })),
@@ -108,14 +108,12 @@ function findNvidia(root: string, env: NodeJS.ProcessEnv, devices: readonly Cont
   const listed = hasDriver || isWsl ? askDriver(root, env) : []
   if (listed.length > 0) return listed.map(({ number, uuid, name }) => ({ card: cardOf(name, number), uuid }))
   if (isWsl)
-    return existsSync(join(root, wslDriver, 'libcuda.so.1'))
-      ? [{ card: cardOf('NVIDIA graphics card', 0) }]
-      : []
+    return existsSync(join(root, wslDriver, 'libcuda.so.1')) ? [{ card: cardOf('NVIDIA GPU', 0) }] : []
   return devices
     .filter(({ maker }) => maker === 'NVIDIA')
     .map(({ address }, number) => {
       const text = textOf(join(root, 'proc/driver/nvidia/gpus', address, 'information'))
-      const name = /^Model:\s*(.+)$/m.exec(text)?.[1] ?? 'NVIDIA graphics card'
+      const name = /^Model:\s*(.+)$/m.exec(text)?.[1] ?? 'NVIDIA GPU'
       return { card: cardOf(name, number), uuid: /^GPU UUID:\s*(\S+)/m.exec(text)?.[1] }
     })
 }

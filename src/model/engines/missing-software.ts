@@ -44,7 +44,7 @@ export function describeMissingSoftware(engine: EngineName, failure = ''): strin
   if (isLinux && loadingError('libvulkan.so.1') !== undefined)
     return 'libvulkan.so.1 is not installed; on Debian and Ubuntu, run: apt install libvulkan1'
   return /Failed to get a WebGPU adapter/.test(failure)
-    ? "WebGPU finds no graphics card; install the card's Vulkan driver, and check it with vulkaninfo"
+    ? "WebGPU finds no GPU; install the GPU's Vulkan driver, and check it with vulkaninfo"
     : undefined
 }
 

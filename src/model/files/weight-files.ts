@@ -31,7 +31,7 @@ export async function readWeights(path: string, wanted: ReadonlySet<string>): Pr
   if (!/\.json$/i.test(path)) return withFile(path, (source) => readShard(source, wanted))
   const refuse = (reason: string) => modelError({ code: 'MODEL_BAD_SHARDS', file: path, reason })
   const shardOf = await withFile(path, readIndex)
-  if (shardOf === undefined) throw refuse('it is no JSON object with a weight_map from tensors to files')
+  if (shardOf === undefined) throw refuse('it is not a JSON object with a weight_map from tensors to files')
   const tensors: NamedTensor[] = []
   const needed = Object.keys(shardOf).filter((name) => wanted.has(name))
   for (const [shard = '', names] of Map.groupBy(needed, (name) => shardOf[name])) {

@@ -280,7 +280,7 @@ const rearrangements: Readonly<Record<string, Translation>> = {
 
 const pooling: Translation = (layer, x) => {
   const { b, operation, attributes } = layer
-  if (layer.outputCount > 1) return throwUnsupported(layer, 'the places of the maxima')
+  if (layer.outputCount > 1) return throwUnsupported(layer, 'the indices of the maxima')
   const window = completeWindow(layer, x.shape.slice(2))
   const complete = { ...without(attributes, 'auto_pad', 'storage_order'), ...windowAttributes(window) }
   if (operation === 'MaxPool') return maxPool(b, x, window)

@@ -95,7 +95,7 @@ export async function openClippedSum(options: ClippedSumOptions): Promise<Clippe
       const error = lengthOf(found.map((value, i) => value - (expected[i] ?? 0)))
       if (error <= tolerance * lengthOf(expected)) clipper = fast
       else
-        obstacle = `on made-up records, the sum of a chunk is off by ${(error / lengthOf(expected)).toExponential(1)} of its length. Try another backend`
+        obstacle = `on synthetic records, the sum of a chunk is off by ${(error / lengthOf(expected)).toExponential(1)} of its norm. Try another backend`
       await (clipper === fast ? slow : fast).program.close()
     }
   } catch (error) {
@@ -172,7 +172,7 @@ async function inChunks(
   capacity: number,
 ): Promise<Clipper | string> {
   if (engine.keepsTensors && (await roundsProducts(engine)))
-    return 'the card multiplies with TF32. Start the process with NVIDIA_TF32_OVERRIDE=0'
+    return 'the GPU multiplies with TF32. Start the process with NVIDIA_TF32_OVERRIDE=0'
   const pair = clippingGraph(single, 2)
   if (pair === undefined) return notVectorised
   const most = Math.floor((2 * maxChunkElements) / pair.elements)

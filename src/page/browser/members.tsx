@@ -87,7 +87,7 @@ export function Members({ swarm }: { readonly swarm: SwarmView }) {
         far that update was from the combined one; 1 × is typical. The rule can also ignore honest members
         whose data are unusual.
         {members.some(({ size }) => size) &&
-          ' Members state their own samples. More samples raise a weight only up to a limit, so that a false claim gains little.'}
+          ' Members report their own sample counts. More samples raise a weight only up to a limit, so that a false claim gains little.'}
         {members.some(({ published }) => published) &&
           ' Nobody can check the metrics that other members publish.'}
       </p>

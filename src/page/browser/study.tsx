@@ -133,7 +133,7 @@ function StudyCurves({ study, metric }: MetricProps) {
       points={points}
       names={noNames}
       lead={metric}
-      emptyNote={`No figure of ${site} is known here.`}
+      emptyNote={`No metrics of ${site} are available here.`}
     >
       <Choice label="Site" values={study.sites} value={site} onChange={setSite} />
     </Curves>

@@ -5,7 +5,7 @@ import { inTraining } from '../figures.ts'
 import { countTimes, hasLeft, listNames, vouchText } from '../member-view.ts'
 import type { PlottedPoint, ShownVerdict } from '../page-state.ts'
 import { resultsTable } from '../site-results.ts'
-import { inPlainWords, type SwarmView } from '../swarm-view.ts'
+import type { SwarmView } from '../swarm-view.ts'
 import { Curves, type CurvesProps } from './curves.tsx'
 import { formatFigure, labelOf, metricsOf, percent } from './format.ts'
 import { Faults, Members } from './members.tsx'
@@ -91,7 +91,7 @@ function Results({ swarm: { members, status } }: Pick<SwarmProps, 'swarm'>) {
           columns={titles.map((title, i) => ({ title, cell: (row) => row[i] }))}
         />
       </div>
-      <p class="note">{inPlainWords(results.sentences.join(' '))}</p>
+      <p class="note">{results.sentences.join(' ')}</p>
     </Card>
   )
 }

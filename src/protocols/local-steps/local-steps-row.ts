@@ -21,7 +21,7 @@ import { isOutage } from './round-rule.ts'
 import { updateBytes, updateFormatOf } from './updates.ts'
 
 export const localStepsRow = protocolRow(
-  'Robust local steps: peers train alone for several steps, and then exchange their models in few bits. A step is such a round.',
+  'Robust local steps: peers train alone for several steps, and then exchange quantised updates. `training.steps` counts these rounds.',
   {
     local: whole(1, 1000, 10),
     bits: oneOf('4', '1', '8'),
@@ -100,9 +100,9 @@ function assessTrainers(plan: ProtocolPlan, assess: (trainers: ProtocolPlan) => 
 function describeRounds(plan: ProtocolPlan): string {
   const { f, rule, tables } = plan
   const outage = isOutage(plan, rule.minimum(f))
-    ? '; during an outage, a step is only proven to be no longer than an honest one'
+    ? "; during an outage, it is only proven that the aggregate's norm is at most that of an honest update"
     : ''
-  const leeway = tables ? ', or in a look-up table within an n-th of the largest honest step of them' : ''
+  const leeway = tables ? ', or in an embedding table within an n-th of the largest honest step of them' : ''
   const [relative] = /\b(?:history|lenient)\b/.exec(rule.text) ?? ['arc>caf']
   const measured = `is not proven, and was measured with the rule ${relative}`
   return rule.isInHonestRange

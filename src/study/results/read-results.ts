@@ -41,7 +41,9 @@ function unknownRun(number: number): ComparedRun {
 }
 
 function noteOn({ isRunning, note }: StudyHistory): string {
-  return isRunning ? note : 'medoid study up is not running at this site, so the states date from its end.'
+  return isRunning
+    ? note
+    : 'medoid study up is not running at this site, so these states are from when it stopped.'
 }
 
 /** Flags the first run after a site has changed its code. From there on, runs differ in more than their settings. */

@@ -129,7 +129,7 @@ test("a round's time on a line follows from model, members and protocol", () => 
   // Three updates of 5.16 MB take 2.47 s, and 2.59 s with headers. Three models of 40 MB take 20 s.
   assert.match(
     predict('local-steps'),
-    /^ok: .* 2.6 s at .*\nok: .*first model .* 20 s .*\nok: .*closing.* 20 s .*$/,
+    /^ok: .* 2.6 s at .*\nok: .*initial model .* 20 s .*\nok: .*closing.* 20 s .*$/,
   )
   assert.match(predict('local-steps:bits=8', { n: 8 }), /about 12 s/)
   assert.match(predict('local-steps', { model: 10 }), /^ok: .* about 0.06 s .*$/)
@@ -140,7 +140,10 @@ test("a round's time on a line follows from model, members and protocol", () => 
   assert.doesNotMatch(predict('local-steps', {}, '2Mbit,30ms'), /warning/)
   assert.match(predict('allreduce', {}, '2Mbit,30ms'), /warning: .* deadline is 10 s/)
   const file = { model: 'a.onnx', modelFile: { sha256: '0'.repeat(64), bytes: 4e7, parameters: 1e7 } }
-  assert.match(predict('local-steps', file, '2Mbit,30ms'), /warning: the first model can take 8 min .* 4 min/)
+  assert.match(
+    predict('local-steps', file, '2Mbit,30ms'),
+    /warning: the initial model can take 8 min .* 4 min/,
+  )
 })
 
 test('a round that outlasts the patience of the swarm is a warning', () => {

@@ -61,7 +61,7 @@ test('the result names unchecked labels, and mixes no figure of training into th
 test('the summary is one sentence with the figures of the run', () => {
   assert.equal(
     resultSentence(report, 'the test images'),
-    '1 of 3 peers attacked (ipm:tau=2); with nnm>trmean on gradients and trmean on models, the 2 honest peers got 0.9500 to 0.9612 of the test images right after 10 steps in 62 s, and their models differ by 0.23 % of their norm.',
+    '1 of 3 peers attacked (ipm:tau=2); with nnm>trmean on gradients and trmean on models, the 2 honest peers got 0.9500 to 0.9612 of the test images right after 10 rounds in 62 s, and their models differ by 0.23 % of their norm.',
   )
   const honest = {
     ...report,
@@ -75,7 +75,7 @@ test('the summary is one sentence with the figures of the run', () => {
   const diverged = resultSentence({ ...report, spread: null })
   assert.match(
     diverged,
-    /learning diverged after 10 steps in 62 s; when last measured, the 2 honest peers got .* right\.$/,
+    /learning diverged after 10 rounds in 62 s; when last measured, the 2 honest peers got .* right\.$/,
   )
 })
 
@@ -96,7 +96,7 @@ test('a script gets a column for each of its metrics, and none for what it does 
     peers: report.peers.map((one) => ({ ...one, accuracy: null, ...(one.honest && { metrics, loss }) })),
   })
   const [head, first, , attacker] = resultTable(scripted({ dice: 0.8 }, null))
-  assert.deepEqual(head?.split(/ {2,}/), ['peer', 'role', 'test samples', 'dice', 'sent', 'a step'])
+  assert.deepEqual(head?.split(/ {2,}/), ['peer', 'role', 'test samples', 'dice', 'sent', 'per round'])
   assert.match(first ?? '', /^peer 1 +honest +50 +0\.8000 /)
   assert.doesNotMatch(attacker ?? '', /0\.8/)
   assert.match(resultSentence(scripted({}, null)), /the 2 honest peers reported no loss or accuracy after/)

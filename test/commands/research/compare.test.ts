@@ -73,7 +73,7 @@ test('a comparison has a table for each f, with a row for each system and a colu
   assert.match(page, /^### f = 1$/m)
   assert.match(
     page,
-    /^\| system \| members \| standing \| nobody attacks \| ipm:tau=10 \| steps \| gradients \| /m,
+    /^\| system \| members \| standing \| nobody attacks \| ipm:tau=10 \| rounds \| gradients \| /m,
   )
   assert.match(page, /^- DRACO: refused: AGREEMENT_DRACO_UNEVEN/m)
   assert.match(await readFile(at('out/traffic-f1.svg'), 'utf8'), /<svg/)

@@ -18,10 +18,10 @@ test('the card clears only a member that was checked, and keeps earlier findings
   assert.deepEqual(
     describeChecks(journal, ['fixed', 'old', 'silent', 'sound', 'zeros'], String).slice(0, -1),
     [
-      'fixed: in earlier rounds, two of its classes look exchanged. At the end, no finding.',
+      'fixed: in earlier rounds, the labels of two of its classes look swapped. At the end, no finding.',
       'gone: one of its columns may have another unit; labels not checked.',
       'old: unknown, because medoid 0.4.0 does not record whether the check could run.',
-      'silent: unknown, because no published check is at hand.',
+      'silent: unknown, because no published check is available.',
       'sound: no finding.',
       'zeros: labels not checked.',
     ],

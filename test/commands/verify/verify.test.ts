@@ -169,7 +169,7 @@ test('members vouch for a model that is near their own', async () => {
   const near = sealedBy(b, run.statement(other, { near: [{ weights, distance: 1e-5 }] }))
   assert.match(
     await verify([saved, near]),
-    /near their own, within 0.001 %[\s\S]*Accepted as near: 2 members/,
+    /close to their own, within 0.001 %[\s\S]*Accepted as near: 2 members/,
   )
   const far = sealedBy(b, run.statement(other, { near: [{ weights, distance: 0.11 }] }))
   await assert.rejects(verify([saved, far]), { code: 'RECORD_TOO_FEW' })

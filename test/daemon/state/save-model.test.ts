@@ -22,7 +22,7 @@ test('a model that does not fit on the disk is a single warning, and the next on
   assert.deepEqual([await save(5), await save(10), await save(15)], [false, false, true])
   assert.deepEqual(saved, [15])
   assert.equal(lines.length, 1)
-  assert.match(lines[0] ?? '', /warn +DAEMON_MODEL_NOT_SAVED .*step 5.*ENOSPC/)
+  assert.match(lines[0] ?? '', /warn +DAEMON_MODEL_NOT_SAVED .*round 5.*ENOSPC/)
 })
 
 test('the final model is saved as soon as there is room, unless the peer is stopped', async () => {

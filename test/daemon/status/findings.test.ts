@@ -54,7 +54,7 @@ test('an exchange is told in words once the model has learned, and withdrawn whe
   const { measure, log, sent } = member()
   assert.equal(measure(fitting(0.2), [1, 2, 5, 6, 7]), '')
   assert.equal(measure(fitting(0.2)), 'a EXCHANGED')
-  assert.match(log.join('\n'), /^.*"benign" and "malignant" look exchanged here, on 120 records.*$/)
+  assert.match(log.join('\n'), /^.*"benign" and "malignant" look swapped here, on 120 samples.*$/)
   assert.deepEqual(sent.at(-1), { fit: 0.2, spread: 1, isChecked: true, codes: ['FINDING_EXCHANGED'] })
   for (const halfLearned of [fitting(0.5), fitting(0.6), fitting(0.9, { worstAuc: 0.4 })])
     assert.equal(measure(halfLearned), 'a EXCHANGED')

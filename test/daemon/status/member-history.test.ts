@@ -72,9 +72,9 @@ test('the end names a member that has missed many steps, with the causes', () =>
       .join()
   assert.match(
     warnings('b', ['away', 'failed', 'failed', ...times(7, 'counted')]),
-    /The member b missed 3 of 10 steps: in 2 its script had failed, in 1 it was not connected\.$/,
+    /The member b missed 3 of 10 rounds: in 2 its script had failed, in 1 it was not connected\.$/,
   )
-  assert.match(warnings('a', ['slow', 'counted']), /This peer missed 1 of 2 steps.*members patience/)
+  assert.match(warnings('a', ['slow', 'counted']), /This peer missed 1 of 2 rounds.*members patience/)
   assert.equal(warnings('b', ['late', ...times(4, 'counted')]), '')
   assert.equal(warnings('b', [...times(9, 'late'), ...times(91, 'counted')]), '')
 })

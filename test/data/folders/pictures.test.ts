@@ -64,7 +64,7 @@ test('masks are no samples', async () => {
   ] as const) {
     const { parts, said } = await found(pictures(names))
     assert.deepEqual(parts, [train, undefined])
-    assert.match(said, /^2 pictures look like masks/)
+    assert.match(said, /^2 images look like masks/)
   }
   await assert.rejects(found(pictures('images/1 masks/1')), {
     code: 'DATA_BAD_PICTURES',
@@ -93,7 +93,7 @@ test('a table finds pictures in any spelling, and the pictures that it does not 
   const { parts, said } = await found({ ...pictures('be\u0301nin two three more/four'), 'a.csv': table })
   assert.deepEqual(parts, ['be\u0301nin:None two:Mild', undefined])
   assert.match(said, /"label" is missing in 1 rows/)
-  assert.match(said, /1 pictures are left out, because no table lists them: \S*four\.png/)
+  assert.match(said, /1 images are left out, because no table lists them: \S*four\.png/)
 })
 
 test('a table about something else does not keep the folders from being the classes', async () => {
@@ -160,7 +160,7 @@ test('a table of pictures reports the columns and values that may mark test data
 })
 
 test('a training picture whose name speaks of testing is named', async () => {
-  assert.match((await found(pictures('a/1 a/test_1 b/1'))).said, /speak of testing: a\/test_1\.png\./)
+  assert.match((await found(pictures('a/1 a/test_1 b/1'))).said, /suggest test data: a\/test_1\.png\./)
 })
 
 test('a picture with several rows counts once, for testing if a row says so, and not with two classes', async () => {
@@ -169,7 +169,7 @@ test('a picture with several rows counts once, for testing if a row says so, and
   assert.deepEqual(parts, ['3:b', '1:A'])
   assert.match(
     said,
-    /^2 pictures are listed more than once.*\n1 pictures are left out.*different classes: \S*2\.png/,
+    /^2 images are listed more than once.*\n1 images are left out.*different classes: \S*2\.png/,
   )
 })
 

@@ -66,6 +66,6 @@ test('a compressed file that is cut short, or unpacks to more than is allowed, i
 })
 
 test('a directory and a missing file are refused', async () => {
-  await assert.rejects(openFile(directory), { code: 'DATA_UNREADABLE', message: /no regular file/ })
+  await assert.rejects(openFile(directory), { code: 'DATA_UNREADABLE', message: /not a regular file/ })
   await assert.rejects(openFile(join(directory, 'absent')), { code: 'DATA_UNREADABLE', message: /ENOENT/ })
 })

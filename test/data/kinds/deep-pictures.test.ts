@@ -93,7 +93,7 @@ test('deep pictures are scaled, change their channels, and share a batch with by
 test('the first reading keeps 8 bits, and the check says what it cuts off', async () => {
   const scan = { 'a/1.tif': tiff(Float32Array.of(0, 100, 300, 3000)) }
   assert.deepEqual(await levels(scan, 255, { reading: 1 }), [0, 100, 255, 255])
-  assert.match(await findings(scan, { reading: 1 }), /floating-point pictures.* are cut off/)
+  assert.match(await findings(scan, { reading: 1 }), /floating-point images.* are clipped/)
 })
 
 test('the check names a range far from 0 to 1, also beside an 8-bit picture', async () => {
@@ -101,15 +101,12 @@ test('the check names a range far from 0 to 1, also beside an 8-bit picture', as
     'a/1.tif': tiff(Float32Array.of(300, 1, 2, 3000)),
     'b/1.tif': tiff(Float32Array.of(400, 1, 2, 3000)),
   }
-  assert.match(
-    await findings(scans),
-    /^2 floating-point pictures.* range 1 to 3000.*data\.normalise to all\.$/,
-  )
+  assert.match(await findings(scans), /^2 floating-point images.* range 1 to 3000.*data\.normalise to all\.$/)
   assert.equal(await findings(scans, { normalise: 'all' }), '')
   const mixed = { 'a/1.png': await png16([0, 1, 2, 4095], 1), 'b/1.tif': tiff(Uint8Array.of(0, 1, 2, 255)) }
   assert.match(
     await findings(mixed, { normalise: 'all' }),
-    /16-bit pictures.* range 0 to 0\.062.*another depth/,
+    /16-bit images.* range 0 to 0\.062.*different bit depth/,
   )
   assert.equal(await findings({ ...mixed, 'a/1.png': await png16([0, 1, 2, 65_535], 1) }), '')
 })

@@ -104,7 +104,7 @@ test('train and test folders are told apart, and a picture without class is refu
   await rm(join(home, 'train'), { recursive: true })
   await assert.rejects(samplesOf(home, colour), {
     code: 'DATA_BAD_PICTURES',
-    message: /a\.png lies in no folder/,
+    message: /a\.png is not in a folder/,
   })
   await mkdir(join(directory, 'empty'))
   await assert.rejects(samplesOf(join(directory, 'empty'), colour), { code: 'DATA_MISSING' })
@@ -120,7 +120,7 @@ test('a folder test beside the folders of the classes is the test data', async (
   await cp(join(pictures, 'red/a.png'), join(home, 'test/a.png'))
   await assert.rejects(samplesOf(home, colour), {
     code: 'DATA_BAD_PICTURES',
-    message: /test\/a\.png lies in no folder .* rename the folder/,
+    message: /test\/a\.png is not in a folder .* rename the folder/,
   })
 })
 

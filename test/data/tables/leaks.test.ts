@@ -206,7 +206,7 @@ test('a training file whose path speaks of testing is named', async () => {
     const { said } = await readSaved({ [one]: table(0, 2), [other]: table(2, 4), 'codes.csv': 'a,b\nc,d\n' })
     assert.match(
       said,
-      /trained on, although their paths speak of testing: (?:X?test|ICUTest|train_test_split_train_1)\.csv\./,
+      /trained on, although their paths suggest test data: (?:X?test|ICUTest|train_test_split_train_1)\.csv\./,
     )
   }
 })

@@ -33,7 +33,7 @@ test('a rehearsal reports its epsilon and charges no ledger, and a real run char
   assert.ok(epsilon !== null && epsilon > 2.99 && epsilon <= 3, `${epsilon}`)
   assert.ok(accuracy !== null && accuracy > 0.9 && verdict !== null, `${accuracy}`)
   assert.ok(!existsSync(ledgers))
-  assert.match(rehearsal.output, /^An own model is NOT private/m)
+  assert.match(rehearsal.output, /^A personalised model is NOT private/m)
   const { metadata } = await readTensorFile(join(directory, ownModel?.path ?? ''))
   assert.match(metadata.privacy ?? '', /^not private/)
 

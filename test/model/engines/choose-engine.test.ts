@@ -36,7 +36,7 @@ test('an engine that is fatal, wrong or slow is not used, and each has its reaso
       [
         'tfjs on tensorflow',
         'Test card',
-        'its gradient differs from that of the CPU by 1.0e+2 % of its length',
+        'its gradient differs from that of the CPU by 1.0e+2 % of its norm',
       ],
       ['onnxruntime on webgpu', 'Test card', undefined],
     ],
@@ -60,7 +60,7 @@ test('an engine that computes on the CPU claims no card, and trains only if the 
   assert.deepEqual(await resultsOf('auto'), [
     ['onnxruntime on cpu', undefined, undefined],
     unused,
-    ['onnxruntime on webgpu', 'Test card', "it computes on the CPU; install the card's Vulkan driver"],
+    ['onnxruntime on webgpu', 'Test card', "it computes on the CPU; install the GPU's Vulkan driver"],
   ])
   assert.deepEqual((await resultsOf('tensorflow')).slice(1), [
     ['tfjs on tensorflow', undefined, undefined],

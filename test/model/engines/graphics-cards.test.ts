@@ -52,10 +52,10 @@ test('a card without a driver says so, and other devices are no cards', async ()
     'dev/dri/renderD128': '',
   })
   assert.equal(cards.length, 2)
-  assert.equal(cards[0]?.name, 'AMD graphics card')
+  assert.equal(cards[0]?.name, 'AMD GPU')
   assert.match(cards[0]?.obstacle ?? '', /driver is not installed/)
   assert.deepEqual(cards[1], {
-    name: 'Intel graphics card',
+    name: 'Intel GPU',
     engines: ['webgpu'],
     files: ['/dev/dri/renderD128'],
   })
@@ -70,7 +70,7 @@ test('WSL 2 has the card of the Windows driver', async () => {
     { name: 'NVIDIA GeForce RTX 4090', ...card },
   ])
   assert.deepEqual(await cardsOf({ ...wsl, 'usr/lib/wsl/lib/libcuda.so.1': '' }), [
-    { name: 'NVIDIA graphics card', ...card },
+    { name: 'NVIDIA GPU', ...card },
   ])
   assert.deepEqual(await cardsOf(wsl), [])
 })

@@ -65,5 +65,5 @@ export function describePlacement(cpuOperations: OperationCounts | undefined): s
     return `ONNX Runtime did not tell which nodes it leaves to the CPU. Check that this user can write to ${tmpdir()}`
   const counts = Object.entries(cpuOperations).map(([operation, count]) => `${count} ${operation}`)
   if (counts.length === 0) return undefined
-  return `CUDA's provider leaves these nodes of the gradient to the CPU: ${counts.join(', ')}. They run on one thread, and their values cross the bus in every step. If training is slow, export the model without these operators`
+  return `CUDA's provider leaves these nodes of the gradient to the CPU: ${counts.join(', ')}. They run on one thread, and their values are copied between GPU and CPU in every step. If training is slow, export the model without these operators`
 }

@@ -12,7 +12,7 @@ import { dampenings, kardamServer } from './kardam-server.ts'
 const maxWindow = 64
 
 export const kardamRow = protocolRow(
-  'Kardam: a trusted server uses gradients as they arrive, with less weight for stale ones. Two filters limit how fast gradients change, and how often a worker is heard.',
+  'Kardam: a trusted server uses gradients as they arrive, with less weight for stale ones. Two filters limit how fast gradients change, and how often a worker may contribute.',
   {
     dampening: oneOf(...dampenings),
     alpha: between(0, 10, 0.2),
@@ -61,7 +61,7 @@ function assessKardam({ n, f, policy }: ProtocolPlan, perUpdate: number): Guaran
     promise:
       f === 0
         ? 'every gradient that passes the filters moves the model when it arrives'
-        : `${honestShare}, but gradients with the sign turned pass if they are not much longer than honest ones`,
+        : `${honestShare}, but gradients with a flipped sign pass if their norm is not much larger than that of honest ones`,
     isProven: f === 0,
   })
 }

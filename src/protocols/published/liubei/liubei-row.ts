@@ -17,7 +17,7 @@ const paper: PaperBounds = {
 }
 
 export const liubeiRow = protocolRow(
-  "LiuBei: replicated servers, none of which need be trusted. A worker asks one server a step for its model, and filters out forged ones. Servers apply the rule to gradients, and every few steps take the median of each other's models. The paper's rule is multikrum.",
+  "LiuBei: replicated servers, none of which need be trusted. A worker asks one server per step for its model, and filters out forged ones. Servers apply the rule to gradients, and every few steps take the median of each other's models. The paper's rule is multikrum.",
   {
     servers: whole(1, 100, 4),
     serverF: wordOr('most', ['most'], whole(0, 100, 0)),

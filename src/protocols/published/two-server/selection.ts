@@ -80,7 +80,7 @@ function toMean({ rule }: RuleInput, point: Point, means: readonly Mean[]): Mean
   if (point.kind === 'ranks') throw unsupported(rule, 'medians of coordinates')
   const mean = weightedSum(means, point.weights)
   const total = mean.reduce((sum, weight) => sum + weight, 0)
-  if (Math.abs(total - 1) > 1e-9) throw unsupported(rule, 'distances to a point that is no mean')
+  if (Math.abs(total - 1) > 1e-9) throw unsupported(rule, 'distances to a point that is not a mean')
   return mean
 }
 
