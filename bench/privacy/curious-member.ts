@@ -1,5 +1,5 @@
 /**
- * What a curious member reads from one other member's 4-bit updates, without privacy and with it.
+ * What a curious member reads from one other member's updates, without privacy and with it.
  *
  *     npx node bench/privacy/curious-member.ts [SEED]
  *
@@ -21,12 +21,14 @@ import { createLearner } from '../../src/model/create/create-learner.ts'
 import type { LearnerData } from '../../src/model/learner-options.ts'
 import { openSamples } from '../../src/model/training/open-training.ts'
 import { calibrateNoise } from '../../src/privacy/accountant.ts'
+import { maxExactParameters } from '../../src/protocols/local-steps/updates.ts'
 import { seededRandom } from '../../src/util/prng.ts'
 
 const seed = Number(process.argv[2] ?? 1)
 const random = seededRandom(seed, 'curious member')
 const records = 2000
 const round = { local: 10, bits: 4 } as const
+const travelsExactly = ({ length }: Float32Array) => length <= maxExactParameters
 const range = (length: number) => Array.from({ length }, (_, i) => i)
 
 /** Opens the learner of a member, as a daemon does. Without `epsilon`, the swarm is not private. */
@@ -67,7 +69,11 @@ async function readDiagnoses(source: string, epsilon: number | undefined) {
   const { learner, rounds } = await openVictim('table:layers=0', { source, samples }, epsilon)
   const first = await learner.parameters()
   const moved = new Float64Array(first.length)
-  for await (const position of observePositions(learner, { ...round, rounds }))
+  for await (const position of observePositions(learner, {
+    ...round,
+    rounds,
+    isExact: travelsExactly(first),
+  }))
     for (const [i, x] of position.entries()) moved[i] = (moved[i] ?? 0) + x - (first[i] ?? 0)
   const width = learner.summary.layout[0]?.shape[1] ?? 0
   await learner.close()
@@ -125,7 +131,11 @@ async function readPictures(epsilon: number | undefined) {
   }
   await learner.load(rigged)
   const recovered = new Set<Float32Array>()
-  for await (const position of observePositions(learner, { ...round, rounds: 1 }))
+  for await (const position of observePositions(learner, {
+    ...round,
+    rounds: 1,
+    isExact: travelsExactly(rigged),
+  }))
     for (const guess of rowsOf(
       position.map((x, i) => x - (rigged[i] as number)),
       units,
