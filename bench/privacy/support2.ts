@@ -129,7 +129,7 @@ if (values.plot !== undefined) {
     title: 'What differential privacy costs',
     subtitle: 'Seven simulated sites predict death in hospital from SUPPORT2.',
     x: { title: 'epsilon (smaller is more private)' },
-    y: { title: 'AUC' },
+    y: { title: 'AUC (0.5 is chance)', range: [0.5, 0.85] },
     panels: values.records.map(Number).map(panelOf),
   })
   writeFileSync(values.plot, plot)
