@@ -20,6 +20,8 @@ interface ModelChoice {
   /** The model with which the run began. */
   readonly initial: BytesOrFile
   readonly bits: Bits
+  /** `own` is kept up to this distance from `aggregate`, in quantisation errors. @default 2 */
+  readonly tolerance?: number
 }
 
 /**
@@ -31,7 +33,7 @@ interface ModelChoice {
  */
 export const keepsOwnModelPass: BlockPass<ModelChoice, boolean> = {
   name: 'choose model',
-  *run({ own, aggregate, initial, bits }) {
+  *run({ own, aggregate, initial, bits, tolerance = 2 }) {
     // Estimates the rounding error by quantising this member's own model, as a restarted member would.
     let [roundingError, gap] = [0, 0]
     for (let from = 0; from < own.length; from += readLength) {
@@ -45,6 +47,6 @@ export const keepsOwnModelPass: BlockPass<ModelChoice, boolean> = {
       gap = Math.hypot(gap, distance(block, aggregate.subarray(from)))
       yield
     }
-    return gap <= 2 * roundingError
+    return gap <= tolerance * roundingError
   },
 }

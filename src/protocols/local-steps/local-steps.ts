@@ -39,6 +39,7 @@ import { PublishedPositions } from './positions.ts'
 import {
   agreeIfDue,
   approachOthers,
+  chooseCheckpoint,
   chooseModel,
   exchangePositions,
   type LocalStepsOptions,
@@ -98,14 +99,14 @@ export async function* localSteps(
         u && u !== round.after ? u : learner.parameters(store.models.take(round.after))
       // A member that is alone has nothing to combine, so it need not accept the rounding of its update.
       const isAlone = mesh.members.length === 1
-      const aggregate = isAlone ? await trained() : round.after
-      w = isAlone ? aggregate : await chooseModel(run, step, trained, round)
+      const checkpoint = isAlone ? await trained() : await chooseCheckpoint(run, step, w, round.after)
+      w = isAlone ? checkpoint : await chooseModel(run, step, trained, round)
 
       const model = await agreeIfDue(run, step, w)
       w = model?.after ?? w
       // After a restart, `w` may be this member's local model. It may train on from that, but the caller evaluates and
       // saves the reported model as the swarm's.
-      const reported = model?.after ?? aggregate
+      const reported = model?.after ?? checkpoint
       await loadModel(run, reported)
       store.models.report(reported)
       yield { step, gradient: round, model, parameters: reported, times: timer.take() }

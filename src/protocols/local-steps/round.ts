@@ -258,6 +258,24 @@ export async function chooseModel(
 }
 
 /**
+ * Returns the model to evaluate and save in the first round after a common restart: the round's aggregate, or the global
+ * model `before` it. A run that resumes from an imprecise aggregate would lose what all earlier rounds have learned below
+ * its quantisation error. With `before`, it loses only this round.
+ */
+export async function chooseCheckpoint(
+  { positions, first, store, options }: LocalStepsRun,
+  step: Step,
+  before: Float32Array,
+  aggregate: Float32Array,
+): Promise<Float32Array> {
+  const { edition = 1, firstStep, isBehind, f, bits } = options
+  if (edition < 2 || step !== firstStep || isBehind || positions.countCoarse(step) <= f) return aggregate
+  // The round's training and the error are nearly orthogonal. Within this distance, the error is the larger of the two.
+  const choice = { own: before, aggregate, initial: first.bytes, bits, tolerance: Math.SQRT2 }
+  return (await store.run(keepsOwnModelPass, choice)) ? before : aggregate
+}
+
+/**
  * Runs an agreement on models, if one is due after `step`. In an agreement, members exchange and aggregate their whole
  * models to bring them closer together.
  *

@@ -119,6 +119,21 @@ for (const dimension of [300, compressed])
     assertNear((await train(uneven, { dimension, options })).model, (k) => 10 * uneven(k), 0.08)
   })
 
+/** Returns the model that each member would save in its first round after a restart of all, far from the initial model. */
+async function savedAfterRestart(change: Change) {
+  const firstModel = Float32Array.from({ length: quantised }, (_, k) => -20 * uneven(k))
+  const { reports } = await train(change, { options: { firstStep: 11, isBehind: false, firstModel } })
+  return reports.map(([report]) => report?.parameters ?? assert.fail())
+}
+
+test('a checkpoint right after a restart keeps small values that earlier rounds have learned', async () => {
+  for (const saved of await savedAfterRestart(uneven)) assertNear(saved, () => 0, 0)
+})
+
+test('that checkpoint has the new round if it outweighs the quantisation error', async () => {
+  for (const saved of await savedAfterRestart(() => 10)) assertNear(saved, () => 10, 2.2)
+})
+
 test('a member that is late and skips rounds does not disturb the feedback of the others', async () => {
   const { model, reports, world } = await train(uneven, {
     deadlineMs: 100,

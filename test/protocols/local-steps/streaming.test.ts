@@ -134,6 +134,15 @@ const cases: Record<string, () => Partial<ProtocolSwarm>> = {
       firstModel: new Float32Array(dimension).map((_, k) => 40 * Math.sin(k)),
     },
   }),
+  'a restart after which the previous model is saved again': () => ({
+    steps: 5,
+    options: {
+      edition: 2,
+      firstStep: 3,
+      isBehind: false,
+      firstModel: new Float32Array(dimension).map((_, k) => 4000 * Math.sin(k)),
+    },
+  }),
 }
 
 const digestOf = (model: Float32Array) => toHex(sha256(bytesOf(model)))
