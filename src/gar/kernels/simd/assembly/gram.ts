@@ -25,8 +25,8 @@ export function addGramOfDifferences(rows: usize, count: i32, minuend: usize, at
   const line: usize = 16 * padded
   const lower = work, upper = lower + stride * padded
   const sums01 = upper + stride * padded, sums23 = sums01 + line * padded
-  for (let i: i32 = 0; i < count; i++)
-    widenDifference(minuend + at, load<usize>(rows + 4 * i) + at, lower + stride * i, upper + stride * i)
+  for (let i: i32 = 0; i < count; i += 4)
+    widenFour(minuend + at, rows + 4 * i, count - i, at, lower + stride * i, upper + stride * i)
   multiplyRows(lower, count, sums01, line)
   multiplyRows(upper, count, sums23, line)
   for (let i: i32 = 0; i < count; i++)
@@ -38,15 +38,31 @@ export function addGramOfDifferences(rows: usize, count: i32, minuend: usize, at
     }
 }
 
-function widenDifference(minuend: usize, row: usize, lower: usize, upper: usize): void {
-  for (let k: usize = 0; k < blockBytes; k += 32) {
-    const x = f32x4.sub(v128.load(minuend + k), v128.load(row + k))
-    const y = f32x4.sub(v128.load(minuend + k, 16), v128.load(row + k, 16))
-    v128.store(lower + k, widenLower(x))
-    v128.store(lower + k, widenLower(y), 16)
-    v128.store(upper + k, widenUpper(x))
-    v128.store(upper + k, widenUpper(y), 16)
+/**
+ * Widens the next four of `count` differences. The last row stands in for missing ones. The rows come from main memory,
+ * and reading them side by side lets the CPU wait for all four at once.
+ */
+function widenFour(minuend: usize, rows: usize, count: i32, at: usize, lower: usize, upper: usize): void {
+  const a = load<usize>(rows) + at
+  const b = load<usize>(rows + 4 * min(1, count - 1)) + at
+  const c = load<usize>(rows + 4 * min(2, count - 1)) + at
+  const d = load<usize>(rows + 4 * min(3, count - 1)) + at
+  for (let k: usize = 0; k < blockBytes; k += 16, lower += 16, upper += 16) {
+    const origin = v128.load(minuend + k)
+    const w = f32x4.sub(origin, v128.load(a + k)), x = f32x4.sub(origin, v128.load(b + k))
+    const y = f32x4.sub(origin, v128.load(c + k)), z = f32x4.sub(origin, v128.load(d + k))
+    storeInRows(lower, widenLower(w), widenLower(x), widenLower(y), widenLower(z))
+    storeInRows(upper, widenUpper(w), widenUpper(x), widenUpper(y), widenUpper(z))
   }
+}
+
+// @ts-expect-error: decorator
+@inline
+function storeInRows(wide: usize, a: v128, b: v128, c: v128, d: v128): void {
+  v128.store(wide, a)
+  v128.store(wide, b, stride)
+  v128.store(wide, c, 2 * stride)
+  v128.store(wide, d, 3 * stride)
 }
 
 /** Writes two partial sums for all rows i <= j to `out + line * i + 16 * j`. */
