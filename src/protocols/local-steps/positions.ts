@@ -222,10 +222,7 @@ export class PublishedPositions {
           const fault = next
             ? undefined
             : await store.run(updateFaultPass, { ...shape, payload: due.update.payload })
-          const old = this.#positionOf(peer)
-          if (this.#accept(due, next, fault)) this.#unused.push(old)
-          else if (next !== undefined) store.release(next)
-          this.#releaseUnused()
+          if (!this.#accept(due, next, fault) && next !== undefined) store.release(next)
         }
     })
   }
@@ -350,7 +347,9 @@ export class PublishedPositions {
   }
 
   #move(peer: PeerId, position: DatedPosition): void {
+    this.#unused.push(this.#positionOf(peer))
     this.#positions.set(peer, position)
+    this.#releaseUnused()
     const tag = { ...positionTags, step: position.step, origin: peer }
     this.#mesh.offer(tag, () => this.#store.share(this.#positionOf(peer)))
   }

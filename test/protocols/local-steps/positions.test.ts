@@ -55,7 +55,7 @@ test('the digests of a large model are checked in turns, and a false one changes
 })
 
 /** Member 0 misses the updates of member 1 in the steps `gaps`. Returns the steps in which it knew that member's position. */
-async function knownSteps(gaps: readonly number[], unanswered: number) {
+async function knownSteps(gaps: readonly number[], unanswered: number, store = memoryStore(1, { bits: 8 })) {
   const { clock, meshes } = swarm({ n: 2, seed: 1 })
   const [mesh = assert.fail(), { self: sender } = assert.fail()] = meshes
   let position = positionAt(Float32Array.of(0))
@@ -65,11 +65,7 @@ async function knownSteps(gaps: readonly number[], unanswered: number) {
     if (requests.push(signal) <= unanswered) await abortable(new Promise(() => {}), signal)
     return loadBytes(position.bytes)
   }
-  const positions = new PublishedPositions(
-    wrapMesh(mesh, { ask }),
-    positionAt(Float32Array.of(0)),
-    memoryStore(1, { bits: 8 }),
-  )
+  const positions = new PublishedPositions(wrapMesh(mesh, { ask }), positionAt(Float32Array.of(0)), store)
   const known: number[] = []
   const run = async () => {
     for (let step = 1; step <= 60; step++) {
@@ -91,6 +87,22 @@ test('a member whose updates were lost twice counts again both times', async () 
     [3, 29, 31, 60].map((step) => known.includes(step)),
     [false, true, false, true],
   )
+})
+
+test('a position that a download replaces returns to the store', async () => {
+  const store = memoryStore(1, { bits: 8 })
+  const inUse = new Set<object>()
+  const { known } = await knownSteps([2, 30], 0, {
+    ...store,
+    async move(...call) {
+      const moved = (await store.move(...call)) ?? assert.fail()
+      inUse.add(moved.bytes)
+      return moved
+    },
+    release: ({ bytes }) => void inUse.delete(bytes),
+  })
+  assert.ok(known.includes(60))
+  assert.equal(inUse.size, 1)
 })
 
 test('a request for a position that nobody answers is ended and repeated', async () => {
