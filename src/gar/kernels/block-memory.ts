@@ -2,6 +2,7 @@
  * The fixed memory in which a thread works on one block of several vectors. Files are read straight into it, and the
  * SIMD kernels compute in it, so a pass over large vectors allocates nothing.
  */
+import { type BytesOrFile, type ReservedFile, readInto } from '../../util/stored-data.ts'
 import { allFinite, bytesOf, copyInto } from '../../util/typed-array.ts'
 import { createSharedMemory } from '../../util/webassembly.ts'
 import { type Kernels, stripeLength } from './kernels.ts'
@@ -19,6 +20,12 @@ const maxReservedBytes = 2 ** 31
 
 /** The memory of each vector from `reserve`. */
 const owners = new WeakMap<object, BlockMemory>()
+
+/** Consecutive coordinates of a vector, at most `rowLength`. */
+export interface BlockRange {
+  readonly from: number
+  readonly length: number
+}
 
 export class BlockMemory {
   // Views of shared memory stay valid when the kernels grow it.
@@ -46,8 +53,30 @@ export class BlockMemory {
     return new Float32Array(this.#memory.buffer, this.#addresses[index], length)
   }
 
+  /** Returns a block of `vector`, which the caller must not change. A vector outside this memory is copied to `row`. */
+  read(vector: BytesOrFile, block: BlockRange, row: number): Float32Array {
+    const values = this.roomFor(vector, block, row)
+    if (!this.#holds(vector)) readInto(vector, 4 * block.from, bytesOf(values))
+    return values
+  }
+
+  /** Returns where to compute a block of `vector`: in place if this memory holds it, and otherwise in `row`. */
+  roomFor(vector: BytesOrFile, { from, length }: BlockRange, row: number): Float32Array {
+    if (vector instanceof Uint8Array && this.#holds(vector))
+      return new Float32Array(vector.buffer, vector.byteOffset + 4 * from, length)
+    return this.row(row, length)
+  }
+
+  /** Stores `values`, which lie in this memory, as a block of `vector`, unless they were computed in place. */
+  write(values: Float32Array, { from }: BlockRange, vector: Uint8Array | ReservedFile): void {
+    if (vector instanceof Uint8Array) {
+      const isInPlace = this.#holds(vector) && values.byteOffset === vector.byteOffset + 4 * from
+      if (!isInPlace) copyInto(bytesOf(values), vector.subarray(4 * from))
+    } else vector.write(4 * from, bytesOf(values))
+  }
+
   /**
-   * Returns room for up to `count` whole vectors, which the fused kernels read without a copy. Their memory is freed as a
+   * Returns room for up to `count` whole vectors, which the kernels read and write without a copy. Their memory is freed as a
    * whole, once none of them is referenced.
    */
   static reserve(count: number, byteLength: number): Uint8Array[] {
@@ -77,11 +106,15 @@ export class BlockMemory {
     return allFinite(vector.subarray(from))
   }
 
-  /** out = a - b, for rows of equal length. */
+  /** out = a - b, for blocks of equal length. May overwrite `out` up to the next multiple of 16 coordinates. */
   subtract(a: Float32Array, b: Float32Array, out: Float32Array): void {
     if (this.simd === undefined)
       for (let k = 0; k < out.length; k++) out[k] = (a[k] as number) - (b[k] as number)
     else this.simd.subtractRows(a.byteOffset, b.byteOffset, 64 * Math.ceil(out.length / 16), out.byteOffset)
+  }
+
+  #holds(vector: object): boolean {
+    return owners.get(vector) === this
   }
 
   #keep(index: number, bytes: number): number {
@@ -97,4 +130,9 @@ let ofThisThread: BlockMemory | undefined
 export function blockMemory(): BlockMemory {
   ofThisThread ??= new BlockMemory()
   return ofThisThread
+}
+
+/** Returns the memory in which a pass over `vectors` copies least: the one that holds them, if there is one. */
+export function blockMemoryFor(vectors: readonly object[]): BlockMemory {
+  return vectors.map(BlockMemory.of).find(Boolean) ?? blockMemory()
 }

@@ -8,7 +8,7 @@ import {
   type VectorOrigin,
 } from '../../util/stored-data.ts'
 import { bytesOf, copyInto } from '../../util/typed-array.ts'
-import { BlockMemory, blockMemory, rowLength } from '../kernels/block-memory.ts'
+import { type BlockMemory, blockMemory, blockMemoryFor, rowLength } from '../kernels/block-memory.ts'
 import { type Kernels, type Rows, stripeLength } from '../kernels/kernels.ts'
 import { referenceKernels } from '../kernels/reference.ts'
 import type { DifferenceKernel, DifferenceKernels, Differences } from '../kernels/simd/difference-kernels.ts'
@@ -126,9 +126,8 @@ function fusedSum(inputs: StoredInputs, pass: CombinationPass): DifferenceKernel
   return fusedKernels(inputs, pass)?.clampedSum(clamp.combination.weights, clamp.f)
 }
 
-/** Returns the memory in which the fused kernels work: the one that holds the vectors, if there is one. */
 function memoryOf(origins: readonly VectorOrigin[]): BlockMemory {
-  return origins.map(({ bytes }) => BlockMemory.of(bytes)).find(Boolean) ?? blockMemory()
+  return blockMemoryFor(origins.map(({ bytes }) => bytes))
 }
 
 /** Returns one whole block of the common minuend and of each subtrahend. Those outside the memory are read into rows. */
@@ -136,11 +135,7 @@ function readDifferences({ origins }: StoredInputs, from: number): Differences {
   const memory = memoryOf(origins)
   return {
     minuend: readMinuend(origins[0]?.minuend as Float32Array, from, memory.row(0, rowLength)),
-    rows: origins.map(({ bytes }, i) =>
-      bytes instanceof Uint8Array && BlockMemory.of(bytes) === memory
-        ? new Float32Array(bytes.buffer, bytes.byteOffset + 4 * from, rowLength)
-        : readRow(bytes, from, memory.row(1 + i, rowLength)),
-    ),
+    rows: origins.map(({ bytes }, i) => memory.read(bytes, { from, length: rowLength }, 1 + i)),
   }
 }
 

@@ -59,7 +59,8 @@ export function pausingStore(
     models: allocate ? new ModelBuffers({ allocate }, model) : memoryStore(dimension, format).models,
     payload: new Uint8Array(updateBytes(dimension, format)),
     // An update needs one more place, because it leaves the old position intact until the new one is valid.
-    free: allocate ? BlockMemory.reserve(members.length + 1, 4 * dimension) : [],
+    // The last place is for the quantisation error. An unused place takes addresses, but no memory.
+    free: allocate ? BlockMemory.reserve(members.length + 2, 4 * dimension) : [],
     reserve: () => new Uint8Array(4 * dimension),
     keep: async (bytes) => bytes,
   })
@@ -81,8 +82,9 @@ function blockStore({ format, run, models, payload, free, reserve, keep }: Room)
   const unshared = new WeakMap<object, Place>()
   /** Others get a copy of a position in the kernels' memory, because that memory cannot replace a place. */
   const copies = new WeakMap<object, Uint8Array>()
+  const takePlace = () => free.pop() ?? reserve()
   const fill = async ({ bytes }: Position, pass: (move: Move) => Promise<string | undefined>) => {
-    const target = free.pop() ?? reserve()
+    const target = takePlace()
     const digest = await pass({ position: bytes, format, target })
     if (digest === undefined) return void free.push(target)
     unshared.set(target, target)
@@ -92,7 +94,7 @@ function blockStore({ format, run, models, payload, free, reserve, keep }: Room)
     format,
     run,
     models,
-    reserve,
+    reserve: takePlace,
     async adopt(model) {
       const content = contentOf(model)
       const bytes = content instanceof Uint8Array ? await keep(content) : content

@@ -1,5 +1,5 @@
 /** The pass that encodes an update (updates.ts has the format). Each block takes all its steps while it is in the cache. */
-import { blockMemory } from '../../gar/kernels/block-memory.ts'
+import { type BlockMemory, blockMemoryFor } from '../../gar/kernels/block-memory.ts'
 import type { BlockPass } from '../../util/block-pass.ts'
 import { sha256OfPieces, toHex } from '../../util/digest.ts'
 import { type BytesOrFile, readInto } from '../../util/stored-data.ts'
@@ -34,8 +34,9 @@ export const encodeUpdatePass: BlockPass<Encoding, string | undefined> = {
   name: 'encode update',
   *run(encoding) {
     const { position, format, target, payload } = encoding
+    const memory = blockMemoryFor([target, position])
     const hash = sha256OfPieces()
-    for (const block of blocksOf(position.byteLength / 4, format)) {
+    for (const block of blocksOf(position.byteLength / 4, format, memory)) {
       const moved = block.isExact ? copyBlock(block, encoding) : quantiseBlock(block, encoding)
       if (moved === undefined) return undefined
       for (const { vectorOffset, sliceOffset, size } of block.ranges)
@@ -44,7 +45,7 @@ export const encodeUpdatePass: BlockPass<Encoding, string | undefined> = {
           payload.subarray(updateHeaderBytes + vectorOffset),
         )
       hash.update(bytesOf(moved))
-      writeRow(moved, block, target)
+      memory.write(moved, block, target)
       yield
     }
     return toHex(hash.digest())
@@ -59,31 +60,33 @@ function copyBlock(block: UpdateBlock, { model }: Encoding): Float32Array | unde
 
 /** Like `copyBlock`, for a quantised block. */
 function quantiseBlock(block: UpdateBlock, encoding: Encoding): Float32Array | undefined {
-  const memory = blockMemory()
+  const { memory } = block
   const { format, feedback } = encoding
-  const position = readRow(encoding.position, block, rows.position)
+  const position = memory.read(encoding.position, block, rows.position)
   const goal = readRow(encoding.model, block, rows.goal)
   const trainedSquares = feedback?.start && squaresOfTraining(goal, feedback.start, block)
-  if (feedback?.isCarried) memory.subtract(goal, readRow(feedback.error, block, rows.spare), goal)
+  if (feedback?.isCarried) memory.subtract(goal, memory.read(feedback.error, block, rows.spare), goal)
 
   const difference = memory.row(rows.difference, block.length)
   memory.subtract(goal, position, difference)
-  const minScales = trainedSquares && chooseMinScales(difference, trainedSquares)
+  const minScales = trainedSquares && chooseMinScales(memory, difference, trainedSquares)
   if (!quantiseInto(difference, format.bits, block.content, memory.simd, minScales)) return undefined
-  if (!addQuantised(position, block.content, format.bits, memory.simd)) return undefined
+  const moved = memory.roomFor(encoding.target, block, rows.position)
+  if (!addQuantised(position, block.content, format.bits, moved, memory.simd)) return undefined
 
   if (feedback !== undefined) {
-    memory.subtract(position, goal, difference)
-    writeRow(difference, block, feedback.error)
+    const error = memory.roomFor(feedback.error, block, rows.difference)
+    memory.subtract(moved, goal, error)
+    memory.write(error, block, feedback.error)
   }
-  return position
+  return moved
 }
 
 /** Returns for each group the squared norm of the change that this round's training has made. */
 function squaresOfTraining(trained: Float32Array, start: Float32Array, block: UpdateBlock): Float32Array {
   const change = readRow(bytesOf(start), block, rows.spare)
-  blockMemory().subtract(trained, change, change)
-  return groupSquares(change, rows.trainedSquares)
+  block.memory.subtract(trained, change, change)
+  return groupSquares(block.memory, change, rows.trainedSquares)
 }
 
 /**
@@ -99,8 +102,12 @@ const scalePerRms = 0.875
  */
 const maxRmsPerTrained = 2
 
-function chooseMinScales(difference: Float32Array, trainedSquares: Float32Array): Float32Array {
-  const scales = groupSquares(difference, rows.minScales)
+function chooseMinScales(
+  memory: BlockMemory,
+  difference: Float32Array,
+  trainedSquares: Float32Array,
+): Float32Array {
+  const scales = groupSquares(memory, difference, rows.minScales)
   for (let group = 0; group < scales.length; group++) {
     const squares = Math.min(
       scales[group] as number,
@@ -112,19 +119,15 @@ function chooseMinScales(difference: Float32Array, trainedSquares: Float32Array)
   return scales
 }
 
-function groupSquares(values: Float32Array, row: number): Float32Array {
-  const sums = blockMemory().row(row, Math.ceil(values.length / scaleGroupLength))
-  sumGroupSquares(values, sums, blockMemory().simd)
+function groupSquares(memory: BlockMemory, values: Float32Array, row: number): Float32Array {
+  const sums = memory.row(row, Math.ceil(values.length / scaleGroupLength))
+  sumGroupSquares(values, sums, memory.simd)
   return sums
 }
 
-function readRow(vector: BytesOrFile, { from, length }: UpdateBlock, row: number): Float32Array {
-  const values = blockMemory().row(row, length)
+/** Returns a copy of a block, which the caller may change. */
+function readRow(vector: BytesOrFile, { from, length, memory }: UpdateBlock, row: number): Float32Array {
+  const values = memory.row(row, length)
   readInto(vector, 4 * from, bytesOf(values))
   return values
-}
-
-function writeRow(values: Float32Array, { from }: UpdateBlock, vector: Move['target']): void {
-  if (vector instanceof Uint8Array) copyInto(bytesOf(values), vector.subarray(4 * from))
-  else vector.write(4 * from, bytesOf(values))
 }

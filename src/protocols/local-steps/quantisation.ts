@@ -148,19 +148,22 @@ export function sumGroupSquares(vector: Float32Array, sums: Float32Array, simd: 
   }
 }
 
-/** Adds the values of a valid `payload` to `vector`. Returns whether the sums are finite. */
+/** Writes `vector` plus the values of a valid `payload` to `sums`, which may be `vector`. Returns whether all are finite. */
 export function addQuantised(
   vector: Float32Array,
   payload: Uint8Array,
   bits: Bits,
+  sums: Float32Array,
   simd: Kernel | undefined,
 ): boolean {
   if (simd !== undefined && vector.length % blockLength === 0)
-    return simd.addLevels(vector.byteOffset, ...levelsIn(payload, vector.length, bits)) !== 0
+    return (
+      simd.addLevelsInto(sums.byteOffset, vector.byteOffset, ...levelsIn(payload, vector.length, bits)) !== 0
+    )
   const change = dequantise(payload, vector.length, bits)
   if ('fault' in change) return false
-  for (let k = 0; k < vector.length; k++) vector[k] = (vector[k] as number) + (change.value[k] as number)
-  return allFinite(vector)
+  for (let k = 0; k < vector.length; k++) sums[k] = (vector[k] as number) + (change.value[k] as number)
+  return allFinite(sums)
 }
 
 /** Returns the fault that `dequantise` would find. Decodes the payload only if it is unusual. */

@@ -2,12 +2,18 @@
  * The passes that check and apply an update (updates.ts has the format). Each takes a block through all its steps while
  * the block is in the processor's cache: moving the position, the check for finite values, and the digest.
  */
-import { blockMemory, rowLength } from '../../gar/kernels/block-memory.ts'
+import {
+  type BlockMemory,
+  type BlockRange,
+  blockMemory,
+  blockMemoryFor,
+  rowLength,
+} from '../../gar/kernels/block-memory.ts'
 import type { FaultKind } from '../../mesh/fault.ts'
 import type { BlockPass } from '../../util/block-pass.ts'
 import { sha256Bytes, sha256OfPieces, toHex } from '../../util/digest.ts'
 import { type BytesOrFile, type ReservedFile, readInto } from '../../util/stored-data.ts'
-import { allFinite, bytesOf, copyInto } from '../../util/typed-array.ts'
+import { allFinite, bytesOf } from '../../util/typed-array.ts'
 import {
   addQuantised,
   type Bits,
@@ -52,20 +58,20 @@ export interface Move {
 export const applyUpdatePass: BlockPass<Move & { readonly payload: BytesOrFile }, string | undefined> = {
   name: 'apply update',
   *run({ payload, position, format, target, digest }) {
-    const memory = blockMemory()
+    const memory = blockMemoryFor([target, position])
     const hash = sha256OfPieces()
-    for (const block of blocksOf(position.byteLength / 4, format)) {
-      const { from, length, isExact, content } = block
+    for (const block of blocksOf(position.byteLength / 4, format, memory)) {
+      const { length, isExact, content } = block
       if (readBlock(payload, block, format) !== undefined) return undefined
       // The content of an exact block is its new value.
-      const moved = memory.row(isExact ? 0 : 1, length)
-      if (!isExact) {
-        readInto(position, 4 * from, bytesOf(moved))
-        if (!addQuantised(moved, content, format.bits, memory.simd)) return undefined
-      }
+      const moved = isExact ? memory.row(0, length) : memory.roomFor(target, block, 1)
+      if (
+        !isExact &&
+        !addQuantised(memory.read(position, block, 1), content, format.bits, moved, memory.simd)
+      )
+        return undefined
       if (digest === undefined) hash.update(bytesOf(moved))
-      if (target instanceof Uint8Array) copyInto(bytesOf(moved), target.subarray(4 * from))
-      else target.write(4 * from, bytesOf(moved))
+      memory.write(moved, block, target)
       yield
     }
     return digest ?? toHex(hash.digest())
@@ -95,7 +101,7 @@ export const updateFaultPass: BlockPass<
 > = {
   name: 'check update',
   *run({ payload, dimension, format }) {
-    for (const block of blocksOf(dimension, format)) {
+    for (const block of blocksOf(dimension, format, blockMemory())) {
       const fault = readBlock(payload, block, format)
       if (fault !== undefined) return fault
       yield
@@ -105,9 +111,8 @@ export const updateFaultPass: BlockPass<
 }
 
 /** Consecutive coordinates that are all quantised or all exact. */
-export interface UpdateBlock {
-  readonly from: number
-  readonly length: number
+export interface UpdateBlock extends BlockRange {
+  readonly memory: BlockMemory
   readonly isExact: boolean
   /** The memory for the block's part of the update, at the start of row 0. */
   readonly content: Uint8Array
@@ -115,33 +120,38 @@ export interface UpdateBlock {
   readonly ranges: ReturnType<typeof quantisedRanges>
 }
 
-export function* blocksOf(dimension: number, format: UpdateFormat): Generator<UpdateBlock, void> {
+export function* blocksOf(
+  dimension: number,
+  format: UpdateFormat,
+  memory: BlockMemory,
+): Generator<UpdateBlock, void> {
   const { bits } = format
   const parameters = quantisedLength(dimension, format)
-  const row = bytesOf(blockMemory().row(0, rowLength))
+  const row = bytesOf(memory.row(0, rowLength))
   // A last, shorter group is a block of its own, because the SIMD functions take only whole groups.
   const whole = parameters - (parameters % scaleGroupLength)
   for (let from = 0, length = 0; from < parameters; from += length) {
     length = from < whole ? Math.min(rowLength, whole - from) : parameters - from
     const content = row.subarray(0, quantisedBytes(length, bits))
-    yield { from, length, isExact: false, content, ranges: quantisedRanges(parameters, from, length, bits) }
+    const ranges = quantisedRanges(parameters, from, length, bits)
+    yield { from, length, memory, isExact: false, content, ranges }
   }
   for (let from = parameters; from < dimension; from += rowLength) {
     const length = Math.min(rowLength, dimension - from)
     const vectorOffset = quantisedBytes(parameters, bits) + 4 * (from - parameters)
     const ranges = [{ vectorOffset, sliceOffset: 0, size: 4 * length }]
-    yield { from, length, isExact: true, content: row.subarray(0, 4 * length), ranges }
+    yield { from, length, memory, isExact: true, content: row.subarray(0, 4 * length), ranges }
   }
 }
 
 /** Fills the block's `content`. Returns its fault, if it is invalid. */
 function readBlock(
   payload: BytesOrFile,
-  { length, isExact, content, ranges }: UpdateBlock,
+  { length, memory, isExact, content, ranges }: UpdateBlock,
   { bits }: UpdateFormat,
 ): FaultKind | undefined {
   for (const { vectorOffset, sliceOffset, size } of ranges)
     readInto(payload, updateHeaderBytes + vectorOffset, content.subarray(sliceOffset, sliceOffset + size))
-  if (isExact) return allFinite(blockMemory().row(0, length)) ? undefined : 'CODEC_NOT_FINITE'
-  return quantisedFault(content, length, bits, blockMemory().simd)
+  if (isExact) return allFinite(memory.row(0, length)) ? undefined : 'CODEC_NOT_FINITE'
+  return quantisedFault(content, length, bits, memory.simd)
 }

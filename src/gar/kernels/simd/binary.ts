@@ -79,7 +79,14 @@ export interface Kernel {
     minScales: number,
   ): number
   sumGroupSquares(row: number, groups: number, sums: number): void
-  addLevels(row: number, groups: number, bits: number, scales: number, packed: number): number
+  addLevelsInto(
+    out: number,
+    row: number,
+    groups: number,
+    bits: number,
+    scales: number,
+    packed: number,
+  ): number
   areOrdinaryLevels(groups: number, bits: number, scales: number, packed: number): number
   /**
    * Adds up the float32 values that start at `address`. `bytes` is their total size, and must be a multiple of 128.
@@ -123,7 +130,7 @@ export function loadBinary(memory: WasmMemory): Binary | undefined {
   if (module === undefined) return undefined
   const exports = instantiateModule(module, memory) as Kernel & { readonly [name: string]: unknown }
   // Sources can be run with the binary of an earlier build.
-  if (exports.addGramOfDifferences === undefined) return undefined
+  if (exports.addLevelsInto === undefined) return undefined
   return {
     kernel: exports,
     rankMean: (n, from, to) => exports[`rankMean_${n}_${from}_${to}`] as RankMean | undefined,

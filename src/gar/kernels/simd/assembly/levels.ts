@@ -97,19 +97,19 @@ function packSigns(row: usize, packed: usize): f32 {
   return <f32>(sum / 256)
 }
 
-/** Adds level times scale to each value at `row`. Returns whether all sums are finite. */
-export function addLevels(row: usize, groups: i32, bits: i32, scales: usize, packed: usize): bool {
+/** Stores each value at `row`, plus level times scale, at `out`. Returns whether all sums are finite. */
+export function addLevelsInto(out: usize, row: usize, groups: i32, bits: i32, scales: usize, packed: usize): bool {
   let seen = i32x4.splat(0)
   for (let group: i32 = 0; group < groups; group++, scales += 4) {
     const scale = v128.load32_splat(scales)
-    for (const end = row + groupBytes; row < end; row += 64, packed += 2 * bits) {
+    for (const end = row + groupBytes; row < end; row += 64, out += 64, packed += 2 * bits) {
       const levels = sixteenLevels(packed, bits)
       const first = i16x8.extend_low_i8x16_s(levels)
       const second = i16x8.extend_high_i8x16_s(levels)
-      seen = greater(seen, addScaled(row, i32x4.extend_low_i16x8_s(first), scale))
-      seen = greater(seen, addScaled(row + 16, i32x4.extend_high_i16x8_s(first), scale))
-      seen = greater(seen, addScaled(row + 32, i32x4.extend_low_i16x8_s(second), scale))
-      seen = greater(seen, addScaled(row + 48, i32x4.extend_high_i16x8_s(second), scale))
+      seen = greater(seen, addScaled(out, row, i32x4.extend_low_i16x8_s(first), scale))
+      seen = greater(seen, addScaled(out + 16, row + 16, i32x4.extend_high_i16x8_s(first), scale))
+      seen = greater(seen, addScaled(out + 32, row + 32, i32x4.extend_low_i16x8_s(second), scale))
+      seen = greater(seen, addScaled(out + 48, row + 48, i32x4.extend_high_i16x8_s(second), scale))
     }
   }
   return allFinite(seen)
@@ -132,9 +132,9 @@ function sixteenLevels(packed: usize, bits: i32): v128 {
 
 // @ts-expect-error: decorator
 @inline
-function addScaled(pointer: usize, levels: v128, scale: v128): v128 {
+function addScaled(out: usize, pointer: usize, levels: v128, scale: v128): v128 {
   const sum = f32x4.add(v128.load(pointer), f32x4.mul(f32x4.convert_i32x4_s(levels), scale))
-  v128.store(pointer, sum)
+  v128.store(out, sum)
   return sum
 }
 
