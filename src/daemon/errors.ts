@@ -165,7 +165,7 @@ const firstModelRemedies = {
   shapes:
     "Its tensors have other names or shapes, or another order. Run the founder's script, with the same versions of its libraries.",
   values: `This swarm was founded by or for an earlier release, so nobody sends that model. ${seedIt}`,
-  private: `A private swarm does not send a script's model, which may have seen records. ${seedIt} Or the founder names public weights in the setting weights.`,
+  private: `A private swarm does not send a script's model, which may have seen records. ${seedIt} Outside a study, the founder can instead name public weights in the setting weights.`,
   evaluators: `This swarm does not send a script's model, which may have seen the samples of a member that only evaluates. ${seedIt} The model must not depend on data or on a checkpoint.`,
   lost: 'No other member has that model. Restore first-model.bin in the state directory, or found a new swarm with firstModel: any.',
 }

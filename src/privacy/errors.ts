@@ -45,7 +45,7 @@ export const privacySentences: Sentences<PrivacyProblem> = {
       fitting === undefined ? 'Stay out of this run, or train on other records' : `Add --epsilon ${fitting}`
     }.`,
   PRIVACY_BUDGET_FIXED: ({ ledger, budget }) =>
-    `The ledger ${ledger} has the budget ${budget}, which cannot change. Leave out --budget.`,
+    `The ledger ${ledger} has the budget ${budget}, which cannot change. Pass --budget ${budget}.`,
   PRIVACY_RUN_SPENT: ({ ledger }) =>
     `The privacy budget for all steps of this swarm is already spent on these data, according to ${ledger}. For another run, the founder must change the swarm's name.`,
   PRIVACY_STEPS_SPENT: ({ steps }) =>

@@ -45,6 +45,12 @@ export function acceptRun(study: Study, offer: RunOffer, past: SitePast): Resolv
   return swarm
 }
 
+const dayOf = (time: number): string => new Date(time).toISOString().slice(0, 'YYYY-MM-DD'.length)
+
+export function hasExpired({ until }: Study['terms'], now: number): boolean {
+  return until !== undefined && dayOf(now) > until
+}
+
 function checkLimits({ terms }: Study, number: number, { runs, now }: SitePast): void {
   const used = runs.filter((run) => run.hasRoster)
   const isReplay = runs.some((run) => run.number === number && hasEnded(run.state))
@@ -52,9 +58,8 @@ function checkLimits({ terms }: Study, number: number, { runs, now }: SitePast):
     throw outsideStudy('studyRun.number', number, 'each number only once, in rising order')
   if (used.length >= terms.runs)
     throw outsideStudy('the number of runs', used.length + 1, `at most ${terms.runs} (study.runs)`)
-  const today = new Date(now).toISOString().slice(0, 'YYYY-MM-DD'.length)
-  if (terms.until !== undefined && today > terms.until)
-    throw outsideStudy('the date', today, `no start after ${terms.until} (study.until)`)
+  if (hasExpired(terms, now))
+    throw outsideStudy('the date', dayOf(now), `no start after ${terms.until} (study.until)`)
 }
 
 /**

@@ -1,4 +1,5 @@
 /** Takes this site through one run, from acceptance to the end. After a restart it continues where the history stands. */
+
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { requireGuarantee } from '../daemon/start/preflight.ts'
@@ -12,7 +13,7 @@ import { writeFileAtomic } from '../util/write-file.ts'
 import { acceptRun } from './acceptance.ts'
 import { bytesBelow, checkDiskLimit, isDiskFull, requireStudyRoom } from './disk.ts'
 import { copyFrozenCode, frozenFolder, manifestPath } from './frozen-code.ts'
-import { hasEnded, type StudyRun } from './history.ts'
+import { findNewInputs, hasEnded, type StudyRun } from './history.ts'
 import type { RunEnd } from './run-book.ts'
 import { endOfError, endOfExit, endOfScriptFailure, isFounderRestart, isWorthRestart } from './run-ends.ts'
 import type { RunLaunch, RunProcess } from './run-process.ts'
@@ -193,7 +194,7 @@ class AttendedRun {
   }
 
   async #start(): Promise<string> {
-    const { book, options } = this.#site
+    const { options } = this.#site
     const { data, identity, startProcess, signal } = options
     this.#site.awaitsRoom = await isDiskFull(data)
     if (this.#site.awaitsRoom) return `waits for disk space, because the disk of ${data} is full`
@@ -206,8 +207,7 @@ class AttendedRun {
     await makeStateDirectory(paths.state)
     if (!existsSync(keyPath(paths.state)))
       await writeFileAtomic(keyPath(paths.state), await readFile(keyPath(data)), { mode: 0o600 })
-    book.report(this.#number, identity.peer, { state: 'running', code })
-    book.update(this.#number, { startedAt: this.#run.startedAt ?? Date.now() })
+    this.#noteStart(code)
     // A run that is not on disk would escape the limits after a restart.
     if (!(await this.#site.save())) return 'waits until the history can be written'
 
@@ -216,6 +216,23 @@ class AttendedRun {
     const own = ['--sign-script', manifestPath(data, code), ...(isLeftOut ? ['--evaluate-only'] : [])]
     this.#process = startProcess({ ...launch, paths, options: [...launch.options, ...own] })
     return 'is running'
+  }
+
+  #noteStart(code: string): void {
+    const { book, options } = this.#site
+    const { identity, inputs } = options
+    const { sites, hasRoster, startedAt = Date.now() } = this.#run
+    const own = sites[identity.peer]
+    const newInputs = [...new Set([...(own?.newInputs ?? []), ...findNewInputs(book.runs, inputs)])]
+    book.report(this.#number, identity.peer, {
+      ...own,
+      state: 'running',
+      code,
+      ...(newInputs.length > 0 && { newInputs }),
+      // If all sites restart together, none sees another return, and the record has no gap.
+      ...(hasRoster && !this.#hasTakenAllSteps && { hasResumed: true }),
+    })
+    book.update(this.#number, { startedAt, inputs })
   }
 
   async #observe(process: RunProcess): Promise<string> {

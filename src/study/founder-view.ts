@@ -10,8 +10,8 @@ import {
 } from './messages.ts'
 import { asCause, type RunEnd } from './run-book.ts'
 import { quoteValue } from './run-settings.ts'
-import type { StudySite } from './site.ts'
-import type { Study } from './study-file.ts'
+import type { SiteOptions, StudySite } from './site.ts'
+import { type Study, siteName } from './study-file.ts'
 
 export class FounderView {
   readonly #site: StudySite
@@ -48,7 +48,7 @@ export class FounderView {
     if (answer === undefined) return false
     if (answer.is === 'other study') {
       this.open = undefined
-      this.disagreement = describeOtherStudy(this.#site.options.study, answer.description)
+      this.disagreement = describeOtherStudy(this.#site.options, answer.description)
       return true
     }
     if (answer.cursor.process !== this.#cursor?.process) this.#acknowledged.clear()
@@ -87,13 +87,14 @@ export function endByFounder({ terms }: Study, run: StudyRun): RunEnd | undefine
     : { state: 'missed', cause: 'the run ended before this site had joined it' }
 }
 
-function describeOtherStudy({ description }: Study, other: string): string {
+/** The founder shows this sentence too, so it names the site. */
+function describeOtherStudy({ study, identity }: SiteOptions, other: string): string {
   try {
-    const difference = firstDifference(JSON.parse(description), JSON.parse(other))
+    const difference = firstDifference(JSON.parse(study.description), JSON.parse(other))
     if (difference !== undefined) {
       const { path, ours, theirs } = difference
       return asCause(
-        `the study files differ: ${path} is ${quoteValue(theirs)} at the founder, and ${quoteValue(ours)} at this site`,
+        `the study files differ: ${path} is ${quoteValue(theirs)} at the founder, and ${quoteValue(ours)} at ${siteName(study, identity.peer)}`,
       )
     }
   } catch {

@@ -59,6 +59,13 @@ export const causeSchema = z
   .max(maxCauseLength)
   .regex(/^[^\p{C}\p{Zl}\p{Zp}]*$/u)
 
+/** The options of `study up` after whose change runs differ in more than their settings. */
+export const inputNames = ['dataset', 'trainer'] as const
+export type InputName = (typeof inputNames)[number]
+
+const inputsSchema = z.record(z.enum(inputNames), digestSchema)
+export type SiteInputs = z.infer<typeof inputsSchema>
+
 /** What a site tells the others about its part in a run. */
 export const siteStateSchema = z.object({
   state: stateSchema,
@@ -66,6 +73,10 @@ export const siteStateSchema = z.object({
   cause: causeSchema.optional(),
   /** The digest of the site's code. */
   code: digestSchema.optional(),
+  /** The options that the site's operator has changed before or during this run. */
+  newInputs: z.array(z.enum(inputNames)).max(inputNames.length).optional(),
+  /** Whether the site's process was started again in the middle of the run. */
+  hasResumed: z.boolean().optional(),
 })
 export type SiteState = z.infer<typeof siteStateSchema>
 
@@ -80,6 +91,8 @@ const runSchema = z.object({
   startedAt: z.number().optional(),
   endedAt: z.number().optional(),
   swarmId: digestSchema.optional(),
+  /** The digests of this site's options at the run's latest start. They stay at this site. */
+  inputs: inputsSchema.optional(),
   /** Whether all sites have joined. Only such runs count towards `study.runs`. */
   hasRoster: z.boolean().optional(),
   /** Each site's own word, as the founder has passed it on. */
@@ -136,4 +149,10 @@ export async function readStudyRuns(data: string, after = 0): Promise<StudyRun[]
     if (run !== undefined) runs.push(run)
   }
   return runs
+}
+
+/** Compares with the latest run that has begun here, which may be the current one. A refused run hides no change. */
+export function findNewInputs(runs: readonly StudyRun[], inputs: SiteInputs): InputName[] {
+  const before = runs.findLast((run) => run.hasRoster)?.inputs ?? inputs
+  return inputNames.filter((name) => before[name] !== inputs[name])
 }

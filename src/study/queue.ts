@@ -1,14 +1,16 @@
 /** Changes the founder's queue. It is a folder, so this works whether or not the supervisor is running. */
+
 import { rm } from 'node:fs/promises'
 import { requireGuarantee } from '../daemon/start/preflight.ts'
 import { writingDirectory } from '../daemon/state/state-directory.ts'
 import { checkPrivateSettings } from '../daemon/swarm/private-swarm.ts'
 import type { ConfigValue } from '../settings/config.ts'
+import { valueAt } from '../util/settings-table.ts'
 import { makeDirectory, writeFileAtomic } from '../util/write-file.ts'
 import { acceptRun } from './acceptance.ts'
 import { studyError } from './errors.ts'
 import { hasEnded, readStudyHistory, type StudyHistory, type StudyRequest, type StudyRun } from './history.ts'
-import { outsideStudy } from './run-settings.ts'
+import { outsideStudy, quoteValue, settingsOfRun } from './run-settings.ts'
 import {
   lockStudy,
   readStudyJson,
@@ -72,10 +74,27 @@ export function planBatch(
   return expandBatch(study, batch).map((request, i) => {
     const run: StudyRun = { number: last + 1 + i, request, state: 'queued', sites: {} }
     const swarm = acceptRun(study, run, { runs, now: Date.now() })
+    if (request.from !== undefined) requireStatedChanges(study, findRun(runs, request.from), run)
     checkPrivateSettings(swarm)
     requireGuarantee(swarm, outsideProof)
     return run
   })
+}
+
+/** An unnoticed return to a default, such as that of `config.fold`, could test a model on its own training data. */
+function requireStatedChanges(study: Study, source: StudyRun, run: StudyRun): void {
+  const before = settingsOfRun(study, source)
+  const after = settingsOfRun(study, run)
+  const unstated = Object.keys(study.terms.vary).filter((path) => !Object.hasOwn(run.request.set, path))
+  const changes = unstated.flatMap((path) => {
+    const [earlier, byDefault] = [before, after].map((settings) =>
+      quoteValue(valueAt(settings, path.split('.'))),
+    )
+    return earlier === byDefault ? [] : `${path}=${earlier} (default: ${byDefault})`
+  })
+  if (changes.length === 0) return
+  const reason = `has ${changes.join(', ')}, and --from copies no settings. State each of these with --set`
+  throw studyError({ code: 'STUDY_BAD_RUN', number: source.number, reason })
 }
 
 function expandBatch({ sites }: Study, { grid, from, leaveOneOut }: RunBatch): StudyRequest[] {

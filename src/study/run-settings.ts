@@ -46,7 +46,14 @@ function isAmong(choices: Choices, value: ConfigValue): boolean {
   return typeof value === 'number' && value >= choices.min && value <= choices.max
 }
 
-export function describeChoices(choices: Choices): string {
+/** Describes all values that a varied setting can take. Its default is always one of them. */
+export function describeVaried({ settings }: Study, path: string, choices: Choices): string {
+  const byDefault = valueAt(settings, path.split('.')) as ConfigValue | undefined
+  if (byDefault === undefined || isAmong(choices, byDefault)) return describeChoices(choices)
+  return `${describeChoices(choices)}, or its default ${quoteValue(byDefault)}`
+}
+
+function describeChoices(choices: Choices): string {
   if (Array.isArray(choices)) return choices.map(quoteValue).join(' or ')
   return `a number from ${choices.min} to ${choices.max}`
 }

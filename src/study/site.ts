@@ -4,7 +4,7 @@ import type { Identity } from '../peer/identity.ts'
 import { reasonOf } from '../util/coded-error.ts'
 import type { Log } from '../util/log.ts'
 import { makeDirectory } from '../util/write-file.ts'
-import type { StudyRun } from './history.ts'
+import type { SiteInputs, StudyRun } from './history.ts'
 import { RunBook } from './run-book.ts'
 import type { StartRunProcess } from './run-process.ts'
 import { runPaths, studyPaths, writeStudyJson } from './study-directory.ts'
@@ -17,6 +17,7 @@ export interface SiteOptions {
   readonly identity: Identity
   /** The digest of the frozen code for new runs. */
   readonly code: string
+  readonly inputs: SiteInputs
   readonly maxDiskBytes: number
   readonly outsideProof: boolean
   readonly startProcess: StartRunProcess

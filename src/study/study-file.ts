@@ -1,4 +1,5 @@
 /** Reads a study file: the swarm file of a script, with listed members and the section `study`. */
+
 import { readFile } from 'node:fs/promises'
 import * as z from 'zod'
 import { daemonError } from '../daemon/errors.ts'
@@ -9,6 +10,7 @@ import { parseSettingsYaml, resolveOwnSwarm } from '../daemon/swarm/swarm-file.t
 import { type SwarmSettings, settingRows } from '../daemon/swarm/swarm-schema.ts'
 import type { PeerId } from '../mesh/mesh.ts'
 import { editionOf } from '../settings/edition.ts'
+import { isCodedError } from '../util/coded-error.ts'
 import { canonicalJson, type Json, sha256, toHex } from '../util/digest.ts'
 import { describeAllowed, valueAt } from '../util/settings-table.ts'
 import { type StudyTerms, termsSchema } from './terms.ts'
@@ -42,13 +44,25 @@ export async function readStudyFile(path: string): Promise<Study> {
 /** @throws SWARM_* */
 export function parseStudyFile(text: string): Study {
   const { study: terms, ...rest } = checkSettings(fileSchema, parseSettingsYaml(text) ?? {})
-  const swarm = resolveOwnSwarm(withoutFormat(rest).input)
+  const swarm = resolveStudySwarm(withoutFormat(rest).input)
   const { settings } = swarm
   const sites = [...new Set([terms.founder, ...settings.membership.peers])]
   checkSwarm(swarm, sites)
   for (const path of Object.keys(terms.vary)) checkVaried(path, settings)
   const description = canonicalJson({ ...settings, study: terms } as Json)
   return { id: toHex(sha256(description)), description, text, terms, settings, sites }
+}
+
+function resolveStudySwarm(input: unknown): ResolvedSwarm {
+  try {
+    return resolveOwnSwarm(input)
+  } catch (cause) {
+    // That error suggests an open swarm, which a study cannot be.
+    if (!isCodedError(cause, 'SWARM_LIST_TOO_SHORT')) throw cause
+    const value = `${valueAt(cause.problem, ['members'])}`
+    const allowed = 'the number of sites. Lower it, or add the missing ids to membership.peers'
+    throw daemonError({ code: 'SWARM_BAD_VALUE', field: 'n', value, allowed }, { cause })
+  }
 }
 
 /** Checks the section `study` by itself, and fills in its defaults. @throws SWARM_* */

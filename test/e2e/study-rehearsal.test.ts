@@ -11,9 +11,9 @@ import { MedoidProcess, temporaryDirectory } from './daemons.ts'
 /** A site's loss is the number in its data. */
 const script = `
 import os, medoid
-if medoid.config["net"] == "huge":
-    raise MemoryError("it does not fit")
 own = int(open(os.environ["MEDOID_DATASET"]).read())
+if medoid.config["net"] == "huge" and own == 3:
+    raise MemoryError("it does not fit")
 model = {"w": [0.0, 0.0]}
 swarm = medoid.join(model, lambda: {"loss": own, "samples": 10 * own, "<b>w</b>": sum(model["w"])})
 while swarm.receive():
@@ -113,6 +113,7 @@ test('a rehearsal refuses a mistake before it writes, and ends when a crash paus
   const mistakes = [
     [['--set', 'config.net=other'], /STUDY_OUTSIDE.*config\.net/],
     [['--set', 'config.net=[small, huge]', '--leave-one-out'], /STUDY_OUTSIDE.*study\.runs/],
+    [['--epsilon', '1'], /--epsilon .* the study is not private/],
     [['--dataset', 'c'], /COMMAND_DATASET_COUNT/],
   ] as const
   for (const [words, refusal] of mistakes) await rehearse(...words).says(refusal)
@@ -120,6 +121,14 @@ test('a rehearsal refuses a mistake before it writes, and ends when a crash paus
 
   const crashing = rehearse('--set', 'config.net=[huge, small]', '--no-page')
   assert.equal(await crashing.ended(), 1)
-  assert.match(crashing.output, /2 runs: 1 failed, 1 queued.*^Run 1, failed: .*MemoryError/ms)
+  assert.match(crashing.output, /2 runs: 1 failed, 1 queued.*^Run 1, failed: site-2: .*MemoryError/ms)
   assert.match(crashing.errors, /COMMAND_STUDY_INCOMPLETE: 0 of 2 runs .* the queue paused/)
+})
+
+test('doctor tries a script with the default settings of a study', async () => {
+  const { medoid } = await project()
+  const trainer = `${process.env.PYTHON ?? 'python3'} train.py`
+  const words = ['--trainer', trainer, '--dataset', 'a', '--listen', '/ip4/127.0.0.1/tcp/0']
+  const output = await medoid('doctor', '--swarm', 'study.yaml', ...words).succeeds()
+  assert.match(output, /^ok +study .*default settings.*^ok +trainer/ms)
 })

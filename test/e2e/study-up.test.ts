@@ -50,6 +50,7 @@ test('a study outlives kill -9 at both sites and a crashing setting, and continu
       runs[1]?.cause ?? '',
       site === 1 ? /no such patient/ : /^site1: MODEL_TRAINER_\w+, \d+ times in a row$/,
     )
+    assert.match(await sites.medoid(site, 'study', 'list').succeeds(), /^Run 1, recovery: .* came back/m)
     const [first] = eventsOf(sites.data(site), 3)
     assert.equal(first?.x, eventsOf(sites.data(0), 1).at(-1)?.x)
     assert.equal(first?.mode, shellText)

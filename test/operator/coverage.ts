@@ -43,7 +43,7 @@ export const harmless: Record<string, readonly string[]> = {
   'makes state directories of its own, and opens none of a member': ['rehearse', 'demo', 'study rehearse'],
   'only lists its subcommands': ['study'],
   'is passed on to each up of a study': [
-    'study up --announce --certificate --budget --epsilon --ledger --trainer-timeout --gpu --outside-proof',
+    'study up --announce --certificate --budget --epsilon --ledger --no-ledger --trainer-timeout --gpu --outside-proof',
   ],
   'changes only the format of a log': ['study up --log'],
   'chooses where the same numbers are computed': ['up --gpu --kernels', 'doctor --gpu'],

@@ -167,7 +167,7 @@ async function play(): Promise<void> {
   await add(...setFlags(['config.lr=[0.03,0.1]', `config.batch=[8,${crashingBatch},32]`]))
   for (let run = 1; run <= lastRun; run++) {
     if (run === laterRun) {
-      await add('--from', '6', '--set', 'config.lr=0.01')
+      await add('--from', '6', ...setFlags(['config.lr=0.01', 'config.batch=16']))
       await add('--leave-one-out')
     }
     if (run === outage.run) {

@@ -169,7 +169,10 @@ test('a further run finds the ledger from any state directory, by any name of th
   const next = { ...swarm, name: 'next' }
   const fresh = { data: at('fresh') }
   await assert.rejects(start(next, { ...fresh, dataset: at('link') }), { code: 'PRIVACY_OVER_BUDGET' })
-  await assert.rejects(start(next, { ...fresh, budget: 6 }), { code: 'PRIVACY_BUDGET_FIXED' })
+  await assert.rejects(start(next, { ...fresh, budget: 6 }), {
+    code: 'PRIVACY_BUDGET_FIXED',
+    message: /Pass --budget \d/,
+  })
   await assert.rejects(start(swarm, fresh), { code: 'PRIVACY_RUN_SPENT' })
   for (const dataset of [at('records/a.csv'), at('.')])
     await assert.rejects(start(next, { ...fresh, dataset }), { code: 'PRIVACY_LEDGER_UNCLEAR' })

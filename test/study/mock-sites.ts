@@ -25,6 +25,8 @@ export type Name = keyof typeof keys
 export const everybody = Object.keys(keys) as Name[]
 export const joiners = everybody.slice(1)
 
+export const firstInputs = { dataset: 'a'.repeat(64), trainer: 'b'.repeat(64) }
+
 const tickMs = 10
 
 interface MockProcess extends RunLaunch {
@@ -76,6 +78,7 @@ class MockSites {
           data,
           study: this.study,
           identity: keys[name],
+          inputs: firstInputs,
           maxDiskBytes: 1e6,
           outsideProof: false,
           isNewCode: false,

@@ -1,17 +1,25 @@
 /** What `study up` refuses at its start, while an operator is still watching. */
+
 import assert from 'node:assert/strict'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { test } from 'node:test'
-import { checkFeasible } from '../../src/commands/study/feasibility.ts'
 import { parseGrid } from '../../src/commands/study/queue.ts'
 import {
   checkFounderFlags,
   checkStudyFlags,
+  digestInputs,
   founderAddress,
+  optionsOfRuns,
   type StudyUpFlags,
 } from '../../src/commands/study/up-options.ts'
+import { check } from '../../src/commands/swarm/check.ts'
 import { parseSwarmFile } from '../../src/daemon/swarm/swarm-file.ts'
 import { formatStudyFile } from '../../src/study/format-study-file.ts'
+import { checkFeasible } from '../../src/study/preview/feasibility.ts'
+import { describeVaried } from '../../src/study/run-settings.ts'
 import { parseStudyFile } from '../../src/study/study-file.ts'
+import { makeTemporaryDirectory } from '../../src/util/temporary-directory.ts'
 import { acceptedStudy, keys } from './accepted-study.ts'
 
 const study = acceptedStudy()
@@ -74,4 +82,44 @@ test('a grid takes flat values, and each setting once', () => {
   })
   for (const set of [['seed=[]'], ['seed='], ['seed=[[1]]'], ['seed=.nan'], ['seed=1', 'seed=2']])
     assert.throws(() => parseGrid(set), /COMMAND_BAD_OPTION: --set/)
+})
+
+test('--no-ledger reaches the runs, unless the study is private', () => {
+  const given = { ...flags, ledger: false } as const
+  checkStudyFlags(given, study)
+  assert.deepEqual(optionsOfRuns(given), ['--trainer', flags.trainer, '--no-ledger'])
+  assert.throws(
+    () => checkStudyFlags({ ...given, budget: 3 }, acceptedStudy('privacy.epsilon=1')),
+    /--no-ledger/,
+  )
+})
+
+test('medoid check takes a study file or its draft, and finds what study up would refuse', async () => {
+  await using folder = await makeTemporaryDirectory('study-')
+  const file = join(folder.path, 'study.yaml')
+  const outputOf = async (text: string) => {
+    const lines: string[] = []
+    await writeFile(file, text)
+    await check({ file, outsideProof: false, json: false }, (line) => lines.push(line))
+    return lines.join('\n')
+  }
+  assert.match(await outputOf(study.text.replace('policy: listed', 'policy: open')), /is a draft.*^proof/ms)
+  const expired = acceptedStudy('privacy.epsilon=1', 'agreement.rule=arc>caf>clamp', 'study.until=2020-01-01')
+  assert.match(await outputOf(expired.text), /--budget.*study\.until is 2020-01-01, which has passed/s)
+  await assert.rejects(outputOf(study.text.replace(/^n: 4/m, 'n: 5')), /n is 5/)
+  await assert.rejects(outputOf(acceptedStudy('study.leaveOneOut.f=1').text), /Change study\.leaveOneOut/)
+})
+
+test('an operator sees a default that lies outside its range', () => {
+  assert.equal(
+    describeVaried(study, 'config.lr', { min: 1, max: 2 }),
+    'a number from 1 to 2, or its default 0.01',
+  )
+  assert.equal(describeVaried(study, 'config.lr', { min: 0, max: 2 }), 'a number from 0 to 2')
+})
+
+test('another spelling of a path is no new dataset', async () => {
+  const inputsWith = (dataset: string) => digestInputs({ ...flags, dataset })
+  assert.deepEqual(await inputsWith('.'), await inputsWith(process.cwd()))
+  assert.notDeepEqual(await inputsWith('.'), await inputsWith(import.meta.filename))
 })

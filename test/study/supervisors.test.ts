@@ -4,13 +4,16 @@ import fs, { mkdir, readdir, readFile, readlink, rm, symlink, writeFile } from '
 import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
 import { test as nodeTest, type TestContext } from 'node:test'
+import { studyAdd } from '../../src/commands/study/queue.ts'
+import { readNextOrigin } from '../../src/commands/swarm/continue-run.ts'
 import { takeLock } from '../../src/daemon/state/state-directory.ts'
 import { readStudyRuns, type StudyRequest } from '../../src/study/history.ts'
 import { decodePoll, encodePoll } from '../../src/study/messages.ts'
 import { addRuns, cancelRuns, resumeQueue } from '../../src/study/queue.ts'
+import { readStudyResults } from '../../src/study/results/read-results.ts'
 import { runPaths, studyPaths } from '../../src/study/study-directory.ts'
 import { acceptedStudy, keys } from './accepted-study.ts'
-import { everybody, joiners, mockSites } from './mock-sites.ts'
+import { everybody, firstInputs, joiners, mockSites } from './mock-sites.ts'
 
 /** A wrong state shows as a wait without end. */
 const test = (name: string, body: (t: TestContext) => Promise<void>) =>
@@ -122,7 +125,7 @@ test('two study files that differ are named at both ends, and a directory keeps 
   await sites.start(['Geneva'], { study: acceptedStudy('study.runs=7') })
   await addRuns(sites.data('Bern'), runs(1))
   await sites.notes('Geneva', /study\.runs is 100 at the founder, and 7/)
-  await sites.notes('Bern', /waits for Geneva \(.*study\.runs.*\), Lugano, Zurich/)
+  await sites.notes('Bern', /waits for Geneva \(.*study\.runs.* 7 at Geneva\), Lugano, Zurich/)
   assert.deepEqual(await readStudyRuns(sites.data('Geneva')), [])
   await sites.stop('Geneva')
   await sites.start(['Geneva'])
@@ -318,4 +321,68 @@ test('a poll counts only from a listed site, unchanged, and on the connection fo
     await encodePoll(keys.Geneva, 'caller', { ...content, obstacle: '\u001b[2J' }),
   ])
     assert.equal(await decodePoll(forged, 'caller', listed), undefined)
+})
+
+test('--from resets no setting in silence', async (t) => {
+  const sites = await mockSites(t, 'study.leaveOneOut.f=0')
+  await sites.start(['Bern'])
+  await sites.stop('Bern')
+  const data = sites.data('Bern')
+  await addRuns(data, { grid: { 'config.lr': [0.1, 0.01], 'config.net': ['large'] } })
+  await assert.rejects(
+    addRuns(data, { grid: {}, from: 1 }),
+    /config\.lr=0\.1 \(default: 0\.01\), config\.net=/,
+  )
+  await assert.rejects(addRuns(data, { ...runs(2), from: 1 }), /Run 1 has config\.net="large" .*--set/)
+  await assert.rejects(addRuns(data, { grid: {}, from: 1, leaveOneOut: true }), /no earlier model in a fold/)
+  await addRuns(data, { grid: { 'config.net': ['small'] }, from: 2 })
+  await addRuns(data, { grid: {}, leaveOneOut: true })
+  const lines: string[] = []
+  await studyAdd({ data, set: [], from: 5 }, (line) => lines.push(line))
+  assert.match(lines.join('\n'), /run 5 is a fold with f = 0; its held-out site, Geneva, will now train/)
+})
+
+test('other sites learn of a restart within a run, and that an option has changed, but not its value', async (t) => {
+  const sites = await mockSites(t)
+  const dataset = 'c'.repeat(64)
+  await sites.start(everybody)
+  await addRuns(sites.data('Bern'), runs(1))
+  await sites.admit(1)
+  await sites.stop(...everybody)
+  await sites.start(['Bern', 'Geneva', 'Lugano'])
+  await sites.start(['Zurich'], { inputs: { ...firstInputs, trainer: 'd'.repeat(64) } })
+  await sites.until(() => everybody.every(sites.running))
+  await sites.finish(1)
+  await sites.stop('Geneva')
+  await sites.start(['Geneva'], { inputs: { ...firstInputs, dataset } })
+  await addRuns(sites.data('Bern'), runs(3))
+  await sites.exit(['Geneva'], { status: 2 })
+  await sites.finish(3)
+  await sites.finish(4)
+
+  const results = await readStudyResults(sites.data('Lugano'))
+  const newDataset = ['Geneva changed --dataset before or during this run.']
+  assert.deepEqual(
+    results.runs.map(({ flags }) =>
+      flags.filter(({ kind }) => kind.startsWith('new')).map(({ text }) => text),
+    ),
+    [['Zurich changed --trainer before or during this run.'], newDataset, newDataset, []],
+  )
+  assert.deepEqual(
+    results.runs.map((run) => run.sites.filter((site) => site.hasResumed).length),
+    [4, 0, 0, 0],
+  )
+  assert.ok(!JSON.stringify(await readStudyRuns(sites.data('Bern'))).includes(dataset))
+})
+
+test('up --rounds refuses a run of a study', async (t) => {
+  const sites = await mockSites(t)
+  await sites.start(everybody)
+  await addRuns(sites.data('Bern'), runs(1))
+  await sites.finish(1)
+  const data = runPaths(sites.data('Geneva'), 1).state
+  await assert.rejects(
+    readNextOrigin({ data, rounds: 600, outsideProof: false }),
+    /DAEMON_CANNOT_CONTINUE.*study add --from 1$/,
+  )
 })

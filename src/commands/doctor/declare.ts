@@ -6,7 +6,7 @@ import type { DoctorFlags, LineSpeed } from './checks.ts'
 
 /** The options of `up` that the help of `doctor` lists, each with its text if that differs. */
 const listed: Readonly<Record<string, string | true>> = {
-  '--swarm': 'also check this swarm file, its model, and whether your data fit it',
+  '--swarm': 'also check this swarm file or study file, its model, and whether your data fit it',
   '--join':
     'also check the swarm of this invitation or address, and whether its members and this machine reach each other',
   '--swarm-id': 'accept only the swarm with this id',

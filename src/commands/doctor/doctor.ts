@@ -1,4 +1,5 @@
 /** `medoid doctor`: checks whether this machine can run a peer, and says what to change. */
+
 import { withKindOfData } from '../../daemon/learner/founder-data.ts'
 import { readMachine } from '../../daemon/start/machine.ts'
 import { withReadingOfRun } from '../../daemon/state/isolated-records.ts'
@@ -30,6 +31,7 @@ import {
 import { checkLine } from './line.ts'
 import { checkPrivacy } from './privacy.ts'
 import { checkAdmission, findDirectory, tryStart, withRememberedFlags } from './start.ts'
+import { withRunOfStudy } from './study.ts'
 import { checkAlone, reportRound } from './trainer.ts'
 
 /** One line of the output. */
@@ -92,7 +94,10 @@ export async function doctor(words: DoctorFlags, { print, signal }: DoctorContex
     const { path: directory, remove } = await makeTemporaryDirectory('medoid-doctor-')
     cleanup.add(remove)
     await examine('node', (say) => say('ok', `Node.js ${process.versions.node}`))
-    const flags = (await examine('swarm', () => withRememberedFlags(typed))) ?? typed
+    // A faulty study file must not be refused a second time, as a swarm file.
+    const { swarm: _, ...withoutFile } = typed
+    const given = (await examine('study', (say) => withRunOfStudy(typed, directory, say))) ?? withoutFile
+    const flags: DoctorFlags = (await examine('swarm', () => withRememberedFlags(given))) ?? given
     if (typed.data !== undefined && (await isRunning(typed.data))) {
       if (isResumed) held.push('memory', 'disk', 'privacy')
       if (typed.listen.length === 0) held.push('port')
@@ -128,7 +133,7 @@ export async function doctor(words: DoctorFlags, { print, signal }: DoctorContex
     await using _kept = protection?.kept
     // A script's model decides what the other checks need. They explain a refusal best, so they report first.
     const starting =
-      chosen === undefined || protection === undefined ? undefined : tryStart(typed, chosen, signal)
+      chosen === undefined || protection === undefined ? undefined : tryStart(given, chosen, signal)
     const started = await starting?.catch(() => undefined)
     const fitted = found && isFounder && trainer === undefined ? await withKindOfData(found, dataset) : found
     const swarm =

@@ -88,6 +88,7 @@ function declareStudyUp(study: Command, { print, signal, setGraceMs, outliveOutp
       '--ledger <file>',
       'file that records the privacy budget spent on these data (default: found by the path of --dataset)',
     )
+    .option('--no-ledger', 'train without privacy on data that have a ledger, and so give up their guarantee')
     .option(
       '--trainer-timeout <s>',
       'restart the script if it does not answer within this many seconds',
@@ -202,6 +203,11 @@ function declareRehearsal(study: Command, { print, signal, setGraceMs }: Command
     .option(
       '--budget <b>',
       "required in a private study: each site's privacy budget (total epsilon) for all runs",
+      decimalNumber,
+    )
+    .option(
+      '--epsilon <e>',
+      "maximum epsilon that one run may spend at a site (default: the run's)",
       decimalNumber,
     )
     .option(

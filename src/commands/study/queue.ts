@@ -25,6 +25,11 @@ export async function studyAdd({ data, set, ...batch }: StudyAddFlags, print: Pr
     print(
       `note       the folds have f = ${f}, so they withstand fewer attackers and outages than runs with f = ${study.settings.f}`,
     )
+  const heldOut = history.runs.find(({ number }) => number === batch.from)?.request.leftOut
+  if (heldOut !== undefined)
+    print(
+      `note       run ${batch.from} is a fold with f = ${f}; its held-out site, ${siteName(study, heldOut)}, will now train too`,
+    )
   printObstacles(history, print)
 }
 

@@ -7,6 +7,7 @@ import { maxThreads } from '../../gar/threads/aggregator.ts'
 import type { StudyResults } from '../../page/study/results.ts'
 import { createIdentity } from '../../peer/identity.ts'
 import { hasEnded, readStudyHistory, readStudyRuns, type StudyRun } from '../../study/history.ts'
+import { readStudyDraft, withStandIns } from '../../study/preview/rehearsed-study.ts'
 import { addRuns, planBatch, type RunBatch } from '../../study/queue.ts'
 import { serveStudyDashboard } from '../../study/results/dashboard.ts'
 import { readStudyResults } from '../../study/results/read-results.ts'
@@ -19,11 +20,13 @@ import { makeOutDirectory } from '../swarm/rehearse.ts'
 import { studyLines } from './list.ts'
 import { type LocalSite, LocalStudy } from './local-study.ts'
 import { describeRequest, parseGrid } from './queue.ts'
-import { readStudyDraft, withStandIns } from './rehearsed-study.ts'
 import { checkStudyFlags, optionsOfRuns, type StudyUpFlags } from './up-options.ts'
 
 export interface StudyRehearseFlags
-  extends Pick<StudyUpFlags, 'file' | 'code' | 'trainer' | 'trainerTimeout' | 'budget' | 'outsideProof'> {
+  extends Pick<
+    StudyUpFlags,
+    'file' | 'code' | 'trainer' | 'trainerTimeout' | 'budget' | 'epsilon' | 'outsideProof'
+  > {
   /** The data of each site, the founder's first; or none. */
   readonly dataset: readonly string[]
   /** The grid, as in `medoid study add`. */
@@ -64,7 +67,7 @@ export async function rehearseStudy(
     await local.until(followQueue(data, print))
     await local.until(() => haveAllEnded(data, sites))
   }
-  const results = await readStudyResults(data)
+  const results = await withLocalCauses(await readStudyResults(data), sites)
   const note = `To see the curves: ${medoidCommand('open', '--data', data)}`
   for (const line of ['', ...studyLines({ ...results, note })]) print(line)
   requireFinished(results, out)
@@ -159,6 +162,26 @@ async function haveAllEnded(founderData: string, sites: readonly LocalSite[]): P
   const isSettled = (run: StudyRun) =>
     [run, ...Object.values(run.sites)].every(({ state }) => hasEnded(state))
   return histories.every((runs) => runs.filter(isSettled).length >= ended.length)
+}
+
+/** Real sites tell each other only the code of an error. Here all sites belong to one user, who needs its text. */
+async function withLocalCauses(results: StudyResults, sites: readonly LocalSite[]): Promise<StudyResults> {
+  const histories = await Promise.all(sites.map(({ data }) => readStudyHistory(data)))
+  const runs = results.runs.map((run) => {
+    const fullTexts = new Map<string | undefined, string | undefined>()
+    for (const history of histories) {
+      const local = history.runs.find(({ number }) => number === run.number)
+      const told = local?.sites[history.self]?.cause
+      if (told !== undefined && told !== local?.cause) fullTexts.set(told, local?.cause)
+    }
+    const inFull = (cause: string | undefined) => fullTexts.get(cause) ?? cause
+    return {
+      ...run,
+      cause: inFull(run.cause),
+      sites: run.sites.map((site) => ({ ...site, cause: inFull(site.cause) })),
+    }
+  })
+  return { ...results, runs }
 }
 
 function requireFinished({ runs, isPaused }: StudyResults, out: string): void {

@@ -1,10 +1,14 @@
 /** Checks the command line of `study up`, and derives that of its runs. A mistake must show now, and not in each run. */
+
 import { existsSync, realpathSync, statSync } from 'node:fs'
+import { realpath } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { requireBudget, requireEpsilon } from '../../daemon/start/privacy-choices.ts'
 import { maxThreads } from '../../gar/threads/aggregator.ts'
 import { parseAddresses } from '../../peer/network/invitation.ts'
+import type { SiteInputs } from '../../study/history.ts'
 import type { Study } from '../../study/study-file.ts'
+import { sha256, toHex } from '../../util/digest.ts'
 import type { LogFormat } from '../../util/log.ts'
 import { applyDeviceFlags } from '../shared/devices.ts'
 import { commandError } from '../shared/errors.ts'
@@ -24,7 +28,8 @@ export interface StudyUpFlags extends Omit<NetworkFlags, 'upnp'> {
   readonly disk?: number
   readonly budget?: number
   readonly epsilon?: number
-  readonly ledger?: string
+  /** False with `--no-ledger`. */
+  readonly ledger?: string | false
   readonly gpu?: number
   readonly threads?: number
   readonly outsideProof: boolean
@@ -53,9 +58,11 @@ function checkPrivacyFlags(flags: StudyUpFlags, { settings }: Study): void {
   const { budget, epsilon, ledger, dataset, publishMetrics } = flags
   if (settings.privacy === undefined) {
     for (const [name, value] of Object.entries({ budget, epsilon, ledger }))
-      if (value !== undefined) throw badOption(`--${name}`, value, 'absent, because the study is not private')
+      if (value !== undefined && value !== false)
+        throw badOption(`--${name}`, value, 'absent, because the study is not private')
     return
   }
+  if (ledger === false) throw badOption('--no-ledger', 'set', 'absent in a private study')
   // Otherwise the first run would fix the budget at its own epsilon, which the founder chooses.
   if (budget === undefined)
     throw badOption(
@@ -105,11 +112,12 @@ export function optionsOfRuns(flags: StudyUpFlags): string[] {
     '--certificate': flags.certificate && resolve(flags.certificate),
     '--budget': flags.budget,
     '--epsilon': flags.epsilon,
-    '--ledger': flags.ledger && resolve(flags.ledger),
+    '--ledger': flags.ledger ? resolve(flags.ledger) : undefined,
     '--gpu': flags.gpu,
     '--threads': flags.threads,
   }
   const switches = {
+    '--no-ledger': flags.ledger === false,
     '--dial-only': flags.dialOnly,
     '--publish-metrics': flags.publishMetrics,
     '--outside-proof': flags.outsideProof,
@@ -120,4 +128,10 @@ export function optionsOfRuns(flags: StudyUpFlags): string[] {
     ),
     ...Object.entries(switches).flatMap(([name, isSet]) => (isSet ? name : [])),
   ]
+}
+
+/** Never reads the data, so a change tells other sites nothing about them. A command may hold a secret, hence digests. */
+export async function digestInputs(given: StudyUpFlags): Promise<SiteInputs> {
+  const path = given.dataset === undefined ? '' : await realpath(given.dataset)
+  return { dataset: toHex(sha256(path)), trainer: toHex(sha256(given.trainer)) }
 }

@@ -1,4 +1,5 @@
 /** `medoid study up`: accepts a study, and supervises this site's runs until it is stopped. */
+
 import { resolve } from 'node:path'
 import { createHost } from '../../peer/host/host.ts'
 import { formatAddresses } from '../../peer/network/invitation.ts'
@@ -9,8 +10,9 @@ import { StudyFounder } from '../../study/founder.ts'
 import { listCode } from '../../study/frozen-code.ts'
 import { readStudyRuns } from '../../study/history.ts'
 import { StudyMember } from '../../study/member.ts'
+import { checkFeasible, expiryWarnings } from '../../study/preview/feasibility.ts'
 import { patientStopMs, runProcessStarter } from '../../study/run-process.ts'
-import { describeChoices } from '../../study/run-settings.ts'
+import { describeVaried } from '../../study/run-settings.ts'
 import { type SiteOptions, StudySite } from '../../study/site.ts'
 import { lockStudy } from '../../study/study-directory.ts'
 import { readStudyFile, siteName, siteNames } from '../../study/study-file.ts'
@@ -18,10 +20,10 @@ import { formatBytes } from '../../util/format.ts'
 import { openPeerOutput } from '../shared/peer-output.ts'
 import { LossyOutput, Screen } from '../shared/terminal.ts'
 import { type NetworkSettings, readNetwork } from '../swarm/network-options.ts'
-import { checkFeasible } from './feasibility.ts'
 import {
   checkFounderFlags,
   checkStudyFlags,
+  digestInputs,
   founderAddress,
   optionsOfRuns,
   type StudyUpFlags,
@@ -64,8 +66,13 @@ export async function studyUp(flags: StudyUpFlags, print: Print, signal: AbortSi
     // A relative path would give each run a ledger, and so a budget, of its own.
     MEDOID_LEDGERS: resolve(ledgerDirectory()),
   })
-  const site = new StudySite({ ...common, code, startProcess, tickMs, signal }, await readStudyRuns(data))
+  const inputs = await digestInputs(flags)
+  const site = new StudySite(
+    { ...common, code, inputs, startProcess, tickMs, signal },
+    await readStudyRuns(data),
+  )
   for (const line of describeAcceptance(site.options)) print(line)
+  for (const warning of expiryWarnings(study)) output.log.warn(warning)
   try {
     await (address === undefined
       ? superviseFounder(site, network, print)
@@ -106,7 +113,9 @@ function describeAcceptance({ study, identity, code, maxDiskBytes }: SiteOptions
     `sites   ${siteNames(study, study.sites)}`,
     `site    ${siteName(study, identity.peer)}; the founder is ${siteName(study, founder)}`,
     `limits  ${runs} runs of up to ${hoursPerRun} hours each, ${end}; ${formatBytes(maxDiskBytes)} of disk`,
-    ...Object.entries(vary).map(([path, choices]) => `vary    ${path}: ${describeChoices(choices)}`),
+    ...Object.entries(vary).map(
+      ([path, choices]) => `vary    ${path}: ${describeVaried(study, path, choices)}`,
+    ),
     ...(leaveOneOut ? [`folds   one site may be left out, with f = ${leaveOneOut.f}`] : []),
     `code    ${code}`,
   ]

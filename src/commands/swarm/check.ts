@@ -8,13 +8,15 @@ import { bookmarkPath, readMembership } from '../../daemon/state/state-directory
 import { isOwnRuleSetting } from '../../daemon/swarm/own-rule-setting.ts'
 import { checkPrivateSwarm, privacyTarget } from '../../daemon/swarm/private-swarm.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
-import { parseSwarmDescription, readSwarmFile } from '../../daemon/swarm/swarm-file.ts'
+import { parseSwarmDescription, parseSwarmFile, readSwarmFile } from '../../daemon/swarm/swarm-file.ts'
 import { clampedText } from '../../gar/clamp.ts'
 import { isModelFile, openModel } from '../../model/training/open-model.ts'
 import { warningsOfFile } from '../../model/use/export-warnings.ts'
 import { readBookmark } from '../../privacy/bookmarks.ts'
 import { locateLedger } from '../../privacy/open-ledger.ts'
 import type { Protocol } from '../../protocols/protocol.ts'
+import { readStudyToCheck } from '../../study/preview/checked-study.ts'
+import { checkFeasible, expiryWarnings } from '../../study/preview/feasibility.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { alignColumns } from '../shared/terminal.ts'
 import type { Warn } from '../verdict/file-backup.ts'
@@ -30,7 +32,7 @@ import {
 import { askScriptSizes } from './script-sizes.ts'
 
 export interface CheckFlags {
-  /** A swarm file, or a state directory. */
+  /** A swarm file, a study file, or a state directory. */
   readonly file: string
   /** Whether to accept a swarm for which nothing is proven. */
   readonly outsideProof: boolean
@@ -55,8 +57,25 @@ export async function check(
   signal?: AbortSignal,
 ): Promise<void> {
   const { file, outsideProof, json } = flags
-  const stored = (await readMembership(file))?.document.description
-  const swarm = stored === undefined ? await readSwarmFile(file) : parseSwarmDescription(stored)
+  const checked = await readStudyToCheck(file)
+  if (checked === undefined) {
+    const stored = (await readMembership(file))?.document.description
+    const swarm = stored === undefined ? await readSwarmFile(file) : parseSwarmDescription(stored)
+    return checkSwarm({ swarm, stored }, flags, print, signal)
+  }
+  if (!json) print(`study      ${checked.note}`)
+  await checkSwarm({ swarm: parseSwarmFile(checked.swarmText) }, flags, print, signal)
+  if (!json) for (const warning of expiryWarnings(checked.study)) print(`warning    ${warning}`)
+  checkFeasible(checked.study, outsideProof)
+}
+
+async function checkSwarm(
+  { swarm, stored }: { swarm: ResolvedSwarm; stored?: string | undefined },
+  flags: CheckFlags,
+  print: (line: string) => void,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const { file, outsideProof, json } = flags
   checkPrivateSwarm(swarm)
   const { model, seed, training, privacy } = swarm.settings
   const warn: Warn = ({ message }) => process.stderr.write(`warning    ${message}\n`)

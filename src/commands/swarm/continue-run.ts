@@ -1,4 +1,5 @@
 /** `medoid up --rounds`: turns the finished run in a state directory into the start of the next one. */
+
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { daemonError } from '../../daemon/errors.ts'
@@ -10,10 +11,11 @@ import { keepFinishedRun } from '../../daemon/state/kept-results.ts'
 import { openKey } from '../../daemon/state/key.ts'
 import { type AdmittedRun, readRunState, type StoredRunState } from '../../daemon/state/run-state.ts'
 import { takeLock, writingDirectory } from '../../daemon/state/state-directory.ts'
-import { formatSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
+import { decodeSwarmDescription, formatSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
 import { RunRecord } from '../../page/run-record.ts'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
 import { silentLog } from '../../util/log.ts'
+import { valueAt } from '../../util/settings-table.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { stateRoot } from '../shared/choices.ts'
 import { commandError } from '../shared/errors.ts'
@@ -63,6 +65,7 @@ export async function readNextOrigin(typed: ContinueFlags & Partial<NetworkFlags
       throw firstReleaseError(state.preview)
   }
   const { run } = state
+  refuseStudyRun(data, run)
   const flags = recallFlags({ listen: [], announce: [], ...typed, rounds }, state, given)
   if (await isRepeatedCommand(state, flags, given))
     return given.kind === 'join' ? { ...given, swarmId: run.swarmId } : { kind: 'resume' }
@@ -78,6 +81,15 @@ export async function readNextOrigin(typed: ContinueFlags & Partial<NetworkFlags
     await lock.release()
   }
   return origin
+}
+
+/** More rounds would replace the model and the scores that the study lists under the run's settings. */
+function refuseStudyRun(data: string, { membership }: AdmittedRun): void {
+  const number = valueAt(decodeSwarmDescription(membership.document.description), ['studyRun', 'number'])
+  if (number === undefined) return
+  const command = medoidCommand('study', 'add', '--from', `${number}`)
+  const reason = `it is run ${number} of a study, whose results must not change. To train its model further, the founder runs: ${command}`
+  throw daemonError({ code: 'DAEMON_CANNOT_CONTINUE', data, reason })
 }
 
 type MemberState = Extract<StoredRunState, { run: AdmittedRun }>

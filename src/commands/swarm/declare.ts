@@ -127,7 +127,7 @@ export function declareCheck(program: Command, { print, signal }: CommandContext
   program
     .command('check')
     .description('check a swarm file, and show what is proven for it under f attackers')
-    .argument('<file>', "a swarm file, or a member's state directory")
+    .argument('<file>', "a swarm file, a study file, or a member's state directory")
     .option('--outside-proof', 'succeed even if no proof covers the settings', false)
     .addOption(recordsOption('for a private swarm: print the noise ratio of a member with this many records'))
     .option(

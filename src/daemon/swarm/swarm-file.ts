@@ -65,7 +65,8 @@ export function parseSwarmFile(
 ): ResolvedSwarm {
   const value = parseSettingsYaml(text)
   if (valueAt(value, ['study']) !== undefined) {
-    const allowed = 'absent in the file of a single run. Start a study with medoid study up'
+    const allowed =
+      'absent in the file of a single run. Start a study with medoid study up, or try it with medoid study rehearse'
     throw daemonError({ code: 'SWARM_BAD_VALUE', field: 'study', value: 'set', allowed })
   }
   const { input, format } = withoutFormat(value ?? {})

@@ -15,6 +15,10 @@ export interface SiteInRun {
   readonly result?: SiteFigures | undefined
   /** The digest of the site's code. */
   readonly code?: string | undefined
+  /** The options that the site has changed before or during this run: `dataset` or `trainer`. */
+  readonly newInputs?: readonly string[] | undefined
+  /** Whether the site's process was started again in the middle of the run. */
+  readonly hasResumed?: boolean | undefined
 }
 
 export interface SiteFigures {
@@ -39,6 +43,8 @@ export interface RunFlag {
     | 'ended early'
     | 'other weights'
     | 'new code'
+    | 'new dataset'
+    | 'new trainer'
     | 'unsigned'
     | 'unreadable'
   readonly text: string
@@ -78,6 +84,8 @@ export interface StudyResults {
   /** The site whose view this is. */
   readonly self: string
   readonly sites: readonly string[]
+  /** Whether the runs have differential privacy. Then no site publishes figures. */
+  readonly isPrivate: boolean
   /** Whether this site's supervisor runs. */
   readonly isRunning: boolean
   readonly isPaused: boolean

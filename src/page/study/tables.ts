@@ -12,6 +12,7 @@ import {
   type ComparedRun,
   figureIn,
   flagKinds,
+  type SiteInRun,
   type StudyResults,
   settingIn,
   settingNames,
@@ -83,7 +84,7 @@ function remarksOn(runs: readonly ComparedRun[], self: string): string[] {
     const texts = [
       ...(cause === undefined ? [] : [`${state}: ${cause}`]),
       ...Array.from(
-        Map.groupBy(elsewhere, (site) => `${site.state}: ${site.cause}`),
+        Map.groupBy(elsewhere, (site) => `${site.state}: ${withoutOwnName(site)}`),
         ([text, all]) => `at ${all.map(({ name }) => name).join(', ')} ${text}`,
       ),
       ...flags.map(({ kind, text }) => `${kind}: ${text}`),
@@ -98,8 +99,14 @@ function remarksOn(runs: readonly ComparedRun[], self: string): string[] {
   )
 }
 
+/** A cause begins with the name of the site at which it arose. */
+function withoutOwnName({ name, cause = '' }: SiteInRun): string {
+  const prefix = `${name}: `
+  return cause.startsWith(prefix) ? cause.slice(prefix.length) : cause
+}
+
 /** One metric at each site. The column that combines sites stands beside one that names them. */
-export function metricTable({ runs, sites }: StudyResults, metric: string): StudyTable {
+export function metricTable({ runs, sites, isPrivate }: StudyResults, metric: string): StudyTable {
   const names = [...new Set([...sites, ...runs.flatMap((run) => run.sites.map(({ name }) => name))])]
   const combinedSites = ({ trainers }: ComparedRun) =>
     trainers && figureIn(trainers, metric) !== undefined ? describeSites(trainers.sites, sites) : ''
@@ -121,9 +128,12 @@ export function metricTable({ runs, sites }: StudyResults, metric: string): Stud
     sets.size > 0 &&
       !canPool(metric) &&
       'A mean of sites is weighted by their samples. It is not the figure of all samples together.',
-    finished.some(({ result }) => result === undefined) &&
+    !isPrivate &&
+      finished.some(({ result }) => result === undefined) &&
       "Another site's figures arrive only if it runs with --publish-metrics.",
-    'Nobody can check the figures that others publish.',
+    isPrivate
+      ? 'In a private study, each site sees only its own figures, because they have no noise.'
+      : 'Nobody can check the figures that others publish.',
   ]
   return {
     title: `${metric} by site`,

@@ -17,7 +17,7 @@ import type { ConfigValue } from '../../settings/config.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { shownStep } from '../../util/format.ts'
 import { valueAt } from '../../util/settings-table.ts'
-import type { StudyHistory, StudyRun } from '../history.ts'
+import { inputNames, type StudyHistory, type StudyRun } from '../history.ts'
 import type { Study } from '../study-file.ts'
 import type { RunEvidence } from './run-evidence.ts'
 import { findRunFlags } from './run-flags.ts'
@@ -25,6 +25,12 @@ import { findRunFlags } from './run-flags.ts'
 /** A whole peer id would be too wide for the title of a column. */
 export const siteLabel = ({ settings }: Study, peer: PeerId): string =>
   settings.membership.names?.[peer] ?? shortPeer(peer)
+
+/** A cause begins with the whole id of a site that has no name. */
+function withSiteLabel(study: Study, cause: string | undefined): string | undefined {
+  const peer = study.sites.find((one) => cause?.startsWith(`${one}: `))
+  return peer === undefined ? cause : `${siteLabel(study, peer)}${cause?.slice(peer.length)}`
+}
 
 /** @param found the result of `readRunEvidence`, or its error */
 export function compareRun(
@@ -41,6 +47,7 @@ export function compareRun(
       name: siteLabel(study, peer),
       role: peer === run.request.leftOut ? 'held-out' : 'trainer',
       ...run.sites[peer],
+      cause: withSiteLabel(study, run.sites[peer]?.cause),
       trainedRounds: evidence && (peer === run.request.leftOut ? 0 : countTrained(peer, evidence)),
       result: siteFigures(results[i]),
     }),
@@ -49,7 +56,7 @@ export function compareRun(
   return {
     number: run.number,
     state: isStopped ? 'stopped' : run.state,
-    cause: run.cause,
+    cause: withSiteLabel(study, run.cause),
     ...requestedSettings(study, run),
     sites,
     ...(evidence && {
@@ -60,7 +67,8 @@ export function compareRun(
       hasEqualWeights: hasEqualWeights(evidence),
     }),
     flags: [
-      ...(evidence ? findRunFlags(evidence, (peer) => siteLabel(study, peer)) : []),
+      ...(evidence ? findRunFlags(run, evidence, (peer) => siteLabel(study, peer)) : []),
+      ...newInputFlags(sites),
       ...unreadableFlags(run, found),
     ],
     warnings: (status?.warnings ?? []).map(({ code, message }) => ({ code, message })),
@@ -121,6 +129,16 @@ function countTrained(peer: PeerId, { status, journal, signed }: RunEvidence): n
 function hasEqualWeights({ status, signed }: RunEvidence): boolean | undefined {
   const digests = new Set(status.members.map(({ peer }) => signed.get(peer)?.weights))
   return digests.size === 0 || digests.has(undefined) ? undefined : digests.size === 1
+}
+
+function newInputFlags(sites: readonly SiteInRun[]): RunFlag[] {
+  return inputNames.flatMap((input): RunFlag[] => {
+    const names = sites.filter(({ newInputs }) => newInputs?.includes(input)).map(({ name }) => name)
+    if (names.length === 0) return []
+    return [
+      { kind: `new ${input}`, text: `${names.join(', ')} changed --${input} before or during this run.` },
+    ]
+  })
 }
 
 function unreadableFlags({ state }: StudyRun, found: RunEvidence | Error | undefined): RunFlag[] {

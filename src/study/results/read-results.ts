@@ -28,6 +28,7 @@ export async function readStudyResults(
     name: study.settings.name,
     self: siteLabel(study, history.self),
     sites: study.sites.map((peer) => siteLabel(study, peer)),
+    isPrivate: study.settings.privacy !== undefined,
     isRunning: history.isRunning,
     isPaused: history.isPaused,
     note: noteOn(history),

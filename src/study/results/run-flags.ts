@@ -2,14 +2,20 @@
  * Finds the events that make a run differ from an undisturbed one. In a fold, each of them lets the held-out site act on
  * the model. A flag only asks for care, so the word of one member suffices.
  */
+
 import type { PeerId } from '../../mesh/mesh.ts'
 import type { RunFlag } from '../../page/study/results.ts'
 import { confirmedRounds, countRounds, gapsIn } from '../../record/rounds.ts'
 import { watchedBy } from '../../record/summarise-run.ts'
 import { shownStep } from '../../util/format.ts'
+import type { StudyRun } from '../history.ts'
 import type { RunEvidence, Testimony } from './run-evidence.ts'
 
-export function findRunFlags(evidence: RunEvidence, nameOf: (peer: PeerId) => string): RunFlag[] {
+export function findRunFlags(
+  { sites }: StudyRun,
+  evidence: RunEvidence,
+  nameOf: (peer: PeerId) => string,
+): RunFlag[] {
   const { status, signed } = evidence
   const members = status.members.map(({ peer }) => peer)
   const flags: RunFlag[] = []
@@ -24,7 +30,7 @@ export function findRunFlags(evidence: RunEvidence, nameOf: (peer: PeerId) => st
   )
   flag(
     'recovery',
-    members.filter((peer) => hasRecovered(peer, evidence)),
+    members.filter((peer) => sites[peer]?.hasResumed || hasRecovered(peer, evidence)),
     'came back after a restart or an outage.',
   )
   const changes = status.roster?.changes ?? []

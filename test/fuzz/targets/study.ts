@@ -24,6 +24,7 @@ function siteOf(identity: Identity): StudySite {
     code: '',
     maxDiskBytes: 0,
     outsideProof: false,
+    inputs: { dataset: '', trainer: '' },
     tickMs: 0,
     signal: AbortSignal.abort(),
   }

@@ -208,3 +208,25 @@ test('a long curve is thinned, and keeps its rare tests and its last point', asy
   assert.equal(curve.filter(({ figures }) => 'accuracy' in figures).length, 10)
   assert.deepEqual(readSiteCurve(data.path, bonn), [])
 })
+
+test('a restart that left no gap in the record is flagged', () => {
+  const run = entryOf(1, { sites: { [bonn]: { state: 'finished', hasResumed: true } } })
+  assertLine(
+    textOf([rowOf(run, evidenceOf())]),
+    'Run 1, recovery: Bonn came back after a restart or an outage.',
+  )
+})
+
+test('a failure names each site once', () => {
+  const failed = (name: string) => ({ state: 'failed', cause: `${name}: ENOSPC` }) as const
+  const run = entryOf(1, { sites: { [bonn]: failed('Bonn'), [cork]: failed(cork) } })
+  assertLine(textOf([rowOf(run, evidenceOf())]), 'Run 1, at Bonn, Cork failed: ENOSPC')
+})
+
+test('a private study does not suggest publishing metrics', () => {
+  const evidence = evidenceOf()
+  memberIn(evidence, bonn).published = undefined
+  const results = resultsOf(rowOf(entryOf(1), evidence))
+  assert.match(studyLines(results).join(), /--publish-metrics/)
+  assert.doesNotMatch(studyLines({ ...results, isPrivate: true }).join(), /publish/)
+})

@@ -94,6 +94,7 @@ export const resultsOf = (...runs: ComparedRun[]): StudyResults => ({
   self: 'Aachen',
   sites: Object.values(names),
   isRunning: true,
+  isPrivate: false,
   isPaused: false,
   note: '',
   runs,

@@ -1,10 +1,12 @@
 /** Finds the mistakes in a study file that would otherwise show only at a later run, when the file can no longer change. */
+
 import { requireGuarantee } from '../../daemon/start/preflight.ts'
 import { checkPrivateSettings } from '../../daemon/swarm/private-swarm.ts'
-import type { StudyRequest } from '../../study/history.ts'
-import { swarmOfRun } from '../../study/run-settings.ts'
-import type { Study } from '../../study/study-file.ts'
 import { CodedError, isCodedError } from '../../util/coded-error.ts'
+import { hasExpired } from '../acceptance.ts'
+import type { StudyRequest } from '../history.ts'
+import { swarmOfRun } from '../run-settings.ts'
+import type { Study } from '../study-file.ts'
 
 /** @throws SWARM_*, GAR_*, AGREEMENT_*, PRIVACY_* */
 export function checkFeasible(study: Study, outsideProof: boolean): void {
@@ -21,6 +23,14 @@ export function checkFeasible(study: Study, outsideProof: boolean): void {
     const values = Array.isArray(choices) ? choices : [choices.min, choices.max]
     for (const value of values) blaming(`${path} under study.vary`, () => swarmOf({ set: { [path]: value } }))
   }
+}
+
+/** This is no error, because a run that has begun may still finish. */
+export function expiryWarnings({ terms }: Study): string[] {
+  if (!hasExpired(terms, Date.now())) return []
+  return [
+    `study.until is ${terms.until}, which has passed, so no new run can start. Agree on a study with a later date`,
+  ]
 }
 
 function blaming(term: string, check: () => unknown): void {

@@ -7,8 +7,8 @@ import { checkSettings } from '../../daemon/swarm/resolve-swarm.ts'
 import { parseSettingsYaml } from '../../daemon/swarm/swarm-file.ts'
 import { swarmSchema } from '../../daemon/swarm/swarm-schema.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
-import { parseStudyFile, type Study } from '../../study/study-file.ts'
 import { describeAllowed } from '../../util/settings-table.ts'
+import { parseStudyFile, type Study } from '../study-file.ts'
 
 /** The fields that name sites. Until the sites have sent their keys, they may be missing or hold any placeholder. */
 const draftSchema = z.looseObject({
