@@ -11,11 +11,11 @@ import type { LearnOptions } from '../agreement/learn.ts'
 import type { StepReport } from '../agreement/step-report.ts'
 import type { TensorRange } from '../gar/leeway.ts'
 import type { RuleState, RuleTensor } from '../gar/rule-state.ts'
-import type { DescribeTag, Member, Mesh, Step, Tag } from '../mesh/mesh.ts'
+import type { DescribeTag, Member, Mesh, PeerId, Step, Tag } from '../mesh/mesh.ts'
 import type { UpdateControl } from '../mesh/update-control.ts'
 import type { Learner } from '../model/learner.ts'
 import type { ParameterInputs, ParameterSet, ParameterValues } from '../util/parameter.ts'
-import type { StoredBytes } from '../util/stored-data.ts'
+import type { StoredBytes, Vector } from '../util/stored-data.ts'
 
 /** The settings of a swarm that determine a protocol's guarantee, messages and costs. */
 export interface ProtocolPlan extends AgreementPlan {
@@ -61,6 +61,8 @@ export type RunOptions = ProtocolPlan &
      * vectors, as with `Mesh.scratch`. @default each round has new vectors
      */
     readonly allocateModel?: ((byteLength: number) => ArrayBufferLike) | undefined
+    /** An attacker's `AttackedVectors.onStart`. */
+    readonly onStart?: ((start: ProtocolStart) => void) | undefined
     /** Under local steps, `onHeld` gets the tensors in which the clamp keeps removing most of this member's change. */
     readonly heldTensors?:
       | { readonly layout: readonly TensorRange[]; onHeld(names: string[]): void }
@@ -142,6 +144,16 @@ export interface Traffic {
   readonly bytes: number
 }
 
+/** What an attack needs to decode the updates of local steps, if the protocol starts in the middle of a run. */
+export interface ProtocolStart {
+  /** The model with which all members started the run. */
+  readonly firstModel: Vector
+  /** The model from which this member trains next. */
+  readonly model: Float32Array
+  /** Returns the model that `peer` has published with its `update` of `step`; undefined if earlier ones are missing. */
+  publishedModel(peer: PeerId, step: Step, update: Uint8Array): Promise<Vector | undefined>
+}
+
 /** Decodes the protocol's messages for an attack, and encodes the vectors that the attack forges. */
 export interface AttackedVectors {
   /**
@@ -156,6 +168,8 @@ export interface AttackedVectors {
    * needs that model, because the protocol's messages are differences between models.
    */
   observe(learner: Learner): Pick<Learner, 'parameters' | 'load'>
+  /** The protocol calls this at each start. Without the call, the attacker must take part from the first step. */
+  readonly onStart?: (start: ProtocolStart) => void
 }
 
 /** A protocol with values for all its parameters. */

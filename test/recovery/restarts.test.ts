@@ -208,3 +208,20 @@ test('under btard, a restarted member is refused before it listens or dials', ()
     await swarm.until(() => swarm.at(2).life.outcome)
     assert.deepEqual([swarm.at(2).life.outcome, swarm.at(2).status], ['DAEMON_ALREADY_BEGAN', undefined])
   }))
+
+test('a member warns if the state of its rule has been deleted', () =>
+  simulateDaemons(1, async (swarm) => {
+    const machines = await swarm.gather({ saveEverySteps: 1, agreement: { rule: 'history' } })
+    await swarm.until(() => machines.every(({ step }) => step >= 3))
+    for (const machine of machines) machine.kill()
+    const { disk } = swarm.at(1)
+    disk.restore([...disk.backUp()].filter(([name]) => name !== 'medoid-rule.safetensors'))
+    for (const machine of machines) machine.start()
+    await swarm.until(() => machines.every(({ life }) => life.gradients.length > 0))
+    assert.deepEqual(
+      machines.map(
+        ({ lives }) => lives.filter(({ log }) => log.includes('without its earlier state')).length,
+      ),
+      [0, 1, 0, 0],
+    )
+  }))

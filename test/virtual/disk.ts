@@ -97,9 +97,11 @@ export class VirtualDisk {
     const file = this.#file(path)
     return {
       close,
+      [Symbol.asyncDispose]: close,
       stat: () => this.calls.stat(path),
       readFile: () => this.calls.readFile(path),
       read: async (into: Uint8Array, at: number, length: number, from: number) => ({
+        buffer: into,
         bytesRead: file.content.copy(into, at, from, from + length),
       }),
       sync: () =>

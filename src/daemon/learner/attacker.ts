@@ -15,6 +15,7 @@ import type { Mesh, PeerId } from '../../mesh/mesh.ts'
 import { type Learner, wrapLearner } from '../../model/learner.ts'
 import { attackConditionsFor } from '../../protocols/attack-conditions.ts'
 import { asInRounds } from '../../protocols/local-steps/round-rule.ts'
+import type { RunOptions } from '../../protocols/protocol.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
@@ -50,7 +51,7 @@ export function wrapForAttack(
   { kind, colluders }: AttackChoice,
   honest: MeshAndLearner,
   { swarm, cleanup, tracker, fail }: AttackerOptions,
-): MeshAndLearner {
+): MeshAndLearner & Pick<RunOptions, 'onStart'> {
   const { mesh } = honest
   const role = mesh.members.find(({ peer }) => peer === mesh.self)?.role ?? ''
   requireEffect(kind, attackConditionsFor(swarm.protocol, role, swarm.plan))
@@ -72,7 +73,11 @@ export function wrapForAttack(
   if (kind.script !== undefined)
     StagedAttacker.runScript(kind.script, [attacker], { colluders: context.colluders, signal }).catch(fail)
   const learner = attacker.learner(honest.learner)
-  return { mesh: attacker.mesh, learner: decoder ? wrapLearner(learner, decoder.observe(learner)) : learner }
+  return {
+    mesh: attacker.mesh,
+    learner: decoder ? wrapLearner(learner, decoder.observe(learner)) : learner,
+    onStart: decoder?.onStart,
+  }
 }
 
 /** Lets an attacker wait for honest members that train longer than it does, without being late or blocking the swarm. */

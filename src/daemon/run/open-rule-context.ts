@@ -12,6 +12,8 @@ interface RuleSurroundings {
   readonly swarm: ResolvedSwarm
   /** The run's id. */
   readonly run: string
+  /** Whether this member resumes training, and so should find a stored state. */
+  readonly expectsState: boolean
   readonly mesh: Pick<Mesh, 'scratch'>
   readonly opened: Pick<OpenedLearner, 'learner' | 'layout'> | undefined
 }
@@ -19,7 +21,7 @@ interface RuleSurroundings {
 /** A lost state weakens the rule for some rounds, but must not end the member's run. */
 export async function openRuleContext(
   { data, log, options }: Pick<PeerContext, 'data' | 'log' | 'options'>,
-  { swarm: { plan, settings }, run, mesh, opened }: RuleSurroundings,
+  { swarm: { plan, settings }, run, mesh, opened, expectsState }: RuleSurroundings,
 ): Promise<RuleContext | undefined> {
   if (plan.rule.withRound === undefined) return undefined
   const { rule } = settings.agreement
@@ -30,6 +32,8 @@ export async function openRuleContext(
       log.warn(`the rule starts without its earlier state, which cannot be read: ${reasonOf(error)}`, {
         path,
       })
+    else if (expectsState)
+      log.warn('the rule starts without its earlier state, whose file is missing', { path })
     return new Map()
   })
   const mayReadData = options.learner === undefined && settings.privacy === undefined

@@ -60,6 +60,7 @@ function protocolRunner(
     isHonest,
     ruleContext,
     blockwise,
+    onStart,
   }: TrainOptions,
   wait: AgreementWait,
   heldTensors: RunOptions['heldTensors'],
@@ -87,6 +88,7 @@ function protocolRunner(
       combine,
       heldTensors,
       ruleContext,
+      onStart,
       ...blockwise,
       onProgress(progress) {
         if (adaptive !== undefined) recovery?.rules.setRoundMs(adaptive.stallMs)

@@ -46,7 +46,8 @@ async function takeSteps(options: TrainOptions, signal: AbortSignal): Promise<un
   const { mesh, learner, swarm, tracker, log, save, transferMs, onStep } = options
   const { protocol, settings } = swarm
   const { training, evaluation, saveEverySteps } = settings
-  const holdsResult = options.isHonest && options.role === protocol.resultRole
+  const saves = options.role === protocol.resultRole
+  const holdsResult = options.isHonest && saves
   const isDue = (every: number, step: Step) => every > 0 && step % every === 0 && step < training.steps
   const measure = async (step: Step) => {
     const checksLabels = tracker.findings.isCheckDue(step)
@@ -70,7 +71,7 @@ async function takeSteps(options: TrainOptions, signal: AbortSignal): Promise<un
     logStep(log, report, unprovenRounds)
     if (holdsResult && isDue(evaluation.everySteps, step)) await measure(step)
     const isOverdue = saveEverySteps > 0 && mesh.clock.now() - savedAt >= maxUnsavedMs
-    if (holdsResult && isDue(isOverdue ? 1 : saveEverySteps, step)) {
+    if (saves && isDue(isOverdue ? 1 : saveEverySteps, step)) {
       await save(step)
       savedAt = mesh.clock.now()
     }

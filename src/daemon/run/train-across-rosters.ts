@@ -389,7 +389,13 @@ async function trainAndSave(
   const statistics = await statisticsMetadata(data, swarm.settings)
   const saverOf = (step: Step) => (directory: string) =>
     save(directory, { ...modelMetadata(swarm, step, tracker.status()), ...statistics })
+  const { steps } = swarm.settings.training
   const write = async (step: Step) => {
+    if (attack !== undefined) {
+      // An attacker's model is no result, but after a restart of all it must resume where the others do.
+      if (step < steps) await recovery?.save()
+      return
+    }
     // Even the same weights would get other metadata, and the files of today's release.
     const isStored = isFinished || step <= storedStep
     if (!isStored) await saverOf(step)(data)
@@ -398,6 +404,8 @@ async function trainAndSave(
     isSaved = true
     log.info(isStored ? 'the stored model is kept' : 'model written', { step, path })
   }
+  const savedStep = recovery?.savedStep ?? 0
+  const hasTrained = savedStep > 0 && (membership.hasBegun || swarm.settings.continues !== undefined)
   const failure = await train(
     {
       ...(attack === undefined
@@ -415,6 +423,7 @@ async function trainAndSave(
         swarm,
         mesh,
         opened: run.opened,
+        expectsState: hasTrained && savedStep < steps,
         run: membership.signed.roster.run,
       }),
       script: options.learner && isExternal(options.learner) ? options.learner : undefined,

@@ -4,7 +4,7 @@ import type { Combine } from '../../agreement/rule.ts'
 import type { Mesh, Step } from '../../mesh/mesh.ts'
 import type { Layout } from '../../model/flatten.ts'
 import type { Evaluation, ExternalLearner, Learner } from '../../model/learner.ts'
-import type { RuleContext } from '../../protocols/protocol.ts'
+import type { RuleContext, RunOptions } from '../../protocols/protocol.ts'
 import type { Log } from '../../util/log.ts'
 import type { GatheredSwarm } from '../membership/gather-members.ts'
 import type { TrySave } from '../state/save-model.ts'
@@ -20,6 +20,7 @@ export interface TrainOptions {
   /** The mesh and the learner for the protocol. For an attacker, they come from `wrapForAttack`. */
   readonly mesh: Mesh
   readonly learner: Learner
+  readonly onStart?: RunOptions['onStart']
   /**
    * The components that let this member return after an interruption. Undefined if the protocol does not let members
    * return.
@@ -51,7 +52,7 @@ export interface TrainOptions {
   readonly blockwise: RunMemory['blockwise']
   /** This peer's role in the roster. */
   readonly role: string
-  /** Whether this member is honest. An attacker neither evaluates nor saves its model. */
+  /** Whether this member is honest. An attacker does not evaluate its model, and saves only checkpoints. */
   readonly isHonest: boolean
   readonly save: TrySave
   /** Saves the swarm's last model when the run is interrupted. `step` is the last completed step. Never rejects. */

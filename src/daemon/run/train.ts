@@ -35,7 +35,8 @@ async function runPhases(
   const { mesh, learner, swarm, tracker, log, role, isHonest, saveInterrupted, recovery, isRepeated } =
     options
   const { protocol, settings } = swarm
-  const hasModel = isHonest && (role === protocol.resultRole || role === protocol.trainer)
+  const followsModel = role === protocol.resultRole || role === protocol.trainer
+  const hasModel = isHonest && followsModel
 
   tracker.enterPhase('ready', 'waiting for all to be ready')
   if (recovery === undefined) {
@@ -49,7 +50,7 @@ async function runPhases(
   if (isRepeated) log.info('this peer has taken part in the whole run already', { step: recovery?.savedStep })
   const untilOutdated = AbortSignal.any([signal, outdated])
   const diverged = await takeStepsIfNeeded(options, untilOutdated).catch(async (error) => {
-    if (signal.aborted && hasModel && tracker.step > 0) await saveInterrupted(tracker.step)
+    if (signal.aborted && followsModel && tracker.step > 0) await saveInterrupted(tracker.step)
     return returnIfDiverged(error)
   })
   options.pace.onEnd()

@@ -14,7 +14,7 @@ import { wrapMesh } from '../../mesh/wrap-mesh.ts'
 import type { Learner } from '../../model/learner.ts'
 import { loadVector } from '../../util/stored-data.ts'
 import { allFinite, bytesOf, copyBytes } from '../../util/typed-array.ts'
-import type { AttackedVectors } from '../protocol.ts'
+import type { AttackedVectors, ProtocolStart } from '../protocol.ts'
 import { subtract } from '../vectors.ts'
 import { PublishedPositions, updateTags } from './positions.ts'
 import { omitRepeatedModels, publishFullModels } from './repeated-models.ts'
@@ -44,6 +44,9 @@ export class AttackedDifferences implements AttackedVectors {
   readonly #control: UpdateControl
   #claim: (step: Step, recipient: number) => number | undefined = () => undefined
   #sharesView = false
+  #start: ProtocolStart | undefined
+  /** The step that the attacker's protocol code has reached. */
+  #step: Step = 0
 
   /** @param fixedSizes the sizes that the settings fix */
   constructor(mesh: Mesh, format: UpdateFormat, fixedSizes?: ReadonlyMap<PeerId, number>) {
@@ -63,6 +66,12 @@ export class AttackedDifferences implements AttackedVectors {
         this.#sharesView = true
       },
     }
+  }
+
+  readonly onStart = (start: ProtocolStart): void => {
+    this.#start = start
+    this.#begin(loadVector(start.firstModel))
+    this.#model = start.model
   }
 
   observe(learner: Learner): Pick<Learner, 'parameters' | 'load'> {
@@ -93,6 +102,10 @@ export class AttackedDifferences implements AttackedVectors {
     )
     const attacked = publishFullModels(attacking)
     return wrapMesh(attacked, {
+      advance: (step) => {
+        this.#step = step
+        attacked.advance(step)
+      },
       publish: async (tag, payload, options) => {
         const vector = matchesTag(updateTags, tag) ? await this.#ownVector(tag, payload) : undefined
         if (vector === undefined) return attacked.publish(tag, payload, options)
@@ -132,8 +145,7 @@ export class AttackedDifferences implements AttackedVectors {
         const moved = { ...forged.moved, step: tag.step }
         for (const peer of peers) this.#known.set(peer, moved)
       }
-      // A payload that is not a finite vector is sent without encoding, and the recipients reject it.
-      if (!forged) return { peers, bytes: payload.subarray(0, updateBytes(this.#model.length, this.#format)) }
+      if (!forged) return { peers, bytes: this.#invalidUpdate(payload) }
       return Array.from(Map.groupBy(peers, this.#format.hasSize ? sizeFor : () => 0), ([size, peers]) => ({
         peers,
         bytes: withSize(forged.payload.slice(), size, this.#format),
@@ -142,6 +154,14 @@ export class AttackedDifferences implements AttackedVectors {
     for (const { peers, bytes } of messages)
       await this.#mesh.publish(update, bytes, { ...options, to: peers })
     if (this.#sharesView && messages[0]) await this.#mesh.publish(update, messages[0].bytes, { to: [self] })
+  }
+
+  /** Returns an update with the fault of a `payload` that cannot be encoded, so that recipients report that fault. */
+  #invalidUpdate(payload: Uint8Array): Uint8Array {
+    const length = updateBytes(this.#model.length, this.#format)
+    if (payload.length !== 4 * this.#model.length) return payload.subarray(0, length)
+    // A float with all bits set is NaN.
+    return new Uint8Array(length).fill(0xff)
   }
 
   #encode(position: Position, payload: Uint8Array) {
@@ -181,12 +201,16 @@ export class AttackedDifferences implements AttackedVectors {
     const positions = this.#positions
     if (positions === undefined) return undefined
     // The mesh reuses the memory of `payload`, so it is copied at once.
-    const update = positions.decoder.decode(copyBytes(payload))
+    const copy = copyBytes(payload)
+    const update = positions.decoder.decode(copy)
     if ('value' in update && (await positions.positionAfter(peer, step)) === undefined) {
       positions.take(peer, step, update.value)
       this.#sizes.set(peer, update.value.size)
     }
-    const position = await positions.positionAfter(peer, step)
+    let position = await positions.positionAfter(peer, step)
+    // Only the protocol downloads a position after missed updates. It must not apply an update ahead of its step.
+    if (position === undefined && peer !== this.#mesh.self && step === this.#step)
+      position = await this.#start?.publishedModel(peer, step, copy)
     return position && loadVector(position)
   }
 }

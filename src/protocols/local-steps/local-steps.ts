@@ -66,6 +66,15 @@ export async function* localSteps(
   const store = openStore(mesh, w, format, options)
   const first = await store.adopt(options.streamed?.firstModel ?? options.firstModel ?? w)
   const positions = new PublishedPositions(mesh, first, store, options.evaluators)
+  options.onStart?.({
+    firstModel: first.vector,
+    model: w,
+    publishedModel(peer, step, payload) {
+      const update = positions.decoder.decode(payload)
+      if ('value' in update) positions.take(peer, step, update.value)
+      return positions.positionAfter(peer, step)
+    },
+  })
   const memory = {
     rule: options.rule.withRound && new RuleMemory(mesh, options),
     held: options.heldTensors && watchHeldTensors(options.heldTensors),

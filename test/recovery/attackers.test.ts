@@ -1,0 +1,57 @@
+/** A staged attack must go on after an interruption. Otherwise the rule looks more robust than it is. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { Machine } from '../virtual/machine.ts'
+import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
+
+function restart(machines: readonly Machine[]): void {
+  for (const machine of machines) machine.kill()
+  for (const machine of machines) machine.start()
+}
+
+const interruptions: Record<string, (swarm: VirtualSwarm) => Promise<void> | void> = {
+  'a restart of the attacker': (swarm) => restart([swarm.at(-1)]),
+  'a restart of all': (swarm) => restart(swarm.machines),
+  'a change of the roster': async (swarm) => {
+    const removed = swarm.at(1)
+    const others = swarm.machines.filter((machine) => machine !== removed)
+    const before = swarm.at(0).status?.roster?.digest
+    for (const machine of others) await machine.members('remove', removed.id)
+    await swarm.until(() => others.every(({ status }) => status?.roster?.digest !== before))
+  },
+}
+
+for (const [name, interrupt] of Object.entries(interruptions))
+  test(`after ${name}, an attack sees the honest updates, and its forged ones count`, () =>
+    simulateDaemons(1, async (swarm) => {
+      const n = name.includes('roster') ? 5 : 4
+      await swarm.gather({ n }, 'alie')
+      const attacker = swarm.at(-1)
+      const countsAfter = async (rounds: number) => {
+        const { step } = swarm.at(0)
+        await swarm.until(() => attacker.step >= step + rounds)
+        return attacker.status?.attackCounts ?? assert.fail('no counts')
+      }
+      // By then, the mesh has dropped the first updates, from which positions could be rebuilt.
+      await countsAfter(11)
+      await interrupt(swarm)
+      await swarm.learnTogether([swarm.at(0), attacker])
+      const before = await countsAfter(2)
+      const logged = swarm.at(0).life.log.length
+      const after = await countsAfter(4)
+      const forged = after.forged - before.forged
+      assert.ok(forged >= 3, JSON.stringify({ before, after }))
+      assert.equal(after.honestSeen - before.honestSeen, 3 * forged)
+      // An attacker that returns alone may have to send before it has downloaded the others' positions.
+      assert.ok(after.blind <= (name.includes('attacker') ? 1 : 0))
+      assert.doesNotMatch(swarm.at(0).life.log.slice(logged), /step complete.*missing/)
+    }))
+
+test('after a restart of all, an attacker starts from the global model', () =>
+  simulateDaemons(1, async (swarm) => {
+    const machines = await swarm.gather({ saveEverySteps: 4 }, 'alie:view=swarm')
+    await swarm.until(() => machines.every(({ step }) => step >= 6))
+    restart(machines)
+    await swarm.until(() => machines.every(({ life }) => life.gradients.length > 0))
+    assert.deepEqual(swarm.at(-1).life.gradients[0]?.model, swarm.at(0).life.gradients[0]?.model)
+  }))
