@@ -8,6 +8,7 @@ import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { createIdentity } from '../../peer/identity.ts'
 import { listRosterRoles } from '../../peer/membership/roster.ts'
+import { Ledger } from '../../privacy/ledger.ts'
 import { peersWithRole } from '../../protocols/roles.ts'
 import { isScriptPath } from '../../settings/script-file.ts'
 import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
@@ -23,7 +24,7 @@ export interface RehearsalMember {
   /** The state directory. */
   readonly data: string
   readonly dataset: string | undefined
-  /** The ledger of a private script without `dataset`, for which the daemon cannot find one. */
+  /** The ledger of a private script without `dataset`, for which the daemon cannot find one, or one with `heldOutKey`. */
   readonly ledger?: string | undefined
   /** The attack, as on the command line. Undefined for an honest member. */
   readonly attack: string | undefined
@@ -41,6 +42,8 @@ export interface MemberChoices {
   readonly leftOut?: number | undefined
   /** The command of the training script, if there is one. */
   readonly trainer?: string | undefined
+  /** In a private swarm, the key that selects the held-out samples. @default a random one for each member */
+  readonly heldOutKey?: string
 }
 
 /** Returns the number of the site at `place` in the roster, which counts from 0. */
@@ -53,7 +56,7 @@ export const siteAt = (place: number, leftOut: number | undefined): number =>
  */
 export async function createMembers(
   root: string,
-  { swarm, datasets, attacks, firstAttacker, leftOut, trainer }: MemberChoices,
+  { swarm, datasets, attacks, firstAttacker, leftOut, trainer, heldOutKey }: MemberChoices,
 ): Promise<RehearsalMember[]> {
   const roles = listRosterRoles(swarm.roles)
   const keys = await Promise.all(
@@ -73,11 +76,12 @@ export async function createMembers(
         await rename(directory, data)
         const attack = attacks[number - attacksFrom]
         const skipsNoise = attack !== undefined && !isScriptPath(attack) && parseAttack(attack).skipsNoise
+        const privacy = skipsNoise ? undefined : swarm.settings.privacy
+        const ledger = publicLedgerPath(data)
+        const hasKey = privacy !== undefined && heldOutKey !== undefined
+        if (hasKey) await Ledger.create(ledger, { budget: privacy.epsilon, isDefault: true }, heldOutKey)
         const needsLedger =
-          trainer !== undefined &&
-          swarm.settings.privacy !== undefined &&
-          dataset === undefined &&
-          !skipsNoise
+          hasKey || (privacy !== undefined && trainer !== undefined && dataset === undefined)
         return {
           peer,
           number,
@@ -85,7 +89,7 @@ export async function createMembers(
           role: roles[i] ?? '',
           data,
           dataset,
-          ...(needsLedger && { ledger: publicLedgerPath(data) }),
+          ...(needsLedger && { ledger }),
           attack,
         }
       }),

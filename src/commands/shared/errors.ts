@@ -5,7 +5,8 @@ export type CommandProblem =
   | {
       readonly code: 'COMMAND_BAD_OPTION'
       readonly option: string
-      readonly value: string
+      /** Absent if the option was not given. */
+      readonly value?: string | undefined
       readonly allowed: string
       /** Further sentences that explain the problem. */
       readonly explanation?: string
@@ -54,8 +55,10 @@ export type CommandProblem =
   | { readonly code: 'COMMAND_PEER_FAILED'; readonly peer: string; readonly reason: string }
 
 export const commandSentences: Sentences<CommandProblem> = {
-  COMMAND_BAD_OPTION: ({ option, value, allowed, explanation }) =>
-    `${option} is "${printable(value)}" and must be ${allowed}.${explanation === undefined ? '' : ` ${explanation}`}`,
+  COMMAND_BAD_OPTION: ({ option, value, allowed, explanation }) => {
+    const given = value === undefined ? 'required,' : `"${printable(value)}"`
+    return `${option} is ${given} and must be ${allowed}.${explanation === undefined ? '' : ` ${explanation}`}`
+  },
   COMMAND_SEVERAL_PEERS: ({ directories }) =>
     `Peers run in ${directories.join(', ')}. Choose one of these directories with --data.`,
   COMMAND_CONFLICT: ({ options }) => `${options} exclude each other. Leave out one of them.`,

@@ -23,7 +23,12 @@ const badOption = (option: string, value: string | number, allowed: string) =>
   commandError({ code: 'COMMAND_BAD_OPTION', option, value: `${value}`, allowed })
 
 export const unknownSizes = (reason: string): Error =>
-  badOption('--attacker', 'missing', `the number of a site. The largest is unknown, because ${reason}`)
+  commandError({
+    code: 'COMMAND_BAD_OPTION',
+    option: '--attacker',
+    allowed: 'the number of a site',
+    explanation: `medoid cannot choose the largest site, because ${reason}.`,
+  })
 
 /** @throws COMMAND_BAD_OPTION for an option that only a stress test has */
 export function refuseStressOptions({ attacker, metric }: StressFlags): void {

@@ -21,6 +21,9 @@ export type StressSetup = Rehearsal & { readonly out: string }
 
 export const logName = 'rehearsal.log'
 
+/** All runs of a private swarm must hold out the same samples. The key need not be secret: nothing leaves the machine. */
+const heldOutKey = '0'.repeat(64)
+
 /** Warnings after which a figure does not show what its row says. */
 const doubtfulCodes = /^(?:ATTACK_|MODEL_TRAINER_)/
 
@@ -62,6 +65,7 @@ export async function runStressCase(
     out,
     report: join(out, 'report.json'),
     attacks: isMisbehaviour(one.behaviour) ? [await attackOf(one, swarm.settings.training.steps)] : [],
+    heldOutKey,
     firstAttacker: attacker,
     leftOut: one.behaviour === 'left-out' ? attacker : undefined,
     ruleFile: one.method === 'FedAvg' ? undefined : setup.ruleFile,

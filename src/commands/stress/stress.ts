@@ -97,7 +97,7 @@ async function inputsOf(setup: StressSetup, attacks: readonly string[]): Promise
   const { swarm, trainer = null, datasets, backend } = setup
   const { model, weights } = swarm.settings
   const values = {
-    'the swarm file': formatSwarmDescription(swarm.settings),
+    'a setting in the swarm file or in --set': formatSwarmDescription(swarm.settings),
     '--trainer': trainer,
     '--dataset': datasets,
     '--backend': backend,

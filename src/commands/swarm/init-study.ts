@@ -34,7 +34,6 @@ export async function initStudy(flags: InitStudyFlags, print: (line: string) => 
     throw commandError({
       code: 'COMMAND_BAD_OPTION',
       option: '--study',
-      value: 'missing',
       allowed: 'given along with --vary',
     })
   if (existsSync(file)) throw daemonError({ code: 'SWARM_FILE_EXISTS', path: file })

@@ -63,7 +63,7 @@ export function requireScript({ isForScript }: ResolvedSwarm, trainer: string | 
   if (!isForScript || trainer !== undefined) return
   const allowed =
     "the command of your script, such as 'python train.py', because the swarm file is for a script"
-  throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--trainer', value: 'missing', allowed })
+  throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--trainer', allowed })
 }
 
 async function found(given: ResolvedSwarm, options: TrainerFlags): Promise<ScriptRun> {

@@ -8,6 +8,7 @@ import { keyPath } from '../../../src/daemon/state/state-directory.ts'
 import { checkFounder, resolveSwarm } from '../../../src/daemon/swarm/resolve-swarm.ts'
 import { newIdentity, readIdentity } from '../../../src/peer/identity.ts'
 import { assignRoles, rosterOf } from '../../../src/peer/membership/roster.ts'
+import { readLedgerFile } from '../../../src/privacy/ledger-file.ts'
 
 test('each attacker gets one of the attacks in turn, and the last one repeats', () => {
   const deal = (attack: string, byzantine: number) => attacksOfMembers({ attack, byzantine }, 7)
@@ -74,4 +75,13 @@ test('member k is k-th in the roster, whoever the swarm file names and in whatev
     rosterOf('', assignRoles(peers.toReversed(), rehearsed.roles)).members,
     members.map(({ peer, role }) => ({ peer, role })),
   )
+})
+
+test('private members get ledgers that hold out the samples of the given key', async (t) => {
+  const root = await mkdtemp(join(tmpdir(), 'medoid-members-'))
+  t.after(() => rm(root, { recursive: true }))
+  const swarm = resolveSwarm({ n: 2, f: 0, privacy: { epsilon: 3 } })
+  const heldOutKey = 'a'.repeat(64)
+  const members = await createMembers(root, { swarm, datasets: ['a.csv', 'b.csv'], attacks: [], heldOutKey })
+  for (const { ledger } of members) assert.equal((await readLedgerFile(`${ledger}`))?.head.key, heldOutKey)
 })
