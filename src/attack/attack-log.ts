@@ -32,6 +32,7 @@ interface Round {
   seen?: Set<PeerId | number>
   /** An offer counts as sent, even if nobody asks for it. */
   isOffered?: boolean
+  isNotFinite?: boolean
 }
 
 /** Older rounds are reduced to their counts. No mesh accepts a message that is this late. */
@@ -41,6 +42,7 @@ export class AttackLog {
   readonly #isUpdate: (tag: Tag) => boolean
   readonly #rounds = new Map<Step, Round>()
   #closed: AttackCounts = { updates: 0, forged: 0, withheld: 0, honestSeen: 0, blind: 0 }
+  #notFinite = 0
 
   /** @param isUpdate whether a message carries a member's training */
   constructor(isUpdate: (tag: Tag) => boolean) {
@@ -49,6 +51,19 @@ export class AttackLog {
 
   get counts(): AttackCounts {
     return this.#rounds.values().reduce(withRound, this.#closed)
+  }
+
+  /** The rounds in which the attack returned NaN or an infinity. */
+  get notFinite(): number {
+    return this.#notFinite
+  }
+
+  /** Records a forged vector that is not finite: the message under a tag, or the gradient of a step. */
+  addNotFinite(at: Tag | Step): void {
+    if (typeof at !== 'number' && !this.#isUpdate(at)) return
+    const round = this.#round(typeof at === 'number' ? at : at.step)
+    if (!round.isNotFinite) this.#notFinite += 1
+    round.isNotFinite = true
   }
 
   /** Returns `attack(mesh)`, and records the messages that enter and leave the attack. */
@@ -129,13 +144,21 @@ function withRound(counts: AttackCounts, { intended, sent, seen, isOffered }: Ro
 
 /** Returns the reasons why a finished run may say nothing about `attack`. */
 export function attackWarnings(
-  { text: attack, keepsUpdates }: { readonly text: string; readonly keepsUpdates?: boolean },
-  { updates, forged, withheld, blind }: AttackCounts,
+  {
+    text: attack,
+    keepsUpdates,
+    isOwn,
+  }: { readonly text: string; readonly keepsUpdates?: boolean; readonly isOwn?: boolean },
+  { counts, notFinite }: AttackLog,
 ): CodedError[] {
+  const { updates, forged, withheld, blind } = counts
   const warnings: CodedError[] = []
   if (forged + withheld === 0 && !keepsUpdates)
     warnings.push(attackError({ code: 'ATTACK_DID_NOTHING', attack, updates }))
   if (blind > 0) warnings.push(attackError({ code: 'ATTACK_BLIND', attack, blind, updates }))
+  // The built-in attacks `nan` and `inf` do so on purpose.
+  if (isOwn && notFinite > 0)
+    warnings.push(attackError({ code: 'ATTACK_NOT_FINITE', attack, rounds: notFinite, updates }))
   return warnings
 }
 

@@ -3,6 +3,7 @@
  * script fails to load or run.
  */
 import { createErrorFactory, printable, type Sentences, withFullStop } from '../util/coded-error.ts'
+import { moduleRemedy } from '../util/module-file.ts'
 import { badParameterSentence } from '../util/parameter.ts'
 
 export type AttackProblem =
@@ -29,6 +30,12 @@ export type AttackProblem =
   | { readonly code: 'ATTACK_SCRIPT_UNREADABLE'; readonly path: string; readonly reason: string }
   | { readonly code: 'ATTACK_NO_SCRIPT'; readonly path: string }
   | { readonly code: 'ATTACK_SCRIPT_FAILED'; readonly name: string; readonly reason: string }
+  | {
+      readonly code: 'ATTACK_NOT_FINITE'
+      readonly attack: string
+      readonly rounds: number
+      readonly updates: number
+    }
   | { readonly code: 'ATTACK_DID_NOTHING'; readonly attack: string; readonly updates: number }
   | {
       readonly code: 'ATTACK_BLIND'
@@ -45,11 +52,13 @@ export const attackSentences: Sentences<AttackProblem> = {
     `${attack}:${parameter} cannot be "${printable(value, 40)}". Use ${allowed}.`,
   ATTACK_IDLE: ({ attack, protocol, reason }) => `${attack} does nothing under ${protocol}: ${reason}.`,
   ATTACK_SCRIPT_UNREADABLE: ({ path, reason }) =>
-    `Cannot load the adversary's script ${printable(path)}: ${withFullStop(reason, 200)} Give a .ts or .js module.`,
+    `Cannot load the adversary's script ${printable(path)}: ${withFullStop(reason, 200)} ${moduleRemedy(reason)}`,
   ATTACK_NO_SCRIPT: ({ path }) =>
     `${printable(path)} exports no adversary. Add "export const script: Script = async (world) => { ... }" to it, or "export const attack: AttackFactory = () => (view) => vector".`,
   ATTACK_DID_NOTHING: ({ attack, updates }) =>
     `${printable(attack, 80)} changed none of its ${updates} training updates, so this run does not show that the rule withstands forged ones. Check when the attack starts, and whether it needs fellow attackers. Under local-steps, a script gets vectors only with "export const decoded = true".`,
+  ATTACK_NOT_FINITE: ({ attack, rounds, updates }) =>
+    `${printable(attack, 80)} returned NaN or an infinity in ${rounds} of ${updates} rounds. Members reject such updates before aggregation, so those rounds do not test the rule. Check the attack for a missing return or a division by zero.`,
   ATTACK_BLIND: ({ attack, blind, updates }) =>
     `${printable(attack, 80)} saw no honest update in ${blind} of ${updates} rounds, and took its own instead, so the result may understate the attack. Let a built-in attack wait longer with rush=MILLISECONDS. Only the simulator shows an attacker the private messages of others.`,
   ATTACK_SCRIPT_FAILED: ({ name, reason }) =>

@@ -32,6 +32,7 @@ export function forgingMesh(mesh: Mesh, make: () => VectorAttack, context: Attac
     const forged = reportingFailure(attack, view, context)
     await message.send(encodeVector(forged))
     if (allFinite(forged)) aggregate.remember?.([...view.honest, ...new Array(view.attackers).fill(forged)])
+    else context.log?.addNotFinite(message.tag)
   })
 }
 
@@ -200,6 +201,7 @@ export function forgingLearner(learner: Learner, forge: VectorAttack, knowledge:
       }
       const forged = reportingFailure(forge, view, { fail })
       log?.addGradient(round, encodeVector(own), encodeVector(forged), honest.length)
+      if (!allFinite(forged)) log?.addNotFinite(round)
       return forged
     },
     apply: (direction, step) => learner.apply(direction, step),

@@ -29,15 +29,12 @@ export function ownAttack(name: string, forge: VectorAttack): Attack
 export function ownAttack(...given: [OwnAttack] | [string, VectorAttack]): Attack {
   if (given.length === 1) return factoryAttack(given[0])
   const [name, forge] = given
-  return attackOfRow(
+  const row = individualVector(
     name,
-    individualVector(
-      name,
-      {},
-      namingFailures(name, () => forge),
-    ),
-    '',
+    {},
+    namingFailures(name, () => forge),
   )
+  return { ...attackOfRow(name, row, ''), isOwn: true }
 }
 
 function factoryAttack({ name, create, parameters = '', poison }: OwnAttack): Attack {
@@ -49,7 +46,7 @@ function factoryAttack({ name, create, parameters = '', poison }: OwnAttack): At
   )
   // Callers of `forge` try an attack outside a run, where there is no round and no model.
   const { forge: _, ...attack } = attackOfRow(name, searching(row, 'always'), parameters)
-  return { ...attack, readsModel: true }
+  return { ...attack, readsModel: true, isOwn: true }
 }
 
 const factoryForm = 'an attack must be a factory: () => (view) => vector'
@@ -100,6 +97,7 @@ export function ownAdversary(name: string, script: Script, { decoded = false } =
     name,
     text: name,
     isDecoded: decoded,
+    isOwn: true,
     script: (world) => runNamedScript(name, script, world),
     wrapMesh: (mesh) => mesh,
   }

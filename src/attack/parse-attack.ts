@@ -51,6 +51,8 @@ export interface Attack {
   readonly isDecoded?: boolean
   /** Whether the attack's view must hold the model, which costs a copy in every round. */
   readonly readsModel?: boolean
+  /** Whether a user wrote the attack. */
+  readonly isOwn?: boolean
   /** Whether the attack works without changing an update, as poisoned data and delays do. */
   readonly keepsUpdates?: boolean
   /** Returns the mesh on which the attacker's protocol code runs. */

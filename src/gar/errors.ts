@@ -1,5 +1,6 @@
 /** Errors of aggregation rules: for invalid inputs, and for texts that are not valid rules. */
 import { createErrorFactory, printable, type Sentences, withFullStop } from '../util/coded-error.ts'
+import { moduleRemedy } from '../util/module-file.ts'
 import { badParameterSentence } from '../util/parameter.ts'
 
 export type GarProblem =
@@ -18,6 +19,8 @@ export type GarProblem =
   | { code: 'GAR_BAD_RESULT'; length: number; expected: number }
   | { code: 'GAR_BAD_OWN_RESULT'; rule: string; expected: number }
   | { code: 'GAR_OWN_RULE_FAILED'; rule: string; reason: string }
+  | { code: 'GAR_OWN_RULE_NOT_FINITE'; rule: string; coordinate: number; value: number }
+  | { code: 'GAR_OWN_RULE_STUCK'; rule: string }
   | { code: 'GAR_NEEDS_ROUNDS'; rule: string }
   | { code: 'GAR_BAD_KEEP'; keep: number; n: number }
   | { code: 'GAR_UNKNOWN_RULE'; name: string; allowed: readonly string[] }
@@ -84,6 +87,10 @@ export const garSentences: Sentences<GarProblem> = {
     `The rule ${printable(rule, 40)} did not return a vector. Return a Float32Array of ${expected} coordinates.`,
   GAR_OWN_RULE_FAILED: ({ rule, reason }) =>
     `The rule ${printable(rule, 40)} threw an error: ${withFullStop(reason, 200)} Correct its function.`,
+  GAR_OWN_RULE_NOT_FINITE: ({ rule, coordinate, value }) =>
+    `The rule ${printable(rule, 40)} returned ${value} at coordinate ${coordinate}, although all its input vectors were finite. Check it for a missing return, a division by zero or an overflow.`,
+  GAR_OWN_RULE_STUCK: ({ rule }) =>
+    `The rule ${printable(rule, 40)} returned a promise that never resolves. Resolve it with the aggregate in every round.`,
   GAR_NEEDS_ROUNDS: ({ rule }) =>
     `${printable(rule, 40)} keeps state between rounds. Use it as agreement.rule under local-steps, without a pre-aggregator.`,
   GAR_BAD_KEEP: ({ keep, n }) =>
@@ -93,7 +100,7 @@ export const garSentences: Sentences<GarProblem> = {
   GAR_FILE_UNREADABLE: ({ path, reason }) =>
     path.includes('>') && reason.startsWith('ENOENT')
       ? `Cannot load the rule ${printable(path)}: a file cannot be part of a pipeline with ">". Give only the file, and name the other stages in it, as in "export const rule = ownRule({ name, aggregate, after: 'nnm', clamp: true })".`
-      : `Cannot load the rule ${printable(path)}: ${withFullStop(reason, 200)} Give a .ts or .js module.`,
+      : `Cannot load the rule ${printable(path)}: ${withFullStop(reason, 200)} ${moduleRemedy(reason)}`,
   GAR_FILE_WITHOUT_RULE: ({ path }) =>
     `${printable(path)} exports no rule. Add "export const rule = (vectors, f) => ..." to it, or "export const createRule = (state) => (view) => ...".`,
   GAR_WRONG_PLACE: ({ stage, kind }) => `${stage} ${placeProblems[kind](stage)}.`,

@@ -1,6 +1,7 @@
 /** Makes rules from a user's own functions, for simulations and for programs that use the library. */
 import { isCodedError } from '../util/coded-error.ts'
 import { reasonWithLine } from '../util/module-file.ts'
+import { allFinite } from '../util/typed-array.ts'
 import { atLeast } from './bound.ts'
 import { clampFunction } from './clamp.ts'
 import { garError } from './errors.ts'
@@ -98,10 +99,29 @@ function functionRule(options: OwnRule): ReadyRule {
     into?.set(result)
     return into ?? result
   }
-  const ready = { text, bound, sameForAll, minimum, aggregate }
-  return options.clamp
-    ? { ...ready, proofs, isInHonestRange: true, aggregate: clampFunction(aggregate) }
-    : ready
+  const ready = {
+    text,
+    bound,
+    sameForAll,
+    minimum,
+    aggregate: withFiniteResult(name, options.clamp ? clampFunction(aggregate) : aggregate),
+  }
+  return options.clamp ? { ...ready, proofs, isInHonestRange: true } : ready
+}
+
+/** A NaN that reached the model would be noticed only in the next round, and blamed on the training. */
+function withFiniteResult(name: string, aggregate: AggregateFunction): AggregateFunction {
+  return (...inputs) => {
+    const result = aggregate(...inputs)
+    if (allFinite(result)) return result
+    const coordinate = result.findIndex((x) => !Number.isFinite(x))
+    throw garError({
+      code: 'GAR_OWN_RULE_NOT_FINITE',
+      rule: name,
+      coordinate,
+      value: Number(result[coordinate]),
+    })
+  }
 }
 
 function callOwnFunction(own: OwnRule, vectors: readonly Float32Array[], f: number): Float32Array {
@@ -113,10 +133,13 @@ function callOwnFunction(own: OwnRule, vectors: readonly Float32Array[], f: numb
 }
 
 /** Wraps the user's generator, so that its errors name the rule. */
-function namingFailures({ name, run }: OwnPassRule): Rule {
+function namingFailures({ name, run, clamp }: OwnPassRule): Rule {
   return function* (context) {
     try {
-      return yield* run(context)
+      const combination = yield* run(context)
+      if (!clamp && combination.kind === 'weighted' && combination.weights.some(Number.isNaN))
+        throw garError({ code: 'GAR_OWN_RULE_NOT_FINITE', rule: name, coordinate: 0, value: Number.NaN })
+      return combination
     } catch (cause) {
       throw ownRuleFailure(name, cause)
     }

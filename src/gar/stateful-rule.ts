@@ -3,6 +3,7 @@ import { lazy } from '../util/lazy.ts'
 import { loadVector, type Vector } from '../util/stored-data.ts'
 import { allFinite } from '../util/typed-array.ts'
 import { garError } from './errors.ts'
+import { requireSettled } from './never-settled.ts'
 import { ownRule, ownRuleFailure } from './own-rule.ts'
 import { parseRule, type ReadyRule } from './pipeline.ts'
 import type { Remembering, RuleState, RuleView } from './rule-state.ts'
@@ -53,8 +54,9 @@ export function statefulRule(options: StatefulRule): ReadyRule {
           throw ownRuleFailure(name, cause)
         }
       }
+      const stuck = () => garError({ code: 'GAR_OWN_RULE_STUCK', rule: name })
       return async (view, { hold }) => {
-        const result = await hold(run(view))
+        const result = await hold(requireSettled(run(view), stuck))
         // The result may be part of the state, and the protocol overwrites it.
         return plainRule(options, () => (result instanceof Float32Array ? result.slice() : result))
       }

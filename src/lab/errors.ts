@@ -1,5 +1,6 @@
 /** Errors of scenarios and of result directories. */
 import { createErrorFactory, printable, type Sentences } from '../util/coded-error.ts'
+import { moduleRemedy } from '../util/module-file.ts'
 
 export type ScenarioProblem =
   | { readonly code: 'SCENARIO_UNREADABLE'; readonly path: string; readonly reason: string }
@@ -24,7 +25,7 @@ export type ScenarioProblem =
 
 export const scenarioSentences: Sentences<ScenarioProblem> = {
   SCENARIO_UNREADABLE: ({ path, reason }) =>
-    `Cannot read the scenario ${printable(path)}: ${printable(reason)}. Give a .ts, .js or .yaml file.`,
+    `Cannot read the scenario ${printable(path)}: ${printable(reason)}. ${moduleRemedy(reason, 'Give a .ts, .js or .yaml file.')}`,
   SCENARIO_NOT_YAML: ({ reason }) =>
     `The scenario is not valid YAML: ${printable(reason)}. Correct the file.`,
   SCENARIO_NONE_IN_MODULE: ({ path }) =>

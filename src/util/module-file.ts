@@ -77,3 +77,15 @@ export function readBuilt(importMetaUrl: string, name: string): Uint8Array<Array
     throw error
   }
 }
+
+/** Whether Node.js has refused `import` or `export`. It does so beside the package.json that `npm init` writes. */
+export function isReadAsCommonJs(reason: string): boolean {
+  return /^(?:Cannot use import statement outside a module|Unexpected token 'export')/.test(reason)
+}
+
+/** Returns the remedy for the error message `reason`. */
+export function moduleRemedy(reason: string, otherwise = 'Give a .ts or .js module.'): string {
+  return isReadAsCommonJs(reason)
+    ? 'If Node.js reads the file as CommonJS, rename it to .mts (.mjs for JavaScript), or set "type": "module" in package.json.'
+    : otherwise
+}

@@ -1,6 +1,6 @@
 /** Users' attacks from files, on the default protocol. */
 import assert from 'node:assert/strict'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
@@ -139,4 +139,22 @@ test('a factory in a file takes the parameters of all attacks, and a script refu
   await assert.rejects(readScriptFile(join(directory, 'unscheduled.ts:from=2')), {
     code: 'ATTACK_BAD_PARAMETER',
   })
+})
+
+test("a user's attack that returns NaN gets a warning, and its recipients name that fault", async () => {
+  const attack = await load('nan.ts', 'export const attack = () => ({ own }) => own.map(() => {})')
+  const options = { f: 1, rule: parseRule('median') }
+  const { attackers, blames } = await run(attack, options)
+  assert.match(`${attackers?.[0]?.warnings}`, /^ATTACK_NOT_FINITE: nan .* in 4 of 4 rounds/)
+  assert.deepEqual([...new Set(JSON.stringify(blames).match(/CODEC_\w+/g))], ['CODEC_NOT_FINITE'])
+  assert.equal(`${(await run(parseAttack('nan'), options)).attackers?.[0]?.warnings}`, '')
+})
+
+test('in a CommonJS package, the error names a remedy that works', async () => {
+  await mkdir(join(directory, 'common'))
+  await writeFile(join(directory, 'common/package.json'), '{ "type": "commonjs" }')
+  const source = `export const attack = () => ${reverse}`
+  await assert.rejects(load('common/a.ts', `import 'node:os'\n${source}`), /\.mts.*"type": "module"/)
+  await assert.rejects(load('common/b.js', source), /\.mjs.*"type": "module"/)
+  await load('common/a.mts', source)
 })

@@ -257,6 +257,8 @@ it('a test triggers every error code of the module', () => {
     'GAR_NEEDS_ROUNDS', // stateful-rule.test.ts
     'GAR_BAD_OWN_RESULT', // own-rule.test.ts
     'GAR_OWN_RULE_FAILED', // own-rule.test.ts
+    'GAR_OWN_RULE_NOT_FINITE', // own-rule.test.ts
+    'GAR_OWN_RULE_STUCK', // commands/research/simulate.test.ts
     'GAR_FILE_UNREADABLE', // ../lab/script-file.test.ts
     'GAR_FILE_WITHOUT_RULE', // ../lab/script-file.test.ts
   ]

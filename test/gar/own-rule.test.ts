@@ -79,3 +79,21 @@ test('the minimum n of an own rule is enforced', () => {
 test('only pre-aggregators may come before an own rule', () => {
   assert.throws(() => ownRule({ name: 'mine', after: 'krum', run: trimmed }), { code: 'GAR_WRONG_PLACE' })
 })
+
+test('an infinite result is an error, unless the clamp makes it finite', () => {
+  const options = { name: 'huge', aggregate: () => Float32Array.of(0, Number.POSITIVE_INFINITY) }
+  assert.throws(() => ownRule(options).aggregate(vectors, 1), { code: 'GAR_OWN_RULE_NOT_FINITE' })
+  const clamped = ownRule({ ...options, clamp: true }).aggregate(vectors, 1)
+  assert.ok(clamped.every(Number.isFinite))
+})
+
+test('a generator whose weights are NaN is named', () => {
+  const own = ownRule({
+    name: 'mine',
+    *run() {
+      yield { kind: 'squared-distances' }
+      return { kind: 'weighted', weights: new Float64Array(vectors.length).fill(Number.NaN) }
+    },
+  })
+  assert.throws(() => own.aggregate(vectors, 1), /GAR_OWN_RULE_NOT_FINITE: The rule mine/)
+})

@@ -111,6 +111,12 @@ test('errors of a rule name their cause, and other protocols refuse it', async (
   assert.throws(() => parseRule('nnm>history'), { code: 'GAR_NEEDS_ROUNDS' })
 })
 
+test('a rule that returns NaN is named as the cause of the divergence', async () => {
+  const { outcome, sentence } = await run(() => () => new Float32Array(8).fill(Number.NaN, 5))
+  assert.equal(outcome, 'diverged')
+  assert.match(`${sentence}`, /^GAR_OWN_RULE_NOT_FINITE: The rule own returned NaN at coordinate 5/)
+})
+
 test("an attacker's trials leave its copy of the state as it is", () => {
   const tried = attackedRule(statefulRule({ name: 'own', create: summing }), 1)
   const vectors = [1, 2, 9].map((x) => Float32Array.of(x))

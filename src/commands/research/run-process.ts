@@ -48,11 +48,15 @@ function tell(reply: RunReply): void {
 }
 
 process.on('message', (request: RunRequest) => {
-  run(request).then(
-    (result) => tell({ kind: 'result', result }),
-    (error: unknown) =>
-      tell({ kind: 'failed', message: error instanceof Error ? error.message : `${error}` }),
-  )
+  // The open channel would keep this process waiting forever for a user's promise that never settles.
+  process.channel?.unref()
+  run(request)
+    .finally(() => process.channel?.ref())
+    .then(
+      (result) => tell({ kind: 'result', result }),
+      (error: unknown) =>
+        tell({ kind: 'failed', message: error instanceof Error ? error.message : `${error}` }),
+    )
 })
 // Ctrl-C and the end of the terminal also reach this process. The parent decides when it ends.
 for (const signal of ['SIGINT', 'SIGHUP', 'SIGUSR2']) process.on(signal, () => {})

@@ -402,7 +402,7 @@ export class StatusTracker {
 
   #attackWarnings(): NonNullable<DaemonStatus['warnings']> {
     if (this.attack === undefined || !this.isDone) return []
-    return attackWarnings(this.attack.kind, this.attack.log.counts).map(({ code, message }) => ({
+    return attackWarnings(this.attack.kind, this.attack.log).map(({ code, message }) => ({
       code,
       message,
     }))

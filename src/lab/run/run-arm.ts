@@ -36,6 +36,8 @@ export type ArmResult = Omit<RunResult, 'digest' | 'arm' | 'label' | 'seed'>
 /** Maps error codes to outcomes. These errors mean that the attackers won, so they are recorded instead of thrown. */
 const outcomes: Readonly<Record<string, RunOutcome>> = {
   AGREEMENT_DIVERGED: 'diverged',
+  // Huge forged vectors can make a sound rule overflow.
+  GAR_OWN_RULE_NOT_FINITE: 'diverged',
   SIM_STALLED: 'stalled',
 }
 

@@ -107,7 +107,7 @@ export function startAttackers(world: SimWorld, options: SimulatedAttackerOption
       staged.flatMap((one, member) => {
         if (one === undefined) return []
         const { counts } = one.context.log
-        const warnings = attackWarnings(one.attack, counts).map(({ message }) => message)
+        const warnings = attackWarnings(one.attack, one.context.log).map(({ message }) => message)
         return { member, attack: one.attack.text, ...counts, warnings }
       }),
   }

@@ -1,7 +1,7 @@
 /** Reads scenario files: YAML, or a TypeScript or JavaScript module that exports a scenario. */
 import { readFile } from 'node:fs/promises'
 import { parse } from 'yaml'
-import { importModule, isModulePath } from '../../util/module-file.ts'
+import { importModule, isModulePath, isReadAsCommonJs } from '../../util/module-file.ts'
 import { scenarioError } from '../errors.ts'
 import { checkScenario, type Scenario } from './scenario.ts'
 import { isSection } from './sweep.ts'
@@ -46,7 +46,10 @@ function parseYaml(source: string): unknown {
  * plain settings like those in a YAML file.
  */
 async function exported(path: string): Promise<unknown> {
-  const module = await importModule(path)
+  const module = await importModule(path).catch((cause: unknown) => {
+    if (!(cause instanceof SyntaxError && isReadAsCommonJs(cause.message))) throw cause
+    throw scenarioError({ code: 'SCENARIO_UNREADABLE', path, reason: cause.message }, { cause })
+  })
   const scenario = module.scenario ?? module.default
   if (isSection(scenario)) return scenario
   throw scenarioError({ code: 'SCENARIO_NONE_IN_MODULE', path })

@@ -227,3 +227,19 @@ test('zero processes are rejected, and nothing is written', async () => {
 test('durations are printed in readable units', () => {
   assert.deepEqual([4.4, 59.6, 200, 7500].map(formatSeconds), ['4 s', '1 min 0 s', '3 min 20 s', '2 h 5 min'])
 })
+
+test('a rule whose promise never resolves fails each run, instead of hanging', async () => {
+  const agreement = 'agreement: { protocol: local-steps, rule: ./stuck.mjs }'
+  const { file, at } = await workplace(scenario.replace(/agreement.*/, agreement))
+  await writeFile(at('stuck.mjs'), 'export const createRule = () => () => new Promise(() => {})')
+  const { stdout, stderr } = await failureOf(simulate(file, '--jobs', '1', '--out', at('out')))
+  assert.match(stdout + stderr, /GAR_OWN_RULE_STUCK: The rule stuck /)
+  assert.doesNotMatch(stdout + stderr, /its process ended/)
+})
+
+test('a scenario module in a CommonJS package gets the remedy', async () => {
+  const { at } = await workplace()
+  await writeFile(at('package.json'), '{ "type": "commonjs" }')
+  await writeFile(at('mine.ts'), 'export const scenario = {}')
+  assert.match((await failureOf(simulate(at('mine.ts')))).stderr, /SCENARIO_UNREADABLE.*\.mts/)
+})
