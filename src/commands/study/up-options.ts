@@ -37,7 +37,7 @@ export interface StudyUpFlags extends Omit<NetworkFlags, 'upnp'> {
 }
 
 const badOption = (option: string, value: unknown, allowed: string) =>
-  commandError({ code: 'COMMAND_BAD_OPTION', option, value: `${value ?? 'missing'}`, allowed })
+  commandError({ code: 'COMMAND_BAD_OPTION', option, value: value?.toString(), allowed })
 
 /** @throws COMMAND_BAD_OPTION, SWARM_BAD_VALUE */
 export function checkStudyFlags(flags: StudyUpFlags, study: Study): void {

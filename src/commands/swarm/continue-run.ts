@@ -42,7 +42,7 @@ export function withRunToContinue<Flags extends ContinueFlags>(flags: Flags): Fl
   const runs = all.filter((directory) => existsSync(join(directory, 'swarm.json')))
   if (runs.length === 1) return { ...flags, data: runs[0] }
   const allowed = `the directory of the run to continue${runs.length === 0 ? '' : `: ${runs.join(' or ')}`}`
-  throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--data', value: 'missing', allowed })
+  throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--data', allowed })
 }
 
 /**
