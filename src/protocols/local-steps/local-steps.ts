@@ -108,18 +108,20 @@ export async function* localSteps(
         u && u !== round.after ? u : learner.parameters(store.models.take(round.after))
       // A member that is alone has nothing to combine, so it need not accept the rounding of its update.
       const isAlone = mesh.members.length === 1
-      const checkpoint = isAlone ? await trained() : await chooseCheckpoint(run, step, w, round.after)
-      w = isAlone ? checkpoint : await chooseModel(run, step, trained, round)
+      const aggregate = isAlone ? await trained() : round.after
+      const checkpoint = isAlone ? aggregate : await chooseCheckpoint(run, step, w, aggregate)
+      w = isAlone ? aggregate : await chooseModel(run, step, trained, round)
 
       const model = await agreeIfDue(run, step, w)
       w = model?.after ?? w
-      // After a restart, `w` may be this member's local model. It may train on from that, but the caller evaluates and
-      // saves the reported model as the swarm's.
+      // After a restart, `w` may be this member's local model. It may train on from that, but the caller evaluates the
+      // learner's model as the swarm's, and resumes from the reported one.
+      const evaluated = model?.after ?? aggregate
       const reported = model?.after ?? checkpoint
-      await loadModel(run, reported)
+      await loadModel(run, evaluated)
       store.models.report(reported)
       yield { step, gradient: round, model, parameters: reported, times: timer.take() }
-      if (w !== reported) await loadModel(run, w)
+      if (w !== evaluated) await loadModel(run, w)
     }
   } finally {
     end.abort(new DOMException('the protocol has ended', 'AbortError'))

@@ -258,7 +258,7 @@ export async function chooseModel(
 }
 
 /**
- * Returns the model to evaluate and save in the first round after a common restart: the round's aggregate, or the global
+ * Returns the model for the checkpoint of the first round after a common restart: the round's aggregate, or the global
  * model `before` it. A run that resumes from an imprecise aggregate would lose what all earlier rounds have learned below
  * its quantisation error. With `before`, it loses only this round.
  */
