@@ -6,7 +6,7 @@ import operator
 import os
 from typing import TYPE_CHECKING, Any, Iterable, Iterator, Mapping, Sequence, cast
 
-from ._edition import edition
+from ._edition import has_behaviour
 from ._environment import warn
 from ._model import is_instance
 
@@ -24,7 +24,7 @@ def tensor_names(argument: str, given: object) -> Sequence[str]:
 
 
 def local_names(given: object) -> Sequence[str]:
-    if isinstance(given, Iterator) and "MEDOID_SOCKET" in os.environ and edition() < 2:
+    if isinstance(given, Iterator) and "MEDOID_SOCKET" in os.environ and not has_behaviour("localGenerators"):
         # Earlier releases used the generator up too early. A swarm's tensors cannot change, so that must stay.
         warn("local is a generator, so its tensors are still sent to the other members. Pass a list, in a new swarm.")
         return cast(Sequence[str], iter(()))

@@ -6,14 +6,27 @@ import os
 
 from ._environment import warn
 
+#: The edition that introduces each behaviour of this package. src/util/editions/behaviours.ts has the whole table.
+_BEHAVIOURS = {
+    "strictScriptTensors": 2,
+    "localGenerators": 2,
+    "signedModelFacts": 2,
+    "wrappedEmbeddings": 2,
+    "arrayBatchSizes": 2,
+}
+
 
 def edition() -> int:
     """Without medoid, the edition is 1."""
     return int(os.environ.get("MEDOID_EDITION") or 1)
 
 
+def has_behaviour(behaviour: str) -> bool:
+    return edition() >= _BEHAVIOURS[behaviour]
+
+
 def refuse_or_warn(problem: str) -> None:
     """Raises from edition 2 on. Swarms of edition 1 have always accepted such a script, so they only warn."""
-    if edition() >= 2:
+    if has_behaviour("strictScriptTensors"):
         raise ValueError(problem)
     warn(problem)

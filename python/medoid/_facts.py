@@ -11,7 +11,7 @@ import random
 import reprlib
 from typing import Any, ItemsView, Iterator, KeysView, Mapping, Sequence, ValuesView
 
-from ._edition import edition
+from ._edition import has_behaviour
 from ._model import is_instance
 from ._preprocessing import keras_preprocessing, pipeline_facts
 
@@ -50,7 +50,7 @@ def stated_facts(model: object, given: Mapping[str, object] | None, local: Seque
             stated[name] = _Fact(name, values).message()
             if name == "label2id":
                 stated[name]["terms"] = _terms([label for labels in values for label in labels])
-            if edition() < 2:
+            if not has_behaviour("signedModelFacts"):
                 stated[name]["advisory"] = True
     return dict(stated)
 

@@ -14,6 +14,7 @@ import type { RuleState, RuleTensor } from '../gar/rule-state.ts'
 import type { DescribeTag, Member, Mesh, PeerId, Step, Tag } from '../mesh/mesh.ts'
 import type { UpdateControl } from '../mesh/update-control.ts'
 import type { Learner } from '../model/learner.ts'
+import type { Edition } from '../util/editions/behaviours.ts'
 import type { ParameterInputs, ParameterSet, ParameterValues } from '../util/parameter.ts'
 import type { StoredBytes, Vector } from '../util/stored-data.ts'
 
@@ -29,8 +30,8 @@ export interface ProtocolPlan extends AgreementPlan {
   readonly sizes?: ReadonlyMap<string, number> | undefined
   /** Under local steps: those of the n members that only follow the model. The rule never sees their updates. */
   readonly evaluators?: ReadonlySet<string> | undefined
-  /** The edition of the swarm (settings/edition.ts). @default 1 */
-  readonly edition?: 1 | 2 | undefined
+  /** The edition of the swarm (util/editions/behaviours.ts). @default 1 */
+  readonly edition?: Edition | undefined
 }
 
 /** Whether members tell each other how many records they have, under a protocol that can weigh them. */

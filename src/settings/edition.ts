@@ -1,18 +1,16 @@
-/**
- * The edition of a swarm. A stricter check or a safer default could break a program that works today, so it applies
- * only from the edition that introduces it. Swarms of an earlier edition get a warning instead.
- */
+/** The setting `edition`. util/editions/behaviours.ts lists the behaviours that each edition introduces. */
 import * as z from 'zod'
+import { type Edition, editions } from '../util/editions/behaviours.ts'
 import { describeAllowed, setting } from '../util/settings-table.ts'
 
-export type Edition = 1 | 2
+export type { Edition }
 
 /** The edition that `medoid init` writes. */
 export const newestEdition: Edition = 2
 
 export const editionSetting = setting(
   'Which checks and defaults apply. Edition 2 refuses or prevents mistakes that edition 1 only warns of, and its members need medoid 0.5.0. docs/reference/UPGRADING.md lists the differences. If this setting is absent, the edition is 1.',
-  describeAllowed('1 or 2', z.literal([1, 2])).optional(),
+  describeAllowed(editions.join(' or '), z.literal(editions)).optional(),
   '0.5.0',
 )
 
@@ -25,4 +23,9 @@ export const editionOf = ({ edition = 1 }: HasEdition): Edition => edition
 /** Returns the settings in edition 1. That edition is signed by leaving it out, as earlier releases expect. */
 export function inFirstEdition<Settings extends HasEdition>({ edition: _, ...others }: Settings) {
   return others
+}
+
+/** Returns the settings as they are signed: `edition: 1` means the same as no edition. */
+export function withoutDefaultEdition<Settings extends HasEdition>(settings: Settings) {
+  return settings.edition === 1 ? inFirstEdition(settings) : settings
 }

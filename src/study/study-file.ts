@@ -9,9 +9,9 @@ import { checkSettings, type ResolvedSwarm } from '../daemon/swarm/resolve-swarm
 import { parseSettingsYaml, resolveOwnSwarm } from '../daemon/swarm/swarm-file.ts'
 import { type SwarmSettings, settingRows } from '../daemon/swarm/swarm-schema.ts'
 import type { PeerId } from '../mesh/mesh.ts'
-import { editionOf } from '../settings/edition.ts'
 import { isCodedError } from '../util/coded-error.ts'
 import { canonicalJson, type Json, sha256, toHex } from '../util/digest.ts'
+import { hasBehaviour } from '../util/editions/behaviours.ts'
 import { describeAllowed, valueAt } from '../util/settings-table.ts'
 import { type StudyTerms, termsSchema } from './terms.ts'
 
@@ -81,7 +81,7 @@ export function siteNames(study: Study, peers: readonly PeerId[]): string {
 function checkSwarm({ settings, roles, dataset }: ResolvedSwarm, sites: readonly PeerId[]): void {
   const refuse = (field: string, allowed: string, given = valueAt(settings, field.split('.'))) =>
     daemonError({ code: 'SWARM_BAD_VALUE', field, value: JSON.stringify(given) ?? 'absent', allowed })
-  if (editionOf(settings) < 2) throw refuse('edition', '2 in a study')
+  if (!hasBehaviour(settings, 'studies')) throw refuse('edition', '2 in a study')
   if (settings.membership.policy !== 'listed')
     throw refuse('membership.policy', 'listed, because a study names its members')
   if (roles.servers.length > 0) throw refuse('agreement.protocol', 'a protocol without servers in a study')

@@ -17,6 +17,7 @@ import { withMomentumAt } from '../../model/training/momentum.ts'
 import type { PrivacyTarget } from '../../privacy/accountant.ts'
 import type { Protocol } from '../../protocols/protocol.ts'
 import type { Edition } from '../../settings/edition.ts'
+import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { observePositions } from './observe.ts'
 import { gaussianEpsilon, momentsOf } from './statistics.ts'
 
@@ -66,7 +67,7 @@ export async function testCanaries(options: CanaryOptions): Promise<CanaryResult
 /** Returns for each coordinate how far the member's positions have moved against the canary's gradient. */
 async function scoresOf(
   inside: Int32Array,
-  { target, privacy, protocol, edition = 1, momentum, signal }: CanaryOptions,
+  { target, privacy, protocol, edition, momentum, signal }: CanaryOptions,
 ): Promise<Float64Array> {
   const { localSteps: local = 1, updateBits: bits = 4 } = protocol
   const train = memoryDataset({
@@ -97,7 +98,7 @@ async function scoresOf(
       local,
       bits,
       // With error feedback, quantisation hides almost nothing from the sum of the positions.
-      isExact: edition >= 2,
+      isExact: hasBehaviour({ edition }, 'errorFeedback'),
       signal,
     }))
       for (let j = 0; j < canaries; j++) scores[j] = (scores[j] as number) - (position[j] as number)

@@ -8,6 +8,7 @@ import {
   writeOptions,
 } from '../../daemon/state/stored-options.ts'
 import { reasonOf } from '../../util/coded-error.ts'
+import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import type { Log } from '../../util/log.ts'
 import { commandError } from '../shared/errors.ts'
 
@@ -39,7 +40,7 @@ export function recallFlags<Flags extends RememberedFlags>(
   const { network, other, sinceEdition2 } = options
   return {
     ...other,
-    ...(state.run?.edition !== 1 && sinceEdition2),
+    ...((state.run === undefined || hasBehaviour(state.run, 'rememberedOptions')) && sinceEdition2),
     // A path that has changed in the swarm file is newer than the remembered one.
     ...(ofFile.datasetOfFile !== other.datasetOfFile && ofFile),
     ...typed,

@@ -23,7 +23,7 @@ import { readWeights } from '../../model/files/weight-files.ts'
 import { isModelFile } from '../../model/training/open-model.ts'
 import { readIdentity } from '../../peer/identity.ts'
 import { readBookmark } from '../../privacy/bookmarks.ts'
-import { editionOf } from '../../settings/edition.ts'
+import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { commandError } from '../shared/errors.ts'
 import { chooseStateDirectory } from './choose-state-directory.ts'
@@ -114,7 +114,8 @@ export function takeOverOptions({ options }: RunToTakeOver, settings: SwarmSetti
   const { network, other } = options
   // A founder must listen, but nobody dials one that has no other members.
   const listen = network.dialOnly && settings.n === 1 ? ['/ip4/127.0.0.1/tcp/0'] : network.listen
-  if (editionOf(settings) >= 2) writeOptions(data, undefined, { listen, announce: [], outsideProof: false })
+  if (hasBehaviour(settings, 'inheritedListenAddresses'))
+    writeOptions(data, undefined, { listen, announce: [], outsideProof: false })
   return [
     ...listen.flatMap((address) => ['--listen', address]),
     ...(other.dataset === undefined ? [] : ['--dataset', other.dataset]),

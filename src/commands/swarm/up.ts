@@ -20,6 +20,7 @@ import { digestOfFile } from '../../record/weights.ts'
 import { isScriptPath, readScriptFile } from '../../settings/script-file.ts'
 import { relayPollsToSupervisor } from '../../study/poll-relay.ts'
 import { reasonOf } from '../../util/coded-error.ts'
+import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { type Log, type LogFormat, type LogLevel, logLineOf } from '../../util/log.ts'
 import { commandError } from '../shared/errors.ts'
 import type { PrivacyFlags } from '../shared/options.ts'
@@ -167,7 +168,7 @@ async function interruptScript(
   if (status.phase === 'done') return trainer.close()
   const { run } = await readRunState(data)
   // In edition 1, scripts rely on that code to save the latest model.
-  const endsLoop = run?.edition === 1
+  const endsLoop = run !== undefined && !hasBehaviour(run, 'abortedScriptLoop')
   const notice = daemonError({
     code: 'DAEMON_INTERRUPTED',
     step: status.step,
@@ -212,7 +213,7 @@ function checkSwarmId(
   if (origin.kind !== 'resume' || rounds !== undefined) return
   if (run === undefined || given === undefined || given === run.swarmId) return
   const error = daemonError({ code: 'DAEMON_ANOTHER_SWARM', data: directory, stored: run.swarmId, given })
-  if (run.edition > 1) throw error
+  if (hasBehaviour(run, 'strictSwarmId')) throw error
   log.warn(...logLineOf(error))
 }
 

@@ -22,8 +22,8 @@ import { LeftMark } from '../../model/trainer/left-mark.ts'
 import type { ScriptPhase, ScriptRunFacts, TrainerReport } from '../../model/trainer/messages.ts'
 import { firstModelDigest } from '../../model/trainer/script-tensors.ts'
 import { TrainerScript, type TrainerScriptOptions } from '../../model/trainer/trainer-script.ts'
-import { editionOf } from '../../settings/edition.ts'
 import { isCodedError } from '../../util/coded-error.ts'
+import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { bytesOf } from '../../util/typed-array.ts'
 import { commandError } from '../shared/errors.ts'
 import { scriptFacts, withTemporaryScript } from '../shared/script-facts.ts'
@@ -100,7 +100,7 @@ export async function measureScript(
     ...identity,
     local,
   })
-  const isStrict = editionOf(settings) >= 2
+  const isStrict = hasBehaviour(settings, 'comparableBaseline')
   const compareSamples = (of: 'training' | 'test', inSwarm?: number | null, alone?: number) => {
     // A script need not count its samples.
     if (!inSwarm || !alone || inSwarm === alone) return

@@ -10,8 +10,9 @@ import { homedir } from 'node:os'
 import { dirname, resolve } from 'node:path'
 import { keyPath, modelPath } from '../../daemon/state/state-directory.ts'
 import { modelError } from '../../model/errors.ts'
-import { type Edition, editionOf } from '../../settings/edition.ts'
+import type { Edition } from '../../settings/edition.ts'
 import { isCodedError, reasonOf } from '../../util/coded-error.ts'
+import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { makeBackup, settleAbandonedBackups, shownPath, type Warn } from './file-backup.ts'
 import { type FolderUse, isFolderUsed } from './folder-users.ts'
 import { firstStartMs, hasScriptStarted } from './script-notes.ts'
@@ -49,7 +50,7 @@ export async function keepScriptFiles(
   const data = hasKey(given.data) ? given.data : oldestMemberIn(folder)
   if (data === undefined) return undefined
   const places = { ...given, data }
-  const isStrict = editionOf(settings) >= 2
+  const isStrict = hasBehaviour(settings, 'restoredScriptFiles')
   const isPrivate = run === 'second' && settings.privacy !== undefined
   const refuseOrWarn = (reason: string, remedy: string) => {
     const problem = modelError({ code: 'MODEL_TRAINER_UNPROTECTED', reason, remedy, isSkipped: isStrict })

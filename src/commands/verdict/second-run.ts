@@ -2,7 +2,7 @@
 import { readTakenRun } from '../../daemon/membership/next-run.ts'
 import { readMembership } from '../../daemon/state/state-directory.ts'
 import { modelError } from '../../model/errors.ts'
-import { editionOf } from '../../settings/edition.ts'
+import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { commandError } from '../shared/errors.ts'
 import type { Warn } from './file-backup.ts'
 import { takeTurn } from './folder-users.ts'
@@ -33,7 +33,7 @@ export async function withResultsProtected<T>(
   if (membership === undefined) throw commandError({ code: 'COMMAND_NO_RUNS', data })
   const { settings } = await readTakenRun(data, membership)
   if (settings.privacy !== undefined && !mayDropNoise) {
-    const isSkipped = editionOf(settings) >= 2
+    const isSkipped = hasBehaviour(settings, 'privateBaselineOptIn')
     const problem = modelError({
       code: 'MODEL_TRAINER_UNPROTECTED',
       reason: `training alone adds no noise, and could replace a private file outside ${folder}`,

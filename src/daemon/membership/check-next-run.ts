@@ -4,7 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util'
 import type { PeerId } from '../../mesh/mesh.ts'
-import { editionOf } from '../../settings/edition.ts'
+import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import type { Log } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 import { readRoster } from '../state/run-state.ts'
@@ -68,7 +68,7 @@ export async function checkNextRun(
   ]
   if (unrequested.length === 0) return
   const difference = `the founder's next run, with n = ${settings.n} and f = ${settings.f}, differs from this member's command by ${unrequested.join(' ')}`
-  if (editionOf(swarm.settings) >= 2)
+  if (hasBehaviour(swarm.settings, 'strictNextRun'))
     throw refuse(`${difference}. Ask another site whether that was agreed. If so, pass these options too`)
   log.warn(`${difference}. Ask another site whether that was agreed`)
 }

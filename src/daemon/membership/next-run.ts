@@ -6,7 +6,7 @@ import type { Member, PeerId } from '../../mesh/mesh.ts'
 import { isPeerId } from '../../peer/identity.ts'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
-import { editionOf } from '../../settings/edition.ts'
+import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { daemonError } from '../errors.ts'
 import { readRoster } from '../state/run-state.ts'
@@ -85,7 +85,7 @@ export async function planNextRun(
   const numbered = [...new Set([...numberedMembers(current), ...added])]
   const candidates = numbered.filter((peer) => kept.some((member) => member.peer === peer))
   // In edition 1, members of earlier releases must derive the same founder.
-  const passedOver = editionOf(settings) >= 2 ? settings.membership.evaluators : undefined
+  const passedOver = hasBehaviour(settings, 'trainingFounder') ? settings.membership.evaluators : undefined
   const founder = candidates.find((peer) => !passedOver?.includes(peer)) ?? candidates[0]
   if (founder === undefined || n < 1) throw refuse(`no member would be left. ${anew}`)
   const { f, membership: remaining } = resizeSwarm(swarm, n, [...removed.keys(), ...drop]).settings

@@ -3,8 +3,8 @@ import type { PeerId } from '../../mesh/mesh.ts'
 import { notePauseMs } from '../../peer/limits.ts'
 import { type Note, noteProtocol } from '../../peer/services/member-notes.ts'
 import { shareWithMembers } from '../../peer/services/share-with-members.ts'
-import { editionOf } from '../../settings/edition.ts'
 import { reasonOf } from '../../util/coded-error.ts'
+import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import type { GatheredSwarm } from '../membership/gather-members.ts'
 import type { PeerContext } from '../start/open-peer.ts'
@@ -71,7 +71,7 @@ export async function openNotes(
     ?.then?.(async () => {
       if (isClosed) return
       // Early stopping in `evaluate` would let an evaluator's samples choose the last round.
-      if (editionOf(swarm.settings) >= 2 && swarm.plan.evaluators?.has(identity.peer))
+      if (hasBehaviour(swarm.settings, 'trainersVoteToEnd') && swarm.plan.evaluators?.has(identity.peer))
         return log.info("this member only evaluates, so its trainer's vote does not count")
       if (swarm.settings.privacy !== undefined)
         log.warn("the time of the trainer's vote is NOT private if it depends on the records")

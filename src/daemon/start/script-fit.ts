@@ -2,8 +2,8 @@
 import type { PeerId } from '../../mesh/mesh.ts'
 import { digestOfColumns } from '../../model/trainer/feature-statistics.ts'
 import type { Trainer } from '../../model/trainer/trainer.ts'
-import { editionOf } from '../../settings/edition.ts'
 import { printable } from '../../util/coded-error.ts'
+import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { daemonError } from '../errors.ts'
 import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
 
@@ -12,7 +12,7 @@ export function checkScriptFit(swarm: ResolvedSwarm, peer: PeerId, trainer: Trai
   const reason = misfitOf(swarm, peer, trainer)
   if (reason === undefined) return
   const error = daemonError({ code: 'DAEMON_UNFIT_SCRIPT', reason })
-  if (editionOf(swarm.settings) >= 2) throw error
+  if (hasBehaviour(swarm.settings, 'strictScriptTensors')) throw error
   trainer.warnings.add(error)
 }
 
@@ -29,7 +29,7 @@ export function checkScriptStatistics({ settings }: ResolvedSwarm, { ownStatisti
     throw refuse(
       "the founder's script calls common_statistics, and this one does not. Run the founder's script",
     )
-  if (editionOf(settings) < 2)
+  if (!hasBehaviour(settings, 'commonStatistics'))
     throw refuse('common_statistics needs medoid 0.5.0 at all members. Found a swarm with edition: 2')
   if (signed === undefined)
     throw refuse("it calls common_statistics, and the founder's does not. Run the founder's script")

@@ -4,6 +4,7 @@ import { copyFile } from 'node:fs/promises'
 import { text } from 'node:stream/consumers'
 import * as z from 'zod'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
+import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { valueAt } from '../../util/settings-table.ts'
 import { decodeSwarmDescription } from '../swarm/swarm-file.ts'
 import { readMembership } from './state-directory.ts'
@@ -24,7 +25,9 @@ export async function storedSwarms(data: string): Promise<string[]> {
   const settings = decodeSwarmDescription(document.description)
   const continued = valueAt(settings, ['continues', 'swarm'])
   // In edition 1, the script decides with which local tensors a new swarm begins.
-  const inherits = Number(valueAt(settings, ['edition'])) >= 2 && valueAt(settings, ['weights']) !== 'none'
+  const edition = Number(valueAt(settings, ['edition']) ?? 1)
+  const inherits =
+    hasBehaviour({ edition }, 'inheritedLocalTensors') && valueAt(settings, ['weights']) !== 'none'
   const inherited = inherits ? (await inheritance(data).read())?.swarm : undefined
   return [swarmIdOf(document), continued, inherited].filter((id) => typeof id === 'string')
 }

@@ -12,6 +12,7 @@ import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
 import { openWeightFile } from '../../record/weights.ts'
 import { type Edition, editionOf } from '../../settings/edition.ts'
 import { type CodedError, isCodedError } from '../../util/coded-error.ts'
+import { editions } from '../../util/editions/behaviours.ts'
 import { daemonError } from '../errors.ts'
 import { historyOf, swarmUnder } from '../swarm/resize-swarm.ts'
 import { decodeSwarmDescription, parseSwarmDescription } from '../swarm/swarm-file.ts'
@@ -126,7 +127,7 @@ async function readProgress(data: string, hasRecordedEnd: boolean): Promise<Prog
 }
 
 const planSchema = z.object({
-  edition: z.literal([1, 2]).optional(),
+  edition: z.literal(editions).optional(),
   training: z.object({ steps: z.int() }),
   continues: z.unknown().optional(),
 })

@@ -1,9 +1,9 @@
 /** Whether a swarm pauses while more than f members are missing, or lets the others use up its rounds. */
-import { editionOf } from '../../settings/edition.ts'
+import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import type { ResolvedSwarm } from './resolve-swarm.ts'
 import type { SwarmSettings } from './swarm-schema.ts'
 
-export const pausesInOutage = (settings: SwarmSettings): boolean => editionOf(settings) >= 2
+export const pausesInOutage = (settings: SwarmSettings): boolean => hasBehaviour(settings, 'pauseInOutage')
 
 /** Returns a sentence with the settings that make a swarm pause; undefined if they would change nothing. */
 export function howToPause({ settings, protocol }: ResolvedSwarm): string | undefined {

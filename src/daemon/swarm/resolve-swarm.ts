@@ -12,7 +12,7 @@ import { listRosterRoles, memberCount, type SwarmRoles } from '../../peer/member
 import type { Protocol, ProtocolPlan } from '../../protocols/protocol.ts'
 import { parseProtocol } from '../../protocols/protocol-table.ts'
 import { resolvePlan } from '../../settings/agreement.ts'
-import { inFirstEdition } from '../../settings/edition.ts'
+import { withoutDefaultEdition } from '../../settings/edition.ts'
 import { type ModelName, modelNames } from '../../settings/training.ts'
 import { firstProblem } from '../../util/settings-table.ts'
 import { daemonError } from '../errors.ts'
@@ -78,7 +78,7 @@ export function resolveSwarm(input: SwarmInput): ResolvedSwarm {
 /** Like `resolveSwarm`, but for an unchecked value from a file, a command line or another peer. */
 export function resolveUncheckedSwarm(value: unknown): ResolvedSwarm {
   const complete = checkSettings(swarmSchema, value)
-  const settings = complete.edition === 1 ? inFirstEdition(complete) : complete
+  const settings = withoutDefaultEdition(complete)
   const modelKind = modelKindOf(settings)
   const { agreement } = settings
   const rule = isOwnRuleSetting(agreement.rule) ? standInFor(agreement.rule) : agreement.rule

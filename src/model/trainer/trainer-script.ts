@@ -13,6 +13,7 @@ import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import type { CodedError } from '../../util/coded-error.ts'
 import { withoutCredentials } from '../../util/credentials.ts'
+import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { advanceWarning } from '../../util/signal.ts'
 import type { StoredBytes } from '../../util/stored-data.ts'
 import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
@@ -287,7 +288,11 @@ export class TrainerScript {
   /** In edition 1, Ctrl-C and SIGTERM kill a busy script. Its handler for SIGTERM has never run, and could replace a file. */
   get #isStoppedGently(): boolean {
     const { signal, run } = this.#options
-    return signal.aborted && !this.#isDisposable && (this.#isWarned || (run?.edition ?? 1) >= 2)
+    return (
+      signal.aborted &&
+      !this.#isDisposable &&
+      (this.#isWarned || hasBehaviour(run ?? {}, 'gracefulScriptStop'))
+    )
   }
 
   get #savingMs(): number {

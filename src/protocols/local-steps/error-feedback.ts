@@ -8,6 +8,7 @@
  * The error is not saved. A restart loses at most half a scale in each coordinate, and so does a late update.
  */
 import type { Step } from '../../mesh/mesh.ts'
+import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import type { RunOptions } from '../protocol.ts'
 import type { Feedback } from './encode-pass.ts'
 import type { RoundStore } from './round-store.ts'
@@ -24,12 +25,13 @@ export type ErrorFeedback = (step: Step, start: Float32Array) => Feedback | unde
 
 export function errorFeedback(
   store: Pick<RoundStore, 'format' | 'reserve'>,
-  { edition = 1, dimension, steps }: Pick<RunOptions, 'edition' | 'dimension' | 'steps'>,
+  options: Pick<RunOptions, 'edition' | 'dimension' | 'steps'>,
 ): ErrorFeedback {
+  const { dimension, steps } = options
   const { bits } = store.format
   const length = quantisedLength(dimension, store.format)
   // An update holds twice the last error, less the one before. With 1 bit, errors would thus grow without bound.
-  if (edition < 2 || length === 0 || bits === 1) return () => undefined
+  if (!hasBehaviour(options, 'errorFeedback') || length === 0 || bits === 1) return () => undefined
 
   const savesBytes = bits === 4 && length >= minCompressedLength && steps > fewRounds
   const error = store.reserve()

@@ -4,6 +4,7 @@ import { deriveRounds } from '../../agreement/profile.ts'
 import { bytes, f32, fixedBytes } from '../../mesh/codec.ts'
 import type { DescribeTag, TagDescription } from '../../mesh/mesh.ts'
 import { CodedError } from '../../util/coded-error.ts'
+import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { oneOf, whole } from '../../util/parameter.ts'
 import { assessUnlessReliable } from '../guard.ts'
 import { type ProtocolPlan, protocolRow } from '../protocol.ts'
@@ -32,7 +33,11 @@ export const localStepsRow = protocolRow(
     const bits = Number(bitsText) as Bits
     // All members must take equally many exchanges, and medoid 0.4.0 counts the evaluators for that.
     const exchangesOf = (plan: ProtocolPlan) =>
-      deriveRounds(halvings, plan.modelRule, (plan.edition ?? 1) >= 2 ? trainersOf(plan) : plan)
+      deriveRounds(
+        halvings,
+        plan.modelRule,
+        hasBehaviour(plan, 'exchangesByTrainers') ? trainersOf(plan) : plan,
+      )
     return {
       ...serverless,
       rules: ['rule', 'modelRule'],

@@ -5,6 +5,7 @@ import { type Leeway, withLeeway } from '../../gar/leeway.ts'
 import { joinStages } from '../../gar/pipeline.ts'
 import { rule as ruleRow } from '../../gar/rule-row.ts'
 import { clippedMean } from '../../gar/rules/clipped-mean.ts'
+import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import type { ProtocolPlan } from '../protocol.ts'
 
 /** A swarm that has chosen another rule than these keeps it during an outage. */
@@ -26,12 +27,15 @@ function outageRule({ weighsSizes = false }: AgreementRule): AgreementRule {
  *   silent, and still attack it.
  * - Fewer updates are left than the 3f+1 of the smallest complete swarm.
  */
-export function isOutage(
-  { edition = 1, n, f, late, evaluators, rule }: ProtocolPlan,
-  updates: number,
-): boolean {
+export function isOutage(plan: ProtocolPlan, updates: number): boolean {
+  const { n, f, late, evaluators, rule } = plan
   const absent = n - (evaluators?.size ?? 0) - updates
-  return edition >= 2 && lenientRules.includes(rule.text) && absent >= f + late && updates <= 3 * f
+  return (
+    hasBehaviour(plan, 'outageRule') &&
+    lenientRules.includes(rule.text) &&
+    absent >= f + late &&
+    updates <= 3 * f
+  )
 }
 
 export interface RoundRule {

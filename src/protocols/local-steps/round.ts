@@ -11,6 +11,7 @@ import { subtractFrom } from '../../gar/threads/stored-passes.ts'
 import { collect } from '../../mesh/exchange.ts'
 import type { Mesh, Milliseconds, Step } from '../../mesh/mesh.ts'
 import type { Learner } from '../../model/learner.ts'
+import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import type { StoredBytes } from '../../util/stored-data.ts'
 import { requireNotReliable } from '../guard.ts'
@@ -268,8 +269,9 @@ export async function chooseCheckpoint(
   before: Float32Array,
   aggregate: Float32Array,
 ): Promise<Float32Array> {
-  const { edition = 1, firstStep, isBehind, f, bits } = options
-  if (edition < 2 || step !== firstStep || isBehind || positions.countCoarse(step) <= f) return aggregate
+  const { firstStep, isBehind, f, bits } = options
+  if (!hasBehaviour(options, 'preciseRestartCheckpoint')) return aggregate
+  if (step !== firstStep || isBehind || positions.countCoarse(step) <= f) return aggregate
   // The round's training and the error are nearly orthogonal. Within this distance, the error is the larger of the two.
   const choice = { own: before, aggregate, initial: first.bytes, bits, tolerance: Math.SQRT2 }
   return (await store.run(keepsOwnModelPass, choice)) ? before : aggregate

@@ -17,6 +17,7 @@
 import type { Decoded, Decoder } from '../../mesh/codec.ts'
 import { finishPass } from '../../util/block-pass.ts'
 import { fromHex, sha256, sha256Bytes, toHex } from '../../util/digest.ts'
+import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import {
   type BytesOrFile,
   contentOf,
@@ -75,8 +76,8 @@ export function updateBytes(dimension: number, format: UpdateFormat): number {
 /** Returns the format of the updates of a swarm. */
 export function updateFormatOf(bits: UpdateFormat['bits'], plan: ProtocolPlan | undefined): UpdateFormat {
   if (plan === undefined) return { bits }
-  const { edition = 1, dimension, buffers = 0 } = plan
-  const isExact = edition >= 2 && dimension - buffers <= maxExactParameters
+  const { dimension, buffers = 0 } = plan
+  const isExact = hasBehaviour(plan, 'exactSmallModels') && dimension - buffers <= maxExactParameters
   return { bits, buffers, hasSize: claimsSizes(plan), isExact }
 }
 

@@ -1,0 +1,48 @@
+/**
+ * The behaviours that depend on a swarm's edition. A stricter check or a safer default could break a program that works
+ * today, so it applies only from the edition that introduces it. docs/reference/UPGRADING.md describes each one, and
+ * python/medoid/_edition.py repeats those that the Python package implements.
+ */
+
+export const editions = [1, 2] as const
+
+export type Edition = (typeof editions)[number]
+
+/** Each behaviour, and the edition that introduces it. */
+export const behaviours = {
+  pauseInOutage: 2,
+  outageRule: 2,
+  exactSmallModels: 2,
+  errorFeedback: 2,
+  preciseRestartCheckpoint: 2,
+  exchangesByTrainers: 2,
+  gracefulScriptStop: 2,
+  abortedScriptLoop: 2,
+  strictScriptTensors: 2,
+  inheritedLocalTensors: 2,
+  localGenerators: 2,
+  signedModelFacts: 2,
+  wrappedEmbeddings: 2,
+  arrayBatchSizes: 2,
+  commonStatistics: 2,
+  restoredScriptFiles: 2,
+  privateBaselineOptIn: 2,
+  comparableBaseline: 2,
+  rememberedOptions: 2,
+  inheritedListenAddresses: 2,
+  strictSwarmId: 2,
+  strictNextRun: 2,
+  trainingFounder: 2,
+  trainersVoteToEnd: 2,
+  studies: 2,
+} as const satisfies Readonly<Record<string, Edition>>
+
+export type Behaviour = keyof typeof behaviours
+
+/** Whether a swarm has `behaviour`. Settings without an edition have edition 1. */
+export function hasBehaviour(
+  { edition = 1 }: { readonly edition?: number | undefined },
+  behaviour: Behaviour,
+): boolean {
+  return edition >= behaviours[behaviour]
+}
