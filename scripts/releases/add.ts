@@ -9,6 +9,7 @@ import { recordBehaviour } from '../../test/releases/behaviour/recordings.ts'
 import { folderOf, type ReleaseRecord, wordsOf } from '../../test/releases/releases.ts'
 import { readUsage } from '../usage.ts'
 import { recordState } from './record-state.ts'
+import { recordStudy } from './record-study.ts'
 import { recordTypes } from './record-types.ts'
 
 const [name, given, ...probes] = process.argv.slice(2)
@@ -43,4 +44,6 @@ async function recordNamesAndFiles(name: string, clone: string): Promise<void> {
   const filter = (path: string) => !/(?:\.md|__pycache__)$/.test(path) && !isInternal(path)
   cpSync(join(clone, 'examples'), join(folder, 'examples'), { recursive: true, filter })
   if (!existsSync(join(folder, 'stored/finished'))) await recordState(cli, join(folder, 'stored'))
+  if (record.commands.includes('medoid study up') && !existsSync(join(folder, 'stored/study')))
+    await recordStudy(cli, join(folder, 'stored'))
 }

@@ -16,7 +16,7 @@ import { swarmIdOf, verifyDocument } from '../../src/peer/membership/swarm-docum
 import { folderOf, readRecord, releases, restoreDirectory, wordsOf } from './releases.ts'
 
 test('the releases are found', () => {
-  for (const release of ['8ddb182', 'f7370257', 'c2db4067', 'bcc3c1fb', 'b1114abd'])
+  for (const release of ['8ddb182', 'f7370257', 'c2db4067', 'bcc3c1fb', 'b1114abd', '7105fb2c'])
     assert.ok(releases.includes(release), release)
 })
 

@@ -1,6 +1,6 @@
 /** The releases that scripts/releases/add.ts has recorded. Their keys protect nothing. */
 import { globSync, readFileSync } from 'node:fs'
-import { chmod, cp } from 'node:fs/promises'
+import { chmod, cp, readFile, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { Command } from '../../scripts/usage.ts'
 
@@ -38,4 +38,12 @@ export function wordsOf({ name, options }: Command): string[] {
 export async function restoreDirectory(release: string, name: string, to: string): Promise<void> {
   await cp(folderOf(release, 'stored', name), to, { recursive: true })
   await chmod(join(to, 'identity.key'), 0o600)
+}
+
+/** Copies a folder of a release's files, as if the release had run in `directory`. */
+export async function restoreFiles(release: string, folder: string, directory: string): Promise<void> {
+  await cp(folderOf(release, folder), directory, { recursive: true })
+  for (const key of globSync(join(directory, '**/identity.key'))) await chmod(key, 0o600)
+  for (const file of globSync(join(directory, '**/*.json')))
+    await writeFile(file, (await readFile(file, 'utf8')).replaceAll(recordedIn, directory))
 }

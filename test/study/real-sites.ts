@@ -65,7 +65,7 @@ export async function realSites(
   }
 }
 
-async function freePort(): Promise<number> {
+export async function freePort(): Promise<number> {
   await using server = createServer().listen(0, '127.0.0.1')
   await once(server, 'listening')
   return (server.address() as AddressInfo).port

@@ -1,19 +1,16 @@
 import assert from 'node:assert/strict'
 import { globSync } from 'node:fs'
-import { appendFile, chmod, cp, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { appendFile, readFile, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { placesOf } from '../../../src/privacy/bookmarks.ts'
-import { folderOf, recordedIn } from '../../releases/releases.ts'
+import { recordedIn, restoreFiles } from '../../releases/releases.ts'
 import { assertNoFaults, MedoidProcess, readReport, temporaryDirectory } from '../daemons.ts'
 
 /** Copies all that the release stored, as if it had run in the new directory. */
 async function restore(release: string): Promise<string> {
   const directory = await temporaryDirectory()
-  await cp(folderOf(release, 'stored'), directory, { recursive: true })
-  for (const key of globSync(join(directory, '**/identity.key'))) await chmod(key, 0o600)
-  for (const file of globSync(join(directory, '**/*.json')))
-    await writeFile(file, (await readFile(file, 'utf8')).replaceAll(recordedIn, directory))
+  await restoreFiles(release, 'stored', directory)
   return directory
 }
 
@@ -30,7 +27,7 @@ const common = ['--dataset', 'table.csv', '--listen', '/ip4/127.0.0.1/tcp/0', '-
 const up = (directory: string, data: string, ...words: string[]) =>
   new MedoidProcess(directory, 'up', '--data', data, ...common, '--report', `${data}/report.json`, ...words)
 
-for (const release of ['c2db4067', 'bcc3c1fb', 'b1114abd']) {
+for (const release of ['c2db4067', 'bcc3c1fb', 'b1114abd', '7105fb2c']) {
   test(`a run that ${release} finished predicts as it did, also after a start in its directory`, async () => {
     const directory = await restore(release)
     const expected = await readFile(join(directory, 'predictions.csv'), 'utf8')

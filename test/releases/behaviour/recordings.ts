@@ -7,9 +7,16 @@ import { libraryProbes } from './probes/libraries.ts'
 import { modelProbes } from './probes/models.ts'
 import { researchProbes } from './probes/research.ts'
 import { scriptProbes } from './probes/scripts.ts'
+import { studyProbes } from './probes/studies.ts'
 import { offers, type Probe, Site } from './site.ts'
 
-const probes = Object.entries({ ...libraryProbes, ...scriptProbes, ...modelProbes, ...researchProbes })
+const probes = Object.entries({
+  ...libraryProbes,
+  ...scriptProbes,
+  ...modelProbes,
+  ...researchProbes,
+  ...studyProbes,
+})
 
 /** Returns the probes that the release can run. With words, only those whose name contains one. */
 export const probesOf = (release: string, words: readonly string[] = []): [string, Probe][] =>

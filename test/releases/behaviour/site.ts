@@ -49,7 +49,8 @@ const split = (command: string) =>
   (command.match(/"[^"]*"|\S+/g) ?? []).map((word) => word.replaceAll('"', ''))
 
 export function offers(release: string, command: string): boolean {
-  const [name, ...words] = split(command)
+  const [first, ...words] = split(command)
+  const name = first === 'study' ? `${first} ${words[0]}` : first
   const known = readRecord(release).commands.map((one) => one.replace(/ VALUE$/, ''))
   const flags = words.filter((word) => word.startsWith('--'))
   return ['', ...flags].every((flag) => known.includes(`medoid ${name} ${flag}`.trim()))

@@ -1,6 +1,7 @@
 /** Swarms of scripts. A script that waits at the gate holds the run still while the probe looks at it. */
 import { copyFileSync, existsSync, readFileSync } from 'node:fs'
 import { unzipSync } from 'fflate'
+import { parse } from 'yaml'
 import { folderOf } from '../../releases.ts'
 import { curvesOf, shapeOf } from '../facts.ts'
 import { jsonLines, type Probe, type Site } from '../site.ts'
@@ -10,7 +11,7 @@ import { checks, swarmOf, trainer } from './words.ts'
 const wholeSteps = 'training.momentum=0'
 
 /** Notes what a script has written with `tell`. */
-function seeScript(site: Site, name: string): void {
+export function seeScript(site: Site, name: string): void {
   const file = `${name}.jsonl`
   const told = existsSync(site.path(file)) ? jsonLines(site.read(file)) : []
   const events = told.flatMap(({ event }) => event ?? []).join(', ')
@@ -158,6 +159,24 @@ export const scriptProbes: Record<string, Probe> = {
         'verify --signer --strict',
         site.start(`verify a/record.json a/model.safetensors --signer ${peer} --strict`),
       )
+    },
+  },
+
+  editions: {
+    // Editions came with studies.
+    needs: 'init --study',
+    async run(site) {
+      for (const edition of [1, 2]) {
+        const [first, next] = [`first-${edition}`, `next-${edition}`]
+        await site.see(`init ${first}.yaml --script --data ${first} ${swarmOf(1, 2, `edition=${edition}`)}`)
+        await site.see(`up --swarm ${first}.yaml --data ${first} ${trainer('block.py')}`)
+        await site.see(`init ${next}.yaml --from ${first} --data ${next}`)
+        site.note(`${next}.yaml`, { edition: parse(site.read(`${next}.yaml`)).edition ?? 1 })
+        await site.see(`up --swarm ${next}.yaml --data ${next} ${trainer('block.py')}`)
+      }
+      // Only edition 2 carries the local tensor over.
+      seeScript(site, 'block')
+      await site.see('init later.yaml --set edition=99')
     },
   },
 
