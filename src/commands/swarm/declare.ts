@@ -425,7 +425,7 @@ export function declareRehearse(program: Command, { screen, signal, setGraceMs }
       .addOption(
         new Option(
           '--stress',
-          'measure how much one site can hurt the model, compared with FedAvg; tries the strongest attacks, or each of --attack',
+          'measure how much one site can hurt the model, compared with FedAvg; tries the strongest built-in attacks, or each of --attack',
         ).conflicts(['byzantine', 'baseline']),
       )
       .option(
