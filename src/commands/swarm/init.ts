@@ -10,6 +10,7 @@ import { checkPrivateSettings, missingFacts, protectedUnit } from '../../daemon/
 import { checkFounder, type ResolvedSwarm, resolveUncheckedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import { formatScriptSwarmFile } from '../../daemon/swarm/script-swarm-file.ts'
 import { formatSwarmDescription, formatSwarmFile, resolveOwnSwarm } from '../../daemon/swarm/swarm-file.ts'
+import { listSome } from '../../data/findings.ts'
 import { isModelFile } from '../../model/training/open-model.ts'
 import { isPeerId, readOrCreateIdentity } from '../../peer/identity.ts'
 import { defaultWireLimits } from '../../peer/limits.ts'
@@ -140,6 +141,10 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
       'note         fewer than 4 members cannot outvote an attacker. If all trust each other, write f: 0 in the file, or pass --set f=0',
     )
   for (const note of optimiserNote(settings.training)) print(`note         ${note}`)
+  if (earlier?.tables !== undefined && settings.lookupTables === 'auto')
+    print(
+      `note         lookupTables is auto. The earlier run had the tables ${listSome(earlier.tables)}; if you had named any of them, list them again`,
+    )
   for (const note of privacyNotes(swarm, missing, records)) print(`privacy      ${note}`)
   // Without --data, `medoid up` finds the directory as this function does.
   const directory = flags.data === undefined ? [] : ['--data', flags.data]

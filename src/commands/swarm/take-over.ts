@@ -18,11 +18,14 @@ import {
 } from '../../daemon/state/state-directory.ts'
 import { filesFor } from '../../daemon/state/state-files.ts'
 import { type RememberedOptions, writeOptions } from '../../daemon/state/stored-options.ts'
+import { ignoresAutoTables } from '../../daemon/swarm/choose-tables.ts'
+import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import { type SwarmSettings, swarmSchema } from '../../daemon/swarm/swarm-schema.ts'
 import { readWeights } from '../../model/files/weight-files.ts'
 import { isModelFile } from '../../model/training/open-model.ts'
 import { readIdentity } from '../../peer/identity.ts'
 import { readBookmark } from '../../privacy/bookmarks.ts'
+import { signedTables } from '../../settings/lookup-tables.ts'
 import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { commandError } from '../shared/errors.ts'
@@ -35,6 +38,8 @@ export interface RunToTakeOver {
   readonly peer: string | undefined
   /** Absent if the run stopped before it saved a model. */
   readonly model: { readonly step: number } | undefined
+  /** The names of the run's embedding tables. */
+  readonly tables?: readonly string[] | undefined
   /** The options of the member's last start, if they are known. */
   readonly options?: RememberedOptions | undefined
 }
@@ -62,14 +67,29 @@ export async function readEarlierRun(data: string): Promise<RunToTakeOver> {
     data,
     settings: swarmSchema.parse({
       ...settings,
-      ...(settings.lookupTables && { lookupTables: 'auto' }),
+      ...(inheritsAutoTables(swarm) && { lookupTables: 'auto' }),
       training: { ...settings.training, steps: swarm.settings.training.steps - (continues?.step ?? 0) },
       membership: { ...settings.membership, peers, roles: Object.fromEntries(reserved) },
     }),
     peer: (await readIdentity(keyPath(data)))?.peer,
+    tables: signedTables(settings.lookupTables)?.map(({ name }) => name),
     options: state.options instanceof Error ? undefined : state.options,
     model: { step: Number((await readWeights(modelPath(data), new Set())).metadata.step) },
   }
+}
+
+/**
+ * A founder signs only the tables that it has found. If it never looked for any, as with f = 0, the signed settings do
+ * not show its choice, and the default of `medoid init` applies. That is none for a private swarm.
+ */
+function inheritsAutoTables(swarm: ResolvedSwarm): boolean {
+  const { settings } = swarm
+  if (settings.lookupTables !== undefined) return true
+  return (
+    hasBehaviour(settings, 'inheritedAutoTables') &&
+    settings.privacy === undefined &&
+    ignoresAutoTables(swarm)
+  )
 }
 
 /** Returns the files that the new swarm file `file` needs beside it: by setting, each with its source. */

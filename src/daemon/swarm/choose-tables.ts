@@ -21,6 +21,9 @@ const refuse = (value: string, allowed: string) =>
 const allowsLeeway = ({ protocol, plan: { rule } }: Swarm): boolean =>
   protocol.localSteps !== undefined && rule.prepare !== undefined && rule.text.endsWith('>clamp')
 
+/** Whether `auto` gives no tables, whatever the model is. */
+export const ignoresAutoTables = (swarm: Swarm): boolean => swarm.settings.f === 0 || !allowsLeeway(swarm)
+
 /** Returns the tables of a stored run with the settings `signed`; other ones if the swarm file now contradicts them. */
 export function storedTables(swarm: Swarm, signed: unknown) {
   const wish = swarm.settings.lookupTables
@@ -37,8 +40,8 @@ export function storedTables(swarm: Swarm, signed: unknown) {
  */
 export function chooseTables(swarm: Swarm, { layout = [], tables = [] }: ModelTensors, signed?: unknown) {
   if (signed !== undefined) return storedTables(swarm, signed)
-  const { lookupTables: wish = 'none', f } = swarm.settings
-  if (wish === 'none' || (wish === 'auto' && (f === 0 || !allowsLeeway(swarm)))) return undefined
+  const { lookupTables: wish = 'none' } = swarm.settings
+  if (wish === 'none' || (wish === 'auto' && ignoresAutoTables(swarm))) return undefined
   if (signedTables(wish)) return wish
   const named = wish === 'auto' ? [] : wish
   const filled = layout.filter(({ start, end }) => start < end)

@@ -30,6 +30,7 @@ export const behaviours = {
   comparableBaseline: 2,
   rememberedOptions: 2,
   inheritedListenAddresses: 2,
+  inheritedAutoTables: 2,
   strictSwarmId: 2,
   strictNextRun: 2,
   trainingFounder: 2,
