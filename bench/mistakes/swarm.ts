@@ -1,6 +1,5 @@
 /** Trains with the daemon's protocol and rule in the simulator, and records what each member observes. */
 
-import { combineBuffersApart } from '../../src/agreement/combine-buffers.ts'
 import type { StepReport } from '../../src/agreement/step-report.ts'
 import { parseAttack } from '../../src/attack/parse-attack.ts'
 import { newSwarm } from '../../src/commands/swarm/init.ts'
@@ -12,6 +11,7 @@ import { runSimulatedSwarm } from '../../src/lab/run/simulated-swarm.ts'
 import { planOfArm, resolveArm } from '../../src/lab/scenario/resolve-arm.ts'
 import { defineScenario, initSettings, type ScenarioInput } from '../../src/lab.ts'
 import type { Evaluation, Learner } from '../../src/model/learner.ts'
+import { combineFor } from '../../src/protocols/run-options.ts'
 import { memberName } from '../../src/sim/world.ts'
 import { Cleanup } from '../../src/util/cleanup.ts'
 
@@ -71,8 +71,9 @@ export async function traceOf(sites: Sites, run: Run) {
   const peers = learners.map((_, i) => memberName(i, n))
   const plan = { ...planOfArm(arm, learners[0]?.dimension ?? 0), ...(buffers && { buffers }) }
   const cleanup = new Cleanup()
-  const { influences, combine: plain } = openAggregator({ threads: 1 }, cleanup)
-  const combine = combineBuffersApart(plain, { ...plan, onResult: influences.extend })
+  const aggregator = openAggregator({ threads: 1 }, cleanup)
+  const { influences } = aggregator
+  const combine = combineFor(plan, aggregator)
   const observations: Observation[] = []
   const measure = async (site: number, step: number) => {
     if (step % evaluation.everySteps !== 0) return
@@ -83,20 +84,16 @@ export async function traceOf(sites: Sites, run: Run) {
     if (result) observations.push({ site, step, evaluation: result })
   }
   for (const site of peers.keys()) await measure(site, 0)
-  const { attackedVectors } = arm.protocol
   await runSimulatedSwarm({
     ...plan,
     seed,
     steps: mistake ? steps / 2 : steps,
     protocol: {
       ...arm.protocol,
-      describe: (_, members) => arm.protocol.describe(plan, members),
-      ...(attackedVectors && { attackedVectors: (mesh) => attackedVectors(mesh, plan) }),
       run(mesh, learner, options) {
         const onHeld = (held: string[]) => observations.push({ site: peers.indexOf(mesh.self), held })
         return arm.protocol.run(mesh, learner, {
           ...options,
-          ...plan,
           combine,
           heldTensors: { layout, onHeld },
         })

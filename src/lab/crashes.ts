@@ -4,8 +4,7 @@
  * A crash loses everything: received messages, model and momentum. The member restarts with the initial model, so it
  * can do as much harm as an attacker until it has agreed on a model with the others.
  *
- * A restarted member skips ahead to a step that no honest member has reached. Repeating a step could contradict the
- * messages that it signed before the crash. The simulator picks the step; a real process has to work it out.
+ * The simulator picks the step at which a member restarts (run/restart-steps.ts); a real process has to work it out.
  */
 import type { Mesh, Milliseconds, Step } from '../mesh/mesh.ts'
 import type { SimWorld } from '../sim/world.ts'
@@ -31,8 +30,9 @@ export interface RunWithCrashesOptions {
   /** The roster indices of the honest members. */
   readonly honest: readonly number[]
   readonly crashes: readonly Crash[]
-  /** Returns the highest step that at least one honest member has completed, or 0 if there is none. */
-  readonly newestStep: () => Step
+  readonly onCrash: (position: number) => void
+  /** Returns the first step of a process that starts now. */
+  readonly restartStep: (position: number) => Step
   /**
    * Runs one simulated process, and resolves to the number of steps that it took. A simulated crash freezes the
    * process, so the promise then never settles.
@@ -82,7 +82,7 @@ export function findInvalidCrash(crashes: readonly Crash[], { honest, measured, 
  * crashed, with the roster indices of the members that completed the last step.
  */
 export function runWithCrashes(options: RunWithCrashesOptions): Promise<ReadonlySet<number>> {
-  const { world, honest, crashes, newestStep, run: live } = options
+  const { world, honest, crashes, onCrash, restartStep, run: live } = options
   const { promise, resolve, reject } = Promise.withResolvers<ReadonlySet<number>>()
   const done = new Set<number>()
   /** The running processes that have not completed their last step. */
@@ -105,13 +105,14 @@ export function runWithCrashes(options: RunWithCrashesOptions): Promise<Readonly
     for (const position of members) {
       world.clock.after(atMs, () => {
         world.crash(position)
+        onCrash(position)
         leave(position)
       })
       if (backAtMs === undefined) continue
       world.clock.after(backAtMs, () => {
         const mesh = world.restart(position)
         // A member that completed its last step before the crash has saved its model, and needs no new process.
-        if (!done.has(position)) begin({ position, mesh, firstStep: newestStep() + 2 })
+        if (!done.has(position)) begin({ position, mesh, firstStep: restartStep(position) })
       })
     }
   for (const position of honest) begin({ position, firstStep: 1 })

@@ -167,6 +167,12 @@ export class VirtualClock {
     return run
   }
 
+  /** Waits for the real work that members hold after a run. Virtual time does not pass, so they stay suspended. */
+  async finishWork(): Promise<void> {
+    await turn()
+    await Promise.all(this.#holds.map(({ settled }) => settled))
+  }
+
   #nextInstant(): void {
     const agenda = this.#agenda
     while (agenda.peek()?.cancelled) agenda.pop()

@@ -1,20 +1,16 @@
 /** Starts the protocol with the swarm's settings, and under recovery if the protocol lets members return. */
 import type { AgreementWait } from '../../agreement/averaging-agreement.ts'
 import type { StepReport } from '../../agreement/step-report.ts'
-import { synchronousWait } from '../../mesh/exchange.ts'
 import type { PeerId, Step } from '../../mesh/mesh.ts'
-import type { Patience } from '../../mesh/patience.ts'
 import { type GradientOptions, type Learner, wrapLearner } from '../../model/learner.ts'
 import { memberCount } from '../../peer/membership/roster.ts'
 import type { ReturnOptions, RunOptions } from '../../protocols/protocol.ts'
-import { canReturn } from '../../protocols/recovery-method.ts'
+import { type MemberRunOptions, runOptions, scheduleOf } from '../../protocols/run-options.ts'
 import { logLineOf, silentLog } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 import { learnWithRecovery, type RecoveryOptions } from '../recovery/recover.ts'
 import type { WaitReason } from '../recovery/recovery-rules.ts'
 import { stallLogger } from '../status/stall-log.ts'
-import { pausesInOutage } from '../swarm/pausing.ts'
-import type { SwarmSettings } from '../swarm/swarm-schema.ts'
 import type { Recovery } from './open-recovery.ts'
 import type { TrainOptions } from './train-options.ts'
 
@@ -22,8 +18,9 @@ export function startProtocol(options: TrainOptions, signal: AbortSignal): Async
   const { mesh, learner, swarm, recovery } = options
   const { protocol, settings, window } = swarm
   const { steps } = settings.training
-  const wait = waitOptions(settings, canReturn(swarm), options.pace.patience)
-  const run = protocolRunner(options, wait, heldTensorsWatch(options))
+  const round = roundOptions(options)
+  const { wait } = round
+  const run = protocolRunner(options, round, heldTensorsWatch(options))
   if (recovery === undefined)
     return run(mesh, { firstStep: 1, isBehind: false, lastStep: steps, onProgress: () => {}, signal })
   const { greeter, rules, source, savedStep, onModel } = recovery
@@ -53,7 +50,6 @@ function protocolRunner(
     swarm,
     tracker,
     log,
-    combine,
     recovery,
     pace,
     unreached,
@@ -62,10 +58,11 @@ function protocolRunner(
     blockwise,
     onStart,
   }: TrainOptions,
-  wait: AgreementWait,
+  round: MemberRunOptions,
   heldTensors: RunOptions['heldTensors'],
 ): RecoveryOptions['run'] {
-  const { protocol, settings, plan, window } = swarm
+  const { protocol, settings, plan } = swarm
+  const { wait } = round
   // An attacker that withholds its update runs ahead, and would report a stall while the others wait for it.
   const logStall = stallLogger(
     isHonest ? log : silentLog,
@@ -77,15 +74,11 @@ function protocolRunner(
   let trainedStep: Step = 0
   return (mesh, { firstStep, lastStep, isBehind, onProgress, signal }) =>
     protocol.run(mesh, isBehind ? withoutOldMomentum(learner) : learner, {
-      ...plan,
+      ...round,
       firstStep,
       isBehind,
       ...(recovery && startModels(recovery)),
       steps: lastStep,
-      batch: growingBatch(settings),
-      window,
-      wait,
-      combine,
       heldTensors,
       ruleContext,
       onStart,
@@ -201,20 +194,12 @@ function recoveryReports(
   }
 }
 
-/**
- * Returns the batch size schedule for the setting `growingBatch`: t samples in step t, up to `training.batch`. Returns
- * undefined if the setting is off; the learner then uses its own batch size.
- */
-function growingBatch({ agreement, training }: SwarmSettings): ((step: Step) => number) | undefined {
-  return agreement.growingBatch ? (step) => Math.min(step, training.batch) : undefined
-}
-
-function waitOptions(settings: SwarmSettings, canAdapt: boolean, patience: Patience): AgreementWait {
-  const { synchrony, f } = settings
-  const { policy } = synchrony
-  if (policy !== 'synchronous') return { policy }
-  const wait = synchronousWait(synchrony, { f, canAdapt })
-  patience.onFreshStart = (peer) => wait.attendance.forgive(peer)
-  patience.resume()
-  return { ...wait, patience, pauses: pausesInOutage(settings) }
+function roundOptions({ swarm, aggregator, pace: { patience } }: TrainOptions): MemberRunOptions {
+  const round = runOptions({ ...swarm, ...scheduleOf(swarm.settings) }, { aggregator, patience })
+  const { wait } = round
+  if (wait.policy === 'synchronous') {
+    patience.onFreshStart = (peer) => wait.attendance.forgive(peer)
+    patience.resume()
+  }
+  return round
 }

@@ -3,7 +3,6 @@
  * mesh and joins the new one as if returning from an absence. It keeps its connections, its learner and its model.
  */
 
-import { combineBuffersApart } from '../../agreement/combine-buffers.ts'
 import type { Mesh, Step } from '../../mesh/mesh.ts'
 import { modelShape, readModel } from '../../model/files/model-file.ts'
 import { isExternal, type Learner, wrapLearner } from '../../model/learner.ts'
@@ -14,6 +13,7 @@ import { serveBlocks } from '../../peer/services/file-blocks.ts'
 import { type FetchFile, fileFetcher, serveFiles } from '../../peer/services/member-files.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
 import { maxAttackersByRole } from '../../protocols/roles.ts'
+import { combineFor } from '../../protocols/run-options.ts'
 import { Cleanup, type Lifetime } from '../../util/cleanup.ts'
 import { type Log, silentLog } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
@@ -82,6 +82,7 @@ export interface AdmittedPeer extends GatheredSwarm {
 
 /** A member's state that survives roster changes, such as the model that it trains. */
 interface Run extends AdmittedPeer, OpenedAggregator, RunMemory {
+  readonly aggregator: OpenedAggregator
   readonly kept: KeptState
   readonly record: RecordKeeper
   readonly durations: StepDurations
@@ -119,11 +120,9 @@ export async function trainAcrossRosters(admitted: AdmittedPeer): Promise<Outcom
   const run: Run = {
     ...admitted,
     ...aggregator,
-    combine: combineBuffersApart(aggregator.combine, {
-      ...admitted.swarm.plan,
-      onResult: aggregator.influences.extend,
-    }),
+    combine: combineFor(admitted.swarm.plan, aggregator),
     ...openMemory(peer, admitted.swarm, aggregator.memory),
+    aggregator,
     kept: {},
     learnerCleanup: new Cleanup(),
     record: new RecordKeeper(admitted, host),
@@ -432,7 +431,7 @@ async function trainAndSave(
       tracker,
       log,
       transferMs: () => mesh.traffic().transferMs,
-      combine,
+      aggregator: run.aggregator,
       blockwise: run.blockwise,
       role: tracker.role,
       isHonest: attack === undefined,

@@ -1,11 +1,11 @@
 /** The parts of a member that take part in training under one roster. */
 
-import type { Combine } from '../../agreement/rule.ts'
 import type { Mesh, Step } from '../../mesh/mesh.ts'
 import type { Layout } from '../../model/flatten.ts'
 import type { Evaluation, ExternalLearner, Learner } from '../../model/learner.ts'
 import type { RuleContext, RunOptions } from '../../protocols/protocol.ts'
 import type { Log } from '../../util/log.ts'
+import type { OpenedAggregator } from '../learner/open-aggregator.ts'
 import type { GatheredSwarm } from '../membership/gather-members.ts'
 import type { TrySave } from '../state/save-model.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
@@ -48,7 +48,7 @@ export interface TrainOptions {
   /** Returns the time spent transferring payloads since the mesh was opened, in milliseconds. */
   readonly transferMs: () => number
   /** Applies a rule to the members' vectors. */
-  readonly combine: Combine
+  readonly aggregator: OpenedAggregator
   readonly blockwise: RunMemory['blockwise']
   /** This peer's role in the roster. */
   readonly role: string

@@ -18,6 +18,7 @@ import { linkOptions, workOptions } from './arm-network.ts'
 import { LearningCurve } from './learning-curve.ts'
 import { memoizeRule } from './memoized-rule.ts'
 import { type RunCounts, runSimulatedSwarm, type SimulatedSwarmOptions } from './simulated-swarm.ts'
+import { simulationOptions } from './simulation-options.ts'
 
 export interface RunArmOptions {
   /** Called after every step but the last. */
@@ -66,9 +67,8 @@ export async function runArm(
     if (sentence !== undefined) return { ...noResult, outcome: 'refused', sentence, standing }
   }
   const swarm = await createArmLearners(arm)
-  const { seed, training, agreement, synchrony } = settings
-  const { steps } = training
   const { crashes } = settings
+  const { steps } = settings.training
   const steady = excludeCrashing(measured, crashes)
   const isCounted = (position: number) => isSiteMeasured(settings, position - protocol.servers.length)
   const curve = new LearningCurve({
@@ -85,15 +85,9 @@ export async function runArm(
   let counts: Partial<RunCounts> & Pick<ArmResult, 'epsilon'> = {}
   try {
     const run = await runSimulatedSwarm({
-      ...plan,
-      protocol,
+      ...simulationOptions({ protocol, plan, settings }),
       rule: memoizeRule(plan.rule),
       modelRule: memoizeRule(plan.modelRule),
-      seed,
-      steps,
-      deadlineMs: synchrony.deadlineMs,
-      missLimit: synchrony.missLimit,
-      ...(agreement.growingBatch ? { batch: (step) => Math.min(step, training.batch) } : {}),
       learner: (position) => charging(position, learnerAt(swarm.learners, position)),
       restartedLearner: (position) => charging(position, swarm.recreate(position)),
       crashes,

@@ -70,6 +70,7 @@ export function startAttackers(world: SimWorld, options: SimulatedAttackerOption
     colluders,
     rushMs: deadlineMs / 2,
     rounds: options.steps,
+    evaluators: plan.evaluators,
     sharedVectors: new SharedVectors(),
     eavesdrop: (pattern, options) => wiretap(network, pattern, options),
     aggregateOf: (phase) => attackedRule(phase === 'gradient' ? rule : options.modelRule, options.f),

@@ -6,21 +6,19 @@
  */
 
 import type { AgreementWait } from '../../agreement/averaging-agreement.ts'
-import type { ProfileOptions } from '../../agreement/profile.ts'
 import type { AgreementRule } from '../../agreement/rule.ts'
 import type { StepReport } from '../../agreement/step-report.ts'
 import type { Attack } from '../../attack/parse-attack.ts'
 import type { RuleState } from '../../gar/rule-state.ts'
 import { fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
-import { synchronousWait } from '../../mesh/exchange.ts'
 import type { Milliseconds } from '../../mesh/mesh.ts'
 import { defaultWindow, type Step } from '../../mesh/mesh.ts'
 import type { Layout } from '../../model/flatten.ts'
 import type { Learner } from '../../model/learner.ts'
-import type { Protocol, ProtocolPlan, RunOptions } from '../../protocols/protocol.ts'
+import type { Protocol, ProtocolPlan } from '../../protocols/protocol.ts'
 import { parseProtocol } from '../../protocols/protocol-table.ts'
-import { canReturn } from '../../protocols/recovery-method.ts'
 import { listRoles, resultHolders } from '../../protocols/roles.ts'
+import { type RunSettings, runOptions } from '../../protocols/run-options.ts'
 import {
   memberName,
   type ReportedFault,
@@ -39,19 +37,19 @@ import {
   type WorkCounts,
   WorkLog,
 } from '../run-measurements.ts'
+import { RestartSteps } from './restart-steps.ts'
 import { type Adversary, startAttackers } from './simulated-attackers.ts'
 
 type WorldOptions = Omit<SimOptions, 'n' | 'seed' | 'roles' | 'describe' | 'limits' | 'forwards' | 'zeroCopy'>
 
-export interface SimulatedSwarmOptions extends WorldOptions, Partial<ProfileOptions> {
+/** The plan's `sizes` and `evaluators` name members by their simulated peer ids (`memberName`). */
+export interface SimulatedSwarmOptions extends WorldOptions, Partial<Omit<ProtocolPlan, 'dimension'>> {
   readonly seed: number
   /** The number of members that train. Servers are not counted. */
   readonly n: number
   /** Declared bound on attackers among the members that train. The real number may differ. */
   readonly f: number
   readonly late?: number
-  /** @default 1 */
-  readonly edition?: ProtocolPlan['edition']
   readonly steps: Step
   readonly rule: AgreementRule
   readonly modelRule: AgreementRule
@@ -148,10 +146,11 @@ export async function runSimulatedSwarm(options: SimulatedSwarmOptions): Promise
   const honest = positions.filter(isHonest)
   const measured = resultHolders(protocol, roles, honest)
   const learners = new Map(positions.filter((i) => !isIdle(i)).map((i) => [i, options.learner(i)]))
-  const plan = planOf(options, learners.get(honest[0] ?? 0)?.dimension ?? 0)
-  const world = worldOf(options, protocol, plan, roles, isHonest)
+  const settings = runSettingsOf(options, protocol, learners.get(honest[0] ?? 0)?.dimension ?? 0)
+  const { plan } = settings
+  const world = worldOf(options, settings, roles, isHonest)
   const over = new AbortController()
-  const deadlineMs = fixedDeadlineMs(options.deadlineMs ?? defaultDeadlineMs)
+  const deadlineMs = fixedDeadlineMs(settings.synchrony.deadlineMs)
   const attackerOptions = { ...options, protocol, plan, attacks, deadlineMs, signal: over.signal }
   const played = startAttackers(world, attackerOptions)
   const steady = new Map(excludeCrashing(measured, crashes).map((position) => [position, 0]))
@@ -160,7 +159,8 @@ export async function runSimulatedSwarm(options: SimulatedSwarmOptions): Promise
   // A daemon stores its rule's state, so that survives a crash here too.
   const ruleStates = positions.map((): RuleState => new Map())
   let refusedSteps = 0
-  let newestStep = 0
+  const peerAt = (position: number) => memberName(position, roles.length)
+  const restarts = new RestartSteps(settings, positions.map(peerAt))
 
   const live = async (process: Incarnation): Promise<number> => {
     const { position, mesh = played.meshes[position], firstStep } = process
@@ -174,14 +174,15 @@ export async function runSimulatedSwarm(options: SimulatedSwarmOptions): Promise
       layout: options.layout,
       learner: options.ruleReadsData ? own : undefined,
     }
-    const run = { ...runOptions(options, plan, protocol, over.signal), firstStep, ruleContext }
+    const onProgress = restarts.watch(mesh.self)
+    const run = { ...runOptions(settings), firstStep, ruleContext, onProgress, signal: over.signal }
     // A script sees the intents of a plain member, which keeps to its deadline whatever the script withholds from it.
     if (options.adversary?.attackers.includes(position)) run.wait = withoutPacemaker(run.wait)
     if (run.wait.policy === 'synchronous') run.wait.adaptive?.resume(mesh.clock.now())
     for await (const report of protocol.run(mesh, learner, run)) {
       if (!isHonest(position)) continue
       steps += 1
-      newestStep = Math.max(newestStep, report.step)
+      restarts.addReport(report)
       if (steady.has(position)) {
         steady.set(position, steps)
         spreads.add(report, mesh.self)
@@ -192,9 +193,17 @@ export async function runSimulatedSwarm(options: SimulatedSwarmOptions): Promise
     }
     return steps
   }
-  const attacking = positions.filter((i) => !isHonest(i)).map((position) => live({ position, firstStep: 1 }))
-  const attackers = Promise.allSettled(attacking)
-  const honestRuns = runWithCrashes({ world, honest, crashes, newestStep: () => newestStep, run: live })
+  const attackers = positions.filter((i) => !isHonest(i))
+  // An attacker's protocol code may fail, or never end.
+  for (const position of attackers) live({ position, firstStep: 1 }).catch(() => {})
+  const honestRuns = runWithCrashes({
+    world,
+    honest,
+    crashes,
+    onCrash: (position) => restarts.addCrash(peerAt(position)),
+    restartStep: (position) => restarts.restart(peerAt(position)),
+    run: live,
+  })
   const counted = (): RunCounts => ({
     steps: Math.min(...steady.values()),
     unprovenRounds: spreads.unprovenRounds,
@@ -203,13 +212,14 @@ export async function runSimulatedSwarm(options: SimulatedSwarmOptions): Promise
     work: work.total(),
     virtualMs: world.clock.now(),
     traceHash: world.trace.hash,
-    ...(attacking.length > 0 && { attackers: played.results() }),
+    ...(attackers.length > 0 && { attackers: played.results() }),
   })
   const done = await world.clock
     .until(Promise.race([honestRuns, played.failure]))
     .finally(() => options.onEnd?.(counted()))
   over.abort(new Error('the honest members are done'))
-  await attackers
+  // Virtual time has ended, so an attacker that waits for it never resumes. Only its real work must end.
+  await world.clock.finishWork()
 
   const models = new Map<number, Float32Array>()
   for (const position of measured) {
@@ -228,8 +238,7 @@ export async function runSimulatedSwarm(options: SimulatedSwarmOptions): Promise
 
 function worldOf(
   options: SimulatedSwarmOptions,
-  protocol: Protocol,
-  plan: ProtocolPlan,
+  { protocol, plan, window }: RunSettings,
   roles: readonly string[],
   isHonest: (position: number) => boolean,
 ): SimWorld {
@@ -239,39 +248,44 @@ function worldOf(
     ...options,
     n: roles.length,
     roles,
-    limits: { ...simLimits, window: windowOf(protocol, plan) },
+    limits: { ...simLimits, window },
     describe: () => describe,
     forwards: isHonest,
     zeroCopy: (position) => protocol.keepsSentVectors === true && isHonest(position),
   })
 }
 
-function windowOf(protocol: Protocol, plan: ProtocolPlan): Step {
-  return Math.max(defaultWindow, protocol.window?.(plan) ?? 0)
+function runSettingsOf(options: SimulatedSwarmOptions, protocol: Protocol, dimension: number): RunSettings {
+  const { steps, batch, deadlineMs = defaultDeadlineMs, missLimit = 2 } = options
+  const plan = planOf(options, dimension)
+  const window = Math.max(defaultWindow, protocol.window?.(plan) ?? 0)
+  return { protocol, plan, steps, batch, window, synchrony: { deadlineMs, missLimit } }
 }
 
+/** The compiler refuses a plan that leaves out a field, so a new field of the plan also reaches the simulator. */
 function planOf(options: SimulatedSwarmOptions, dimension: number): ProtocolPlan {
-  const { n, f, late = 0, rule, modelRule, profile = 'practical' } = options
-  const { halvings, rounds, modelRounds, edition, policy = 'synchronous' } = options
-  return { n, f, late, policy, rule, modelRule, dimension, profile, halvings, rounds, modelRounds, edition }
+  return {
+    dimension,
+    n: options.n,
+    f: options.f,
+    late: options.late ?? 0,
+    policy: options.policy ?? 'synchronous',
+    rule: options.rule,
+    modelRule: options.modelRule,
+    profile: options.profile ?? 'practical',
+    halvings: options.halvings,
+    rounds: options.rounds,
+    modelRounds: options.modelRounds,
+    edition: options.edition,
+    buffers: options.buffers,
+    tables: options.tables,
+    sizes: options.sizes,
+    evaluators: options.evaluators,
+  } satisfies Record<keyof ProtocolPlan, unknown>
 }
 
 function withoutPacemaker(wait: AgreementWait): AgreementWait {
   if (wait.policy !== 'synchronous') return wait
   const { pacemaker: _, ...plain } = wait
   return plain
-}
-
-function runOptions(
-  options: SimulatedSwarmOptions,
-  plan: ProtocolPlan,
-  protocol: Protocol,
-  signal: AbortSignal,
-): RunOptions {
-  const { steps, batch, deadlineMs = defaultDeadlineMs, missLimit = 2 } = options
-  const { policy, f } = plan
-  const canAdapt = canReturn({ protocol, plan })
-  const wait: AgreementWait =
-    policy === 'synchronous' ? synchronousWait({ deadlineMs, missLimit }, { f, canAdapt }) : { policy }
-  return { ...plan, steps, batch, wait, window: windowOf(protocol, plan), signal }
 }
