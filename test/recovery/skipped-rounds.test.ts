@@ -69,7 +69,10 @@ for (const round of [3, 4, 7, 8])
       assert.equal(swarm.at(1).life.gradients.length, Math.max(1, steps - round))
       for (const { status = assert.fail() } of swarm.machines) {
         const [done = ''] = conclusionLines({ ...status, seconds: 1, stepMs: [] })
-        assert.match(done, round === steps ? /^done +8 steps,/ : /^done +7 of 8 steps on record,/)
+        assert.match(
+          done,
+          round === steps ? /^done +8 steps,/ : /^done +7 steps, .*, 7 of 8 steps on record$/,
+        )
       }
       const { log } = swarm.at(0).life
       assert.equal(log.match(/continue in a new swarm/g)?.length, 1)

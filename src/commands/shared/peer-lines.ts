@@ -55,16 +55,37 @@ export function siteResultLines(status: DaemonStatus, label: string): string[] {
   )
 }
 
-/** Restarts skip step numbers, so the number of the last step is not always a count. */
-function stepsText(report: DaemonReport): string {
+/** Returns a clause that begins with a comma, or nothing if the script has done its part. */
+function scriptProblem({ failure, warnings = [] }: DaemonReport): string {
+  const codes = warnings.map(({ code }) => code)
+  if (failure?.code.startsWith('MODEL_TRAINER_')) return ', BUT the script failed at the end'
+  if (codes.includes('MODEL_TRAINER_REPLACED') || codes.includes('MODEL_TRAINER_IGNORES_MODEL'))
+    return ", BUT the script did not keep the swarm's model"
+  if (codes.includes('MODEL_TRAINER_LOST_ROUND'))
+    return ', BUT the script failed in a round and did not repeat it'
+  return ''
+}
+
+function finalFigures({ evaluation, modelPath }: DaemonReport): string {
+  if (modelPath === undefined || evaluation === undefined) return ''
+  const { samples, fromScript } = evaluation
+  if (samples !== 0) return `, ${evaluationText(evaluation)} on ${samples} test samples`
+  // A peer may have no test samples, and a trainer's script need not count them.
+  return fromScript === undefined ? '' : `, ${evaluationText(evaluation)}`
+}
+
+/** Programs parse this line. New clauses must follow the figures, and a script's problem must stay last. */
+function doneLine(report: DaemonReport): string {
+  // Restarts skip step numbers, so the number of the last step is not always a count.
   const last = shownStep(report)
-  const observed = report.step - (report.record?.unobservedSteps ?? 0)
-  return observed < last ? `${observed} of ${last} steps on record` : `${last} steps`
+  const observed = Math.min(last, report.step - (report.record?.unobservedSteps ?? 0))
+  const skipped = observed < last ? `, ${observed} of ${last} steps on record` : ''
+  const took = `${observed} steps, ${report.seconds.toFixed(0)} s after the start`
+  return `done    ${took}${finalFigures(report)}${skipped}${scriptProblem(report)}`
 }
 
 export function conclusionLines(report: DaemonReport): string[] {
-  const { evaluation, modelPath, seconds, privacy, record, failure, ending, best, warnings = [] } = report
-  const took = `${stepsText(report)}, ${seconds.toFixed(0)} s after the start`
+  const { evaluation, modelPath, privacy, record, ending, best, warnings = [] } = report
   const lastLines = [
     ...(record
       ? [`record  ${record.path}: ${record.signers.length} vouch for this model, ${record.needed} needed`]
@@ -84,19 +105,10 @@ export function conclusionLines(report: DaemonReport): string[] {
     ...warnings.map(({ message }) => `warning ${message}`),
     ...(report.labelCheck ? [`labels  ${labelCheckText(report.labelCheck)}`] : []),
   ]
-  const but = failure?.code.startsWith('MODEL_TRAINER_')
-    ? ', BUT the script failed at the end'
-    : warnings.some(({ code }) => ['MODEL_TRAINER_REPLACED', 'MODEL_TRAINER_IGNORES_MODEL'].includes(code))
-      ? ", BUT the script did not keep the swarm's model"
-      : warnings.some(({ code }) => code === 'MODEL_TRAINER_LOST_ROUND')
-        ? ', BUT the script failed in a round and did not repeat it'
-        : ''
-  if (modelPath === undefined || evaluation === undefined) return [`done    ${took}${but}`, ...lastLines]
-  const { samples, common, fromScript } = evaluation
-  // A peer may have no test samples, and a trainer's script need not count them.
-  const figures = samples === 0 && fromScript === undefined ? '' : `, ${evaluationText(evaluation)}`
+  if (modelPath === undefined || evaluation === undefined) return [doneLine(report), ...lastLines]
+  const { common } = evaluation
   return [
-    `done    ${took}${figures}${samples === 0 ? '' : ` on ${samples} test samples`}${but}`,
+    doneLine(report),
     ...(common === undefined ? [] : [`common  ${evaluationText(common)} on ${common.samples} test samples`]),
     `model   ${modelPath}`,
     ...lastLines,

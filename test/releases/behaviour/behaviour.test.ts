@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { releases } from '../releases.ts'
 import { corrections, unexcused } from './exceptions.ts'
-import { columnsOf, differences, metricsOf, shapeOf } from './facts.ts'
+import { columnsOf, differences, linesOf, metricsOf, shapeOf } from './facts.ts'
 import { probesOf, readRecording } from './recordings.ts'
 
 const compare = (before: unknown, after: unknown) => differences(shapeOf(before), shapeOf(after), 'x')
@@ -28,6 +28,17 @@ test('a moved column, and a metric that is declared without a value, fail', () =
   assert.deepEqual(differences(metricsOf(`${declared}loss{peer="a"} 1\n`), metricsOf(declared), 'x'), [
     'x > loss: lacks peer=a',
   ])
+})
+
+test('a printed line may get other numbers and further clauses, but no other shape', () => {
+  const changedTo = (line: string) =>
+    differences(linesOf('done    8 steps, 3 s', ['done']), linesOf(line, ['done']), 'x')
+  assert.deepEqual(changedTo('done    7 steps, 0.5 s, and news'), [])
+  assert.deepEqual(changedTo('done    7 of 8 steps, 3 s'), [
+    'x > done > 1: was "done    N steps", is "done    N of N steps"',
+  ])
+  assert.deepEqual(changedTo('done    8 steps, news, 3 s'), ['x > done > 2: was "N s", is "news"'])
+  assert.deepEqual(changedTo('ended   8 steps, 3 s'), ['x > done: is gone'])
 })
 
 test('a correction excuses its own lines in its own release, and fails if it matches nothing', () => {

@@ -4,7 +4,7 @@
 export type WayBack = 'status-fails' | 'break-restarts' | 'after-loop-warns'
 export const releasesWithWaysBack: readonly string[] = ['8ddb182', 'f7370257', 'c2db4067']
 
-/** A result that was wrong in a release. */
+/** A result that was wrong in a release, or a printed line in which it contradicts all other releases. */
 export interface Correction {
   readonly release: string
   readonly probe: string
@@ -59,6 +59,22 @@ export const corrections: readonly Correction[] = [
       'the script returns > events: was "train 3.0, end 4.0", is "train 3.0, train 4.0, end 5.0"',
     ],
   })),
+  {
+    release: '8ddb182',
+    probe: 'lines-of-a-run',
+    reason: 'Programs of all later releases expect another `done` line.',
+    differences: [
+      'up > done > 1: was "done    N steps in N s", is "done    N steps"',
+      'up > done > 2: was "N of N test samples right", is "N s after the start"',
+    ],
+  },
+  {
+    release: '7105fb2c',
+    probe: 'lines-after-a-restart',
+    reason:
+      'After a skipped round, the `done` line lost the shape that it has in every other run since 0.1.0.',
+    differences: ['up > done > 1: was "done    N of N steps on record", is "done    N steps"'],
+  },
 ]
 
 /** Returns the differences that no correction names, and the corrections' lines that match nothing. */

@@ -56,6 +56,29 @@ export function curvesOf(csv: string): Facts {
   return { first: names.slice(0, 3).join(), others: names.slice(3) }
 }
 
+/** Replaces the parts of a printed line that differ between runs, and the advice in brackets at its end. */
+const withoutValues = (line: string): string =>
+  withoutIds(line)
+    .replace(/\/ip4\/[\d.]+\/tcp\/\d+/g, 'ADDRESS')
+    .replace(/http:\/\/\S+/g, 'URL')
+    .replace(/(?<= )\/\S*medoid-replay-\w+/g, 'DIRECTORY')
+    .replace(/ \([^()\d]*\)$/, ' (ADVICE)')
+    .replace(/\b\d+(?:\.\d+)?\b/g, 'N')
+
+/**
+ * Returns the shape of the first line with each label: the position of each clause between commas. A later release may
+ * therefore append clauses, but may not insert, move or reword one.
+ */
+export function linesOf(output: string, labels: readonly string[]): Facts {
+  const shapes = labels.flatMap((label) => {
+    const line = output.split('\n').find((one) => one.startsWith(`${label} `))
+    if (line === undefined) return []
+    const clauses = withoutValues(line).split(', ')
+    return [[label, Object.fromEntries(clauses.map((clause, i) => [i + 1, clause]))]]
+  })
+  return Object.fromEntries(shapes)
+}
+
 /** Returns the type of each metric of Prometheus, and the labels of those that have a value. */
 export function metricsOf(text: string): Facts {
   const metrics = [...text.matchAll(/^# TYPE (\w+) (\w+)/gm)].map(([, name = '', type = '']) => {

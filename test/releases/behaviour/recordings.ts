@@ -4,6 +4,7 @@ import { Document, isMap, parse, visit } from 'yaml'
 import { folderOf } from '../releases.ts'
 import type { Facts } from './facts.ts'
 import { libraryProbes } from './probes/libraries.ts'
+import { lineProbes } from './probes/lines.ts'
 import { modelProbes } from './probes/models.ts'
 import { researchProbes } from './probes/research.ts'
 import { scriptProbes } from './probes/scripts.ts'
@@ -16,6 +17,7 @@ const probes = Object.entries({
   ...modelProbes,
   ...researchProbes,
   ...studyProbes,
+  ...lineProbes,
 })
 
 /** Returns the probes that the release can run. With words, only those whose name contains one. */

@@ -2340,3 +2340,49 @@ study:
   study add --data out/site-1 --from 1 --set config.step=2: { exit: 0 }
   study cancel 4 --data out/site-1: { exit: 0 }
   study resume --data out/site-1: { exit: 0 }
+lines-of-a-run:
+  init:
+    swarm file: { "1": swarm file   s.yaml }
+    swarm id: { "1": swarm id     HEX }
+    key: { "1": key          a/identity.key (ADVICE) }
+    founder: { "1": founder      PEER }
+  up:
+    id: { "1": id      HEX }
+    peer: { "1": peer    PEER in a }
+    listen: { "1": listen  ADDRESS/p2p/PEER }
+    join: { "1": join    medoid up --join ADDRESS/p2p/PEER --swarm-id HEX }
+    done: { "1": done    N steps, "2": N s after the start, "3": accuracy N on N test samples }
+    model: { "1": model   DIRECTORY/a/model.safetensors }
+    record: { "1": "record  DIRECTORY/a/record.json: N vouch for this model", "2": N needed }
+lines-after-a-restart:
+  dashboard:
+    page: { "1": page    URL }
+  status:
+    peer: { "1": peer       PEER (process N, "2": in a) }
+    swarm: { "1": swarm      swarm HEX }
+  up:
+    done: { "1": done    N of N steps on record, "2": N s after the start, "3": accuracy N, "4": dice N, "5": loss N in training }
+    model: { "1": model   DIRECTORY/a/model.safetensors }
+lines-of-a-record:
+  key:
+    peer: { "1": peer   PEER (ADVICE) }
+    key: { "1": key    a/identity.key (ADVICE) }
+  up:
+    name: { "1": name    Geneva }
+    done: { "1": done    N steps, "2": N s after the start, "3": accuracy N, "4": dice N, "5": loss N on N test samples }
+    record: { "1": "record  DIRECTORY/a/record.json: N vouch for this model", "2": N needed }
+    best: { "1": "best    DIRECTORY/a/best-loss: step N", "2": loss N }
+  status:
+    peer: { "1": peer       PEER (ADVICE) }
+    step: { "1": "step       N of N: done" }
+    measured: { "1": measured   accuracy N, "2": dice N, "3": loss N at step N, "4": on N samples }
+    record: { "1": "record     DIRECTORY/a/record.json: vouched for by Geneva (enough: N needed)" }
+lines-of-a-study:
+  init:
+    study file: { "1": study file   s.yaml (ADVICE) }
+    key: { "1": key          a/identity.key (ADVICE) }
+    founder: { "1": founder      PEER }
+  study add:
+    queued: { "1": "queued     run N: config.step=N" }
+  study cancel:
+    cancelled: { "1": cancelled  run N }

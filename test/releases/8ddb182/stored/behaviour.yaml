@@ -504,3 +504,16 @@ simulations:
     unharmed: number
     attacks:
       each: { attack: string, harm: number, above: number }
+lines-of-a-run:
+  init:
+    swarm file: { "1": swarm file   s.yaml }
+    swarm id: { "1": swarm id     HEX }
+    key: { "1": key          a/identity.key (ADVICE) }
+    founder: { "1": founder      PEER }
+  up:
+    id: { "1": id      HEX }
+    peer: { "1": peer    PEER in a }
+    listen: { "1": listen  ADDRESS/p2p/PEER }
+    join: { "1": join    medoid up --join ADDRESS/p2p/PEER --swarm-id HEX }
+    done: { "1": done    N steps in N s, "2": N of N test samples right }
+    model: { "1": model   DIRECTORY/a/model.safetensors }

@@ -1301,3 +1301,25 @@ simulations:
     unharmed: number
     attacks:
       each: { attack: string, harm: number, above: number }
+lines-of-a-run:
+  init:
+    swarm file: { "1": swarm file   s.yaml }
+    swarm id: { "1": swarm id     HEX }
+    key: { "1": key          a/identity.key (ADVICE) }
+    founder: { "1": founder      PEER }
+  up:
+    id: { "1": id      HEX }
+    peer: { "1": peer    PEER in a }
+    listen: { "1": listen  ADDRESS/p2p/PEER }
+    join: { "1": join    medoid up --join ADDRESS/p2p/PEER --swarm-id HEX }
+    done: { "1": done    N steps, "2": N s after the start, "3": accuracy N on N test samples }
+    model: { "1": model   DIRECTORY/a/model.safetensors }
+lines-after-a-restart:
+  dashboard:
+    page: { "1": page    URL }
+  status:
+    peer: { "1": peer       PEER (process N, "2": in a) }
+    swarm: { "1": swarm      swarm HEX }
+  up:
+    done: { "1": done    N steps, "2": N s after the start }
+    model: { "1": model   DIRECTORY/a/model.safetensors }
