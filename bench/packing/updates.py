@@ -5,6 +5,8 @@ Writes each site's update of the fourth round to PATH0, PATH1, ..., and prints t
 
 from __future__ import annotations
 
+import json
+import subprocess
 import sys
 from pathlib import Path
 from typing import Callable
@@ -26,9 +28,6 @@ def write_updates(
     model: nn.Module, optimizer: Callable[[], torch.optim.Optimizer], loss: Callable[[], torch.Tensor], table: int = 0
 ) -> None:
     """Each site has its own optimiser and batches. The first `table` parameters are an embedding table."""
-    sys.path.append(str(ROOT / "bench/fedavg"))
-    from rule_process import open_rule
-
     tensors = [*model.parameters(), *(buffer for buffer in model.buffers() if buffer.is_floating_point())]
     common = nn.utils.parameters_to_vector(tensors).detach().numpy()
     parameters = sum(parameter.numel() for parameter in model.parameters())
@@ -47,10 +46,16 @@ def write_updates(
         return trained
 
     layout = {"buffers": common.size - parameters, "tables": [{"name": "words", "start": 0, "end": table}]}
-    # The run is longer than the part that is measured, because its last round would have smaller scales.
-    with open_rule(common, edition=2, steps=ROUNDS + 1, sizes=[1] * SITES, payloads=PATH, **layout) as take_round:
+    job = {"n": SITES, "dimension": common.size, "rounds": ROUNDS, "path": PATH, **layout}
+    command = [str(ROOT / "node_modules/.bin/node"), str(ROOT / "bench/packing/encode.ts"), json.dumps(job)]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as encoder:
+        assert encoder.stdin and encoder.stdout
+        encoder.stdin.write(common.tobytes())
         for _ in range(ROUNDS):
-            take_round(map(train, optimizers))
+            for own in optimizers:
+                encoder.stdin.write(train(own).tobytes())
+            encoder.stdin.flush()
+            common[...] = numpy.frombuffer(encoder.stdout.read(common.nbytes), "float32")
     print(parameters)
 
 

@@ -18,12 +18,10 @@ import tempfile
 from pathlib import Path
 from statistics import mean
 
-from five_sites import ROUNDS, SITES
+from five_sites import ROUNDS, RULES, SITES
 
 HERE = Path(__file__).resolve().parent
 MEDOID = [str(HERE.parents[2] / path) for path in ("node_modules/.bin/node", "bin/medoid.js")]
-#: The settings by which each of medoid's methods differs from `medoid init --script`.
-RULES = {"no-leeway": ["lookupTables=none"], "default": [], "no-clamp": ["agreement.rule=lenient"], "mean": ["f=0"]}
 
 
 def rehearsal_of(script: list[str], method: str, attack: str, edition: str) -> list[list[str]]:
@@ -79,6 +77,6 @@ if __name__ == "__main__":
     parser.add_argument("--methods", nargs="+", choices=methods, default=methods[:4])
     parser.add_argument("--seeds", nargs="+", type=int, default=[1, 2, 3])
     parser.add_argument("--attacks", nargs="+", default=["none"], help="medoid's attacks, or none")
-    parser.add_argument("--no-daemons", action="store_true", help="run only medoid's encoder, rule and attacks")
+    parser.add_argument("--no-daemons", action="store_true", help="run medoid's protocol in the simulator")
     parser.add_argument("--edition", choices=["1", "2"], default="2")
     main(parser.parse_args())

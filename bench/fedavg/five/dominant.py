@@ -2,23 +2,22 @@
 
     python bench/fedavg/five/dominant.py FOLDER [--seeds 1 2 3] [--alpha 0.5]
 
-FOLDER has the four files of Fashion-MNIST. Like a script, each site trains one epoch a round. There is no network and
-no quantisation. docs/reference/RESULTS.md has the figures.
+FOLDER has the four files of Fashion-MNIST. Like a script, each site trains one epoch a round. The protocol runs in the
+simulator. docs/reference/RESULTS.md has the figures.
 """
 
 from __future__ import annotations
 
 import argparse
 import gzip
-import json
-import subprocess
+import sys
 from pathlib import Path
 from typing import Tuple
 
 import numpy
 from five_sites import batches
 
-HERE = Path(__file__).resolve().parent
+sys.path.append(str(Path(__file__).resolve().parents[1]))
 SIZES = [3500, 500, 500, 500]
 MEASURED_ROUNDS = [3, 6, 12, 24, 48]
 SIDE, HIDDEN, CLASSES = 14, 32, 10
@@ -78,30 +77,25 @@ def accuracy(model: numpy.ndarray, test: Samples) -> float:
 
 def learning_curve(train: Samples, test: Samples, f: int, alpha: float, seed: int) -> list[float]:
     """With f = 0, medoid's rule is FedAvg."""
+    from simulated_swarm import simulate
+
     random = numpy.random.default_rng(seed)
     sites = deal(train[1], alpha, random)
     weights = [random.uniform(-1, 1, shape) / shape[0] ** 0.5 for shape in SHAPES]
-    model = numpy.concatenate(weights, axis=None).astype("float32")
-    settings = {
-        "f": f,
-        "attack": "none",
-        "tables": [],
-        "sizes": SIZES,
-        "dimension": len(model),
-        "buffers": 0,
-    }
-    command = [str(HERE.parents[2] / "node_modules/.bin/node"), str(HERE / "./rule.ts"), json.dumps(settings)]
-    curve = []
-    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as rule:
-        assert rule.stdin and rule.stdout
-        for number in range(1, MEASURED_ROUNDS[-1] + 1):
-            for rows in sites:
-                rule.stdin.write((model - train_epoch(model, train, batches(rows, BATCH, random))).tobytes())
-            rule.stdin.flush()
-            model -= numpy.frombuffer(rule.stdout.read(model.nbytes), "float32")
-            if number in MEASURED_ROUNDS:
-                curve.append(accuracy(model, test))
-    return curve
+    first = numpy.concatenate(weights, axis=None).astype("float32")
+    rounds = MEASURED_ROUNDS[-1]
+    epochs = [[batches(rows, BATCH, random) for rows in sites] for _ in range(rounds)]
+    # For each site, the model from which it has begun each round.
+    starts: list[list[numpy.ndarray]] = [[] for _ in sites]
+
+    def train_site(site: int, model: numpy.ndarray) -> numpy.ndarray:
+        epoch = epochs[len(starts[site])][site]
+        starts[site].append(model)
+        return train_epoch(model, train, epoch)
+
+    final = simulate(first, train_site, SIZES, [f"f={f}", f"training.steps={rounds}"])
+    models = [*starts[0], final]
+    return [accuracy(models[number], test) for number in MEASURED_ROUNDS]
 
 
 def main(options: argparse.Namespace) -> None:

@@ -8,6 +8,8 @@ from typing import Sequence
 import numpy
 
 SITES, ROUNDS = 5, 20
+#: The settings by which each of medoid's methods differs from `medoid init --script`.
+RULES = {"no-leeway": ["lookupTables=none"], "default": [], "no-clamp": ["agreement.rule=lenient"], "mean": ["f=0"]}
 
 
 class Site(ABC):

@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 
 import numpy
-from five_sites import ROUNDS, SITES, Site
+from five_sites import ROUNDS, RULES, SITES, Site
 
 sys.path.append(str(Path(__file__).resolve().parents[1]))
 method, task, data, seed, out, *attack = sys.argv[1:]
@@ -37,31 +37,36 @@ def flower() -> None:
 
 
 def without_daemons() -> None:
-    """medoid's own encoder, rule and attacks, without the network. FedAvg is not quantised."""
-    from rule_process import open_rule
+    """medoid's protocol and attacks in the simulator."""
+    from simulated_swarm import simulate
 
-    sites = [site_of(index) for index in range(SITES)]
+    name, edition = attack
+    sites = [site_of(index) for index in range(SITES - (name == "left-out"))]
     ends = numpy.cumsum([one.size for one in sites[0].model.values()]).tolist()
     layout = [{"name": name, "start": a, "end": b} for name, a, b in zip(sites[0].model, [0, *ends], ends)]
-    settings = {
-        "rule": "lenient" if method == "no-clamp" else "lenient>clamp",
-        "f": 0 if method == "mean" else 1,
-        "attack": attack[0],
-        "tables": [one for one in layout if method == "default" and one["name"] in sites[0].tables],
-        "sizes": [site.size for site in sites],
-        "edition": None if method == "mean" else int(attack[1]),
-        "steps": ROUNDS,
-        "buffers": sites[0].buffers,
-    }
-    model = numpy.concatenate(list(sites[0].model.values()), axis=None)
-    with open_rule(model, **settings) as take_round:
-        for _ in range(ROUNDS):
-            for site in sites:
-                site.train()
-            take_round(numpy.concatenate(list(site.model.values()), axis=None) for site in sites)
-            for site in sites:
-                for array, part in zip(site.model.values(), numpy.split(model, ends)):
-                    array[...] = part.reshape(array.shape)
+
+    def vector_of(site: Site) -> numpy.ndarray:
+        return numpy.concatenate(list(site.model.values()), axis=None)
+
+    def load(site: Site, model: numpy.ndarray) -> None:
+        for array, part in zip(site.model.values(), numpy.split(model, ends)):
+            array[...] = part.reshape(array.shape)
+
+    def train(index: int, model: numpy.ndarray) -> numpy.ndarray:
+        load(sites[index], model)
+        sites[index].train()
+        return vector_of(sites[index])
+
+    final = simulate(
+        vector_of(sites[0]),
+        train,
+        sizes=[site.size for site in sites],
+        settings=[f"edition={edition}", f"training.steps={ROUNDS}", f"seed={seed}", *RULES[method]],
+        attack="none" if name == "left-out" else name,
+        tables=[one for one in layout if one["name"] in sites[0].tables],
+        buffers=sites[0].buffers,
+    )
+    load(sites[0], final)
     Path(out).write_text(json.dumps({"scores": sites[0].scores()}))
 
 

@@ -19,6 +19,7 @@ import tempfile
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
+import numpy
 import torch
 from task import TASKS, Site, Task, load_task
 
@@ -73,26 +74,28 @@ def left_out(task: Task, decoded: Path, run: Run) -> float:
 
 
 def without_daemons(task: Task, decoded: Path, run: Run) -> float:
-    """medoid's encoder, rule and attacks, with all sites in this process. The last site attacks."""
+    """medoid's protocol and attacks in the simulator, with all sites in this process. The last site attacks."""
     sys.path.append(str(HERE.parent))
-    from rule_process import open_rule
+    from simulated_swarm import simulate
 
     sites, random_states = [], []
     for index in sorted(range(len(task.sizes)), key=lambda index: index + 1 == run.attacker):
         sites.append(Site(task, decoded, run.seed, index))
         random_states.append(torch.get_rng_state())
     training = sites[:-1] if run.attack.split(":")[0] in IGNORE_OWN_UPDATE else sites
-    model = sites[0].vector()
-    settings = {"edition": EDITIONS[run.method], "steps": task.rounds, "attack": run.attack, **sites[0].layout()}
-    with open_rule(model, sizes=[len(site.y) for site in sites], **settings) as take_round:
-        for _ in range(task.rounds):
-            for index, site in enumerate(training):
-                torch.set_rng_state(random_states[index])
-                site.train_one_epoch()
-                random_states[index] = torch.get_rng_state()
-            take_round(site.vector() for site in sites)
-            for site in sites:
-                site.load(model)
+
+    def train(index: int, model: numpy.ndarray) -> numpy.ndarray:
+        if index >= len(training):
+            return model
+        sites[index].load(model)
+        torch.set_rng_state(random_states[index])
+        sites[index].train_one_epoch()
+        random_states[index] = torch.get_rng_state()
+        return sites[index].vector()
+
+    settings = [f"edition={EDITIONS[run.method]}", f"training.steps={task.rounds}"]
+    sizes = [len(site.y) for site in sites]
+    sites[0].load(simulate(sites[0].vector(), train, sizes, settings, run.attack, **sites[0].layout()))
     return sites[0].evaluate()["accuracy"]
 
 
