@@ -50,6 +50,14 @@ export interface ReadyRule {
   readonly isInHonestRange?: boolean
   /** True if the rule weighs its inputs by `ExtraInputs.sizes`. Members then tell each other their sizes. */
   readonly weighsSizes?: boolean
+  /** True if the rule is a `Pipeline` that ends with the clamp. A round can then give the clamp leeway. */
+  readonly isClampedPipeline?: boolean
+  /** True if a clipped mean replaces the rule during an outage. */
+  readonly isReplacedInOutage?: boolean
+  /** True if the rule is made for vectors that carry the noise of differential privacy. */
+  readonly suitsNoise?: boolean
+  /** The name under which docs/reference/RESULTS.md measures training with the rule's last stage, if it does. */
+  readonly measuredAs?: string | undefined
   /** The smallest n that the rule accepts for f; Infinity if there is none. */
   minimum(f: number): number
   /**
@@ -183,7 +191,10 @@ class StagedPipeline implements Pipeline {
   readonly proofs: RuleProofs | undefined
   readonly isInHonestRange: boolean
   readonly weighsSizes: boolean
-  readonly #isClamped: boolean
+  readonly isClampedPipeline: boolean
+  readonly isReplacedInOutage: boolean
+  readonly suitsNoise: boolean
+  readonly measuredAs: string | undefined
   readonly #preAggregators: readonly ConfiguredPreAggregator[]
   readonly #rule: ConfiguredRule
   readonly #bound: Bound
@@ -192,7 +203,7 @@ class StagedPipeline implements Pipeline {
     const last = stages.at(-1) as ParsedStage
     this.#preAggregators = stages.slice(0, -1).map(asPreAggregator)
     this.#rule = asRule(last)
-    this.#isClamped = isClamped
+    this.isClampedPipeline = isClamped
     const bound = boundOf(this.#preAggregators, this.#rule)
     this.#bound = isClamped ? allBounds(bound, honestMajority) : bound
     const text = stages.map((stage) => stage.text).join('>')
@@ -201,6 +212,9 @@ class StagedPipeline implements Pipeline {
     this.bound = formatBound(this.#bound)
     this.takes = this.#rule.takes
     this.weighsSizes = this.#rule.weighsSizes === true && !this.#preAggregators.some(({ rowsOf }) => rowsOf)
+    this.isReplacedInOutage = this.#rule.isReplacedInOutage === true && isClamped && stages.length === 1
+    this.suitsNoise = this.#rule.suitsNoise === true
+    this.measuredAs = this.#rule.measuredAs
     this.sameForAll = weakestSameForAll([...this.#preAggregators, this.#rule])
     const needsNoClamp = this.#rule.isInHonestRange === true && stages.length === 1
     this.isInHonestRange = isClamped || needsNoClamp
@@ -224,7 +238,7 @@ class StagedPipeline implements Pipeline {
   readonly plan: Pipeline['plan'] = (context) => {
     const preAggregators = this.#preAggregators.map(({ run }) => run)
     const plan = planPasses(preAggregators, this.#rule.run, context)
-    return this.#isClamped ? clampPlan(plan, context) : plan
+    return this.isClampedPipeline ? clampPlan(plan, context) : plan
   }
 
   readonly prepare: Pipeline['prepare'] = (vectors, f, extra = {}) => {

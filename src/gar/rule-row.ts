@@ -54,6 +54,12 @@ export interface ConfiguredRule {
   readonly takes?: 'start' | 'holes'
   /** True if the rule weighs its inputs by `sizes`. */
   readonly weighsSizes?: boolean
+  /** True if a clipped mean replaces the rule during an outage. This needs the clamp, and no pre-aggregator. */
+  readonly isReplacedInOutage?: true
+  /** True if the rule is made for vectors that carry the noise of differential privacy. */
+  readonly suitsNoise?: true
+  /** The name under which docs/reference/RESULTS.md measures training with this rule, if it does. */
+  readonly measuredAs?: string
   /** Present if the rule remembers rounds. `run` alone treats any vectors as a first round. */
   readonly memory?: Required<Remembering<ConfiguredRule>>
 }

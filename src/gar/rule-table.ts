@@ -93,6 +93,8 @@ const rows = {
     bound: honestMajority,
     sameForAll: 'always',
     weighsSizes: values.sizes === 'claimed',
+    isReplacedInOutage: true,
+    measuredAs: 'lenient',
     run: lenient,
   })),
   bulyan: rule({ even }, (values) => ({

@@ -73,7 +73,7 @@ export function forecastPrivacy(swarm: ResolvedSwarm, sizes: KnownSizes): Privac
       delta > 1 / records &&
       `privacy.delta is above 1 / ${records} records, so the guarantee allows a few whole records to leak. Lower it.`,
     settings.f > 0 &&
-      !settings.agreement.rule.includes('history') &&
+      !swarm.plan.rule.suitsNoise &&
       `Under noise, rules such as ${settings.agreement.rule} prefer the noise-free vectors of attackers. Set agreement.rule to history.`,
   ]
   return {

@@ -45,7 +45,6 @@ function conditionsOf(settings: SwarmSettings): Readonly<Record<string, boolean>
     'agreement.halvings': agreement.profile === 'proven',
     'agreement.growingBatch': agreement.growingBatch,
     'membership.peers': membership.policy === 'listed',
-    'membership.sizes': /\b(?:lenient|own)\b/.test(agreement.rule),
   }
 }
 

@@ -19,7 +19,7 @@ const refuse = (value: string, allowed: string) =>
   daemonError({ code: 'SWARM_BAD_VALUE', field: 'lookupTables', value, allowed })
 
 const allowsLeeway = ({ protocol, plan: { rule } }: Swarm): boolean =>
-  protocol.localSteps !== undefined && rule.prepare !== undefined && rule.text.endsWith('>clamp')
+  protocol.localSteps !== undefined && rule.isClampedPipeline === true
 
 /** Whether `auto` gives no tables, whatever the model is. */
 export const ignoresAutoTables = (swarm: Swarm): boolean => swarm.settings.f === 0 || !allowsLeeway(swarm)

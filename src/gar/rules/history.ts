@@ -41,6 +41,8 @@ export function history(sums: ReadonlyMap<string, Vector> = new Map(), geometry?
   return {
     bound: honestMajority,
     sameForAll: 'never',
+    suitsNoise: true,
+    measuredAs: 'history',
     run: weighBy(geometry),
     memory: {
       *withRound(round, f, scratch) {

@@ -108,8 +108,7 @@ function describeRounds(plan: ProtocolPlan): string {
     ? "; during an outage, it is only proven that the aggregate's norm is at most that of an honest update"
     : ''
   const leeway = tables ? ', or in an embedding table within an n-th of the largest honest step of them' : ''
-  const [relative] = /\b(?:history|lenient)\b/.exec(rule.text) ?? ['arc>caf']
-  const measured = `is not proven, and was measured with the rule ${relative}`
+  const measured = `is not proven, and was measured with the rule ${rule.measuredAs ?? 'arc>caf'}`
   return rule.isInHonestRange
     ? `in every round, each coordinate of an honest model provably stays between honest members' values${leeway}${outage}; that the model learns under attack ${measured}>clamp`
     : `that the rounds withstand attackers ${measured}`

@@ -8,9 +8,6 @@ import { clippedMean } from '../../gar/rules/clipped-mean.ts'
 import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import type { ProtocolPlan } from '../protocol.ts'
 
-/** A swarm that has chosen another rule than these keeps it during an outage. */
-const lenientRules = ['lenient>clamp', 'lenient:sizes=equal>clamp']
-
 function outageRule({ weighsSizes = false }: AgreementRule): AgreementRule {
   const row = ruleRow({}, () => ({
     bound: honestMajority,
@@ -32,7 +29,7 @@ export function isOutage(plan: ProtocolPlan, updates: number): boolean {
   const absent = n - (evaluators?.size ?? 0) - updates
   return (
     hasBehaviour(plan, 'outageRule') &&
-    lenientRules.includes(rule.text) &&
+    rule.isReplacedInOutage === true &&
     absent >= f + late &&
     updates <= 3 * f
   )
