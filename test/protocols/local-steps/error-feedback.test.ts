@@ -4,6 +4,8 @@ import { test } from 'node:test'
 import { combineBuffersApart } from '../../../src/agreement/combine-buffers.ts'
 import { combineOnThisThread } from '../../../src/agreement/rule.ts'
 import { wrapLearner } from '../../../src/model/learner.ts'
+import { errorFeedback } from '../../../src/protocols/local-steps/error-feedback.ts'
+import { memoryStore } from '../../../src/protocols/local-steps/round-store.ts'
 import { maxExactParameters } from '../../../src/protocols/local-steps/updates.ts'
 import { constant } from '../../../src/sim/links.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
@@ -143,6 +145,15 @@ test('a member that is late and skips rounds does not disturb the feedback of th
   assert.ok((reports[3] ?? assert.fail()).length < base.steps)
   assert.deepEqual(world.blames, [])
   assertNear(model, (k) => 20 * uneven(k), 0.08)
+})
+
+test('an update carries an error only if the round just before it has stored one', () => {
+  const store = memoryStore(quantised, { bits: 4 })
+  const feedbackFor = errorFeedback(store, { edition: 2, dimension: quantised, steps: 20 })
+  const model = new Float32Array(quantised)
+  // Round 5 follows a gap, and stores no error. So round 6 would find the stale error of round 2.
+  const carrying = [1, 2, 5, 6, 7].filter((step) => feedbackFor(step, model)?.isCarried)
+  assert.deepEqual(carrying, [2, 7])
 })
 
 test('attackers encode valid updates, exact or quantised', async () => {

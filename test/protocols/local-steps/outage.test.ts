@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { initSettings } from '../../../src/commands/swarm/init-settings.ts'
+import { ownRule } from '../../../src/gar/own-rule.ts'
 import { runArm } from '../../../src/lab/run/run-arm.ts'
 import { defineScenario } from '../../../src/lab/scenario/scenario.ts'
 import { asInRounds, isOutage } from '../../../src/protocols/local-steps/round-rule.ts'
@@ -57,6 +58,34 @@ test('each of three sites that oppose each other keeps its part of the step', ()
   const valuesIn = (edition: 1 | 2) =>
     new Set(asInRounds(planWith({ edition, dimension: length })).aggregate(updates, 1))
   assert.deepEqual([valuesIn(1), valuesIn(2)], [new Set([-1]), new Set([1])])
+})
+
+test('a site that overstates its size gets a third of the step', () => {
+  const updates = [Float32Array.of(3, 1, 1), Float32Array.of(1, 3, 1), Float32Array.of(1, 1, 3)]
+  const rule = asInRounds(planWith({ dimension: 3 }))
+  const stepFor = (sizes: number[]) => rule.aggregate(updates, 1, { sizes })
+  // Among three inputs, that leaves a third for each.
+  assert.deepEqual(stepFor([2 ** 32 - 1, 100, 100]), new Float32Array(3).fill(5 / 3))
+})
+
+test('sites below the cap keep the ratio of their sizes during an outage', () => {
+  const updates = [0, 1, 2, 3, 4].map((site) =>
+    Float32Array.from({ length: 5 }, (_, k) => (k === site ? 2 : 1)),
+  )
+  const rule = asInRounds(planWith({ n: 7, f: 2, dimension: 5 }))
+  const step = rule.aggregate(updates, 2, { sizes: [2 ** 32 - 1, 300, 100, 100, 100] })
+  assert.deepEqual(
+    step,
+    Float32Array.from([3, 3, 1, 1, 1], (ninths) => 1 + ninths / 9),
+  )
+})
+
+test('only the built-in lenient with the clamp is replaced, however it is spelled', () => {
+  const isReplaced = (rule: string) => isOutage(planWith({ rule: planOf({ ...base, rule }).rule }), 3)
+  assert.ok(isReplaced(' lenient : sizes=claimed > clamp'))
+  for (const rule of ['lenient', 'nnm>lenient>clamp', 'history>clamp']) assert.ok(!isReplaced(rule), rule)
+  const namesake = ownRule({ name: 'lenient', clamp: true, aggregate: ([first]) => first ?? assert.fail() })
+  assert.ok(!isOutage(planWith({ rule: namesake }), 3))
 })
 
 test('the rule changes only when the declared faults are used up, and few updates are left', () => {
