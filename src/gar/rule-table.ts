@@ -7,6 +7,7 @@ import { preAggregator, type RuleRow, rule } from './rule-row.ts'
 import { bulyan, bulyanMultikrum } from './rules/bulyan.ts'
 import { caf } from './rules/caf.ts'
 import { average, averageNan, meamed, median, medianNan, phocas, trmean } from './rules/coordinate-wise.ts'
+import { fillIdle } from './rules/fill.ts'
 import { history } from './rules/history.ts'
 import { centeredclipping, geomed } from './rules/iterative.ts'
 import { krum, krumBound, multikrum, multikrumBound } from './rules/krum.ts'
@@ -14,7 +15,7 @@ import { checkMva, checkSmea, mva, smea, smeaPower1 } from './rules/least-varian
 import { lenient } from './rules/lenient.ts'
 import { mda } from './rules/mda.ts'
 import { aksel, cge, monnaRule } from './rules/nearest-mean.ts'
-import { arc, bucketing, clipping, fillIdle, nnm } from './rules/pre-aggregators.ts'
+import { arc, bucketing, clipping, nnm } from './rules/pre-aggregators.ts'
 
 const even = oneOf('mean-of-middles', 'lower', 'upper')
 const krumParameters = { neighbors: neighbors(), distance: oneOf('squared', 'euclidean') }

@@ -17,7 +17,8 @@
 import type { Rule } from '../gar.ts'
 import { distancesFrom, dot, type Matrix, multiply } from '../matrix.ts'
 import { cafWeights } from './caf.ts'
-import { activeInputs, arcScales } from './pre-aggregators.ts'
+import { keptInputs } from './fill.ts'
+import { arcScales } from './pre-aggregators.ts'
 
 /** The share of the weight that f members can get by their sizes, unless equal sizes give them more. */
 const maxShare = 1 / 3
@@ -47,7 +48,8 @@ export const lenient: Rule = function* ({ n, f, sizes }) {
     const radius = usualLength * Math.sqrt(Math.min(mostEpochs, Math.max(1, share / usualShare)))
     return clipped[j] === 0 ? 0 : (share * Math.min(radius, lengths[j] as number)) / (clipped[j] as number)
   })
-  const strict = filledCafWeights(distancesFrom(gram), activeInputs(clipped), f)
+  const distances = distancesFrom(gram)
+  const strict = filledCafWeights(distances, keptInputs(clipped, distances, f), f)
   const weights = addBack(strict, wanted, gram, clipped)
   return { kind: 'weighted', weights: weights.map((weight, j) => weight * (by[j] as number)) }
 }

@@ -82,28 +82,3 @@ export function arcScales(norms: Float64Array, f: number): Float64Array {
   const longest = norms.toSorted()[n - k - 1] as number
   return norms.map((norm) => (norm > longest ? longest / norm : 1))
 }
-
-/** An input is idle if it is shorter than this share of the median. The rounding of a 4-bit update is about a tenth. */
-const idleShare = 1 / 5
-
-/**
- * Fills in for members that teach nothing, such as a site with one class. Different honest updates are nearly
- * orthogonal, so a vector of zeros is closer to each than they are to each other, and would be a rule's favourite.
- *
- * - Formula: each input that is shorter than a fifth of the median length becomes the mean of the other inputs. Of two
- *   middle lengths, the larger counts.
- * - Cost: O(n d).
- * - Bound: n >= 2f+1. The mean contains the attackers' vectors. So shorten those first, and clamp the result:
- *   `arc>fill>caf>clamp`.
- */
-export const fillIdle: PreAggregator = function* ({ n }) {
-  const norms = (yield { kind: 'squared-distances-to', point: { kind: 'zero' } }).map(Math.sqrt)
-  const others = activeInputs(norms)
-  return { kind: 'means', of: allIndices(n).map((i) => (others.includes(i) ? [i] : others)) }
-}
-
-/** Returns the positions of the inputs that `fill` keeps. */
-export function activeInputs(norms: Float64Array): number[] {
-  const shortest = idleShare * (norms.toSorted()[Math.floor(norms.length / 2)] as number)
-  return allIndices(norms.length).filter((i) => !((norms[i] as number) < shortest))
-}

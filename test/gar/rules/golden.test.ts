@@ -128,3 +128,20 @@ it('fill replaces only a vector that is nearly zero, which caf would otherwise c
   assert.ok(Number(idleWeight('arc>caf')) >= 1 / 4)
   assert.equal(idleWeight('arc>fill>caf'), 0)
 })
+
+it('fill keeps more than f idle inputs if as many active ones are nearly equal', () => {
+  const fill = parsePreAggregator('fill')
+  const fills = (f: number, ...rows: number[][]) => {
+    const vectors = rows.map((row) => Float32Array.from(row))
+    return fill(vectors, f)[0]?.some((value) => value !== 0)
+  }
+  const idle = [0, 0]
+  assert.equal(fills(1, idle, idle, [10, 0], [10, 3.9]), false)
+  assert.equal(fills(1, idle, idle, [10, 0], [10, 4.5]), true)
+  assert.equal(fills(1, idle, idle, [10, 0], [10, 0], [0, 10]), false)
+  assert.equal(fills(2, idle, idle, [10, 0], [10, 0], [10, 0]), true)
+  // An attacker that copies one honest input makes no group of three.
+  assert.equal(fills(1, idle, idle, idle, [10, 0], [10, 0], [0, 10]), true)
+  assert.equal(fills(0, idle, [10, 0], [0, 10]), true)
+  assert.equal(fills(0, idle, [10, 0]), false)
+})

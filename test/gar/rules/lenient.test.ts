@@ -110,6 +110,12 @@ test('a short lie and a member that teaches nothing do not hold the others back'
   for (const x of aggregate(vectors, { rule: 'lenient', f: 1 })) assert.ok(x >= 0.25, `${x}`)
 })
 
+test('between two groups with different models it goes half the way, as arc>fill>caf does', () => {
+  const vectors = vectorsOf([[1], [1], [51], [51]])
+  for (const rule of ['lenient', 'arc>fill>caf'] as const)
+    assertNear(aggregate(vectors, { rule, f: 1 }), [26])
+})
+
 test('f members hold at most a third, or f/n, and sizes below the cap keep their ratios', () => {
   const shares = (sizes: number[], f: number) => cappedShares(Float64Array.from(sizes), f)
   assertNear(shares([1000, 30, 20, 10], 1), [1 / 3, 1 / 3, 2 / 9, 1 / 9], 1e-12)
