@@ -12,7 +12,7 @@ export interface Contender {
   readonly hasServer?: boolean
   /** Whether the sites search for a group before each round. That search is not measured. */
   readonly hasMatchmaking?: boolean
-  /** For a coarser rounding than average.ts allows. */
+  /** For a coarser quantisation than average.ts allows. A missing update fails the run whatever this is. */
   readonly allowedError?: number
 }
 

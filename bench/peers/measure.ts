@@ -6,13 +6,7 @@ import { freemem, totalmem } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Host, TestNetwork } from '../../test/hosts/namespaces.ts'
-import {
-  type AveragingErrors,
-  accumulatedError,
-  allowedError,
-  errorOfAverage,
-  type Report,
-} from './average.ts'
+import { type AveragingErrors, checkAverages, type Report } from './average.ts'
 import type { Contender } from './contenders.ts'
 import { type Sandbox, startSandbox } from './sandbox.ts'
 
@@ -50,6 +44,12 @@ export interface Run extends Sandbox {
   errors(): AveragingErrors
 }
 
+/** workload.py sends float32 in base64. */
+function decodeSample(text: string): number[] {
+  const { buffer } = new Uint8Array(Buffer.from(text, 'base64'))
+  return Array.from(new Float32Array(buffer))
+}
+
 /** Collects the sites' reports. A site waits before it sends, until `release`. */
 function listenToSites(path: string, { sites, silenceMs }: Task) {
   const reports: (Report & { readonly at: number })[] = []
@@ -58,8 +58,12 @@ function listenToSites(path: string, { sites, silenceMs }: Task) {
     createInterface({ input: socket })
       .on('error', () => socket.destroy())
       .once('line', (line) => {
-        const report: (typeof reports)[number] = JSON.parse(line)
-        reports.push(report)
+        const report = JSON.parse(line)
+        reports.push({
+          ...report,
+          received: decodeSample(report.received),
+          trained: decodeSample(report.trained),
+        })
         waiting.push(socket)
         server.emit('report')
       })
@@ -155,15 +159,8 @@ export async function withRun<T>(
     return { seconds, cpuSeconds: cpuSoFar - cpuBefore }
   }
   const errors = (): AveragingErrors => {
-    const completed = Array.from({ length: round - 1 }, (_, i) => reports.of(i + 1))
-    const ofRounds = completed.map((previous, i) => errorOfAverage(previous, reports.of(i + 2)))
-    if (!ofRounds.every((x) => x <= (task.allowedError ?? allowedError)))
-      throw new Error(`the averages are wrong, by ${ofRounds.map((x) => x.toFixed(3))}`)
-    return {
-      ofRound: Math.max(...ofRounds),
-      accumulated: accumulatedError(completed, reports.of(round)),
-      rounds: completed.length,
-    }
+    const rounds = Array.from({ length: round }, (_, i) => reports.of(i + 1))
+    return checkAverages(rounds, task.allowedError)
   }
   try {
     // The sites start, and train for the first time.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import functools
 import json
 import os
@@ -51,9 +52,11 @@ def update(arrays: Arrays, site: int, round: int) -> None:
             array += part[shift : shift + array.size].reshape(array.shape)
 
 
-def sample(arrays: Arrays) -> list[float]:
-    """One value of each column, from all tensors and rows."""
-    return [float(arrays[column % TENSORS][7 * column % WIDTH, column]) for column in range(WIDTH)]
+def sample(arrays: Arrays) -> str:
+    """At least 32,000 values from all tensors, rows and columns, as float32 in base64, which takes little CPU time."""
+    # The stride has no factor in common with WIDTH.
+    values = numpy.concatenate([array.ravel()[:: 30 * TENSORS + 1] for array in arrays])
+    return base64.b64encode(values.astype(numpy.float32).tobytes()).decode()
 
 
 def cast(arrays: Arrays, dtype: str) -> Arrays:
