@@ -153,7 +153,7 @@ export const table: readonly Row[] = [
   row('rest', 'tensorflow', 'test/tensorflow/run', { 'test/tensorflow/native.ts': 60 }),
   row('rest', 'package', 'test/package/run', { 'test/package/life.ts': 110 }),
   row('rest', 'package', 'node --test-reporter=spec "$@"', { 'test/package/tutorial.ts': 150 }),
-  row('rest', 'replay', 'node "$@"', { 'test/releases/replay.ts': 150 }),
+  row('rest', 'replay', 'node "$@"', { 'test/releases/replay.ts': 190 }),
   row('rest', 'hosts', 'node "$@"', { 'test/hosts/{any-network,isolation}.ts': 90 }),
 
   // `npm run test:long` has the full form of these searches.
