@@ -5,12 +5,12 @@
  */
 import { fileURLToPath } from 'node:url'
 import { comparisonPresentation } from '../src/commands/research/compare.ts'
+import { readScenarioFile } from '../src/commands/research/scenario-file.ts'
 import { simulateScenario } from '../src/commands/research/simulate.ts'
 import { Screen } from '../src/commands/shared/terminal.ts'
 import { drawLines, type Series } from '../src/lab/report/charts.ts'
 import { readDimension } from '../src/lab/run/arm-learners.ts'
 import { planOfArm, resolveArm } from '../src/lab/scenario/resolve-arm.ts'
-import { readScenarioFile } from '../src/lab/scenario/scenario-file.ts'
 import type { Arm, RunResult, Scenario } from '../src/lab.ts'
 
 /**

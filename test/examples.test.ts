@@ -11,10 +11,10 @@ import { exampleOn as picturesOn } from '../examples/own-data/pictures.ts'
 import { example as table } from '../examples/own-data/table.ts'
 import { exampleOn as textOn } from '../examples/own-data/text.ts'
 import { krumToy, medianToy, playToy } from '../examples/toy-examples.ts'
+import { readScenarioFile } from '../src/commands/research/scenario-file.ts'
 import { newSwarm } from '../src/commands/swarm/init.ts'
 import { makeFirstModel } from '../src/daemon/learner/first-model.ts'
 import { planOfArm, resolveArm } from '../src/lab/scenario/resolve-arm.ts'
-import { readScenarioFile } from '../src/lab/scenario/scenario-file.ts'
 import { protocolTable } from '../src/protocols/protocol-table.ts'
 
 const example = fileURLToPath(new URL('../examples/simulated-attackers.ts', import.meta.url))

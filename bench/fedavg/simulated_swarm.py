@@ -35,9 +35,11 @@ def simulate(
         while True:
             swarm.stdin.write(answer.astype("float32", copy=False).tobytes())
             swarm.stdin.flush()
-            request = numpy.frombuffer(swarm.stdout.read(4 * (1 + first.size)), "float32")
-            if request.size == 0:
+            length = 4 * (1 + first.size)
+            received = swarm.stdout.read(length)
+            if len(received) < length:
                 raise subprocess.CalledProcessError(swarm.wait(), command[:2])
+            request = numpy.frombuffer(received, "float32")
             site, model = int(request[0]), request[1:].copy()
             if site < 0:
                 return model

@@ -19,6 +19,12 @@ export type ScenarioProblem =
       readonly value: string
       readonly reason: string
     }
+  | {
+      readonly code: 'SCENARIO_CANNOT_SIMULATE'
+      readonly path: string
+      readonly what: string
+      readonly remedy: string
+    }
   | { readonly code: 'SCENARIO_TOO_MANY_RUNS'; readonly runs: number; readonly most: number }
   | { readonly code: 'SCENARIO_NO_SUCH_ARM'; readonly arm: number; readonly arms: number }
   | { readonly code: 'SCENARIO_BAD_JOURNAL'; readonly path: string; readonly line: number }
@@ -36,6 +42,8 @@ export const scenarioSentences: Sentences<ScenarioProblem> = {
     `${printable(field, 80)} is ${printable(value, 80)} and must be ${allowed}.`,
   SCENARIO_BAD_NAME: ({ field, value, reason }) =>
     `${printable(field, 80)} is "${printable(value, 80)}", which is invalid. ${reason}`,
+  SCENARIO_CANNOT_SIMULATE: ({ path, what, remedy }) =>
+    `The simulator cannot run a part of ${printable(path)}: ${what}. ${remedy}`,
   SCENARIO_TOO_MANY_RUNS: ({ runs, most }) =>
     `The lists expand to ${runs} runs, but a scenario may have at most ${most}. Shorten a list, or list the combinations that you need under arms.`,
   SCENARIO_NO_SUCH_ARM: ({ arm, arms }) => `There is no arm ${arm}. Choose an arm from 1 to ${arms}.`,

@@ -3,10 +3,10 @@ import { mkdtemp, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { readScenarioFile } from '../../src/commands/research/scenario-file.ts'
 import { ownRule } from '../../src/gar/own-rule.ts'
 import { digestSettings, selectRuns } from '../../src/lab/report/runs.ts'
 import { checkScenario, defineScenario } from '../../src/lab/scenario/scenario.ts'
-import { readScenarioFile } from '../../src/lab/scenario/scenario-file.ts'
 import { isCodedError } from '../../src/util/coded-error.ts'
 
 function complaintAbout(value: unknown): string {
@@ -126,7 +126,7 @@ const broken: readonly [value: unknown, message: RegExp][] = [
   ],
   [
     { name: 'x', traning: {} },
-    /^SCENARIO_UNKNOWN_FIELD: .*"traning"\. Choose one of name, about, arms, label, edition, n,/,
+    /^SCENARIO_UNKNOWN_FIELD: .*"traning"\. Choose one of name, about, swarm, arms, label, edition, n,/,
   ],
   [{ name: 'x', arms: [{ task: { spilt: 'iid' } }] }, /"arms\.1\.task\.spilt"\. Choose one of data, split,/],
   [{ name: 'x', seed: [] }, /: seed is \[\] and must be one value or a list/],

@@ -9,9 +9,9 @@ import {
 } from '../../lab/report/comparison.ts'
 import { drawComparison } from '../../lab/report/comparison-pictures.ts'
 import { curvesCsv, summarise, summaryCsv, tableNotes } from '../../lab/report/summary.ts'
-import { readScenarioFile } from '../../lab/scenario/scenario-file.ts'
 import { formatBytes } from '../../util/format.ts'
 import { alignColumns } from '../shared/terminal.ts'
+import { readScenarioFile } from './scenario-file.ts'
 import { type Presentation, type SimulateContext, type SimulateFlags, simulateScenario } from './simulate.ts'
 
 export type CompareFlags = Omit<SimulateFlags, 'trace'>

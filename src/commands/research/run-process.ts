@@ -4,7 +4,7 @@ import { finished } from 'node:stream/promises'
 import { selectRuns } from '../../lab/report/runs.ts'
 import type { CurvePoint } from '../../lab/results.ts'
 import { type ArmResult, runArm } from '../../lab/run/run-arm.ts'
-import { readScenarioFile } from '../../lab/scenario/scenario-file.ts'
+import { readScenarioFile } from './scenario-file.ts'
 
 /** Asks a child process of `medoid simulate` to run one arm with one seed. */
 export interface RunRequest {

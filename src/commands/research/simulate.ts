@@ -13,14 +13,15 @@ import { summarise, tableNotes } from '../../lab/report/summary.ts'
 import type { CurvePoint, RunResult } from '../../lab/results.ts'
 import { type JournalLine, readJournal } from '../../lab/results.ts'
 import type { Scenario } from '../../lab/scenario/scenario.ts'
-import { readScenarioFile, type ScenarioFile } from '../../lab/scenario/scenario-file.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { stateRoot } from '../shared/choices.ts'
 import { commandError } from '../shared/errors.ts'
 import { checkOutputFile, writeOutputFile } from '../shared/output-file.ts'
 import { watchRun } from '../shared/page.ts'
 import type { Screen } from '../shared/terminal.ts'
+import { editionLines } from './edition-lines.ts'
 import { type RunEnding, runInProcesses } from './run-pool.ts'
+import { readScenarioFile, type ScenarioFile } from './scenario-file.ts'
 import {
   journalPath,
   makeSweepDirectory,
@@ -154,6 +155,7 @@ async function runMissing(
   const done = new Map(trace === undefined ? runs.flatMap((run) => known(run, journal)) : [])
   const waiting = runs.filter((run) => !done.has(run))
   screen.print(introduction(file, runs, done.size))
+  for (const line of [...editionLines(runs), ...(file.notes ?? [])]) screen.print(line)
 
   const source = new SweepSource(file.scenario.name, `${count(runs.length, 'run')} of ${file.path}`, runs)
   for (const [run, result] of done) source.end(run, { result })

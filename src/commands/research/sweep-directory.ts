@@ -15,10 +15,10 @@ import {
   writeJournal,
 } from '../../lab/results.ts'
 import type { Scenario } from '../../lab/scenario/scenario.ts'
-import type { ScenarioFile } from '../../lab/scenario/scenario-file.ts'
 import { lockFile } from '../../util/file-lock.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { commandError } from '../shared/errors.ts'
+import type { ScenarioFile } from './scenario-file.ts'
 
 /** Returns the path of the journal, which has a line for each run. */
 export const journalPath = (directory: string) => join(directory, 'runs.jsonl')

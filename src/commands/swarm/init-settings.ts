@@ -1,9 +1,11 @@
 /** The settings of `medoid init`, for scenarios. Every simulated figure of the defaults comes through here. */
 import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
+import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { newSwarm } from './init.ts'
 
 /** The settings that decide what a swarm learns. A scenario has the same fields. */
-export interface InitSettings extends Pick<SwarmSettings, 'edition' | 'n' | 'f' | 'data' | 'agreement'> {
+export interface InitSettings
+  extends Pick<SwarmSettings, 'edition' | 'n' | 'f' | 'data' | 'agreement' | 'lookupTables'> {
   readonly model: string
   readonly training: Omit<SwarmSettings['training'], 'scriptMomentum'>
   readonly privacy?: NonNullable<SwarmSettings['privacy']>
@@ -19,7 +21,8 @@ export interface InitSettings extends Pick<SwarmSettings, 'edition' | 'n' | 'f' 
  * @throws SWARM_*
  */
 export function initSettings(set: readonly string[] = [], records?: number): InitSettings {
-  const { edition, n, f, model, data, agreement, privacy, training: all } = newSwarm(set, records).settings
+  const { settings, modelKind } = newSwarm(set, records)
+  const { edition, n, f, model, data, agreement, privacy, lookupTables, training: all } = settings
   const { scriptMomentum: _, ...training } = all
   return {
     ...(edition && { edition }),
@@ -30,5 +33,7 @@ export function initSettings(set: readonly string[] = [], records?: number): Ini
     training,
     agreement,
     ...(privacy && { privacy }),
+    // The demo's models have no tables, and a further field would hide their sweeps' stored results.
+    ...(hasBehaviour(settings, 'simulatedTables') && modelKind !== 'reference' && { lookupTables }),
   }
 }

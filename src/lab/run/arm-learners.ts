@@ -38,6 +38,8 @@ export interface ArmLearners {
   measure(position: number, samples?: number): Promise<ModelScore>
   /** The model's tensors. Absent for the task `quadratic`. */
   readonly layout?: Layout | undefined
+  /** The names of the embedding tables in `layout`. */
+  readonly tables?: readonly string[] | undefined
   /** Whether each member has test samples of its own. */
   readonly hasOwnTests?: boolean
   /** Measures the success of a backdoor in the model of `learners[position]`. Absent if no attacker plants one. */
@@ -58,7 +60,7 @@ export async function createArmLearners(arm: ResolvedArm): Promise<ArmLearners> 
   const { servers, data, momentum: momentumAt } = protocol
   const options = { ...modelOptions(settings), momentumAt }
   const privacy = armPrivacy(arm)
-  const { makers, layout } = await learnerMakers({
+  const { makers, layout, tables } = await learnerMakers({
     ...options,
     privacy: privacy?.members,
     data: { ...sourceOf(settings), split: data === 'shared' ? { kind: 'whole' } : splitOf(task), members: n },
@@ -69,6 +71,7 @@ export async function createArmLearners(arm: ResolvedArm): Promise<ArmLearners> 
   return {
     learners,
     layout,
+    tables,
     privacy,
     recreate: recreateIn(learners, makers),
     measure: (position, samples) => scoreOf(learners[position], samples),
@@ -115,10 +118,12 @@ async function datasetLearners(arm: ResolvedArm): Promise<ArmLearners> {
   // Servers can be measured at the same time, so each needs learners of its own for that.
   const testers = await Promise.all(protocol.servers.map(() => Promise.all(trainers.map(open))))
   const dimension = learners[0]?.dimension ?? 0
+  const { layout, tables } = (await opened[0])?.summary ?? {}
   return {
     learners,
     privacy,
-    layout: (await opened[0])?.summary.layout,
+    layout,
+    tables,
     hasOwnTests: true,
     recreate: recreateIn(
       learners,

@@ -10,7 +10,7 @@ import type { TraceSink } from '../../sim/trace.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { excludeCrashing } from '../crashes.ts'
 import type { CurvePoint, RunOutcome, RunResult } from '../results.ts'
-import { planOfArm, type ResolvedArm, resolveArm } from '../scenario/resolve-arm.ts'
+import { planOfArm, type ResolvedArm, resolveArm, withTables } from '../scenario/resolve-arm.ts'
 import { isSiteMeasured } from '../scenario/same-sites.ts'
 import type { ArmSettings } from '../scenario/scenario-schema.ts'
 import { createArmLearners, readDimension } from './arm-learners.ts'
@@ -85,7 +85,7 @@ export async function runArm(
   let counts: Partial<RunCounts> & Pick<ArmResult, 'epsilon'> = {}
   try {
     const run = await runSimulatedSwarm({
-      ...simulationOptions({ protocol, plan, settings }),
+      ...simulationOptions({ ...arm, plan: withTables(arm, plan, swarm) }),
       rule: memoizeRule(plan.rule),
       modelRule: memoizeRule(plan.modelRule),
       learner: (position) => charging(position, learnerAt(swarm.learners, position)),

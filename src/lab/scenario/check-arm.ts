@@ -1,7 +1,8 @@
 /** Checks that the settings of an arm fit each other. An arm is one combination of a scenario's settings. */
+import { checkTableList } from '../../settings/lookup-tables.ts'
 import { findInvalidCrash } from '../crashes.ts'
 import { scenarioError } from '../errors.ts'
-import { type ResolvedArm, resolveArm } from './resolve-arm.ts'
+import { planOfArm, type ResolvedArm, refuseTables, resolveArm } from './resolve-arm.ts'
 import type { ArmSettings } from './scenario-schema.ts'
 
 /**
@@ -22,6 +23,7 @@ export function checkArm(settings: ArmSettings): ArmSettings {
   checkDatasets(arm)
   checkOptimiser(settings)
   checkPrivacy(arm)
+  checkTableList({ ...arm, plan: planOfArm(arm, 1) }, refuseTables)
   checkPositions(settings, arm.protocol.servers.length)
   checkOrder(arm)
   checkCrashes(arm)

@@ -8,6 +8,7 @@ import type { Protocol, ProtocolPlan } from '../../protocols/protocol.ts'
 import { parseProtocol } from '../../protocols/protocol-table.ts'
 import { listRoles, resultHolders } from '../../protocols/roles.ts'
 import { resolvePlan, resolveRule } from '../../settings/agreement.ts'
+import { checkTablePlaces, findTables, type ModelTensors } from '../../settings/lookup-tables.ts'
 import { isScriptPath } from '../../settings/script-file.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { scenarioError } from '../errors.ts'
@@ -73,6 +74,16 @@ export function planOfArm(
   dimension = estimateDimension(settings),
 ): ProtocolPlan {
   return resolvePlan({ ...settings, agreement: { ...settings.agreement, ...rules } }, dimension)
+}
+
+export const refuseTables = (value: string, allowed: string): Error =>
+  scenarioError({ code: 'SCENARIO_BAD_VALUE', field: 'lookupTables', value, allowed })
+
+/** Returns `plan` with the embedding tables that the arm chooses in its model. @throws SCENARIO_BAD_VALUE */
+export function withTables(arm: ResolvedArm, plan: ProtocolPlan, tensors: ModelTensors): ProtocolPlan {
+  const chosen = { ...plan, tables: findTables({ ...arm, plan }, tensors, refuseTables) }
+  checkTablePlaces(chosen, refuseTables)
+  return chosen
 }
 
 function estimateDimension({ model, task }: ArmSettings): number {

@@ -9,6 +9,7 @@ import { dataSettings } from '../../data/data-settings.ts'
 import { backendNames } from '../../model/learner-options.ts'
 import { agreementSchema, synchronySchema } from '../../settings/agreement.ts'
 import { editionSetting } from '../../settings/edition.ts'
+import { lookupTablesSchema } from '../../settings/lookup-tables.ts'
 import { aboutPrivacy, privacySettings } from '../../settings/privacy.ts'
 import { alphaSetting, evaluationSchema, modelSetting } from '../../settings/task.ts'
 import { trainingSettings } from '../../settings/training.ts'
@@ -247,6 +248,10 @@ export const armSchema = z.strictObject({
   training: setting('How to train.', trainingSettings),
   privacy: setting(aboutPrivacy, privacySettings.optional()),
   agreement: setting('The protocol and its aggregation rules.', agreement),
+  lookupTables: setting(
+    'The embedding tables, in which the clamp is relaxed. auto: the embeddings of the model. A list of names adds to them. If this setting is absent, there are none.',
+    lookupTablesSchema.optional(),
+  ),
   synchrony: setting('How long members wait for each other.', synchrony),
   network: setting('The simulated network. Each pair of members has one link in each direction.', network),
   workMs: setting(

@@ -70,8 +70,12 @@ export function defineScenario(input: ScenarioInput): Scenario {
   return checkScenario(input)
 }
 
-/** Checks an untyped scenario, such as parsed YAML, and fills in defaults. Throws the errors of `defineScenario`. */
-export function checkScenario(value: unknown): Scenario {
+/**
+ * Checks an untyped scenario, such as parsed YAML, and fills in defaults. Throws the errors of `defineScenario`.
+ *
+ * @param defaults settings that apply unless the scenario has its own. Their lists are no sweeps
+ */
+export function checkScenario(value: unknown, defaults: Section = {}): Scenario {
   if (!isSection(value))
     throw scenarioError({
       code: 'SCENARIO_BAD_VALUE',
@@ -85,7 +89,7 @@ export function checkScenario(value: unknown): Scenario {
     expandCombinations(mergeSections(common, arm)).map((combination) => ({ position, arm, combination })),
   )
   const parsed = combinations.map(({ position, arm, combination }) => {
-    const { seed, ...rest } = combination
+    const { seed, ...rest } = mergeSections(defaults, combination)
     const seeds = Array.isArray(seed) ? seed : [seed]
     const repeated = seeds.map((seed) => parse(seed === undefined ? rest : { ...rest, seed }, position, arm))
     return { settings: repeated[0] as ArmSettings, seeds: repeated.map(({ seed }) => seed) }
@@ -142,8 +146,13 @@ function parse(combination: Section, position: number, arm: Section): ArmSetting
   const problem = firstProblem(error, combination, armSchema)
   const isOfArm = problem.field !== '' && hasPath(arm, problem.field.split('.'))
   const field = isOfArm ? `arms.${position + 1}.${problem.field}` : problem.field
+  if (problem.field === 'swarm') {
+    const allowed =
+      'at the top of a YAML file, or of plain fields that a module exports without defineScenario'
+    throw scenarioError({ code: 'SCENARIO_BAD_VALUE', field, value: 'set here', allowed })
+  }
   if (problem.kind === 'unknown field') {
-    const known = field.includes('.') ? problem.known : ['name', 'about', 'arms', ...problem.known]
+    const known = field.includes('.') ? problem.known : ['name', 'about', 'swarm', 'arms', ...problem.known]
     throw scenarioError({ code: 'SCENARIO_UNKNOWN_FIELD', field, known })
   }
   const { value, allowed } = problem

@@ -21,6 +21,7 @@ const plainLists = new Set([
   'data.categories',
   'training.train',
   'training.freeze',
+  'lookupTables',
 ])
 
 /** A list in a scenario normally creates one arm for each of its values. The settings in this set are exceptions. */

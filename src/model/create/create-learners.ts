@@ -57,7 +57,7 @@ export async function createLearners(options: SwarmLearnerOptions): Promise<Lear
  */
 export async function learnerMakers(
   options: SwarmLearnerOptions,
-): Promise<{ makers: (() => Learner)[]; layout: Layout }> {
+): Promise<{ makers: (() => Learner)[]; layout: Layout; tables: readonly string[] }> {
   const { seed, batch, batches, schedule, optimiser = plainSgd, data, poison, servers = 0 } = options
   const { momentum = 0, momentumAt = 'worker', privacy } = options
   const samples = await samplesOf(data)
@@ -101,7 +101,7 @@ export async function learnerMakers(
     { length: servers },
     () => () => withoutData(make({ train: all, member: 0 }, true)),
   )
-  return { makers: [...keepers, ...trainers], layout: network.layout }
+  return { makers: [...keepers, ...trainers], layout: network.layout, tables: network.tables }
 }
 
 /** The most input values of a member that are kept decoded. */

@@ -36,6 +36,7 @@ export const behaviours = {
   trainingFounder: 2,
   trainersVoteToEnd: 2,
   studies: 2,
+  simulatedTables: 2,
 } as const satisfies Readonly<Record<string, Edition>>
 
 export type Behaviour = keyof typeof behaviours

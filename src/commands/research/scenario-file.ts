@@ -1,24 +1,26 @@
 /** Reads scenario files: YAML, or a TypeScript or JavaScript module that exports a scenario. */
 import { readFile } from 'node:fs/promises'
 import { parse } from 'yaml'
+import { scenarioError } from '../../lab/errors.ts'
+import { checkScenario, type Scenario } from '../../lab/scenario/scenario.ts'
+import { isSection } from '../../lab/scenario/sweep.ts'
+import { withScripts } from '../../lab/scenario/with-scripts.ts'
 import { importModule, isModulePath, isReadAsCommonJs } from '../../util/module-file.ts'
-import { scenarioError } from '../errors.ts'
-import { checkScenario, type Scenario } from './scenario.ts'
-import { isSection } from './sweep.ts'
-import { withScripts } from './with-scripts.ts'
 
 export interface ScenarioFile {
   readonly path: string
   /** The text of the file, followed by the texts of the scripts that the scenario names. */
   readonly source: string
   readonly scenario: Scenario
+  /** Sentences about the parts of the scenario's swarm file that the simulation leaves out. */
+  readonly notes?: readonly string[]
 }
 
 /**
  * Reads and checks a scenario, from a YAML file or from a TypeScript or JavaScript module.
  *
- * @throws SCENARIO_UNREADABLE, SCENARIO_NOT_YAML, SCENARIO_NONE_IN_MODULE, the errors of `checkScenario` and
- *   `readScriptFile`, and any error that importing the module throws
+ * @throws SCENARIO_UNREADABLE, SCENARIO_NOT_YAML, SCENARIO_NONE_IN_MODULE, the errors of `checkScenario`,
+ *   `readScenarioSwarm` and `readScriptFile`, and any error that importing the module throws
  */
 export async function readScenarioFile(path: string): Promise<ScenarioFile> {
   const source = await readFile(path, 'utf8').catch((cause: Error) => {
@@ -28,13 +30,21 @@ export async function readScenarioFile(path: string): Promise<ScenarioFile> {
   const described = isModule ? await exported(path) : parseYaml(source)
   if (isModule && isDefined(described)) return { path, source, scenario: described }
   const { scenario, sources } = await withScripts(described, path)
-  return { path, source: [source, ...sources].join('\n'), scenario: checkScenario(scenario) }
+  const file = { path, source: [source, ...sources].join('\n') }
+  if (!isSection(scenario) || scenario.swarm === undefined)
+    return { ...file, scenario: checkScenario(scenario) }
+  // Each process of a sweep reads the scenario, and most need none of the daemon's modules.
+  const { readScenarioSwarm } = await import('./scenario-swarm.ts')
+  const { defaults, notes } = await readScenarioSwarm(scenario, path)
+  const { swarm: _, ...own } = scenario
+  return { ...file, scenario: checkScenario(own, defaults), notes }
 }
 
 function parseYaml(source: string): unknown {
   try {
     // Aliases are not allowed, because with them a short file can expand to a huge one.
-    return parse(source, { schema: 'core', uniqueKeys: true, maxAliasCount: 0 })
+    // The parser takes a lone carriage return for a part of the line.
+    return parse(source.replaceAll(/\r\n?/g, '\n'), { schema: 'core', uniqueKeys: true, maxAliasCount: 0 })
   } catch (cause) {
     const [reason = ''] = String(cause instanceof Error ? cause.message : cause).split(':\n')
     throw scenarioError({ code: 'SCENARIO_NOT_YAML', reason }, { cause })

@@ -1,0 +1,129 @@
+/** Turns the swarm file that a scenario names into the scenario's defaults. */
+import { dirname, resolve } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
+import { isOwnRuleSetting } from '../../daemon/swarm/own-rule-setting.ts'
+import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
+import { readSwarmFile } from '../../daemon/swarm/swarm-file.ts'
+import { settingRows } from '../../daemon/swarm/swarm-schema.ts'
+import { scenarioError } from '../../lab/errors.ts'
+import { scenarioRows } from '../../lab/scenario/scenario-schema.ts'
+import { mergeSections, type Section } from '../../lab/scenario/sweep.ts'
+import { valueAt } from '../../util/settings-table.ts'
+
+export interface ScenarioSwarm {
+  /** The swarm's settings, as fields of a scenario. */
+  readonly defaults: Section
+  /** Sentences about the parts of the swarm that the simulation leaves out. */
+  readonly notes: readonly string[]
+}
+
+/** Whether each arm of the scenario sets at least one of these fields. */
+type IsSet = (...paths: readonly string[]) => boolean
+
+/** These do not change a round. Any other setting that scenarios lack is refused, unless it has its default. */
+const withoutEffect =
+  /^(?:name|saveEverySteps|config|membership\.(?:policy|peers|names|roles)|limits\.(?:inlineBytes|readyTimeoutMs|lingerMs))$/
+
+/** These have a counterpart that differs in name or values. */
+const translated = /^(?:task\.(?:data|split)|model|training\.scriptMomentum)$/
+
+/**
+ * @param scenario the unchecked scenario, whose field `swarm` is a path relative to `scenarioPath`
+ * @throws SCENARIO_BAD_VALUE, SCENARIO_CANNOT_SIMULATE, SWARM_*
+ */
+export async function readScenarioSwarm(scenario: Section, scenarioPath: string): Promise<ScenarioSwarm> {
+  const { swarm: path, arms } = scenario
+  if (typeof path !== 'string' || path === '') {
+    const [value, allowed] = [JSON.stringify(path), 'the path of one swarm file']
+    throw scenarioError({ code: 'SCENARIO_BAD_VALUE', field: 'swarm', value, allowed })
+  }
+  const swarm = await readSwarmFile(resolve(dirname(scenarioPath), path))
+  const isSet: IsSet = (...fields) =>
+    (Array.isArray(arms) ? arms : [{}]).every((arm) =>
+      fields.some((field) => [scenario, arm].some((part) => valueAt(part, field.split('.')) !== undefined)),
+    )
+  const { shared, others } = sortSettings(swarm)
+  const unsupported = others.find((field) => !withoutEffect.test(field))
+  const obstacle = unsupported
+    ? { what: `its setting ${unsupported}`, remedy: 'Remove it from a copy of that file.' }
+    : findObstacle(swarm, isSet)
+  if (obstacle !== undefined) throw scenarioError({ code: 'SCENARIO_CANNOT_SIMULATE', path, ...obstacle })
+  const notes = [
+    ...(hasOwnLearner(swarm)
+      ? ["the script does not run; the scenario's task, model and training stand in for it"]
+      : []),
+    ...(others.length > 0 ? [`not simulated: ${others.join(', ')}`] : []),
+  ]
+  return {
+    defaults: mergeSections(shared, translateTask(swarm, isSet)),
+    notes: notes.map((note) => `${path}: ${note}`),
+  }
+}
+
+/** Returns the settings that scenarios have too, and the paths of the others that differ from their defaults. */
+function sortSettings({ settings }: ResolvedSwarm): { shared: Section; others: string[] } {
+  const fields = new Set(scenarioRows().map(({ path }) => path))
+  let shared: Section = {}
+  const others: string[] = []
+  for (const { path, allowed, fallback } of settingRows()) {
+    const names = path.split('.')
+    const value = valueAt(settings, names)
+    if (allowed === undefined || value === undefined || translated.test(path)) continue
+    if (fields.has(path)) shared = mergeSections(shared, sectionWith(names, value))
+    else if (!isDeepStrictEqual(value, fallback)) others.push(path)
+  }
+  return { shared, others }
+}
+
+function sectionWith([name = '', ...inner]: readonly string[], value: unknown): Section {
+  return { [name]: inner.length === 0 ? value : sectionWith(inner, value) }
+}
+
+function hasOwnLearner({ isForScript, modelKind }: ResolvedSwarm): boolean {
+  return isForScript === true || modelKind === 'own'
+}
+
+/** Returns a part of the swarm that the scenario must replace, and does not. */
+function findObstacle(swarm: ResolvedSwarm, isSet: IsSet): { what: string; remedy: string } | undefined {
+  const { task, agreement, training } = swarm.settings
+  const hasData = isSet('task.data', 'task.datasets')
+  if (hasOwnLearner(swarm) && !hasData)
+    return {
+      what: "the members' script",
+      remedy:
+        'Give the scenario a stand-in, such as task: { data: quadratic }, or run the script with medoid rehearse.',
+    }
+  if (hasOwnLearner(swarm) && training.scriptMomentum && !isSet('training.momentum'))
+    return {
+      what: 'its setting training.scriptMomentum',
+      remedy: 'Set training.momentum in the scenario instead.',
+    }
+  if (task.data === 'own' && swarm.dataset === undefined && !hasData)
+    return {
+      what: "the members' own data",
+      remedy: 'Name the data in the scenario, with task.data or task.datasets.',
+    }
+  if (task.split === 'own' && !hasData && !isSet('task.split'))
+    return {
+      what: 'task.split: own without a data set for each member',
+      remedy: 'Set task.datasets or task.split in the scenario.',
+    }
+  if (isOwnRuleSetting(agreement.rule) && !isSet('agreement.rule'))
+    return {
+      what: 'its rule, of which it has only the digest',
+      remedy: "Name the rule's file in the scenario, as in agreement: { rule: ./rule.ts }.",
+    }
+  return undefined
+}
+
+/** The data sets of a scenario replace the swarm's data and their split. */
+function translateTask({ settings: { task, model }, dataset }: ResolvedSwarm, isSet: IsSet): Section {
+  const shares = {
+    ...(dataset && { data: dataset }),
+    ...(task.split === 'dirichlet' && { split: task.split }),
+  }
+  return {
+    task: isSet('task.datasets') ? {} : shares,
+    ...(typeof model === 'string' && { model }),
+  }
+}
