@@ -79,6 +79,7 @@ export type DaemonProblem =
   | { readonly code: 'DAEMON_REMOVED'; readonly data: string; readonly successor: string | undefined }
   | { readonly code: 'DAEMON_KEY_IN_USE'; readonly self: string }
   | { readonly code: 'DAEMON_RETURNED'; readonly step: number; readonly missed: number }
+  | { readonly code: 'DAEMON_ROUNDS_LOST'; readonly first: number; readonly last: number }
   | { readonly code: 'DAEMON_SKIPPED'; readonly step: number; readonly from: number }
   | { readonly code: 'DAEMON_WRONG_BACKEND'; readonly protocol: string; readonly backend: string }
   | { readonly code: 'DAEMON_NO_LEARNER'; readonly dimension: number }
@@ -235,6 +236,8 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `Another process already takes part with the key of ${self}. Stop that process before you start this one. If it is not yours, the key was stolen: ask the members to run ${medoidCommand('members', 'replace', self, 'NEW')}`,
   DAEMON_RETURNED: ({ step, missed }) =>
     `This peer takes part again from round ${step} on, with ${missed > 0 ? 'the model of the others' : 'the last model that it has'}.`,
+  DAEMON_ROUNDS_LOST: ({ first, last }) =>
+    `The restart costs ${first === last ? `1 round (${first})` : `${last - first + 1} rounds (${first} to ${last})`}: the newest model that enough members hold is ${first > 1 ? `that of round ${first - 1}` : 'the initial one'}. After the run, medoid up --rounds adds more rounds.`,
   DAEMON_SKIPPED: ({ step, from }) =>
     `Round ${step} cannot end, because too many members rejoin only in a later round. The swarm ${from > step ? `goes on at round ${from}` : 'repeats it'}.`,
   DAEMON_WRONG_BACKEND: ({ protocol, backend }) =>

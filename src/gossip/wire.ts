@@ -14,6 +14,7 @@ export const wireVersion = 2
 
 export type ProtocolName =
   | 'admission'
+  | 'attestation'
   | 'blocks'
   | 'datagram'
   | 'dial-back'

@@ -360,6 +360,15 @@ export const metricsTimeoutMs = 3_000
 /** How many of the last steps a note lists as missed. Totals cover the earlier ones. */
 export const maxNotedSteps = 64
 
+/** Maximum size of an attestation in bytes. It has a step and a digest, and room for what a later release adds. */
+export const maxAttestationBytes = 1024
+
+/** The least time that a resuming member waits for each attestation. It covers a round trip between continents. */
+export const minAttestationGraceMs: Milliseconds = 500
+
+/** The most that a silent member delays each stage of a state transfer, unless its answer could change the model. */
+export const maxAttestationGraceMs: Milliseconds = 2_500
+
 /** Maximum size of a note in bytes. It has two lists of steps, with up to 22 bytes for each. */
 export const maxNoteBytes = 4096
 

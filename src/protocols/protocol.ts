@@ -91,6 +91,14 @@ export interface ReturnOptions {
    * @default true if `firstStep` > 1
    */
   readonly isBehind?: boolean | undefined
+  /** The step whose result the learner holds. A member that is behind does not aggregate that step again. @default 0 */
+  readonly modelStep?: Step | undefined
+  /**
+   * True if more than f members have medoid 0.5.0 or earlier. They expect the first update after a restart to be relative
+   * to `firstModel`.
+   * @default false
+   */
+  readonly hasOlderMembers?: boolean | undefined
 }
 
 /**

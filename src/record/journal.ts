@@ -4,7 +4,7 @@ import type { PeerId, Step } from '../mesh/mesh.ts'
 import { maxRecordedRanges } from '../peer/limits.ts'
 import { digestSchema } from '../peer/membership/swarm-document.ts'
 import { measurementSchema, type PublishedCheck } from '../peer/services/published-metrics.ts'
-import { roundsSchema, setRound } from './rounds.ts'
+import { type Rounds, roundsSchema, setRound } from './rounds.ts'
 import { maxSignedScripts, type Observation, observationSchema } from './statement.ts'
 
 export const journalName = 'journal.json'
@@ -14,6 +14,8 @@ export const journalSchema = z.object({
   firstWeights: digestSchema.optional(),
   /** The rounds that this member has observed. */
   watched: roundsSchema.optional(),
+  /** The rounds that the model lacks, because the swarm has resumed from an earlier one. */
+  lacking: roundsSchema.optional(),
   hasDiscarded: z.boolean().optional(),
   hasUnchangedRounds: z.boolean().optional(),
   allowsNewForm: z.boolean().optional(),
@@ -52,6 +54,14 @@ export function noteTraining(journal: Journal, peer: PeerId, step: Step, hasTrai
   const entry = entryOf(journal, peer)
   entry.trained += setRound(entry.rounds, step, hasTrained)
   entry.rounds.splice(0, entry.rounds.length - Math.floor(maxRecordedRanges / journal.members.length))
+}
+
+/** Notes that the swarm goes on from the model of `modelStep`, without the rounds of `gap`. */
+export function noteResumption(journal: Journal, modelStep: Step, gap: Rounds[number] | undefined): void {
+  // Later gaps belong to models that nobody trains from any more.
+  const earlier = (journal.lacking ?? []).filter(([, to]) => to < modelStep)
+  const lacking = (gap ? [...earlier, gap] : earlier).slice(-maxRecordedRanges)
+  journal.lacking = lacking.length > 0 ? lacking : undefined
 }
 
 export function noteWeight(journal: Journal, peer: PeerId, step: Step, weight: number): void {

@@ -67,6 +67,8 @@ const statementSchema = z.object({
     allowsNewForm: z.boolean().optional(),
     /** The rounds that the signer has observed. */
     watched: roundsSchema.optional(),
+    /** The rounds that the signer's model lacks, because a restart has lost or skipped them. */
+    lacking: roundsSchema.optional(),
     earlier: z.array(runSummarySchema).max(maxEarlierMembers).optional(),
     /** The members whose statistics of batch normalisation the signer has received. */
     statisticsFrom: z.array(peerIdSchema).max(maxMembers).optional(),

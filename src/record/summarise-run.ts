@@ -33,6 +33,14 @@ export function unobservedRounds(
   )
 }
 
+/** Returns the rounds that the model lacks according to more than f signers. A restart has lost or skipped them. */
+export function lackingRounds(statements: Iterable<Statement>, f: number): Rounds {
+  return confirmedRounds(
+    Array.from(statements, ({ predicate }) => predicate.lacking ?? []),
+    f,
+  )
+}
+
 /** Signers that were away count too few rounds, and a long run lists only its latest ones. So the larger figure holds. */
 export function trainedRounds(seen: readonly Observation[], f: number): number | undefined {
   const listed = countRounds(

@@ -84,7 +84,7 @@ export async function runWithAbsences({ n, steps, momentum, attack, period }: Ab
     const { self } = plain
     const common = { f: 1, quorum: n - 1, steps, window }
     const rules = new RecoveryRules(
-      { ...common, self, members: peers, deadlineMs, readyTimeoutMs: deadlineMs, saveEverySteps: 0 },
+      { ...common, self, members: peers, deadlineMs, readyTimeoutMs: deadlineMs },
       { floor: floors[position] ?? 0, modelStep: 0 },
     )
     const own = {
@@ -124,6 +124,8 @@ export async function runWithAbsences({ n, steps, momentum, attack, period }: Ab
         catchUp: undefined,
         combine: undefined,
       }),
+      // The exchange of models has brought the newest one.
+      resume: async (model) => ({ model, hasOlderMembers: false }),
       run: (mesh, from) => protocol.run(mesh, learner, { ...plan, ...from, steps, wait }),
       onReturn: (peer) => wait.attendance.forgive(peer),
       onLearn(step) {
@@ -134,6 +136,7 @@ export async function runWithAbsences({ n, steps, momentum, attack, period }: Ab
       ...{
         onAdopt: ignore,
         onModel: ignore,
+        onResume: ignore,
         onWait: ignore,
         onMissing: ignore,
         signal: new AbortController().signal,

@@ -1,12 +1,21 @@
 /** A staged attack must go on after an interruption. Otherwise the rule looks more robust than it is. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
+import { countingLearner, encodings } from '../virtual/counting-learner.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 
 function restart(machines: readonly Machine[]): void {
   for (const machine of machines) machine.kill()
   for (const machine of machines) machine.start()
+}
+
+/** Only a quantised update depends on its base, which changes with a restart. */
+function gatherQuantised(swarm: VirtualSwarm, settings: SwarmInput, attack: string): Promise<Machine[]> {
+  const { createLearner, random } = swarm
+  swarm.createLearner = () => countingLearner(createLearner(), encodings.quantised, () => random.uniform())
+  return swarm.gather({ ...settings, model: encodings.quantised }, attack)
 }
 
 const interruptions: Record<string, (swarm: VirtualSwarm) => Promise<void> | void> = {
@@ -25,7 +34,7 @@ for (const [name, interrupt] of Object.entries(interruptions))
   test(`after ${name}, an attack sees the honest updates, and its forged ones count`, () =>
     simulateDaemons(1, async (swarm) => {
       const n = name.includes('roster') ? 5 : 4
-      await swarm.gather({ n }, 'alie')
+      await gatherQuantised(swarm, { n }, 'alie')
       const attacker = swarm.at(-1)
       const countsAfter = async (rounds: number) => {
         const { step } = swarm.at(0)
@@ -43,7 +52,8 @@ for (const [name, interrupt] of Object.entries(interruptions))
       assert.ok(forged >= 3, JSON.stringify({ before, after }))
       assert.equal(after.honestSeen - before.honestSeen, 3 * forged)
       // An attacker that returns alone may have to send before it has downloaded the others' positions.
-      assert.ok(after.blind <= (name.includes('attacker') ? 1 : 0))
+      const isAlone = attacker.life.gradients[0]?.step !== swarm.at(0).life.gradients[0]?.step
+      assert.ok(after.blind <= Number(isAlone))
       assert.doesNotMatch(swarm.at(0).life.log.slice(logged), /step complete.*missing/)
     }))
 
@@ -54,4 +64,14 @@ test('after a restart of all, an attacker starts from the global model', () =>
     restart(machines)
     await swarm.until(() => machines.every(({ life }) => life.gradients.length > 0))
     assert.deepEqual(swarm.at(-1).life.gradients[0]?.model, swarm.at(0).life.gradients[0]?.model)
+  }))
+
+test('an attacker forges its very first update after a restart of all, and sees those of the others', () =>
+  simulateDaemons(1, async (swarm) => {
+    const machines = await gatherQuantised(swarm, {}, 'alie')
+    await swarm.until(() => machines.every(({ step }) => step >= 6))
+    restart(machines)
+    await swarm.until(() => machines.every(({ life }) => life.gradients.length === 2))
+    const { forged, honestSeen, blind } = swarm.at(-1).status?.attackCounts ?? assert.fail('no counts')
+    assert.deepEqual({ forged, honestSeen, blind }, { forged: 1, honestSeen: 3, blind: 0 })
   }))

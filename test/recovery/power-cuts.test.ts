@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
+import { maxExactParameters } from '../../src/protocols/local-steps/updates.ts'
 import { crashInWrite } from '../virtual/schedule.ts'
 import { deadlineMs, simulateDaemons, underLearn, type VirtualSwarm } from '../virtual/swarm.ts'
 import { classifier, dimension } from './classifier.ts'
@@ -96,15 +97,17 @@ test('under learn, with a silent attacker and floors in two blocks, the honest m
 
 test('a power cut in the last round does not round the trained model to few bits', () =>
   simulateDaemons(1, async (swarm) => {
-    const center = Float32Array.from({ length: dimension }, (_, i) => Math.sqrt(i))
+    const center = Float32Array.from({ length: maxExactParameters + 1 }, (_, i) => Math.sqrt(i % 8))
     swarm.createLearner = () => quadraticLearner({ center, schedule: { kind: 'constant', rate: 1 } })
-    const settings = { n: 2, f: 0, saveEverySteps: 1, training: { steps: 5 } }
+    const settings = { n: 2, f: 0, model: center.length, saveEverySteps: 1, training: { steps: 5 } }
     const machines = await swarm.gather(settings)
     await swarm.until(() => swarm.at(0).life.gradients.length === 5)
     for (const machine of machines) machine.cutPower()
     for (const machine of machines) machine.start()
     await swarm.finish()
-    assert.ok((await swarm.at(0).life.learner.evaluate()).loss < 1e-6)
+    const { loss } = await swarm.at(0).life.learner.evaluate()
+    // Rounding the whole model to 4 bits gives a loss above 10.
+    assert.ok(loss < 0.001, `${loss}`)
   }))
 
 async function cutPowerOften(swarm: VirtualSwarm, cuts: number, syncsDirectory: boolean): Promise<void> {

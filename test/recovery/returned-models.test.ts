@@ -1,4 +1,4 @@
-/** The model that a returning member takes if the others offer coarse ones, or too few. */
+/** The model that a returning member takes after a restart of all, or if the others offer too few. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
@@ -11,11 +11,8 @@ import { simulateDaemons } from '../virtual/swarm.ts'
 const center = Float32Array.from({ length: maxExactParameters + 1 }, (_, k) => (k % 8 === 0 ? 1 : 0.5))
 const errorOf = (model: Float32Array) => Math.max(...model.map((x, i) => Math.abs(x - Number(center[i]))))
 
-for (const [outcome, hasCheckpoint, maxError] of [
-  ['keeps its checkpoint', true, 0.01],
-  ['takes the coarse positions if it has no checkpoint', false, 0.1],
-] as const)
-  test(`a member that is late after a restart of all ${outcome}`, () =>
+for (const hasCheckpoint of [true, false])
+  test(`a member that is late after a restart of all gets a precise model, ${hasCheckpoint ? 'with' : 'without'} a checkpoint`, () =>
     simulateDaemons(1, async (swarm) => {
       swarm.createLearner = () => quadraticLearner({ center, schedule: { kind: 'constant', rate: 0.5 } })
       const machines = await swarm.gather({ model: center.length })
@@ -37,7 +34,7 @@ for (const [outcome, hasCheckpoint, maxError] of [
       await swarm.until(() => late.life.gradients.length > 2)
       assert.equal(late.life.gradients[0]?.step, Number(swarm.at(0).life.gradients[0]?.step) + 1)
       const errors = late.life.gradients.map(({ model }) => errorOf(model))
-      assert.ok(Math.max(...errors) < maxError, `${errors}`)
+      assert.ok(Math.max(...errors) < 0.01, `${errors}`)
     }))
 
 test('with n = 3f + 1, a member that was away in the last block finishes although another one withholds its model', () =>

@@ -51,15 +51,13 @@ test('under learn, six members lose their founder and another member, stall, and
       const successor = await startCandidate(swarm, swarm.at(2))
       assert.match(await vote(members.slice(0, 3), 'replace', id, successor.id), /3 of 4 members want this/)
       assert.match(await vote(members.slice(3, 4), 'replace', id, successor.id), /^decided/m)
-      const endOfBlock = 8 * Math.ceil(swarm.at(2).step / 8)
       members.push(successor)
       // The successor must first reach all members. These then give up their step after two deadlines.
       await swarm.learnTogether(members, members.length === 5 ? 5 * deadlineMs : undefined)
-      assert.ok(Number(successor.life.gradients[0]?.model[0]) > 0.05, 'it does not bring the first model')
-      assert.ok(
-        successor.life.signed.every(({ step }) => step > endOfBlock),
-        'it is silent in its first block',
-      )
+      const { step, model } = successor.life.gradients[0] ?? assert.fail()
+      const theirs = swarm.at(2).life.gradients.findLast((one) => one.step === step)?.model
+      assert.ok(Number(model[0]) > 0.05, 'it does not bring the first model')
+      assert.ok(Math.abs(Number(model[0]) - Number(theirs?.[0])) < 0.001, 'it has the model of the others')
     }
     await swarm.finish(members)
   }))

@@ -30,11 +30,11 @@ for (const [name, settings] of [
   ['f = 1', { n: 4, f: 1 }],
   ['edition 1', { edition: 1, synchrony: { policy: 'quorum' } }],
 ] as const)
-  test(`after a restart, members evaluate the aggregate and not their local models (${name})`, () =>
+  test(`after a restart, members evaluate the aggregate, and train on from it (${name})`, () =>
     simulateDaemons(1, async (swarm) => {
       const evaluated = new Map<unknown, Float32Array[]>()
       swarm.createLearner = () => {
-        // The members' optima differ by less than the rounding of 0.5 to 4 bits, which is 1/14.
+        // Quantising all training so far would round 0.5 by 1/14, which is more than the members' optima differ.
         const pattern = [1, 0.5 + evaluated.size / 100]
         const center = Float32Array.from({ length: quantised }, (_, k) => pattern[k % 8] ?? 0.5)
         const inner = quadraticLearner({ center, schedule: { kind: 'constant', rate: 0.5 } })
@@ -55,10 +55,9 @@ for (const [name, settings] of [
       if (!('f' in settings)) assert.deepEqual(returned.slice(1), stayed.slice(-4))
       for (const { life } of swarm.machines) {
         const startOf = (round: number) => Number(life.gradients.find(({ step }) => step === round)?.model[2])
-        const local = (startOf(5) + 0.5) / 2
         const measured = Number(evaluated.get(life.learner)?.at(-4)?.[2])
-        assert.ok(Math.abs(measured - local) > 0.01, 'round 5 has evaluated the local model')
-        assert.ok(Math.abs(startOf(6) - local) < 1e-6, 'training has taken over the rounding error')
+        assert.equal(measured, startOf(6))
+        assert.ok(Math.abs(measured - (startOf(5) + 0.5) / 2) < 0.02, 'round 5 has a large rounding error')
       }
     }))
 

@@ -23,6 +23,13 @@ export interface Surroundings {
   /** Returns the learner of a new process. */
   readonly createLearner: () => Learner
   readonly note: (line: string) => void
+  readonly observer: ModelObserver | undefined
+}
+
+/** Sees each model that a machine loads, and each from which it begins to train. */
+export interface ModelObserver {
+  onLoad(machine: Machine, model: Float32Array): void
+  onTraining(machine: Machine, step: number, model: Float32Array): void
 }
 
 /** One process of the daemon. */
@@ -41,6 +48,11 @@ export class Life {
   constructor(process: VirtualProcess, learner: Learner) {
     this.process = process
     this.learner = learner
+  }
+
+  /** Whether the process can answer others. */
+  get isActive(): boolean {
+    return this.outcome === undefined && this.process.isAwake
   }
 
   end(outcome: string): void {
@@ -151,12 +163,14 @@ export class Machine implements Host {
   #paced({ learner, gradients }: Life): Learner {
     return wrapLearner(learner, {
       size: () => this.size,
+      load: (model, options) => {
+        this.#swarm.observer?.onLoad(this, model)
+        return learner.load(model, options)
+      },
       gradient: async (options) => {
-        gradients.push({
-          step: options.step,
-          atMs: this.#swarm.clock.now(),
-          model: await learner.parameters(),
-        })
+        const model = await learner.parameters()
+        this.#swarm.observer?.onTraining(this, options.step, model)
+        gradients.push({ step: options.step, atMs: this.#swarm.clock.now(), model })
         await setTimeout(this.gradientMs)
         return learner.gradient(options)
       },

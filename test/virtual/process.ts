@@ -48,6 +48,10 @@ export class VirtualProcess {
   }
 
   /** Like SIGSTOP. */
+  get isAwake(): boolean {
+    return this.#missed === undefined
+  }
+
   sleep(): void {
     this.#missed ??= []
   }

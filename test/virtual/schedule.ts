@@ -5,9 +5,18 @@ import { blockSteps } from '../../src/daemon/recovery/recovery-rules.ts'
 import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
 import { delayBudgetMs } from '../../src/mesh/adaptive-deadline.ts'
 import { maxStretch } from '../../src/mesh/patience.ts'
+import { countingLearner, type Encoding, encodings } from './counting-learner.ts'
 import { playEnding } from './ending.ts'
+import { watchForLostTraining } from './lost-training.ts'
 import type { Machine } from './machine.ts'
-import { deadlineMs, fixedDeadline, patienceMs, simulateDaemons, type VirtualSwarm } from './swarm.ts'
+import {
+  deadlineMs,
+  dimension,
+  fixedDeadline,
+  patienceMs,
+  simulateDaemons,
+  type VirtualSwarm,
+} from './swarm.ts'
 import type { SystemOptions } from './system.ts'
 
 const swarmOf = (protocol: string, n: number, f: number): SwarmInput => ({
@@ -89,6 +98,22 @@ const failures = {
   },
 } satisfies Record<string, Failure>
 
+/** The ways in which a member's files can be out of date. `backup` has the files of an earlier time. */
+const losses = {
+  lostDirectories: (backup: Files) => [...backup].filter(([name]) => name === 'identity.key'),
+  oldBackups: (backup: Files) => backup,
+}
+type Files = ReturnType<Machine['disk']['backUp']>
+
+/** The swarms in which all members have nearly the same model in every round, so that its age can be compared. */
+const countingSwarms: readonly SwarmName[] = ['default', 'local-steps', 'local-steps-every', 'learn', 'monna']
+
+/** Large models are slow to play, so they are rare. */
+const encodingDraws: readonly Encoding[] = [
+  ...(['exact', 'exact', 'exact'] as const),
+  ...(['quantised', 'quantised', 'quantised', 'quantised', 'compressed'] as const),
+]
+
 /**
  * No failure begins or lasts beyond `lastStormyStep`, because nobody can return to a run that has ended. The default
  * has short blocks, so its failures use up fewer steps.
@@ -119,7 +144,7 @@ export async function playSchedule(seed: number, name: SwarmName, options?: Syst
   let fingerprint = 0
   const scenario = async (swarm: VirtualSwarm) => {
     await play(swarm, name, seed, (kind, machine) => {
-      swarm.note(`${kind}: ${machine.name}`)
+      swarm.note(machine ? `${kind}: ${machine.name}` : kind)
       counts[kind] = (counts[kind] ?? 0) + 1
     })
     counts.lostRenames = swarm.disks.reduce((sum, { lostRenames }) => sum + lostRenames, 0)
@@ -133,13 +158,17 @@ async function play(
   swarm: VirtualSwarm,
   name: SwarmName,
   seed: number,
-  count: (kind: string, machine: Machine) => void,
+  count: (kind: string, machine?: Machine) => void,
 ) {
   const { random, clock } = swarm
   const pick = <T>(list: readonly T[]) => list[random.below(list.length)] as T
-  const base: SwarmInput = returningSwarms[name]
+  const isUnguarded = name === 'default' && random.below(4) === 0
+  if (isUnguarded) count('withoutTolerance')
+  const base: SwarmInput = isUnguarded ? { n: 3, f: 0 } : returningSwarms[name]
+  const encoding = name.startsWith('local-steps') || name === 'default' ? pick(encodingDraws) : 'exact'
   const settings: SwarmInput = {
     ...base,
+    ...(countingSwarms.includes(name) && countRounds(swarm, base, encoding, count)),
     synchrony: { ...base.synchrony, deadlineMs: seed % 2 === 0 ? deadlineMs : 'auto' },
   }
   // Workers of DRACO must compute identical gradients.
@@ -150,8 +179,8 @@ async function play(
     return count('endings', swarm.at(0))
   }
   const { steps, lastStormyStep } = lengthOf(name)
-  const saving = name === 'default' ? {} : { saveEverySteps: 5 }
-  let members = await swarm.gather({ ...settings, training: { steps }, ...saving }, attack)
+  const saveEverySteps = pick([1, 2, 2, 5, 10, 100])
+  let members = await swarm.gather({ ...settings, training: { steps }, saveEverySteps }, attack)
   if (attack !== undefined) count('attackers', swarm.at(-1))
   const honest = () => members.filter((machine) => machine.attack === undefined)
   await swarm.learnTogether(honest())
@@ -165,8 +194,11 @@ async function play(
     const end = clock.now() + pick([100, 3_000, 10_000, 60_000]) * random.uniform()
     await swarm.until(() => clock.now() > end || !isStormy())
   }
+  const backups = new Map(members.map((machine) => [machine, machine.disk.backUp()]))
   for (let round = 0; round < 6 && isStormy(); round++) {
-    const [kind, victim] = [random.below(6), pick(honest())]
+    const [kind, victim] = [random.below(8), pick(honest())]
+    const backup = backups.get(victim)
+    backups.set(victim, random.below(2) === 0 && backup ? backup : victim.disk.backUp())
     if (kind === 0) {
       count('powerCutsOfAll', victim)
       await crashInWrite(swarm, victim, () => members.map((machine) => machine.cutPower()))
@@ -174,6 +206,17 @@ async function play(
     } else if (kind === 1 && victim.status?.roster?.shares[victim.id] !== undefined) {
       count('replacements', victim)
       members = await replace(swarm, victim, members)
+    } else if (kind < 4 && backup && countingSwarms.includes(name)) {
+      const [loss, filesLeft] = pick(Object.entries(losses))
+      count(loss, victim)
+      // Only the others know what the victim has signed, so they must have come back from earlier failures.
+      await swarm.learnTogether(honest(), patienceMs + provenDelayMs(swarm, blockSteps))
+      victim.kill()
+      victim.disk.restore(filesLeft(backup))
+      await pause()
+      const inviter = pick(honest().filter((machine) => machine !== victim))
+      victim.start(loss === 'lostDirectories' ? inviter.invitation : undefined)
+      await swarm.until(() => victim.status?.roster)
     } else
       await Promise.all(
         [...new Set([victim, pick(honest())])].map((machine) => {
@@ -191,11 +234,27 @@ async function play(
   await assertFinishes(swarm, honest(), steps)
 }
 
+/** Gives all members a learner that counts rounds, and checks each model from which they train. Returns its settings. */
+function countRounds(
+  swarm: VirtualSwarm,
+  { f = 1 }: SwarmInput,
+  encoding: Encoding,
+  count: (kind: string) => void,
+): SwarmInput {
+  const model = encodings[encoding]
+  const { createLearner, random } = swarm
+  swarm.createLearner = () => countingLearner(createLearner(), model, () => random.uniform())
+  swarm.observer = watchForLostTraining(swarm, f, count)
+  count(`${encoding}Models`)
+  return { model }
+}
+
 /** The first model is 1 away from the optimum. */
 const maxDistance = 0.1
 
 async function distanceOf({ life }: Machine): Promise<number> {
-  return Math.max(...(await life.learner.parameters()).map((x) => Math.abs(x - 1)))
+  const converging = (await life.learner.parameters()).subarray(0, dimension)
+  return Math.max(...converging.map((x) => Math.abs(x - 1)))
 }
 
 /** All must take new steps together, and be near the optimum after three in a row. */

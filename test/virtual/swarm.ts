@@ -19,7 +19,7 @@ import { toHex } from '../../src/util/digest.ts'
 import { type Random, seededRandom } from '../../src/util/prng.ts'
 import { initSwarm } from '../init-swarm.ts'
 import type { VirtualDisk } from './disk.ts'
-import { Machine } from './machine.ts'
+import { Machine, type ModelObserver } from './machine.ts'
 import { VirtualNetwork } from './network.ts'
 import { currentProcess, VirtualProcess } from './process.ts'
 import { installSystem, type SystemOptions } from './system.ts'
@@ -29,7 +29,7 @@ export const deadlineMs = 2_000
 export const fixedDeadline = { synchrony: { deadlineMs } } satisfies SwarmInput
 export const underLearn = { ...fixedDeadline, agreement: { protocol: 'learn' } } satisfies SwarmInput
 
-const dimension = 8
+export const dimension = 8
 /** The virtual time after which a wait fails. */
 export const patienceMs = 180_000
 
@@ -85,8 +85,10 @@ export class VirtualSwarm {
   readonly random: Random
   /** With noise, a step that is taken twice is an equivocation. */
   noise = 0.001
+  observer: ModelObserver | undefined
+  /** Each entry fails the scenario. */
+  readonly violations: string[] = []
   readonly #digests = new Map<string, string>()
-  readonly #equivocations: string[] = []
 
   constructor(seed: number) {
     this.random = seededRandom(seed, 'virtual swarm')
@@ -155,7 +157,7 @@ export class VirtualSwarm {
   /** Waits until `holds` is true. Fails after `limitMs` of virtual time. */
   async until(holds: () => unknown, limitMs = patienceMs): Promise<void> {
     for (const since = this.clock.now(); !holds(); await setTimeout(20)) {
-      assert.deepEqual(this.#equivocations, [], `equivocation: ${this.#equivocations}`)
+      assert.ok(this.violations.length === 0, this.violations.join('; '))
       if (this.clock.now() - since <= limitMs) continue
       const states = this.machines.map(
         ({ name, life, status }) => `${name} after step ${status?.step}: ${life.outcome ?? status?.doing}`,
@@ -189,7 +191,7 @@ export class VirtualSwarm {
     this.#digests.set(key, toHex(digest))
     if (before === undefined) machine.life.signed.push({ ...tag, payload: payload.slice() })
     else if (before !== toHex(digest) && machine.attack === undefined)
-      this.#equivocations.push(`${machine.name} signed two messages under ${formatTag(tag)}`)
+      this.violations.push(`equivocation: ${machine.name} signed two messages under ${formatTag(tag)}`)
   }
 
   assertNoMisconduct(): void {
@@ -199,7 +201,7 @@ export class VirtualSwarm {
         .filter(({ peer }) => this.honest.some(({ id }) => id === peer))
         .map(({ code }) => `${name} blames an honest member for ${code}`),
     )
-    const all = [...this.#equivocations, ...blames]
+    const all = [...this.violations, ...blames]
     assert.ok(all.length === 0, all.join('; '))
   }
 }

@@ -80,8 +80,11 @@ function doneLine(report: DaemonReport): string {
   const last = shownStep(report)
   const observed = Math.min(last, report.step - (report.record?.unobservedSteps ?? 0))
   const skipped = observed < last ? `, ${observed} of ${last} steps on record` : ''
-  const took = `${observed} steps, ${report.seconds.toFixed(0)} s after the start`
-  return `done    ${took}${finalFigures(report)}${skipped}${scriptProblem(report)}`
+  const { lostSteps = 0 } = report.record ?? {}
+  const lost =
+    lostSteps > 0 ? `, ${lostSteps} more ${lostSteps === 1 ? 'step' : 'steps'} lost in a restart` : ''
+  const took = `${observed - lostSteps} steps, ${report.seconds.toFixed(0)} s after the start`
+  return `done    ${took}${finalFigures(report)}${skipped}${lost}${scriptProblem(report)}`
 }
 
 export function conclusionLines(report: DaemonReport): string[] {

@@ -25,7 +25,7 @@ import {
   type Statement,
   weightsOf,
 } from '../../record/statement.ts'
-import { summariseRun, trainedRounds, unobservedRounds } from '../../record/summarise-run.ts'
+import { lackingRounds, summariseRun, trainedRounds, unobservedRounds } from '../../record/summarise-run.ts'
 import { agreed, safeMedian } from '../../record/witnesses.ts'
 
 export type RecordFindings = Awaited<ReturnType<typeof checkRecord>>
@@ -138,6 +138,7 @@ export async function checkRecord(content: unknown, file: string) {
     ...{ swarm: record.swarm, roster: record.roster, founder, settings, f, rosters, members },
     step,
     unobservedRounds: unobservedRounds(statements.values(), (settings.continues?.step ?? 0) + 1, run.step, f),
+    lackingRounds: lackingRounds(statements.values(), f),
     lineage: lineageOf(
       run,
       agreeOnRuns(

@@ -4,7 +4,7 @@ import { resultsTable } from '../../page/site-results.ts'
 import { findLookAlike } from '../../peer/membership/names.ts'
 import type { Journal } from '../../record/journal.ts'
 import type { Spending } from '../../record/lineage.ts'
-import type { Rounds } from '../../record/rounds.ts'
+import { countRounds, type Rounds } from '../../record/rounds.ts'
 import { printable } from '../../util/coded-error.ts'
 import { formatDuration } from '../../util/format.ts'
 import { alignColumns } from '../shared/terminal.ts'
@@ -41,6 +41,8 @@ export function nameLister({ lineage }: RecordFindings): (peers: readonly PeerId
 /** @param isPinned whether the user has named all members */
 export function describeRecord(findings: RecordFindings, isPinned: boolean): Section[] {
   const { settings, members, rosters, f, step, firstWeights, setAside, unobservedRounds } = findings
+  const { lackingRounds } = findings
+  const lacking = countRounds(lackingRounds)
   const { continues } = settings
   const { steps } = settings.training
   const { agreement } = effectiveSettings(settings)
@@ -91,6 +93,8 @@ export function describeRecord(findings: RecordFindings, isPinned: boolean): Sec
     step !== undefined &&
       step > steps &&
       `After a restart, the last round was signed under the number ${step}.`,
+    lackingRounds.length > 0 &&
+      `The model lacks ${lacking} ${lacking === 1 ? 'round' : 'rounds'} (${roundsText(lackingRounds)}), which a restart has lost or skipped.`,
     unobservedRounds.length > 0 &&
       `Who trained in the rounds ${roundsText(unobservedRounds)} is unknown: too few signers have observed them. If a restart has skipped them, nobody did.`,
     firstWeights && `The initial weights were ${firstWeights}.`,

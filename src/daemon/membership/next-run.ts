@@ -91,7 +91,7 @@ export async function planNextRun(
   const { f, membership: remaining } = resizeSwarm(swarm, n, [...removed.keys(), ...drop]).settings
   if (f < sized.settings.f && !outsideProof)
     throw daemonError({ code: 'DAEMON_WEAKER_ROSTER', n, f, before: sized.settings.f })
-  // A new member takes the median of that many models, and none from an evaluator.
+  // A new member needs the model from f + 1 honest members, and takes none from an evaluator.
   const sources = kept.filter(({ peer }) => !remaining.evaluators?.includes(peer)).length
   if (added.length > 0 && sources < 2 * f + 1)
     throw refuse(`new members need the model from ${2 * f + 1} earlier ones, and ${sources} stay. ${anew}`)

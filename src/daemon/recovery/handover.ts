@@ -8,15 +8,17 @@ import { fallbackRule } from '../../agreement/guard.ts'
 import { f32 } from '../../mesh/codec.ts'
 import type { Mesh, Milliseconds, PeerId } from '../../mesh/mesh.ts'
 import type { FetchFile, FileRequest, ReadFile } from '../../peer/services/member-files.ts'
+import { digestPass } from '../../protocols/local-steps/update-passes.ts'
+import { finishPass } from '../../util/block-pass.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'
-import { declareFrozen } from '../../util/typed-array.ts'
+import { bytesOf, declareFrozen } from '../../util/typed-array.ts'
 import { dataFactsPath, firstModelPath } from '../state/state-directory.ts'
 import type { SwarmSettings } from '../swarm/swarm-schema.ts'
 import type { StepModel } from './model-source.ts'
 
 /** The size of the step number (a little-endian u32) that is sent before a model. */
-const stepBytes = 4
+export const stepBytes = 4
 
 /** The number of bytes needed to send a model: its step number, and `dimension` float32 parameters. */
 export const modelBytes = (dimension: number): number =>
@@ -27,6 +29,15 @@ export function decodeModel(bytes: Uint8Array, dimension: number): StepModel | u
   const decoded = f32(dimension).decode(bytes.subarray(stepBytes))
   if ('fault' in decoded) return undefined
   return { step: Buffer.from(bytes.subarray(0, stepBytes)).readUInt32LE(), parameters: decoded.value }
+}
+
+const digests = new WeakMap<StepModel, string>()
+
+/** Returns the digest by which members attest a model. Each model is hashed once, however often members ask. */
+export function digestOfModel(model: StepModel): string {
+  const digest = digests.get(model) ?? finishPass(digestPass, { bytes: bytesOf(model.parameters) })
+  digests.set(model, digest)
+  return digest
 }
 
 /** Combines 2f + 1 models into one, with their median step and the coordinate-wise median of their parameters. */
@@ -67,7 +78,8 @@ export function handoverFiles(
     if (name === 'first-model') return createReadStream(firstModel, { start })
     if (name === 'data-facts') return createReadStream(facts, { start })
     const model = latest()
-    if (model === undefined) throw new Error('this peer has no model yet')
+    // A new member of 0.5.0 takes the first models that arrive, however old they are.
+    if (model === undefined || model.step === 0) throw new Error('this peer has no trained model yet')
     // The transfer may outlast the step.
     declareFrozen(model.parameters)
     const step = Buffer.alloc(stepBytes)
@@ -101,34 +113,6 @@ export function fetchConfirmed(
     copies.push(digest)
     return copies.filter((copy) => copy === digest).length > options.f ? bytes : undefined
   })
-}
-
-/**
- * Fetches the latest models of 2f + 1 members, and returns their median. Each model comes with a step number, and the
- * result has the median of these numbers too. So f attackers cannot push any value outside the honest range.
- *
- * Returns undefined if too few models arrive in time.
- */
-export async function fetchLatestModel(
-  dimension: number,
-  options: HandoverOptions,
-): Promise<StepModel | undefined> {
-  const { mesh, f } = options
-  const maxBytes = modelBytes(dimension)
-  const models: StepModel[] = []
-  const take = (bytes: Uint8Array): StepModel | undefined => {
-    const model = decodeModel(bytes, dimension)
-    return model !== undefined && models.push(model) === 2 * f + 1 ? medianModel(models, f) : undefined
-  }
-  return withChildSignal(options.signal, (signal) =>
-    Promise.race([
-      fetchFromAll({ name: 'latest-model', maxBytes }, { ...options, signal }, take),
-      mesh.clock.sleep(mesh.members.length * fileTimeoutMs(maxBytes), { signal }).then(() => {
-        options.signal.throwIfAborted()
-        return undefined
-      }),
-    ]),
-  )
 }
 
 /**

@@ -4,7 +4,10 @@
  */
 import type { Step } from '../../mesh/mesh.ts'
 
-/** The model after a complete step. */
+/**
+ * The model after a complete step. A state transfer attests, sends and combines `parameters` as one opaque vector. So
+ * state that must travel with the model, such as that of an optimiser, can follow the weights in it.
+ */
 export interface StepModel {
   readonly step: Step
   readonly parameters: Float32Array
@@ -23,11 +26,9 @@ export interface ModelSource {
    * Returns the model that the other members had after `step`. If that model is not available yet, returns an older
    * one, such as `own`.
    *
-   * An implementation may postpone the download until `refresh` is called.
+   * An implementation may leave the download to the state transfer before training (`resume-model.ts`).
    *
    * @param own this member's current model
    */
   adopt(step: Step, own: StepModel, signal: AbortSignal): Promise<StepModel>
-  /** Called just before this member resumes training. Returns a newer model from the other members, or else `own`. */
-  refresh?(own: StepModel, signal: AbortSignal): Promise<StepModel>
 }

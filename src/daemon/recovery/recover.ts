@@ -14,6 +14,16 @@ import { withChildSignal } from '../../util/signal.ts'
 import { AwaitedMembers } from './awaited-members.ts'
 import type { ModelSource, StepModel } from './model-source.ts'
 import { blockSteps, type RecoveryAction, type RecoveryRules, type WaitReason } from './recovery-rules.ts'
+import type { ResumeOptions, Resumption } from './resume-model.ts'
+
+/** Returns the model from which this member trains next, given its `own`. */
+export type Resume = (
+  own: StepModel,
+  request: Pick<ResumeOptions, 'wantedStep' | 'onMissing' | 'signal'> & {
+    /** Whether the others are training. They do not wait long for this member, so it must not wait either. */
+    readonly isBehind: boolean
+  },
+) => Promise<Resumption>
 
 export interface RecoveryOptions {
   /** The mesh and the learner that the protocol uses. */
@@ -22,6 +32,7 @@ export interface RecoveryOptions {
   readonly greeter: Pick<Greeter, 'states' | 'onChange' | 'greetAll' | 'completed'>
   readonly rules: RecoveryRules
   readonly source: ModelSource
+  readonly resume: Resume
   /** Whether a member that returns after an absence requests the current model from others (recovery by `handover`). */
   readonly handsOver: boolean
   readonly role: 'peer' | 'server' | 'worker'
@@ -41,6 +52,11 @@ export interface RecoveryOptions {
   readonly onAdopt: (step: Step) => void
   /** Called with the model after each complete step. */
   readonly onModel: (model: StepModel) => void
+  /**
+   * Called when the swarm goes on at `step` from the model of `modelStep`. That model lacks the steps in between, if there
+   * are any.
+   */
+  readonly onResume: (modelStep: Step, step: Step) => void
   readonly onWait: (from: Step, why: WaitReason) => void
   /**
    * Called when this peer starts or resumes training at `step`.
@@ -57,13 +73,21 @@ export interface RecoveryOptions {
   readonly signal: AbortSignal
 }
 
-export interface RunFrom {
+export interface RunFrom extends ResumedModel {
   readonly firstStep: Step
   readonly lastStep: Step
-  /** True if this member missed the step before `firstStep`, and so needs the other members' model. */
-  readonly isBehind: boolean
   readonly onProgress: (progress: Progress) => void
   readonly signal: AbortSignal
+}
+
+interface ResumedModel {
+  /** True if this member missed the step before the first one, which the others have completed. */
+  readonly isBehind: boolean
+  /** The step of the learner's model. */
+  readonly modelStep: Step
+  /** Whether that model has replaced this member's own. */
+  readonly isTransferred: boolean
+  readonly hasOlderMembers: boolean
 }
 
 /** The reason with which the protocol is aborted when this peer must wait and rejoin at a later step. */
@@ -106,7 +130,7 @@ class Recovery {
   }
 
   async *run(): AsyncGenerator<StepReport, void, undefined> {
-    const { learner, rules, mesh, greeter, onLearn, source, savedStep, savedModel } = this.#options
+    const { learner, rules, mesh, greeter, source, savedStep, savedModel } = this.#options
     this.#setModel({ step: savedStep, parameters: savedModel?.() ?? (await learner.parameters()) })
     greeter.onChange = () => this.#notify()
     if (rules.isDone) return
@@ -122,10 +146,6 @@ class Recovery {
           return
         }
       } else if (decision.is === 'learn') {
-        this.#setModel((await source.refresh?.(this.#model, this.#signal)) ?? this.#model)
-        await learner.load(this.#model.parameters, { isLent: true })
-        onLearn(decision.step, this.#catchUps)
-        this.#catchUps = 0
         const interruption = yield* this.#learnFrom(decision.step)
         if (interruption === undefined) return
         decision = interruption
@@ -167,10 +187,11 @@ class Recovery {
     }
     const watching = watch()
     try {
+      const resumed = await this.#resume(firstStep, AbortSignal.any([signal, this.#signal]))
       const reports = run(this.#protocolMesh(), {
+        ...resumed,
         firstStep,
         lastStep: rules.lastStep,
-        isBehind: this.#lastMissedStep === firstStep - 1,
         onProgress: ({ doing }) => {
           const isAwaiting = doing === 'exchange'
           if (isAwaiting === isAwaitingVectors) return
@@ -201,6 +222,39 @@ class Recovery {
       await watching
     }
     return rules.isDone ? undefined : decision
+  }
+
+  /** Gives the learner the model from which this member trains in `step`. */
+  async #resume(step: Step, signal: AbortSignal): Promise<ResumedModel> {
+    const { learner, mesh, rules, resume, steps, onAdopt, onResume, onLearn, onMissing } = this.#options
+    const own = this.#model
+    const hasMissedStep = this.#lastMissedStep === step - 1
+    const stalledAt = mesh.clock.now() + rules.stallMs
+    // Nobody has trained before step 1.
+    const { model, hasOlderMembers } =
+      step === 1
+        ? { model: own, hasOlderMembers: false }
+        : await resume(own, {
+            isBehind: hasMissedStep,
+            wantedStep: Math.min(step, steps) - 1,
+            onMissing: (members, isTooFew) => onMissing(members, isTooFew && mesh.clock.now() >= stalledAt),
+            signal,
+          })
+    // A member that has finished keeps its result. It only repeats the last step to help the others.
+    const isTransferred = model !== own && own.step < steps
+    if (isTransferred) {
+      // Only the end of the protocol makes a model final.
+      this.#setModel({ ...model, step: Math.min(model.step, steps - 1) })
+      onAdopt(this.#model.step)
+    }
+    await learner.load(this.#model.parameters, { isLent: true })
+    signal.throwIfAborted()
+    const modelStep = Math.min(this.#model.step, steps - 1)
+    const isBehind = hasMissedStep || modelStep >= step
+    if (!isBehind) onResume(modelStep, step)
+    onLearn(step, this.#catchUps + Number(isTransferred))
+    this.#catchUps = 0
+    return { isBehind, modelStep, isTransferred, hasOlderMembers }
   }
 
   #protocolMesh(): Mesh {

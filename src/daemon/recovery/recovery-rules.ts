@@ -63,7 +63,6 @@ export interface RecoverySettings {
    * @default false
    */
   readonly hasClosingStep?: boolean
-  readonly saveEverySteps: number
   /** The deadline of an exchange. */
   readonly deadlineMs: Milliseconds
   /** How long members wait for each other before the first step. */
@@ -96,7 +95,7 @@ export type RecoveryAction =
   | { readonly is: 'wait'; readonly from: Step; readonly why: WaitReason }
   /** The member must load the model that the others had after `step`, and then call `completed`. */
   | { readonly is: 'adopt'; readonly step: Step }
-  /** The member must train from `step` on. */
+  /** The member must get the newest model (`resume-model.ts`), and train from `step` on. */
   | { readonly is: 'learn'; readonly step: Step }
   /** The member has nothing new to do. It must call `decide` again when something changes, or at the time `until`. */
   | { readonly is: 'pause'; readonly until: Milliseconds | undefined }
@@ -110,11 +109,10 @@ export type RecoveryAction =
  * - `stalled`: some members wait for a later step, but at most f. This member tried to finish the current step without
  *   them, and gave up after a timeout.
  * - `behind`: the other members are more than a window ahead, so they have deleted the messages that this member needs.
- * - `stale`: this member's model is many steps old, so the member waits for a newer one.
  * - `old-state`: the state directory is out of date, for example restored from a backup. Another member holds a message
  *   that this member signed for a later step than the directory records.
  */
-export type WaitReason = 'start' | 'joined' | 'behind' | 'stalled' | 'stale' | 'old-state'
+export type WaitReason = 'start' | 'joined' | 'behind' | 'stalled' | 'old-state'
 
 export class RecoveryRules {
   readonly #settings: RecoverySettings
@@ -158,7 +156,6 @@ export class RecoveryRules {
   #readySince: Milliseconds | undefined
   /** True once this waiting member has obtained the model that it needs to resume. Reset when a new wait begins. */
   #hasCaughtUp = false
-  #hasSatOut = false
   /**
    * True once this process has published a message. Until then, any message with this member's signature must come from
    * an earlier process.
@@ -372,7 +369,7 @@ export class RecoveryRules {
    * members wait for the same step as it does, or if the others have reached that step.
    */
   #begin(now: Milliseconds, leaveAt: Milliseconds | undefined): RecoveryAction {
-    const { members, deadlineMs, readyTimeoutMs, saveEverySteps } = this.#settings
+    const { members, deadlineMs, readyTimeoutMs } = this.#settings
     const { reached } = this
     // A member that has just completed the step before never waits. Its message shows that it is ready.
     const isReady = this.isQuorum((peer) =>
@@ -391,12 +388,6 @@ export class RecoveryRules {
     const until = this.#readySince + deadlineMs
     if (!(isReady && reached <= this.#at && isComplete) && now < until)
       return { is: 'pause', until: earlier(until, leaveAt) }
-    // After a long absence, this member's old model would set the others back. Wait for one more block, to
-    // receive a newer one.
-    if (this.#at - this.#model > 2 * (saveEverySteps + this.#blockSteps) && !this.#hasSatOut) {
-      this.#hasSatOut = true
-      return this.#wait(this.#nextBlock(this.#at), 'stale')
-    }
     return this.#learn()
   }
 

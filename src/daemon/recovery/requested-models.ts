@@ -104,7 +104,7 @@ export class RequestedModels implements ModelSource {
    * Downloads the final model if `step` is the last step of the run. Returns `own` if too few members supply that
    * model.
    *
-   * During the run, this method downloads nothing and returns `own`. The download is left to the method `refresh`.
+   * During the run, this method downloads nothing and returns `own`. The download is left to `resumeModel`.
    *
    * @param own this member's current model
    */
@@ -112,7 +112,7 @@ export class RequestedModels implements ModelSource {
     const { steps, f, onFewFinalModels } = this.#options
     if (step < steps) return own
     const finished = this.#countFinished()
-    const newest = await this.#request(own, steps, signal)
+    const newest = await this.#request(own, signal)
     // No later step corrects this model, so an outdated one enters the median only if that cannot be avoided.
     const received = newest.filter((model) => model.step >= steps).length
     if (received < this.#minFinal) {
@@ -123,18 +123,6 @@ export class RequestedModels implements ModelSource {
     return this.#medianIfNewer(newest, own)
   }
 
-  /**
-   * Requests the other members' latest models, and returns their median. Returns `own` instead if too few models
-   * arrive, or if the median is not newer than `own`.
-   *
-   * A worker requests nothing and returns `own`, because the servers send their model to the workers in every step.
-   */
-  async refresh(own: StepModel, signal: AbortSignal): Promise<StepModel> {
-    const { mesh, holders } = this.#options
-    if (!holders.includes(mesh.self) || this.latest() <= own.step) return own
-    return this.#medianIfNewer(await this.#request(own, 0, signal), own)
-  }
-
   #medianIfNewer(models: readonly StepModel[], own: StepModel): StepModel {
     const { f } = this.#options
     const median = models.length > 2 * f ? medianModel(models, f) : own
@@ -143,13 +131,12 @@ export class RequestedModels implements ModelSource {
 
   /**
    * Requests the latest model from each member in `holders`. Returns the 2f + 1 newest models, or fewer if too few
-   * members answer in time.
+   * members answer in time. The request can end early once 2f + 1 models are final.
    *
    * @param own this member's model. It counts as one of the answers if this member is among `holders`
-   * @param wanted the step of the wanted model. The request can end early once 2f + 1 models have reached this step
    */
-  async #request(own: StepModel, wanted: Step, parent: AbortSignal): Promise<StepModel[]> {
-    const { mesh, greeter, fetchFile, holders, f, deadlineMs } = this.#options
+  async #request(own: StepModel, parent: AbortSignal): Promise<StepModel[]> {
+    const { mesh, greeter, fetchFile, holders, f, steps, deadlineMs } = this.#options
     const { length: dimension } = own.parameters
     const maxBytes = modelBytes(dimension)
     const asked = holders.filter((peer) => greeter.states.get(peer)?.isGreeted)
@@ -164,7 +151,7 @@ export class RequestedModels implements ModelSource {
         )
         if (model !== undefined)
           newest = [...newest, model].sort((a, b) => b.step - a.step).slice(0, 2 * f + 1)
-        if (++answers >= asked.length - f && (newest[2 * f]?.step ?? -1) >= wanted) enough.resolve()
+        if (++answers >= asked.length - f && (newest[2 * f]?.step ?? -1) >= steps) enough.resolve()
       }
       return Promise.race([
         Promise.all(asked.map(ask)),

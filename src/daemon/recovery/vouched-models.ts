@@ -89,11 +89,6 @@ export class VouchedModels implements ModelSource {
     return { step, parameters }
   }
 
-  async refresh(own: StepModel, signal: AbortSignal): Promise<StepModel> {
-    const refreshing = this.#options.usual.refresh?.(own, signal)
-    return refreshing === undefined ? own : this.#whileUsualRuns(refreshing)
-  }
-
   #whileUsualRuns(work: Promise<StepModel>): Promise<StepModel> {
     this.#isUsualBusy = true
     return work.finally(() => {

@@ -3,10 +3,12 @@
 import { fallbackRule, minVectors } from '../../agreement/guard.ts'
 import type { Combine } from '../../agreement/rule.ts'
 import { fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
-import type { Mesh, Step } from '../../mesh/mesh.ts'
+import type { Mesh, PeerId, Step } from '../../mesh/mesh.ts'
 import { modelShape, writeModel } from '../../model/files/model-file.ts'
 import type { Learner } from '../../model/learner.ts'
+import { lastPauseMs } from '../../peer/limits.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
+import type { AskForAttestation } from '../../peer/services/attestations.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
 import { roundQuorum } from '../../protocols/local-steps/round-quorum.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
@@ -18,10 +20,11 @@ import { bytesOf, declareFrozen } from '../../util/typed-array.ts'
 import { daemonError } from '../errors.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import { ExchangedModels } from '../recovery/exchanged-models.ts'
-import { fetchLatestModel, startTimeoutMs } from '../recovery/handover.ts'
+import { startTimeoutMs } from '../recovery/handover.ts'
 import type { ModelSource, StepModel } from '../recovery/model-source.ts'
 import { publishReserved } from '../recovery/publish-reserved.ts'
-import { blockSteps, RecoveryRules, type SavedState } from '../recovery/recovery-rules.ts'
+import type { Resume } from '../recovery/recover.ts'
+import { RecoveryRules, type SavedState } from '../recovery/recovery-rules.ts'
 import { RequestedModels } from '../recovery/requested-models.ts'
 import { VouchedModels } from '../recovery/vouched-models.ts'
 import type { PeerContext } from '../start/open-peer.ts'
@@ -37,6 +40,7 @@ import {
 } from '../state/state-directory.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import { pausesInOutage } from '../swarm/pausing.ts'
+import { openStateTransfer } from './open-state-transfer.ts'
 import type { RecordKeeper } from './record-keeper.ts'
 
 /** Lets a peer save its progress while it trains, and rejoin the run after an interruption. */
@@ -49,6 +53,7 @@ export interface Recovery {
   readonly greeter: Greeter
   readonly rules: RecoveryRules
   readonly source: VouchedModels
+  readonly resume: Resume
   /**
    * The final model, if this peer had already finished training before the roster changed. The peer then repeats the
    * last step, to help slower members reach their quorum.
@@ -88,6 +93,7 @@ export interface OpenRecoveryOptions {
   readonly tracker: StatusTracker
   readonly kept: KeptState
   readonly fetchFile: FetchFile
+  readonly askForAttestation: AskForAttestation
   readonly combine: Combine
   readonly record: RecordKeeper
   /** Returns the digest of the learner's weights, as statements name them. */
@@ -108,7 +114,7 @@ export async function openRecovery(
   options: OpenRecoveryOptions,
   { cleanup, signal }: Lifetime,
 ): Promise<Recovery | undefined> {
-  const { swarm, membership, mesh, greeter, learner, tracker, kept, fetchFile, changes } = options
+  const { swarm, membership, mesh, greeter, learner, tracker, kept, changes } = options
   if (!canReturn(swarm)) return undefined
   const { settings } = swarm
   const { run } = membership.signed.roster
@@ -129,30 +135,25 @@ export async function openRecovery(
   // A model from before the decision to end is not closed, however many steps it has.
   if (saved !== undefined && options.isEnded && (kept.steps ?? checkpoint?.steps) !== steps)
     saved = { ...saved, step: Math.min(saved.step, steps - 1) }
-  const handover = { mesh, fetchFile, f: settings.f, evaluators: swarm.plan.evaluators, signal }
   const { continues } = settings
   const start = continues?.step ?? 0
   if (saved === undefined && continues !== undefined && membership.changes === undefined) {
     const last = await readCheckpoint(data, continues.run, buffer)
     if (last !== undefined && last.step >= start) saved = { ...last, step: start }
-    else tracker.enterPhase('loading', 'receiving the latest model')
-    // The first model would set the others back.
-    while (saved === undefined && kind !== 'handover')
-      saved = await fetchLatestModel(swarm.plan.dimension, handover)
   }
-  const isNew = saved === undefined && membership.changes !== undefined && kind !== 'handover'
-  // The swarm may need a new member at once, and the first model would set the others back.
-  if (isNew) {
-    tracker.enterPhase('loading', 'receiving the latest model')
-    saved = await fetchLatestModel(swarm.plan.dimension, handover)
-    if (saved !== undefined && options.isEnded) saved = { ...saved, step: Math.min(saved.step, steps - 1) }
-  }
-  if (saved !== undefined) {
-    await learner.load(saved.parameters, { isLent: true })
-    tracker.setStep(saved.step)
-  }
+  const resume = openStateTransfer({ ...options, connected: () => options.record.exchange.connected() })
   let latest = saved ?? { step: 0, parameters: await learner.parameters(buffer) }
   kept.latest = latest
+  // A new member needs a model at once: it evaluates it, and must know whether the others have finished.
+  if (latest.step === 0 && (start > 0 || membership.changes !== undefined) && kind !== 'handover') {
+    latest = await receiveModel(latest, resume, options, signal)
+    if (options.isEnded) latest = { ...latest, step: Math.min(latest.step, steps - 1) }
+    kept.latest = latest
+  }
+  if (latest.step > 0 || saved !== undefined) {
+    await learner.load(latest.parameters, { isLent: true })
+    tracker.setStep(latest.step)
+  }
   kept.steps = steps
   const result = latest.step >= steps && checkpoint === undefined ? latest : undefined
   if (result !== undefined) declareFrozen(result.parameters)
@@ -160,13 +161,8 @@ export async function openRecovery(
   let reserved =
     (await readReservation(data, run)) ?? (membership.hasBegun ? undefined : { floor: start, changes: 0 })
   if (reserved === undefined) log.warn(...logLineOf(daemonError({ code: 'DAEMON_LOST_FLOOR', data })))
-  // A new member only listens in its first block, to take over a current model. With `catch-up`, the protocol gets it.
-  const listensUntil =
-    isNew && kind !== 'catch-up' && result === undefined
-      ? blockSteps * Math.ceil((modelStep + 1) / blockSteps)
-      : 0
   const rules = createRules(options, {
-    floor: reserved && Math.max(stepToResumeAfter(reserved, changes, modelStep), listensUntil),
+    floor: reserved && stepToResumeAfter(reserved, changes, modelStep),
     modelStep,
   })
   let { hasBegun } = membership
@@ -194,6 +190,7 @@ export async function openRecovery(
       isWaiting: () => rules.mode === 'WAIT' && result === undefined,
       log,
     }),
+    resume,
     result,
     firstModel,
     latestModel: () => latest.parameters,
@@ -213,10 +210,32 @@ export async function openRecovery(
   }
 }
 
+/** Returns the swarm's model for a member that has only the `first` one. In a continued run, that one is no choice. */
+async function receiveModel(
+  first: StepModel,
+  resume: Resume,
+  { swarm, mesh, tracker }: OpenRecoveryOptions,
+  signal: AbortSignal,
+): Promise<StepModel> {
+  const start = swarm.settings.continues?.step ?? 0
+  const request = {
+    isBehind: false,
+    wantedStep: Math.max(1, start),
+    onMissing: (missing: readonly PeerId[]) => tracker.setWaitingFor(missing),
+    signal,
+  }
+  tracker.enterPhase('loading', 'receiving the latest model')
+  for (;;) {
+    const { model } = await resume(first, request)
+    if (model.step >= start) return model
+    await mesh.clock.sleep(lastPauseMs, { signal })
+  }
+}
+
 function createRules({ swarm, mesh }: OpenRecoveryOptions, saved: SavedState): RecoveryRules {
   const { settings, window, protocol } = swarm
   const { recovery } = protocol
-  const { f, training, saveEverySteps, synchrony } = settings
+  const { f, training, synchrony } = settings
   const servers = { members: peersWithRole(mesh.members, 'server'), f: protocol.serverF }
   const deadlineMs = fixedDeadlineMs(synchrony.deadlineMs)
   // DRACO takes steps with n - f workers even if these are fewer than 2f + 1.
@@ -229,8 +248,6 @@ function createRules({ swarm, mesh }: OpenRecoveryOptions, saved: SavedState): R
       ...{ quorum, steps: training.steps, firstStep: (settings.continues?.step ?? 0) + 1 },
       hasClosingStep: recovery?.kind === 'catch-up' || servers.members.length > 0,
       readyTimeoutMs: startTimeoutMs(settings, mesh.members.length),
-      // With `handover`, a member gets the newest model before it takes part, and never needs to sit out.
-      saveEverySteps: recovery?.kind === 'handover' ? Number.POSITIVE_INFINITY : saveEverySteps,
       ...(recovery?.kind === 'catch-up' && { blockSteps: isEveryoneNeeded ? 1 : recovery.blockSteps }),
     },
     saved,

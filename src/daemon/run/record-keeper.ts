@@ -17,11 +17,12 @@ import {
   journalName,
   journalSchema,
   noteCheck,
+  noteResumption,
   noteTraining,
   noteWeight,
   observationsIn,
 } from '../../record/journal.ts'
-import { countRounds, setRound } from '../../record/rounds.ts'
+import { confirmedRounds, countRounds, type Rounds, setRound } from '../../record/rounds.ts'
 import {
   findVouchers,
   isFirstForm,
@@ -34,7 +35,7 @@ import {
   statementTypes,
   weightsOf,
 } from '../../record/statement.ts'
-import { unobservedRounds, watchedBy } from '../../record/summarise-run.ts'
+import { lackingRounds, unobservedRounds, watchedBy } from '../../record/summarise-run.ts'
 import { digestOfFile, digestsOfOnnx, openWeightFile, type WeightFile } from '../../record/weights.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { sha256, toHex } from '../../util/digest.ts'
@@ -142,6 +143,12 @@ export class RecordKeeper {
     if (!isFresh || this.#journal.firstWeights !== undefined) return
     this.#journal.firstWeights = await digest().catch(this.#warn)
     await this.#store()
+  }
+
+  /** Call this when the swarm goes on from the model of `modelStep`, without the rounds of `gap`. */
+  noteResumption(modelStep: Step, gap: Rounds[number] | undefined): void {
+    noteResumption(this.#journal, modelStep, gap)
+    this.#timer ??= setTimeout(() => this.#store(), journalPauseMs)
   }
 
   /** Signs the saved model, unless this member has signed under the same roster before. Does not wait for others. */
@@ -255,6 +262,7 @@ export class RecordKeeper {
         earlier: continues && (await readEarlierRuns(peer.data, continues)),
         meaning: file.meaning,
         watched: this.#journal.watched,
+        lacking: this.#journal.lacking,
         hasDiscarded: this.#journal.hasDiscarded,
         hasUnchangedRounds: this.#journal.hasUnchangedRounds,
         allowsNewForm: this.#journal.allowsNewForm,
@@ -293,7 +301,7 @@ export class RecordKeeper {
     const { statements } = this.#exchange
     const signers = findVouchers(digest, statements, members)
     const summary = { path: join(this.#member.peer.data, recordName), digest, signers, needed: recordF + 1 }
-    if (signers.length > recordF) return { ...summary, ...this.#countUnobserved(recordF) }
+    if (signers.length > recordF) return { ...summary, ...this.#countMissing(recordF) }
     const takeFrom = members.flatMap(({ peer }) => {
       const theirs = statements.get(peer)
       return theirs && findVouchers(weightsOf(theirs), statements, members).length > recordF ? peer : []
@@ -301,12 +309,16 @@ export class RecordKeeper {
     return { ...summary, takeFrom }
   }
 
-  #countUnobserved(f: number): { readonly unobservedSteps: number } | undefined {
+  #countMissing(f: number): { readonly unobservedSteps?: number; readonly lostSteps?: number } {
     const { swarm, tracker } = this.#member
+    const statements = [...this.#exchange.statements.values()]
     const first = (swarm.settings.continues?.step ?? 0) + 1
-    const gaps = unobservedRounds(this.#exchange.statements.values(), first, tracker.step, f)
-    const unobservedSteps = countRounds(gaps)
-    return unobservedSteps > 0 ? { unobservedSteps } : undefined
+    const unobserved = unobservedRounds(statements, first, tracker.step, f)
+    const unobservedSteps = countRounds(unobserved)
+    // A skipped round is both unobserved and lacking, and counts once.
+    const missing = confirmedRounds([unobserved, lackingRounds(statements, f)], 0)
+    const lostSteps = countRounds(missing) - unobservedSteps
+    return { ...(unobservedSteps > 0 && { unobservedSteps }), ...(lostSteps > 0 && { lostSteps }) }
   }
 
   #noteChecks(): void {

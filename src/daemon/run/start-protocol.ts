@@ -14,6 +14,14 @@ import { stallLogger } from '../status/stall-log.ts'
 import type { Recovery } from './open-recovery.ts'
 import type { TrainOptions } from './train-options.ts'
 
+const freshStart = {
+  firstStep: 1,
+  modelStep: 0,
+  isBehind: false,
+  isTransferred: false,
+  hasOlderMembers: false,
+}
+
 export function startProtocol(options: TrainOptions, signal: AbortSignal): AsyncIterable<StepReport> {
   const { mesh, learner, swarm, recovery } = options
   const { protocol, settings, window } = swarm
@@ -22,14 +30,15 @@ export function startProtocol(options: TrainOptions, signal: AbortSignal): Async
   const { wait } = round
   const run = protocolRunner(options, round, heldTensorsWatch(options))
   if (recovery === undefined)
-    return run(mesh, { firstStep: 1, isBehind: false, lastStep: steps, onProgress: () => {}, signal })
-  const { greeter, rules, source, savedStep, onModel } = recovery
+    return run(mesh, { ...freshStart, lastStep: steps, onProgress: () => {}, signal })
+  const { greeter, rules, source, resume, savedStep, onModel } = recovery
   return learnWithRecovery({
     mesh,
     learner,
     greeter,
     rules,
     source,
+    resume,
     savedStep,
     savedModel: recovery.latestModel,
     onModel,
@@ -72,11 +81,10 @@ function protocolRunner(
   )
   const adaptive = wait.policy === 'synchronous' ? wait.adaptive : undefined
   let trainedStep: Step = 0
-  return (mesh, { firstStep, lastStep, isBehind, onProgress, signal }) =>
-    protocol.run(mesh, isBehind ? withoutOldMomentum(learner) : learner, {
+  return (mesh, { lastStep, isTransferred, onProgress, signal, ...start }) =>
+    protocol.run(mesh, start.isBehind || isTransferred ? withoutOldMomentum(learner) : learner, {
       ...round,
-      firstStep,
-      isBehind,
+      ...start,
       ...(recovery && startModels(recovery)),
       steps: lastStep,
       heldTensors,
@@ -141,7 +149,7 @@ export function withoutOldMomentum(learner: Learner): Learner {
 
 /** Returns callbacks that update the log and the status while this peer waits for others or rejoins the run. */
 function recoveryReports(
-  { mesh, tracker, log, swarm, data, pace, isEnded, unreached }: TrainOptions,
+  { mesh, tracker, log, swarm, data, pace, isEnded, unreached, record }: TrainOptions,
   wait: AgreementWait,
 ) {
   const logStall = stallLogger(
@@ -158,6 +166,12 @@ function recoveryReports(
   return {
     onReturn: (peer: PeerId) => 'attendance' in wait && wait.attendance.forgive(peer),
     onAdopt: (step: Step) => tracker.setStep(step),
+    onResume(modelStep: Step, step: Step) {
+      const [firstLost, lastLost] = [Math.max(first, modelStep + 1), shown(step) - 1]
+      record.noteResumption(modelStep, firstLost <= lastLost ? [firstLost, lastLost] : undefined)
+      if (firstLost <= lastLost)
+        log.warn(...logLineOf(daemonError({ code: 'DAEMON_ROUNDS_LOST', first: firstLost, last: lastLost })))
+    },
     onWait(next: Step, why: WaitReason) {
       from = next
       const step = tracker.step + 1

@@ -9,6 +9,7 @@ import { isExternal, type Learner, wrapLearner } from '../../model/learner.ts'
 import { Trainer } from '../../model/trainer/trainer.ts'
 import type { Libp2pMesh } from '../../peer/libp2p-mesh.ts'
 import type { ChangedRoster } from '../../peer/membership/roster-history.ts'
+import { type AskForAttestation, exchangeAttestations } from '../../peer/services/attestations.ts'
 import { serveBlocks } from '../../peer/services/file-blocks.ts'
 import { type FetchFile, fileFetcher, serveFiles } from '../../peer/services/member-files.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
@@ -38,7 +39,7 @@ import type { KnownSwarm } from '../membership/find-swarm.ts'
 import type { GatheredSwarm } from '../membership/gather-members.ts'
 import { memberNumber } from '../membership/member-number.ts'
 import { type RosterService, rosterChanged } from '../membership/roster-service.ts'
-import { handoverFiles } from '../recovery/handover.ts'
+import { digestOfModel, handoverFiles } from '../recovery/handover.ts'
 import { recordStartBeforePublishing } from '../recovery/start-record.ts'
 import { mostDisk } from '../start/machine.ts'
 import { openMesh } from '../start/open-mesh.ts'
@@ -87,6 +88,7 @@ interface Run extends AdmittedPeer, OpenedAggregator, RunMemory {
   readonly record: RecordKeeper
   readonly durations: StepDurations
   readonly fetchFile: FetchFile
+  readonly askForAttestation: AskForAttestation
   /** The state directory as earlier processes have left it. */
   readonly stored: StoredRunState
   /** Closes the learner that the daemon has opened. */
@@ -117,17 +119,20 @@ export async function trainAcrossRosters(admitted: AdmittedPeer): Promise<Outcom
   const host = await peer.openHost()
   const aggregator = openAggregator(peer.options.rules, peer.cleanup)
   tracker.setInfluenceSource((aggregate) => aggregator.influences.of(aggregate))
+  const kept: KeptState = {}
+  const attest = () => kept.latest && { step: kept.latest.step, digest: digestOfModel(kept.latest) }
   const run: Run = {
     ...admitted,
     ...aggregator,
     combine: combineFor(admitted.swarm.plan, aggregator),
     ...openMemory(peer, admitted.swarm, aggregator.memory),
     aggregator,
-    kept: {},
+    kept,
     learnerCleanup: new Cleanup(),
     record: new RecordKeeper(admitted, host),
     durations: new StepDurations(),
     fetchFile: fileFetcher(host),
+    askForAttestation: await exchangeAttestations(host, admitted.membership.signed.roster.run, attest),
     stored: await readRunState(peer.data),
   }
   if (run.stored.kind === 'damaged') throw run.stored.error
@@ -374,6 +379,7 @@ async function trainAndSave(
       tracker,
       kept,
       fetchFile,
+      askForAttestation: run.askForAttestation,
       combine,
       record: run.record,
       digest: () => digest(data),

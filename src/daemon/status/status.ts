@@ -347,6 +347,8 @@ export const statusSchema = currentStatus.extend({
       takeFrom: z.array(z.string()).optional(),
       /** How many step numbers were skipped after restarts, or observed by too few signers. Absent if none. */
       unobservedSteps: z.number().optional(),
+      /** How many further steps took place, but are not in the model, because a restart has lost them. Absent if none. */
+      lostSteps: z.number().optional(),
     })
     .optional(),
 })

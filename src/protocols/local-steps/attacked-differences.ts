@@ -71,7 +71,7 @@ export class AttackedDifferences implements AttackedVectors {
   readonly onStart = (start: ProtocolStart): void => {
     this.#start = start
     this.#begin(loadVector(start.firstModel))
-    this.#model = start.model
+    this.#setModel(start.model)
   }
 
   observe(learner: Learner): Pick<Learner, 'parameters' | 'load'> {
@@ -83,7 +83,8 @@ export class AttackedDifferences implements AttackedVectors {
         return model
       },
       load: async (model) => {
-        this.#model = this.#trained = model
+        this.#setModel(model)
+        this.#trained = model
         await learner.load(model)
       },
     }
@@ -114,6 +115,11 @@ export class AttackedDifferences implements AttackedVectors {
         await attacked.publish({ ...tag, kind: vectorTags.kind }, vector, options)
       },
     })
+  }
+
+  #setModel(model: Float32Array): void {
+    this.#model = model
+    this.#positions?.setStartModel(model)
   }
 
   #begin(first: Float32Array): void {

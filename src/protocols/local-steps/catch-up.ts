@@ -1,7 +1,15 @@
 /** Brings a member of robust local steps to the others' step and model, after an absence or a slow round. */
 import type { Step } from '../../mesh/mesh.ts'
 import { withChildSignal } from '../../util/signal.ts'
-import { agreeIfDue, approachOthers, catchUpMs, chooseModel, type LocalStepsRun, loadModel } from './round.ts'
+import { chooseModel, isCoarse } from './coarse-positions.ts'
+import {
+  agreeIfDue,
+  approachOthers,
+  catchUpMs,
+  type LocalStepsRun,
+  loadModel,
+  neededPositions,
+} from './round.ts'
 
 export interface RoundStart {
   readonly step: Step
@@ -40,11 +48,16 @@ async function joinOthers(run: LocalStepsRun, from: RoundStart): Promise<RoundSt
   // The others are still in the step that they have reached. This member joins them there, without local
   // steps. If it went one step further, groups of members could overtake each other for ever.
   const reached = Math.min(options.steps, positions.stepReachedBy(options.f + 1))
-  const isInHurry = reached >= from.step
-  const step = Math.max(from.step, reached)
+  const { modelStep = 0 } = options
+  const step = Math.max(from.step, reached, modelStep + 1)
+  const isInHurry = reached >= step
   mesh.advance(step)
-  if (!(await timer.exchange(() => waitForPositions(run, step - 1)))) return { step, w: from.w, isInHurry }
-  const w = await chooseModel(run, step - 1, async () => from.w, await approachOthers(run, step - 1, from.w))
+  const hasPositions = await timer.exchange(() => waitForPositions(run, step - 1))
+  // A state transfer may have brought the result of that step already.
+  const isCurrent = modelStep > 0 && modelStep === step - 1
+  if (isCurrent || !hasPositions) return { step, w: from.w, isInHurry }
+  const { after } = await approachOthers(run, step - 1, from.w)
+  const w = isCoarse(run, step - 1) ? await chooseModel(run, from.w, after) : after
   await loadModel(run, w)
   return { step, w, isInHurry }
 }
@@ -53,12 +66,13 @@ async function joinOthers(run: LocalStepsRun, from: RoundStart): Promise<RoundSt
  * Waits until this member knows enough positions to run the rule. Returns true on success, and false if `catchUpMs`
  * passes first.
  */
-async function waitForPositions({ mesh, positions, options }: LocalStepsRun, step: Step): Promise<boolean> {
-  const { f, rule, signal } = options
+async function waitForPositions(run: LocalStepsRun, step: Step): Promise<boolean> {
+  const { mesh, positions } = run
+  const { signal } = run.options
   return withChildSignal(signal, (sleeping) =>
     Promise.race([
       // With the longer signal, because requests for the positions of further members continue after the wait.
-      positions.after(step, rule.minimum(f), signal).then(() => true),
+      positions.after(step, neededPositions(run), signal).then(() => true),
       mesh.clock.sleep(catchUpMs, { signal: sleeping }).then(() => false),
     ]),
   )

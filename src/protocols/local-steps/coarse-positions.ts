@@ -1,18 +1,78 @@
 /**
- * Keeps a member from replacing its good model with an imprecise one after many members have restarted.
+ * The imprecise round after a common restart of a swarm in which more than f members have medoid 0.5.0 or earlier. Other
+ * swarms never have such a round.
  *
- * Members publish their models as quantised updates, and the rounding error grows with the size of an update. The first
- * update after a restart is huge, because it covers all training so far. So that member's position is imprecise
- * ("coarse") until its next update.
+ * For these members, the first update after a restart must be relative to the initial model. It covers all training so
+ * far, and the rounding error grows with the size of an update. So the sender's position is imprecise ("coarse") until
+ * its next update.
  *
  * A model that is aggregated from many coarse positions is imprecise too. In that case a member keeps the model that it
  * already has.
  */
+import type { AgreementReport, StepReport } from '../../agreement/step-report.ts'
+import type { Step } from '../../mesh/mesh.ts'
 import type { BlockPass } from '../../util/block-pass.ts'
+import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { type BytesOrFile, readInto, readLength } from '../../util/stored-data.ts'
 import { bytesOf } from '../../util/typed-array.ts'
 import { distance, subtract } from '../vectors.ts'
 import { type Bits, dequantise, quantise } from './quantisation.ts'
+import { agreeIfDue, type LocalStepsRun, loadModel } from './round.ts'
+
+/** The rule withstands f coarse positions, and f attackers could fake a restart. So only more than f count. */
+export const isCoarse = ({ positions, options }: LocalStepsRun, step: Step): boolean =>
+  positions.countCoarse(step) > options.f
+
+/**
+ * Like `finishRound`, for a coarse round. This member may train on from its `trained` model. But the caller evaluates the
+ * learner's model as the swarm's, and resumes from the reported one.
+ */
+export async function* finishCoarseRound(
+  run: LocalStepsRun,
+  step: Step,
+  round: AgreementReport,
+  trained: () => Promise<Float32Array>,
+): AsyncGenerator<StepReport, Float32Array, undefined> {
+  const checkpoint = await chooseCheckpoint(run, step, round.before, round.after)
+  const chosen = await chooseModel(run, await trained(), round.after)
+  const model = await agreeIfDue(run, step, chosen)
+  const evaluated = model?.after ?? round.after
+  const reported = model?.after ?? checkpoint
+  await loadModel(run, evaluated)
+  run.store.models.report(reported)
+  yield { step, gradient: round, model, parameters: reported, times: run.timer.take() }
+  const w = model?.after ?? chosen
+  if (w !== evaluated) await loadModel(run, w)
+  return w
+}
+
+/** Returns the model with which this member continues after a coarse round: its `own`, or the `aggregate`. */
+export async function chooseModel(
+  { first, store, options: { bits } }: LocalStepsRun,
+  own: Float32Array,
+  aggregate: Float32Array,
+): Promise<Float32Array> {
+  const keepsOwn = await store.run(keepsOwnModelPass, { own, aggregate, initial: first.bytes, bits })
+  return keepsOwn ? own : aggregate
+}
+
+/**
+ * Returns the model for the checkpoint of the first round after a common restart: the round's aggregate, or the global
+ * model `before` it. A run that resumes from an imprecise aggregate would lose what all earlier rounds have learned below
+ * its quantisation error. With `before`, it loses only this round.
+ */
+async function chooseCheckpoint(
+  { first, store, options }: LocalStepsRun,
+  step: Step,
+  before: Float32Array,
+  aggregate: Float32Array,
+): Promise<Float32Array> {
+  const { firstStep, isBehind, bits } = options
+  if (!hasBehaviour(options, 'preciseRestartCheckpoint') || step !== firstStep || isBehind) return aggregate
+  // The round's training and the error are nearly orthogonal. Within this distance, the error is the larger of the two.
+  const choice = { own: before, aggregate, initial: first.bytes, bits, tolerance: Math.SQRT2 }
+  return (await store.run(keepsOwnModelPass, choice)) ? before : aggregate
+}
 
 interface ModelChoice {
   readonly own: Float32Array

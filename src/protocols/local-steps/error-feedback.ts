@@ -20,8 +20,12 @@ export const fewRounds = 3
 /** Only compression turns larger scales into fewer bytes. An update with fewer values is gossiped uncompressed. */
 const minCompressedLength = 2 ** 17
 
-/** Returns how to encode the update of `step`, whose training began at the model `start`. Call it once for each update. */
-export type ErrorFeedback = (step: Step, start: Float32Array) => Feedback | undefined
+/**
+ * Returns how to encode the update of `step`, whose training began at the model `start`. Call it once for each update.
+ *
+ * @param rebases whether the update is relative to `start`
+ */
+export type ErrorFeedback = (step: Step, start: Float32Array, rebases?: boolean) => Feedback | undefined
 
 export function errorFeedback(
   store: Pick<RoundStore, 'format' | 'reserve'>,
@@ -37,14 +41,14 @@ export function errorFeedback(
   const error = store.reserve()
   let lastStep = 0
   let hasError = false
-  return (step, start) => {
-    const isConsecutive = step === lastStep + 1
+  return (step, start, rebases = false) => {
+    const spansOneRound = rebases || step === lastStep + 1
     const isCarried = hasError
     lastStep = step
-    hasError = isConsecutive
-    // After a restart or skipped rounds, an update spans many rounds and has a large error. The rule, or
+    hasError = spansOneRound
+    // After skipped rounds, an update spans many rounds and has a large error. The rule, or
     // coarse-positions.ts, keeps that error out of the model. Carrying it would bring its opposite in.
-    if (!isConsecutive) return undefined
+    if (!spansOneRound) return undefined
     // No round corrects the last one, so it gets the smallest scales.
     return { error, isCarried, start: savesBytes && step < steps ? start : undefined }
   }

@@ -23,6 +23,8 @@ type AskingMesh = Pick<Mesh, 'self' | 'members' | 'clock' | 'ask'>
 
 interface PositionRequest {
   readonly origin: PeerId
+  /** Whether the other members may lack the position too. */
+  readonly asksOriginFirst: boolean
   readonly step: Step
   readonly dimension: number
   readonly signal: AbortSignal
@@ -37,7 +39,9 @@ export function fetchPosition(
   const peers = mesh.members.map((member) => member.peer)
   const own = peers.indexOf(mesh.self)
   // Each member first asks the member after itself in the list. So not all members ask the same one.
-  const holders = [...peers.slice(own + 1), ...peers.slice(0, own)]
+  const others = [...peers.slice(own + 1), ...peers.slice(0, own)]
+  const isFirst = (peer: PeerId) => request.asksOriginFirst && peer === request.origin
+  const holders = [...others.filter(isFirst), ...others.filter((peer) => !isFirst(peer))]
   return withChildSignal(request.signal, (signal) =>
     Promise.any(
       holders.map(async (holder, i) => {

@@ -33,18 +33,16 @@ import type { Learner } from '../../model/learner.ts'
 import type { RunOptions } from '../protocol.ts'
 import { diskStore, pausingStore } from './block-store.ts'
 import { catchUp } from './catch-up.ts'
+import { finishCoarseRound, isCoarse } from './coarse-positions.ts'
 import { errorFeedback } from './error-feedback.ts'
 import { watchHeldTensors } from './held-tensors.ts'
 import { PublishedPositions } from './positions.ts'
 import {
-  agreeIfDue,
   approachOthers,
-  chooseCheckpoint,
-  chooseModel,
   exchangePositions,
+  finishRound,
   type LocalStepsOptions,
   type LocalStepsRun,
-  loadModel,
   takeLocalSteps,
 } from './round.ts'
 import { memoryStore, type RoundStore } from './round-store.ts'
@@ -85,20 +83,23 @@ export async function* localSteps(
   positions.follow(signal).catch(() => {})
 
   try {
-    // A restarted process has lost its model, and joins the others like a member that was absent.
+    // A restarted process joins the others like a member that was absent.
     let isBehind = options.isBehind ?? firstStep > 1
+    // An exact update does not depend on its base.
+    let rebases = firstStep > 1 && !format.isExact && !options.hasOlderMembers
     let next = firstStep
     while (next <= steps) {
-      const start = await catchUp(run, next, w, isBehind)
-      const { step } = start
-      w = start.w
+      const { step, w: start, isInHurry } = await catchUp(run, next, w, isBehind)
+      w = start
       next = step + 1
 
       // 1. Train.
-      const u = start.isInHurry ? w : await takeLocalSteps(run, step, w)
+      const u = isInHurry ? w : await takeLocalSteps(run, step, w)
 
       // 2. and 3. Publish an update, and add those of the others to their positions.
-      isBehind = !(await exchangePositions(run, step, u, feedbackFor(step, w)))
+      const feedback = feedbackFor(step, start, rebases)
+      isBehind = !(await exchangePositions(run, step, { start, trained: u, rebases, feedback }))
+      rebases = false
       if (isBehind) continue
 
       // 4. Move towards the positions.
@@ -107,21 +108,9 @@ export async function* localSteps(
       const trained = async () =>
         u && u !== round.after ? u : learner.parameters(store.models.take(round.after))
       // A member that is alone has nothing to combine, so it need not accept the rounding of its update.
-      const isAlone = mesh.members.length === 1
-      const aggregate = isAlone ? await trained() : round.after
-      const checkpoint = isAlone ? aggregate : await chooseCheckpoint(run, step, w, aggregate)
-      w = isAlone ? aggregate : await chooseModel(run, step, trained, round)
-
-      const model = await agreeIfDue(run, step, w)
-      w = model?.after ?? w
-      // After a restart, `w` may be this member's local model. It may train on from that, but the caller evaluates the
-      // learner's model as the swarm's, and resumes from the reported one.
-      const evaluated = model?.after ?? aggregate
-      const reported = model?.after ?? checkpoint
-      await loadModel(run, evaluated)
-      store.models.report(reported)
-      yield { step, gradient: round, model, parameters: reported, times: timer.take() }
-      if (w !== evaluated) await loadModel(run, w)
+      if (mesh.members.length === 1) w = yield* finishRound(run, step, round, await trained())
+      else if (isCoarse(run, step)) w = yield* finishCoarseRound(run, step, round, trained)
+      else w = yield* finishRound(run, step, round, round.after)
     }
   } finally {
     end.abort(new DOMException('the protocol has ended', 'AbortError'))

@@ -7,16 +7,19 @@
  * - The missing update arrives within `updateWindow` steps. The receiver applies all updates in order.
  * - The receiver fetches the whole position from other members, and checks it against the sender's digests.
  *
- * A process that has lost its position starts again from the initial model, which all members know.
+ * A process that has lost its position starts again from the model that it trains from (start-model.ts). One of 0.5.0
+ * or earlier starts from the initial model (coarse-positions.ts).
  */
 import { type Decoder, decodeDelivery } from '../../mesh/codec.ts'
 import type { FaultKind } from '../../mesh/fault.ts'
 import type { Mesh, PeerId, Step, TagPattern } from '../../mesh/mesh.ts'
+import { lazy } from '../../util/lazy.ts'
 import { abortable } from '../../util/signal.ts'
 import type { StoredBytes, Vector } from '../../util/stored-data.ts'
 import type { Feedback } from './encode-pass.ts'
 import { fetchPosition, positionTags } from './fetch-position.ts'
 import type { RoundStore } from './round-store.ts'
+import { baseAt, isRebased } from './start-model.ts'
 import { updateFaultPass } from './update-passes.ts'
 import { type Position, type Update, updateDecoder, withSize } from './updates.ts'
 import { WaitingUpdates } from './waiting-updates.ts'
@@ -26,20 +29,15 @@ interface DatedPosition extends Position {
   readonly step: Step
   /** The size that this update claimed; 0 if it is unknown. */
   readonly size: number
-  /**
-   * True if this position has a large rounding error, because the member has just restarted.
-   *
-   * A position is normally the sum of many small quantised updates. A restarted member has lost this sum, so it sends
-   * all its progress since the initial model as one update. The rounding error grows with an update's size.
-   */
+  /** True if the last update covered all training since the initial model, and so has a large quantisation error. */
   readonly isCoarse?: boolean
 }
 
-/** An update that fits the known position `base` of its sender. */
+/** An update whose `base` is known. */
 interface DueUpdate {
   readonly peer: PeerId
   readonly step: Step
-  readonly base: DatedPosition
+  readonly base: Position
   readonly update: Update
 }
 
@@ -54,6 +52,9 @@ export const updateWindow = 8
  * finish the step.
  */
 const requestPauseSteps = 16
+
+/** The same after a restart of the peer. An honest member needs about as long for its next restart. */
+const rebasedPauseSteps = 4
 
 /**
  * Hashing a position costs more than moving it, so a receiver checks the digests of a large model only in every few
@@ -89,6 +90,8 @@ export class PublishedPositions {
   readonly #unused: Position[] = []
   /** The result of this member's latest update, which is known from encoding it. */
   #encoded: { readonly base: Position; readonly moved: Position } | undefined
+  /** Returns this member's model before the current round, as a base. Few rounds need it, so it is hashed on demand. */
+  #startBase: (() => Promise<Position>) | undefined
 
   constructor(mesh: UsedMesh, first: Position, store: RoundStore, evaluators?: ReadonlySet<PeerId>) {
     this.trainers = mesh.members.map(({ peer }) => peer).filter((peer) => !evaluators?.has(peer))
@@ -100,14 +103,24 @@ export class PublishedPositions {
     this.#updates = new Map(mesh.members.map(({ peer }) => [peer, new WaitingUpdates()]))
   }
 
-  /** Returns this member's update towards `model`, which is valid until the next call; undefined if it is not finite. */
+  /** Sets this member's model before the current round. It must stay unchanged until the next call. */
+  setStartModel(model: Float32Array | undefined): void {
+    this.#startBase = model && lazy(() => baseAt(model, this.#store))
+  }
+
+  /**
+   * Returns this member's update towards `model`, which is valid until the next call; undefined if it is not finite.
+   *
+   * @param rebases whether the update is relative to the start model, instead of this member's position
+   */
   encodeMove(
     model: Float32Array | StoredBytes,
     size = 0,
     feedback?: Feedback,
+    rebases = false,
   ): Promise<Uint8Array | undefined> {
     return this.#inTurn(async () => {
-      const base = this.#positionOf(this.#mesh.self)
+      const base = (rebases && (await this.#startBase?.())) || this.#positionOf(this.#mesh.self)
       const update = await this.#store.encode(base, model, feedback)
       this.#encoded = update && { base, moved: update.moved }
       return update && withSize(update.payload, size, this.#store.format)
@@ -188,10 +201,7 @@ export class PublishedPositions {
     }
   }
 
-  /**
-   * Counts the members that restarted just before `step`. Their positions are imprecise, because they sent all their
-   * progress as one large quantised update.
-   */
+  /** Counts the members whose update of `step` covered all training so far (coarse-positions.ts). */
   countCoarse(step: Step): number {
     return this.trainers
       .map((peer) => this.#positionOf(peer))
@@ -216,7 +226,7 @@ export class PublishedPositions {
     const shape = { dimension: this.#first.vector.length, format: store.format }
     return this.#inTurn(async () => {
       for (const peer of peers)
-        for (const due of this.#dueUpdates(peer, step)) {
+        for (const due of this.#dueUpdates(peer, step, await this.#rebasedFrom(peer, step))) {
           signal?.throwIfAborted()
           const next = this.#takeEncoded(due) ?? (await store.move(due.base, due.update, this.#believed(due)))
           const fault = next
@@ -225,6 +235,17 @@ export class PublishedPositions {
           if (!this.#accept(due, next, fault) && next !== undefined) store.release(next)
         }
     })
+  }
+
+  /** Returns the base that a restarted `peer` has probably used, if such an update is due by `step`. */
+  async #rebasedFrom(peer: PeerId, step: Step): Promise<Position | undefined> {
+    if (!this.#waitingBy(peer, step).some(isRebased)) return undefined
+    return (peer === this.#mesh.self && this.#encoded?.base) || this.#startBase?.()
+  }
+
+  #waitingBy(peer: PeerId, last: Step): Update[] {
+    const updates = [...(this.#updates.get(peer)?.byStep ?? [])]
+    return updates.flatMap(([step, update]) => (step <= last ? update : []))
   }
 
   #releaseUnused(): void {
@@ -272,11 +293,11 @@ export class PublishedPositions {
   }
 
   /** Yields the updates of `peer` up to the step `last` in order. The caller must apply each before it takes the next. */
-  *#dueUpdates(peer: PeerId, last: Step): Generator<DueUpdate, void> {
+  *#dueUpdates(peer: PeerId, last: Step, start: Position | undefined): Generator<DueUpdate, void> {
     const updates = this.#updates.get(peer) ?? new WaitingUpdates()
     const due = [...updates.byStep].filter(([step]) => step <= last).sort(([a], [b]) => a - b)
     for (const [step, update] of due) {
-      const base = [this.#positionOf(peer), this.#first].find(({ digest }) => digest === update.before)
+      const base = [this.#positionOf(peer), this.#first, start].find((one) => one?.digest === update.before)
       if (base !== undefined) yield { peer, step, base, update }
     }
     const oldest = Math.max(this.#positionOf(peer).step + 1, last - updateWindow)
@@ -287,15 +308,17 @@ export class PublishedPositions {
    * Whether to download the whole position of `peer` now, to make up for missed updates.
    *
    * A download is expensive, and an attacker could provoke one by withholding updates. So this member first waits until
-   * the updates can no longer arrive, and downloads at most once in `requestPauseSteps` steps.
+   * the updates can no longer arrive, and downloads at most once in `requestPauseSteps` steps. After a restart of
+   * `peer`, no update is missing, so the download begins at once.
    *
    * @param canContinue whether the step can finish without the download. If it cannot, one download per step is allowed
    */
   #needsPosition(peer: PeerId, step: Step, canContinue: boolean): boolean {
-    const isDue = [...(this.#updates.get(peer)?.byStep.keys() ?? [])].some((published) => published <= step)
-    if (!isDue) return false
+    const waiting = this.#waitingBy(peer, step)
+    if (waiting.length === 0) return false
     const askedAt = this.#requests.get(peer)?.step ?? Number.NEGATIVE_INFINITY
     if (!canContinue) return step > askedAt
+    if (waiting.some(isRebased)) return step >= askedAt + rebasedPauseSteps
     return step >= askedAt + requestPauseSteps && this.#positionOf(peer).step < step - updateWindow
   }
 
@@ -305,6 +328,7 @@ export class PublishedPositions {
     this.#requests.set(peer, { step, end })
     const request = {
       origin: peer,
+      asksOriginFirst: this.#waitingBy(peer, step).some(isRebased),
       step,
       dimension: this.#first.vector.length,
       signal: AbortSignal.any([signal, end.signal]),

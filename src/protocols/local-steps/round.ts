@@ -4,21 +4,24 @@ import { averagingAgreement } from '../../agreement/averaging-agreement.ts'
 import { combineGathered, reportExchange } from '../../agreement/combine-gathered.ts'
 import { agreementError } from '../../agreement/errors.ts'
 import { fallbackRule } from '../../agreement/guard.ts'
-import { type AgreementReport, reportWork, waitingCallback } from '../../agreement/step-report.ts'
+import {
+  type AgreementReport,
+  reportWork,
+  type StepReport,
+  waitingCallback,
+} from '../../agreement/step-report.ts'
 import type { StepTimer } from '../../agreement/step-timer.ts'
 import { leewayPass, watchClamp } from '../../gar/leeway.ts'
 import { subtractFrom } from '../../gar/threads/stored-passes.ts'
 import { collect } from '../../mesh/exchange.ts'
 import type { Mesh, Milliseconds, Step } from '../../mesh/mesh.ts'
 import type { Learner } from '../../model/learner.ts'
-import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import type { StoredBytes } from '../../util/stored-data.ts'
 import { requireNotReliable } from '../guard.ts'
 import { learnerSize } from '../learner-size.ts'
 import type { RunOptions } from '../protocol.ts'
 import { difference } from '../vectors.ts'
-import { keepsOwnModelPass } from './coarse-positions.ts'
 import type { Feedback } from './encode-pass.ts'
 import type { watchHeldTensors } from './held-tensors.ts'
 import { type PublishedPositions, updateTags } from './positions.ts'
@@ -100,28 +103,42 @@ export function loadModel({ learner, timer, store }: LocalStepsRun, w: Float32Ar
   return timer.compute(() => store.models.lend(w, learner))
 }
 
+/** What a member has done in a round. */
+export interface LocalTraining {
+  /** The model before the round. */
+  readonly start: Float32Array
+  /** Undefined if the model must be read in place. */
+  readonly trained: Float32Array | undefined
+  /** Whether the update must be relative to `start`, because this member has lost its position (start-model.ts). */
+  readonly rebases: boolean
+  readonly feedback: Feedback | undefined
+}
+
 /**
- * Publishes the move of this member's position towards its trained model `u`, and applies the moves of the others.
+ * Publishes the move of this member's position towards its trained model, and applies the moves of the others.
  * Returns false if this member is left behind.
  *
- * @param u undefined if the model must be read in place
  * @throws AGREEMENT_DIVERGED
  */
 export async function exchangePositions(
   run: LocalStepsRun,
   step: Step,
-  u: Float32Array | undefined,
-  feedback: Feedback | undefined,
+  { start, trained, rebases, feedback }: LocalTraining,
 ): Promise<boolean> {
   const { learner, positions, timer } = run
   const encode = (model: Float32Array | StoredBytes) =>
-    positions.encodeMove(model, learnerSize(learner), feedback)
-  const update = await (u ? encode(u) : learner.readInPlace?.(encode))
-  if (update === undefined) throw agreementError({ code: 'AGREEMENT_DIVERGED', step, phase: 'model' })
-  return (
-    (await timer.exchange(() => exchangeUpdates(run, step, update))) &&
-    timer.exchange(() => waitUntilApplicable(run, step))
-  )
+    positions.encodeMove(model, learnerSize(learner), feedback, rebases)
+  positions.setStartModel(start)
+  try {
+    const update = await (trained ? encode(trained) : learner.readInPlace?.(encode))
+    if (update === undefined) throw agreementError({ code: 'AGREEMENT_DIVERGED', step, phase: 'model' })
+    return (
+      (await timer.exchange(() => exchangeUpdates(run, step, update))) &&
+      (await timer.exchange(() => waitUntilApplicable(run, step)))
+    )
+  } finally {
+    positions.setStartModel(undefined)
+  }
 }
 
 /**
@@ -163,13 +180,19 @@ async function exchangeUpdates(
  */
 function waitUntilApplicable(run: LocalStepsRun, step: Step): Promise<boolean> {
   const { positions } = run
-  const { f, rule, signal } = run.options
+  const { signal } = run.options
   return withChildSignal(signal, (waiting) =>
     Promise.race([
-      positions.after(step, rule.minimum(f), signal).then(() => true),
+      positions.after(step, neededPositions(run), signal).then(() => true),
       waitUntilLeftBehind(run, step, waiting).then(() => false),
     ]),
   )
+}
+
+/** A swarm that pauses in an outage must not go on without the members whose positions are still being downloaded. */
+export function neededPositions({ positions, options: { f, rule, wait } }: LocalStepsRun): number {
+  const pauses = wait.policy === 'synchronous' && wait.pauses
+  return Math.max(rule.minimum(f), pauses ? positions.trainers.length - f : 0)
 }
 
 /** Waits until more than f members have moved past `step`. Then waits another `catchUpMs` as a grace period. */
@@ -244,37 +267,19 @@ async function applyRule(
   return Object.assign(report, { after, aggregate: change.vector })
 }
 
-/** Returns the model with which this member continues after `approachOthers`: the result, or its own model. */
-export async function chooseModel(
-  { positions, first, store, options }: LocalStepsRun,
+/** Reports the round whose result is `aggregate`. Returns the model for the next one. */
+export async function* finishRound(
+  run: LocalStepsRun,
   step: Step,
-  ownModel: () => Promise<Float32Array>,
-  { after }: AgreementReport,
-): Promise<Float32Array> {
-  // After a restart, a member's position has a large rounding error. The rule withstands f such positions, and f
-  // attackers could fake a restart. So the member considers keeping its own model only if there are more than f.
-  if (positions.countCoarse(step) <= options.f) return after
-  const choice = { own: await ownModel(), aggregate: after, initial: first.bytes, bits: options.bits }
-  return (await store.run(keepsOwnModelPass, choice)) ? choice.own : after
-}
-
-/**
- * Returns the model for the checkpoint of the first round after a common restart: the round's aggregate, or the global
- * model `before` it. A run that resumes from an imprecise aggregate would lose what all earlier rounds have learned below
- * its quantisation error. With `before`, it loses only this round.
- */
-export async function chooseCheckpoint(
-  { positions, first, store, options }: LocalStepsRun,
-  step: Step,
-  before: Float32Array,
+  round: AgreementReport,
   aggregate: Float32Array,
-): Promise<Float32Array> {
-  const { firstStep, isBehind, f, bits } = options
-  if (!hasBehaviour(options, 'preciseRestartCheckpoint')) return aggregate
-  if (step !== firstStep || isBehind || positions.countCoarse(step) <= f) return aggregate
-  // The round's training and the error are nearly orthogonal. Within this distance, the error is the larger of the two.
-  const choice = { own: before, aggregate, initial: first.bytes, bits, tolerance: Math.SQRT2 }
-  return (await store.run(keepsOwnModelPass, choice)) ? before : aggregate
+): AsyncGenerator<StepReport, Float32Array, undefined> {
+  const model = await agreeIfDue(run, step, aggregate)
+  const w = model?.after ?? aggregate
+  await loadModel(run, w)
+  run.store.models.report(w)
+  yield { step, gradient: round, model, parameters: w, times: run.timer.take() }
+  return w
 }
 
 /**

@@ -68,7 +68,7 @@ export class Participant {
       {
         ...{ self: machine.id, members: this.#members, quorum: this.#quorum, window, blockSteps },
         f: world.omission === 'join' ? f - 1 : f,
-        ...{ saveEverySteps, deadlineMs, steps: Number.POSITIVE_INFINITY, readyTimeoutMs: 4 * deadlineMs },
+        ...{ deadlineMs, steps: Number.POSITIVE_INFINITY, readyTimeoutMs: 4 * deadlineMs },
       },
       { floor: stepToResumeAfter(machine.disk.files.reserved, changes, model.step), modelStep: model.step },
     )

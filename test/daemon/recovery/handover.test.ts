@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
+  decodeModel,
   fetchConfirmed,
-  fetchLatestModel,
   type HandoverOptions,
   handoverFiles,
 } from '../../../src/daemon/recovery/handover.ts'
@@ -31,7 +31,6 @@ async function modelFile(step: number, ...values: number[]): Promise<Uint8Array>
   return Buffer.concat(pieces)
 }
 
-const fetchModel = (options: HandoverOptions) => fetchLatestModel(2, options)
 const honest = [await modelFile(10, 1, 5), await modelFile(11, 2, 6)]
 
 test('a new member takes no facts that only an attacker sends', async () => {
@@ -42,21 +41,18 @@ test('a new member takes no facts that only an attacker sends', async () => {
   assert.deepEqual(facts, Uint8Array.of(1))
 })
 
-test("a new member's model and step lie between those of honest members", async () => {
-  const model = await fetchFrom([await modelFile(4e9, 1e30, -1e30), ...honest], fetchModel)
-  assert.deepEqual(model, { step: 11, parameters: Float32Array.of(2, 5) })
-})
-
-test('invalid models do not count, and the wait for models ends', async () => {
+test('a model arrives with its step, and an invalid one is refused', async () => {
+  assert.deepEqual(decodeModel(await modelFile(10, 1, 5), 2), { step: 10, parameters: Float32Array.of(1, 5) })
   for (const invalid of [await modelFile(10, Number.NaN, 5), await modelFile(10, 1), Uint8Array.of(1)])
-    assert.equal(await fetchFrom([invalid, ...honest], fetchModel), undefined)
+    assert.equal(decodeModel(invalid, 2), undefined)
 })
 
-test('a new member takes neither model nor facts from an evaluator that answers first', async () => {
+test('a member does not offer the initial model, which a new member of 0.5.0 would take', () =>
+  assert.rejects(modelFile(0, 1, 5), /no trained model/))
+
+test('a new member takes no facts from an evaluator that answers first', async () => {
   const copies = [await modelFile(10, 1e30, 1e30), ...honest]
   const swarm = { f: 0, evaluators: new Set(['p000']) }
-  const model = await fetchFrom(copies, (options) => fetchModel({ ...options, ...swarm }))
-  assert.deepEqual(model?.parameters, Float32Array.of(1, 5))
   const facts = await fetchFrom(copies, (options) =>
     fetchConfirmed({ name: 'data-facts', maxBytes: 12 }, { ...options, ...swarm }),
   )

@@ -11,7 +11,7 @@ const members = ['a', 'b', 'c', 'd']
 function rulesOf(saved: SavedState = { floor: 0, modelStep: 0 }): RecoveryRules {
   return new RecoveryRules(
     {
-      ...{ self: 'a', members, f: 1, quorum: 3, window: 4, steps: 100, saveEverySteps: 10 },
+      ...{ self: 'a', members, f: 1, quorum: 3, window: 4, steps: 100 },
       ...{ deadlineMs: 100, readyTimeoutMs: 1000 },
     },
     saved,

@@ -18,6 +18,7 @@ import { verifyDocument } from '../../../src/peer/membership/swarm-document.ts'
 import { helloSchema } from '../../../src/peer/messages/greeter.ts'
 import { dialableAddresses } from '../../../src/peer/network/addresses.ts'
 import { parseInvitation } from '../../../src/peer/network/invitation.ts'
+import { attestationProtocol } from '../../../src/peer/services/attestations.ts'
 import { blocksProtocol } from '../../../src/peer/services/file-blocks.ts'
 import { fileProtocol } from '../../../src/peer/services/member-files.ts'
 import { noteSchema } from '../../../src/peer/services/member-notes.ts'
@@ -88,4 +89,6 @@ export const fuzz = oneOf(
   frame(blocksProtocol.answer),
   frame(recordProtocol.request),
   frame(recordProtocol.answer),
+  frame(attestationProtocol.request),
+  frame(attestationProtocol.answer),
 )

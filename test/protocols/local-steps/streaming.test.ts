@@ -134,9 +134,19 @@ const cases: Record<string, () => Partial<ProtocolSwarm>> = {
       firstModel: new Float32Array(dimension).map((_, k) => 40 * Math.sin(k)),
     },
   }),
-  'a restart after which the previous model is saved again': () => ({
+  'a restart among older members': () => ({
     steps: 5,
     options: {
+      firstStep: 3,
+      isBehind: false,
+      hasOlderMembers: true,
+      firstModel: new Float32Array(dimension).map((_, k) => 40 * Math.sin(k)),
+    },
+  }),
+  'such a restart after which the previous model is saved again': () => ({
+    steps: 5,
+    options: {
+      hasOlderMembers: true,
       edition: 2,
       firstStep: 3,
       isBehind: false,

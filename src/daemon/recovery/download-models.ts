@@ -1,0 +1,74 @@
+/** Downloads models for a state transfer. No member can hold up a download for ever, and a slow link does not end it. */
+import type { Clock, Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import { withChildSignal } from '../../util/signal.ts'
+import type { ModelHolders } from './model-holders.ts'
+import type { StepModel } from './model-source.ts'
+
+export interface DownloadOptions {
+  readonly holders: Pick<ModelHolders, 'connected' | 'fetch'>
+  /** The largest number of attackers among the members that are asked. */
+  readonly f: number
+  /** The size of a model. */
+  readonly bytes: number
+  /** The least time that a member gets to send its model. */
+  readonly graceMs: Milliseconds
+  readonly clock: Clock
+  readonly signal: AbortSignal
+}
+
+/** `downloadFirst` turns to the next member unless the model arrives at 1 MB/s. */
+const bytesPerMs = 1_000
+
+/** The last f senders get this many times as long as the others have needed. */
+const graceFactor = 4
+
+/** Asks `peers` one after another, and returns the first model that `isWanted` accepts. */
+export async function downloadFirst(
+  peers: readonly PeerId[],
+  isWanted: (model: StepModel) => boolean,
+  options: DownloadOptions,
+): Promise<StepModel | undefined> {
+  for (const peer of peers) {
+    const endsAt = options.clock.now() + options.graceMs + options.bytes / bytesPerMs
+    const model = await download(peer, () => endsAt, options)
+    if (model !== undefined && isWanted(model)) return model
+  }
+  return undefined
+}
+
+/** Asks all `peers` at once, and returns the models that arrive. The time is limited once at most f are outstanding. */
+export async function downloadAll(peers: readonly PeerId[], options: DownloadOptions): Promise<StepModel[]> {
+  const { f, graceMs, clock } = options
+  const startedAt = clock.now()
+  let endsAt = Number.POSITIVE_INFINITY
+  let outstanding = peers.length
+  const limitTime = () => {
+    const leftMs = graceMs + graceFactor * (clock.now() - startedAt)
+    if (outstanding <= f) endsAt = Math.min(endsAt, clock.now() + leftMs)
+  }
+  limitTime()
+  const models = await Promise.all(
+    peers.map(async (peer) => {
+      const model = await download(peer, () => endsAt, options)
+      outstanding -= 1
+      limitTime()
+      return model ?? []
+    }),
+  )
+  return models.flat()
+}
+
+/** Returns undefined if the model is invalid, if `peer` disconnects, or at the time `endsAt()`. */
+function download(
+  peer: PeerId,
+  endsAt: () => Milliseconds,
+  { holders, graceMs, clock, signal: parent }: DownloadOptions,
+): Promise<StepModel | undefined> {
+  const giveUp = async (signal: AbortSignal): Promise<undefined> => {
+    while (holders.connected().includes(peer) && clock.now() < endsAt()) {
+      await clock.sleep(Math.min(graceMs, endsAt() - clock.now() + 1), { signal })
+      signal.throwIfAborted()
+    }
+  }
+  return withChildSignal(parent, (signal) => Promise.race([holders.fetch(peer, signal), giveUp(signal)]))
+}

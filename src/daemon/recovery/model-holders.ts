@@ -1,0 +1,59 @@
+/** The other members as the sources of a state transfer: what they attest, and the models that they send. */
+import type { PeerId, Step } from '../../mesh/mesh.ts'
+import type { Greeter } from '../../peer/messages/greeter.ts'
+import type { AskForAttestation } from '../../peer/services/attestations.ts'
+import type { FetchFile } from '../../peer/services/member-files.ts'
+import { decodeModel, modelBytes, stepBytes } from './handover.ts'
+import type { StepModel } from './model-source.ts'
+
+/** What a member says about the model that it holds. */
+export interface Attestation {
+  readonly step: Step
+  /** Undefined for a member of 0.5.0 or earlier, which only sends its model. */
+  readonly digest: string | undefined
+}
+
+export interface ModelHolders {
+  /** Returns the other members that are connected. */
+  connected(): readonly PeerId[]
+  /** Returns undefined if the member does not answer, or is still loading. */
+  attest(peer: PeerId, signal: AbortSignal): Promise<Attestation | undefined>
+  /** Downloads the model that the member holds by now. Returns undefined if that is invalid. */
+  fetch(peer: PeerId, signal: AbortSignal): Promise<StepModel | undefined>
+}
+
+export interface ModelHoldersOptions {
+  readonly peers: readonly PeerId[]
+  readonly connected: () => Pick<ReadonlySet<PeerId>, 'has'>
+  readonly greeter: Pick<Greeter, 'states'>
+  readonly ask: AskForAttestation
+  readonly fetchFile: FetchFile
+  /** The number of values in a model. */
+  readonly dimension: number
+}
+
+export function modelHolders(options: ModelHoldersOptions): ModelHolders {
+  const { peers, greeter, ask, fetchFile, dimension } = options
+  const file = { name: 'latest-model', maxBytes: modelBytes(dimension) } as const
+  const attestByFile = async (peer: PeerId, signal: AbortSignal): Promise<Attestation> => {
+    const part = { bytes: new Uint8Array(stepBytes), length: 0, end: stepBytes }
+    const bytes = await fetchFile(peer, { ...file, part, signal })
+    return { step: Buffer.from(bytes).readUInt32LE(), digest: undefined }
+  }
+  return {
+    connected() {
+      const connected = options.connected()
+      return peers.filter((peer) => connected.has(peer))
+    },
+    async attest(peer, signal) {
+      // Only a hello shows that a member without attestations takes part in this run.
+      const isGreeted = greeter.states.get(peer)?.isGreeted
+      const answer = await ask(peer)
+      if (answer !== undefined || !isGreeted) return answer?.model
+      const older = await attestByFile(peer, signal)
+      // The first call may have failed only because its connection broke.
+      return (await ask(peer))?.model ?? older
+    },
+    fetch: async (peer, signal) => decodeModel(await fetchFile(peer, { ...file, signal }), dimension),
+  }
+}

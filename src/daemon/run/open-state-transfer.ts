@@ -1,0 +1,71 @@
+/** Connects `resumeModel` to a member's connections and to the settings of its swarm. */
+import { fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
+import type { Mesh, Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import { maxAttestationGraceMs, minAttestationGraceMs } from '../../peer/limits.ts'
+import type { Greeter } from '../../peer/messages/greeter.ts'
+import type { AskForAttestation } from '../../peer/services/attestations.ts'
+import type { FetchFile } from '../../peer/services/member-files.ts'
+import { roundQuorum } from '../../protocols/local-steps/round-quorum.ts'
+import { maxAttackersByRole, peersWithRole } from '../../protocols/roles.ts'
+import type { KnownSwarm } from '../membership/find-swarm.ts'
+import { type ModelHoldersOptions, modelHolders } from '../recovery/model-holders.ts'
+import type { StepModel } from '../recovery/model-source.ts'
+import type { Resume } from '../recovery/recover.ts'
+import { resumeModel } from '../recovery/resume-model.ts'
+import { pausesInOutage } from '../swarm/pausing.ts'
+
+export interface StateTransferOptions {
+  readonly swarm: KnownSwarm
+  readonly mesh: Mesh
+  readonly greeter: Greeter
+  readonly fetchFile: FetchFile
+  readonly askForAttestation: AskForAttestation
+  readonly connected: ModelHoldersOptions['connected']
+}
+
+export function openStateTransfer(options: StateTransferOptions): Resume {
+  const { swarm, mesh, askForAttestation: ask } = options
+  const { protocol, plan, settings } = swarm
+  const { self, clock } = mesh
+  const holding = peersWithRole(mesh.members, protocol.resultRole)
+  // A worker gets the model from its servers in every step.
+  if (!holding.includes(self)) return async (own) => ({ model: own, hasOlderMembers: false })
+
+  const trainers = holding.filter((peer) => !plan.evaluators?.has(peer))
+  const f = maxAttackersByRole(protocol, plan.f)(protocol.resultRole)
+  const peers = holding.filter((peer) => peer !== self)
+  const common = {
+    ...{ self, clock, trainers, f },
+    holders: modelHolders({ ...options, peers, ask, dimension: plan.dimension }),
+    quorum: Math.min(quorumOf(swarm, holding), trainers.length - f),
+    graceMs: graceOf(settings.synchrony.deadlineMs),
+    // Only local steps send updates that are relative to a common model.
+    needsSameModel: protocol.recovery?.kind === 'catch-up',
+    oldestStep: settings.continues?.step ?? 0,
+  }
+  return async (own, { isBehind, ...request }) => {
+    const patienceMs = isBehind ? 0 : settings.limits.readyTimeoutMs
+    const { model, hasOlderMembers } = await resumeModel(own, { ...common, ...request, patienceMs })
+    return { model: model === own ? own : inSharedMemory(model, mesh), hasOlderMembers }
+  }
+}
+
+/** The others wait for a returning member only until their deadline, so its own waits must be shorter. */
+function graceOf(deadlineMs: Milliseconds | 'auto'): Milliseconds {
+  return Math.min(Math.max(fixedDeadlineMs(deadlineMs) / 4, minAttestationGraceMs), maxAttestationGraceMs)
+}
+
+/** Returns how many members a step needs. Under the protocols with a `handover`, some members go on alone. */
+function quorumOf({ protocol, plan, settings }: KnownSwarm, members: readonly PeerId[]): number {
+  if (protocol.recovery?.kind === 'handover') return 1
+  const wait = { policy: settings.synchrony.policy, pauses: pausesInOutage(settings) }
+  return roundQuorum(members, plan, wait, 2 * plan.f + 1).quorum
+}
+
+/** A member that streams lets another thread read its model. */
+function inSharedMemory(model: StepModel, { scratch }: Mesh): StepModel {
+  if (scratch === undefined) return model
+  const parameters = new Float32Array(scratch.allocate(model.parameters.byteLength))
+  parameters.set(model.parameters)
+  return { ...model, parameters }
+}

@@ -1,0 +1,115 @@
+/** The model from which members resume, counted in rounds, and what they say about rounds that it lacks. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { conclusionLines } from '../../src/commands/shared/peer-lines.ts'
+import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
+import { countersOf, countingLearner, encodings, speeds } from '../virtual/counting-learner.ts'
+import { watchForLostTraining } from '../virtual/lost-training.ts'
+import type { Machine } from '../virtual/machine.ts'
+import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
+
+/** Starts members whose weights all count the rounds exactly, apart from quantisation. */
+async function gather(swarm: VirtualSwarm, settings: SwarmInput & { model: number }): Promise<Machine[]> {
+  const { createLearner } = swarm
+  swarm.createLearner = () => countingLearner(createLearner(), settings.model, () => 0.5)
+  swarm.observer = watchForLostTraining(swarm, settings.f ?? 1, () => {})
+  const machines = await swarm.gather(settings)
+  for (const machine of machines) machine.gradientMs = 1_500
+  return machines
+}
+
+const untilTraining = (swarm: VirtualSwarm, round: number) =>
+  swarm.until(() => swarm.machines.every(({ life }) => life.gradients.at(-1)?.step === round))
+
+const roundsIn = (model: Float32Array | undefined) =>
+  Math.round(Number(countersOf(model ?? assert.fail())[0]))
+const resumedFrom = ({ life }: Machine) => roundsIn(life.gradients[0]?.model)
+
+const leftAfter = {
+  'has lost all files but its key': (files: Map<string, Buffer>) =>
+    [...files].filter(([name]) => name === 'identity.key'),
+  'returns with an old backup': (files: Map<string, Buffer>) => files,
+}
+
+for (const [mishap, filesLeft] of Object.entries(leftAfter))
+  test(`with f = 0, a member that ${mishap} trains on from the model of the other one`, () =>
+    simulateDaemons(1, async (swarm) => {
+      const [stayed, returned] = await gather(swarm, { n: 2, f: 0, model: encodings.quantised })
+      assert.ok(stayed && returned)
+      await untilTraining(swarm, 3)
+      const backup = returned.disk.backUp()
+      await untilTraining(swarm, 12)
+      returned.kill()
+      returned.disk.restore(filesLeft(backup))
+      returned.start(stayed.invitation)
+      await swarm.until(() => returned.life.gradients.length === 3)
+      assert.deepEqual(
+        returned.life.gradients.map(({ model }) => roundsIn(model)),
+        [11, 12, 13],
+      )
+    }))
+
+for (const [encoding, model] of Object.entries(encodings))
+  test(`after two of four crash with old checkpoints, all train the same newest model (${encoding})`, () =>
+    simulateDaemons(1, async (swarm) => {
+      const machines = await gather(swarm, { model, saveEverySteps: 100 })
+      await untilTraining(swarm, 7)
+      for (const machine of machines.slice(2)) machine.kill()
+      for (const machine of machines.slice(2)) machine.start()
+      await untilTraining(swarm, 10)
+      assert.deepEqual(machines.slice(2).map(resumedFrom), [6, 6])
+      const [first, ...others] = machines.map(({ life }) => life.gradients.at(-1)?.model)
+      for (const other of others) assert.deepEqual(other, first)
+      assert.equal(roundsIn(first), 7)
+    }))
+
+test('the round after a restart of all moves slow weights no more coarsely than any other round', () =>
+  simulateDaemons(1, async (swarm) => {
+    const machines = await gather(swarm, { model: encodings.quantised, evaluation: { everySteps: 1 } })
+    await untilTraining(swarm, 15)
+    for (const machine of machines) machine.cutPower()
+    for (const machine of machines) machine.start()
+    await untilTraining(swarm, 18)
+    const [before = [], after = []] = swarm.at(0).life.gradients.map(({ model }) => countersOf(model))
+    // With 4 bits, half a scale is 1/14 of the fastest weight's move.
+    for (const [kind, speed] of speeds.entries())
+      assert.ok(Math.abs(Number(after[kind]) - Number(before[kind]) - speed) <= 1 / 14, `${before}; ${after}`)
+  }))
+
+test('a member that restarts alone gets the very model of the others, and its first update counts', () =>
+  simulateDaemons(1, async (swarm) => {
+    const machines = await gather(swarm, { model: encodings.quantised, saveEverySteps: 100 })
+    const [stayed, returned] = [swarm.at(0), swarm.at(3)]
+    await untilTraining(swarm, 11)
+    returned.kill()
+    returned.start()
+    await swarm.until(() => returned.life.gradients.length === 2)
+    for (const { step, model } of returned.life.gradients)
+      assert.deepEqual(model, stayed.life.gradients.find((one) => one.step === step)?.model)
+    assert.match(stayed.life.log, new RegExp(`step complete step=${returned.life.gradients[0]?.step}\n`))
+    for (const { life } of machines) assert.doesNotMatch(life.log, /DAEMON_ROUNDS_LOST/)
+  }))
+
+test('the log, the record and the last line count the rounds that a power cut of all has cost', () =>
+  simulateDaemons(1, async (swarm) => {
+    const settings = { model: encodings.exact, saveEverySteps: 4, training: { steps: 11 } }
+    const machines = await gather(swarm, settings)
+    await untilTraining(swarm, 7)
+    // The journal is written a second after each round.
+    await swarm.until(() =>
+      machines.every(({ disk }) =>
+        `${disk.backUp().get('journal.json')}`.replace(/\s/g, '').includes('"watched":[[1,6]]'),
+      ),
+    )
+    for (const machine of machines) machine.kill()
+    for (const machine of machines) machine.start()
+    await swarm.finish()
+    const completed = roundsIn(await swarm.at(0).life.learner.parameters())
+    for (const { life, status = assert.fail() } of machines) {
+      assert.match(life.log, /DAEMON_ROUNDS_LOST.* 2 rounds \(5 to 6\).* round 4\b/)
+      assert.deepEqual([status.record?.lostSteps, status.record?.unobservedSteps], [2, undefined])
+      const [done = ''] = conclusionLines({ ...status, seconds: 1, stepMs: [] })
+      assert.match(done, new RegExp(`^done +${completed} steps, .*, 2 more steps lost in a restart$`))
+    }
+    assert.equal(completed, 9)
+  }))
