@@ -33,10 +33,18 @@ export function unobservedRounds(
   )
 }
 
-/** Returns the rounds that the model lacks according to more than f signers. A restart has lost or skipped them. */
-export function lackingRounds(statements: Iterable<Statement>, f: number): Rounds {
+/**
+ * Returns the rounds that the model lacks, because a restart has lost or skipped them.
+ *
+ * @param holders the members whose model is the run's result. More than `f` of them must list a round
+ */
+export function lackingRounds(
+  statements: ReadonlyMap<PeerId, Statement>,
+  holders: readonly PeerId[],
+  f: number,
+): Rounds {
   return confirmedRounds(
-    Array.from(statements, ({ predicate }) => predicate.lacking ?? []),
+    holders.map((peer) => statements.get(peer)?.predicate.lacking ?? []),
     f,
   )
 }

@@ -6,6 +6,7 @@ import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
 import { countersOf, countingLearner, encodings, speeds } from '../virtual/counting-learner.ts'
 import { watchForLostTraining } from '../virtual/lost-training.ts'
 import type { Machine } from '../virtual/machine.ts'
+import { returningSwarms } from '../virtual/schedule.ts'
 import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 
 /** Starts members whose weights all count the rounds exactly, apart from quantisation. */
@@ -112,4 +113,36 @@ test('the log, the record and the last line count the rounds that a power cut of
       assert.match(done, new RegExp(`^done +${completed} steps, .*, 2 more steps lost in a restart$`))
     }
     assert.equal(completed, 9)
+  }))
+
+test('a vote to end right after a loss leaves the loss in the record', () =>
+  simulateDaemons(1, async (swarm) => {
+    const machines = await gather(swarm, { model: encodings.exact, saveEverySteps: 4 })
+    await untilTraining(swarm, 7)
+    for (const machine of machines) machine.kill()
+    for (const machine of machines) machine.start()
+    await swarm.until(() => machines.every(({ life }) => life.gradients.length === 1))
+    for (const machine of machines) await machine.members('end')
+    await swarm.finish()
+    for (const { status } of machines) {
+      const { lostSteps = 0, unobservedSteps = 0 } = status?.record ?? assert.fail()
+      assert.ok(lostSteps > 0)
+      assert.equal(lostSteps + unobservedSteps, 2)
+    }
+  }))
+
+test('under a protocol with a server, only the server says how many rounds a restart has cost', () =>
+  simulateDaemons(1, async (swarm) => {
+    const settings = { ...returningSwarms.aggregathor, saveEverySteps: 10, training: { steps: 20 } }
+    const [server = assert.fail(), ...workers] = await swarm.gather(settings)
+    for (const machine of workers) machine.gradientMs = 1_500
+    await swarm.until(() => workers.every(({ step }) => step === 14))
+    for (const machine of swarm.machines) machine.kill()
+    for (const machine of swarm.machines) machine.start()
+    await swarm.finish([server])
+    assert.match(server.life.log, /DAEMON_ROUNDS_LOST.* 6 rounds \(11 to 16\)/)
+    for (const { life } of workers) assert.doesNotMatch(life.log, /DAEMON_ROUNDS_LOST/)
+    const { lostSteps = 0, unobservedSteps = 0 } = server.status?.record ?? assert.fail()
+    assert.ok(lostSteps > 0)
+    assert.equal(lostSteps + unobservedSteps, 6)
   }))

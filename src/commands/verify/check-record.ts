@@ -8,7 +8,7 @@ import { isModelFile } from '../../model/training/open-model.ts'
 import { verifyRoster } from '../../peer/membership/roster.ts'
 import { hasMember } from '../../peer/membership/roster-history.ts'
 import { verifyDocument } from '../../peer/membership/swarm-document.ts'
-import { maxAttackersByRole } from '../../protocols/roles.ts'
+import { maxAttackersByRole, peersWithRole } from '../../protocols/roles.ts'
 import { agreedNames } from '../../record/agreed-model.ts'
 import { openEnvelope, signerOf } from '../../record/envelope.ts'
 import { recordError } from '../../record/errors.ts'
@@ -122,6 +122,7 @@ export async function checkRecord(content: unknown, file: string) {
   const previousRecords = said.flatMap(({ previousRecord }) => previousRecord ?? [])
   const previousRecord = agreed(previousRecords, f)
   const { settings } = swarm
+  const { resultRole } = swarm.protocol
   const step = agreed(
     said.map(({ step }) => step),
     f,
@@ -138,7 +139,11 @@ export async function checkRecord(content: unknown, file: string) {
     ...{ swarm: record.swarm, roster: record.roster, founder, settings, f, rosters, members },
     step,
     unobservedRounds: unobservedRounds(statements.values(), (settings.continues?.step ?? 0) + 1, run.step, f),
-    lackingRounds: lackingRounds(statements.values(), f),
+    lackingRounds: lackingRounds(
+      statements,
+      peersWithRole(current.members, resultRole),
+      maxAttackers(resultRole),
+    ),
     lineage: lineageOf(
       run,
       agreeOnRuns(

@@ -226,7 +226,7 @@ class Recovery {
 
   /** Gives the learner the model from which this member trains in `step`. */
   async #resume(step: Step, signal: AbortSignal): Promise<ResumedModel> {
-    const { learner, mesh, rules, resume, steps, onAdopt, onResume, onLearn, onMissing } = this.#options
+    const { learner, mesh, rules, role, resume, steps, onAdopt, onResume, onLearn, onMissing } = this.#options
     const own = this.#model
     const hasMissedStep = this.#lastMissedStep === step - 1
     const stalledAt = mesh.clock.now() + rules.stallMs
@@ -251,7 +251,8 @@ class Recovery {
     signal.throwIfAborted()
     const modelStep = Math.min(this.#model.step, steps - 1)
     const isBehind = hasMissedStep || modelStep >= step
-    if (!isBehind) onResume(modelStep, step)
+    // The age of a worker's model says nothing about that of the servers.
+    if (!isBehind && role !== 'worker' && own.step < steps) onResume(modelStep, step)
     onLearn(step, this.#catchUps + Number(isTransferred))
     this.#catchUps = 0
     return { isBehind, modelStep, isTransferred, hasOlderMembers }

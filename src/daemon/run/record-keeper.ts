@@ -311,12 +311,18 @@ export class RecordKeeper {
 
   #countMissing(f: number): { readonly unobservedSteps?: number; readonly lostSteps?: number } {
     const { swarm, tracker } = this.#member
-    const statements = [...this.#exchange.statements.values()]
+    const { statements } = this.#exchange
     const first = (swarm.settings.continues?.step ?? 0) + 1
-    const unobserved = unobservedRounds(statements, first, tracker.step, f)
+    const unobserved = unobservedRounds(statements.values(), first, tracker.step, f)
     const unobservedSteps = countRounds(unobserved)
+    const { signers, f: maxLiars } = this.signers
+    const lacking = lackingRounds(
+      statements,
+      signers.map(({ peer }) => peer),
+      maxLiars,
+    )
     // A skipped round is both unobserved and lacking, and counts once.
-    const missing = confirmedRounds([unobserved, lackingRounds(statements, f)], 0)
+    const missing = confirmedRounds([unobserved, lacking], 0)
     const lostSteps = countRounds(missing) - unobservedSteps
     return { ...(unobservedSteps > 0 && { unobservedSteps }), ...(lostSteps > 0 && { lostSteps }) }
   }

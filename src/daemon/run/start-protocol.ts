@@ -167,6 +167,8 @@ function recoveryReports(
     onReturn: (peer: PeerId) => 'attendance' in wait && wait.attendance.forgive(peer),
     onAdopt: (step: Step) => tracker.setStep(step),
     onResume(modelStep: Step, step: Step) {
+      // After an early end, the model of the last step counts as that of the step before.
+      if (isEnded && modelStep + 1 === swarm.settings.training.steps) return
       const [firstLost, lastLost] = [Math.max(first, modelStep + 1), shown(step) - 1]
       record.noteResumption(modelStep, firstLost <= lastLost ? [firstLost, lastLost] : undefined)
       if (firstLost <= lastLost)

@@ -18,6 +18,7 @@ import { abortable } from '../../util/signal.ts'
 import type { StoredBytes, Vector } from '../../util/stored-data.ts'
 import type { Feedback } from './encode-pass.ts'
 import { fetchPosition, positionTags } from './fetch-position.ts'
+import { PositionRequests } from './position-requests.ts'
 import type { RoundStore } from './round-store.ts'
 import { baseAt, isRebased } from './start-model.ts'
 import { updateFaultPass } from './update-passes.ts'
@@ -47,16 +48,6 @@ export const updateTags = { phase: 'gradient', kind: 'update', round: 0 } as con
 export const updateWindow = 8
 
 /**
- * How many steps this member waits before it requests the same peer's position again. Requests are expensive: with
- * 4-bit quantisation, a position is as large as 8 updates. The pause is skipped if this member has too few positions to
- * finish the step.
- */
-const requestPauseSteps = 16
-
-/** The same after a restart of the peer. An honest member needs about as long for its next restart. */
-const rebasedPauseSteps = 4
-
-/**
  * Hashing a position costs more than moving it, so a receiver checks the digests of a large model only in every few
  * steps. A false digest does not change what an update adds. At worst a member that fetches the position gets another
  * one, which the sender could also achieve with different updates.
@@ -74,11 +65,7 @@ export class PublishedPositions {
   readonly #first: DatedPosition
   readonly #positions: Map<PeerId, DatedPosition>
   readonly #updates: ReadonlyMap<PeerId, WaitingUpdates>
-  /**
-   * The latest request for each peer's whole position. This member makes such a request when it has missed some of the
-   * peer's updates.
-   */
-  readonly #requests = new Map<PeerId, { readonly step: Step; readonly end: AbortController }>()
+  readonly #requests = new PositionRequests(updateWindow)
   /** The step of each peer's latest invalid update, which is not taken a second time. */
   readonly #refused = new Map<PeerId, Step>()
   #arrival = Promise.withResolvers<void>()
@@ -182,8 +169,7 @@ export class PublishedPositions {
     minimum: number,
     signal: AbortSignal,
   ): Promise<readonly { readonly peer: PeerId; readonly vector: Vector; readonly size: number }[]> {
-    // Nobody answers a request from before the window, and open requests are limited.
-    for (const request of this.#requests.values()) if (request.step < step - updateWindow) request.end.abort()
+    this.#requests.endOutdated(step)
     for (;;) {
       const arrival = this.#arrival
       await this.#applyAll(step, signal)
@@ -194,8 +180,7 @@ export class PublishedPositions {
         return reached < step ? [] : [{ peer, vector, size }]
       })
       const canContinue = moved.length >= minimum
-      for (const peer of this.trainers)
-        if (this.#needsPosition(peer, step, canContinue)) this.#askForPosition(peer, step, signal)
+      for (const peer of this.trainers) this.#askForPositionIfDue(peer, step, canContinue, signal)
       if (canContinue) return moved
       await abortable(this.#arrival.promise, signal)
     }
@@ -304,34 +289,18 @@ export class PublishedPositions {
     for (const step of updates.byStep.keys()) if (step < oldest) updates.delete(step)
   }
 
-  /**
-   * Whether to download the whole position of `peer` now, to make up for missed updates.
-   *
-   * A download is expensive, and an attacker could provoke one by withholding updates. So this member first waits until
-   * the updates can no longer arrive, and downloads at most once in `requestPauseSteps` steps. After a restart of
-   * `peer`, no update is missing, so the download begins at once.
-   *
-   * @param canContinue whether the step can finish without the download. If it cannot, one download per step is allowed
-   */
-  #needsPosition(peer: PeerId, step: Step, canContinue: boolean): boolean {
+  #askForPositionIfDue(peer: PeerId, step: Step, canContinue: boolean, parent: AbortSignal): void {
     const waiting = this.#waitingBy(peer, step)
-    if (waiting.length === 0) return false
-    const askedAt = this.#requests.get(peer)?.step ?? Number.NEGATIVE_INFINITY
-    if (!canContinue) return step > askedAt
-    if (waiting.some(isRebased)) return step >= askedAt + rebasedPauseSteps
-    return step >= askedAt + requestPauseSteps && this.#positionOf(peer).step < step - updateWindow
-  }
-
-  #askForPosition(peer: PeerId, step: Step, signal: AbortSignal): void {
-    const end = new AbortController()
-    this.#requests.get(peer)?.end.abort()
-    this.#requests.set(peer, { step, end })
+    if (waiting.length === 0) return
+    const hasRestarted = waiting.some(isRebased)
+    const gap = { step, knownStep: this.#positionOf(peer).step, hasRestarted, canContinue }
+    if (!this.#requests.isDue(peer, gap)) return
     const request = {
       origin: peer,
-      asksOriginFirst: this.#waitingBy(peer, step).some(isRebased),
+      asksOriginFirst: hasRestarted,
       step,
       dimension: this.#first.vector.length,
-      signal: AbortSignal.any([signal, end.signal]),
+      signal: AbortSignal.any([parent, this.#requests.begin(peer, step)]),
     }
     fetchPosition(this.#mesh, request, async (copy, signal) =>
       this.#takePosition(peer, await this.#store.adopt(copy), signal),
