@@ -5,7 +5,7 @@ import { setTimeout } from 'node:timers/promises'
 import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
 import { decodeSafetensors } from '../../src/model/files/safetensors.ts'
 import type { Machine } from '../virtual/machine.ts'
-import { returningSwarms } from '../virtual/schedule.ts'
+import { replace, returningSwarms } from '../virtual/schedule.ts'
 import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 
 const steps = 4
@@ -114,4 +114,19 @@ test('a finished run ends with its model, whichever of its two files is lost, an
       assert.deepEqual([weightsOf(machine), machine.life.signed], [weights, []])
       assert.deepEqual(await machine.life.learner.parameters(), weights[0]?.values)
     }
+  }))
+
+test('a successor that has missed the end without any checkpoint gets the final model too', () =>
+  simulateDaemons(1, async (swarm) => {
+    const first = await swarm.gather({ training: { steps: 10 }, saveEverySteps: 100 })
+    for (const machine of first) machine.gradientMs = 1_000
+    await swarm.learnTogether(first)
+    const members = await replace(swarm, swarm.at(3), first)
+    const late = members.pop() ?? assert.fail()
+    await swarm.until(() => late.life.gradients.length > 0)
+    late.kill()
+    await swarm.finish(members)
+    late.start()
+    await setTimeout(60_000)
+    await assertHandsOver(swarm, swarm.at(1), late)
   }))

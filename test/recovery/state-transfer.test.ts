@@ -64,6 +64,22 @@ for (const [encoding, model] of Object.entries(encodings))
       assert.equal(roundsIn(first), 7)
     }))
 
+test('a transferred model survives a power cut of all, although no checkpoint has been due since', () =>
+  simulateDaemons(1, async (swarm) => {
+    const machines = await gather(swarm, { model: encodings.exact, saveEverySteps: 100 })
+    await untilTraining(swarm, 7)
+    for (const machine of machines.slice(2)) machine.kill()
+    for (const machine of machines.slice(2)) machine.start()
+    await untilTraining(swarm, 9)
+    for (const machine of machines) machine.cutPower()
+    for (const machine of machines) machine.start()
+    await swarm.until(() => machines.every(({ life }) => life.gradients.length > 0))
+    assert.ok(
+      machines.every((machine) => resumedFrom(machine) >= 6),
+      `${machines.map(resumedFrom)}`,
+    )
+  }))
+
 test('the round after a restart of all moves slow weights no more coarsely than any other round', () =>
   simulateDaemons(1, async (swarm) => {
     const machines = await gather(swarm, { model: encodings.quantised, evaluation: { everySteps: 1 } })

@@ -206,6 +206,8 @@ async function play(
     } else if (kind === 1 && victim.status?.roster?.shares[victim.id] !== undefined) {
       count('replacements', victim)
       members = await replace(swarm, victim, members)
+      // A backup must know one of today's honest members (docs/reference/RECOVERY-REFERENCE.md).
+      if (swarm.machines.length > members.length + 1) backups.clear()
     } else if (kind < 4 && backup && countingSwarms.includes(name)) {
       const [loss, filesLeft] = pick(Object.entries(losses))
       count(loss, victim)
@@ -214,8 +216,9 @@ async function play(
       victim.kill()
       victim.disk.restore(filesLeft(backup))
       await pause()
-      const inviter = pick(honest().filter((machine) => machine !== victim))
-      victim.start(loss === 'lostDirectories' ? inviter.invitation : undefined)
+      victim.start(
+        loss === 'lostDirectories' ? pick(honest().filter((one) => one !== victim)).invitation : undefined,
+      )
       await swarm.until(() => victim.status?.roster)
     } else
       await Promise.all(

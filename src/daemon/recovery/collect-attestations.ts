@@ -1,7 +1,8 @@
 /** Asks the members which models they hold, until enough have answered. */
 import type { Clock, Milliseconds, PeerId } from '../../mesh/mesh.ts'
 import { withChildSignal } from '../../util/signal.ts'
-import type { Attestation, ModelHolders } from './model-holders.ts'
+import type { ModelHolders } from './model-holders.ts'
+import type { Attestation } from './model-source.ts'
 
 export interface AttestationOptions {
   readonly self: PeerId
@@ -12,9 +13,7 @@ export interface AttestationOptions {
   readonly quorum: number
   /** Every connected member gets this long to answer. So members that resume together choose from the same answers. */
   readonly graceMs: Milliseconds
-  /** How long to wait for a connected member whose answer could lead to a newer model. */
-  readonly patienceMs: Milliseconds
-  /** Called repeatedly while this member waits for the answers of `missing`. */
+  /** Called repeatedly while this member waits for the answers of `missing`. It may throw to end the wait. */
   readonly onMissing: (missing: readonly PeerId[], lacksQuorum: boolean) => void
   readonly clock: Clock
   readonly signal: AbortSignal
@@ -22,16 +21,22 @@ export interface AttestationOptions {
 
 export type Attestations = ReadonlyMap<PeerId, Attestation>
 
-/** Whether the choice of a model stands, whatever `awaited` further members answer. */
-export type IsSettled = (attestations: Attestations, awaited: number) => boolean
+/** The numbers of training members that have not answered. */
+export interface Unanswered {
+  readonly connected: number
+  readonly absent: number
+}
+
+/** Returns how long to wait for further answers, counted from the time at which the quorum was reached. */
+export type WaitMsFor = (attestations: Attestations, unanswered: Unanswered) => Milliseconds
 
 /** Returns the attestations of all members that have answered, including `own`. */
 export function collectAttestations(
   own: Attestation,
-  isSettled: IsSettled,
+  waitMsFor: WaitMsFor,
   options: AttestationOptions,
 ): Promise<Attestations> {
-  const { self, holders, trainers, quorum, graceMs, patienceMs, onMissing, clock } = options
+  const { self, holders, trainers, quorum, graceMs, onMissing, clock } = options
   const answers = new Map([[self, own]])
   const asking = new Map<PeerId, Promise<void>>()
   const ask = async (peer: PeerId, signal: AbortSignal) => {
@@ -56,10 +61,10 @@ export function collectAttestations(
       const missing = trainers.filter((peer) => !answers.has(peer))
       const hasQuorum = trainers.length - missing.length >= quorum
       quorumSince = hasQuorum ? (quorumSince ?? clock.now()) : undefined
-      const awaited = missing.filter((peer) => connected.includes(peer))
-      if (hasQuorum && (awaited.length === 0 || isSettled(answers, awaited.length))) return answers
-      if (quorumSince !== undefined && clock.now() - quorumSince >= patienceMs) return answers
-      onMissing(hasQuorum ? awaited : missing, !hasQuorum)
+      const absent = missing.filter((peer) => !connected.includes(peer)).length
+      const waitMs = waitMsFor(answers, { connected: missing.length - absent, absent })
+      if (quorumSince !== undefined && clock.now() - quorumSince >= waitMs) return answers
+      onMissing(missing, !hasQuorum)
       await pause
     }
   })

@@ -1,4 +1,4 @@
-/** Downloads models for a state transfer. No member can hold up a download for ever, and a slow link does not end it. */
+/** Downloads models for a state transfer. No member can hold it up for ever, and this member's link may be slow. */
 import type { Clock, Milliseconds, PeerId } from '../../mesh/mesh.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import type { ModelHolders } from './model-holders.ts'
@@ -8,10 +8,10 @@ export interface DownloadOptions {
   readonly holders: Pick<ModelHolders, 'connected' | 'fetch'>
   /** The largest number of attackers among the members that are asked. */
   readonly f: number
-  /** The size of a model. */
-  readonly bytes: number
   /** The least time that a member gets to send its model. */
   readonly graceMs: Milliseconds
+  /** The further time that it gets if its model is needed. */
+  readonly patienceMs: Milliseconds
   readonly clock: Clock
   readonly signal: AbortSignal
 }
@@ -26,7 +26,7 @@ const graceFactor = 4
 export async function downloadFirst(
   peers: readonly PeerId[],
   isWanted: (model: StepModel) => boolean,
-  options: DownloadOptions,
+  options: DownloadOptions & { readonly bytes: number },
 ): Promise<StepModel | undefined> {
   for (const peer of peers) {
     const endsAt = options.clock.now() + options.graceMs + options.bytes / bytesPerMs
@@ -36,26 +36,36 @@ export async function downloadFirst(
   return undefined
 }
 
-/** Asks all `peers` at once, and returns the models that arrive. The time is limited once at most f are outstanding. */
-export async function downloadAll(peers: readonly PeerId[], options: DownloadOptions): Promise<StepModel[]> {
-  const { f, graceMs, clock } = options
+/**
+ * Asks all `peers` at once, and returns the models that arrive. The time is limited once at most f are outstanding.
+ *
+ * @param areEnough whether the models so far need no others
+ */
+export async function downloadAll(
+  peers: readonly PeerId[],
+  areEnough: (models: readonly StepModel[]) => boolean,
+  options: DownloadOptions,
+): Promise<StepModel[]> {
+  const { f, graceMs, patienceMs, clock } = options
   const startedAt = clock.now()
+  const models: StepModel[] = []
   let endsAt = Number.POSITIVE_INFINITY
   let outstanding = peers.length
   const limitTime = () => {
-    const leftMs = graceMs + graceFactor * (clock.now() - startedAt)
-    if (outstanding <= f) endsAt = Math.min(endsAt, clock.now() + leftMs)
+    if (outstanding === 0 || outstanding > f) return
+    const leftMs = graceMs + (areEnough(models) ? 0 : patienceMs + graceFactor * (clock.now() - startedAt))
+    endsAt = Math.min(endsAt, clock.now() + leftMs)
   }
   limitTime()
-  const models = await Promise.all(
+  await Promise.all(
     peers.map(async (peer) => {
       const model = await download(peer, () => endsAt, options)
+      if (model !== undefined) models.push(model)
       outstanding -= 1
       limitTime()
-      return model ?? []
     }),
   )
-  return models.flat()
+  return models
 }
 
 /** Returns undefined if the model is invalid, if `peer` disconnects, or at the time `endsAt()`. */

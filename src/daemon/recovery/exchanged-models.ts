@@ -27,6 +27,8 @@ export interface ExchangedModelsOptions {
   readonly quorum: number
   /** Under `catchUp`: the updates that complete a step. @default any 2f + 1 */
   readonly updates?: RoundQuorum
+  /** Under `catchUp`: an invalid update does not count, as at the members that take the step. */
+  readonly updateDecoder?: Decoder<unknown> | undefined
   /** These members count towards `quorum`, but their models are left out. */
   readonly evaluators?: ReadonlySet<PeerId> | undefined
   readonly combine: Combine | undefined
@@ -52,7 +54,7 @@ export class ExchangedModels implements ModelSource {
   }
 
   async watch(onNews: () => void, signal: AbortSignal): Promise<void> {
-    const { mesh, models, catchUp, dimension, updates } = this.#options
+    const { mesh, models, catchUp, dimension, updates, updateDecoder } = this.#options
     const record = async (tagOf: (step: Step) => Tag, arrivals: Arrivals, codec?: Decoder<unknown>) => {
       const { step: first, phase, kind, round } = tagOf(1)
       for await (const message of mesh.listen({ phase, kind, round }, { signal })) {
@@ -67,7 +69,7 @@ export class ExchangedModels implements ModelSource {
     }
     await Promise.all([
       record(models, this.#models, streamedF32(dimension)),
-      catchUp && record(catchUp.update, this.#updates),
+      catchUp && record(catchUp.update, this.#updates, updateDecoder),
     ])
   }
 

@@ -15,7 +15,7 @@ import { abortable, withChildSignal } from '../../util/signal.ts'
 import { bytesOf, declareFrozen } from '../../util/typed-array.ts'
 import { dataFactsPath, firstModelPath } from '../state/state-directory.ts'
 import type { SwarmSettings } from '../swarm/swarm-schema.ts'
-import type { StepModel } from './model-source.ts'
+import type { Attestation, StepModel } from './model-source.ts'
 
 /** The size of the step number (a little-endian u32) that is sent before a model. */
 export const stepBytes = 4
@@ -38,6 +38,11 @@ export function digestOfModel(model: StepModel): string {
   const digest = digests.get(model) ?? finishPass(digestPass, { bytes: bytesOf(model.parameters) })
   digests.set(model, digest)
   return digest
+}
+
+/** Step 0 stands for a member that has no trained model to offer. */
+export function attestationOf(model: StepModel): Attestation & { readonly digest: string } {
+  return { step: model.isBlend ? 0 : model.step, digest: digestOfModel(model) }
 }
 
 /** Combines 2f + 1 models into one, with their median step and the coordinate-wise median of their parameters. */
@@ -79,7 +84,8 @@ export function handoverFiles(
     if (name === 'data-facts') return createReadStream(facts, { start })
     const model = latest()
     // A new member of 0.5.0 takes the first models that arrive, however old they are.
-    if (model === undefined || model.step === 0) throw new Error('this peer has no trained model yet')
+    if (model === undefined || model.step === 0 || model.isBlend)
+      throw new Error('this peer has no trained model yet')
     // The transfer may outlast the step.
     declareFrozen(model.parameters)
     const step = Buffer.alloc(stepBytes)

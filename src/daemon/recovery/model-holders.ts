@@ -1,17 +1,10 @@
 /** The other members as the sources of a state transfer: what they attest, and the models that they send. */
-import type { PeerId, Step } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../mesh/mesh.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { AskForAttestation } from '../../peer/services/attestations.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
 import { decodeModel, modelBytes, stepBytes } from './handover.ts'
-import type { StepModel } from './model-source.ts'
-
-/** What a member says about the model that it holds. */
-export interface Attestation {
-  readonly step: Step
-  /** Undefined for a member of 0.5.0 or earlier, which only sends its model. */
-  readonly digest: string | undefined
-}
+import type { Attestation, StepModel } from './model-source.ts'
 
 export interface ModelHolders {
   /** Returns the other members that are connected. */

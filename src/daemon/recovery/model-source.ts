@@ -11,6 +11,18 @@ import type { Step } from '../../mesh/mesh.ts'
 export interface StepModel {
   readonly step: Step
   readonly parameters: Float32Array
+  /**
+   * True for a median of an old model and new ones that disagree. It may lack some of the training up to `step`, so this
+   * member trains from it, but neither attests nor sends it.
+   */
+  readonly isBlend?: boolean
+}
+
+/** What a member says about the model that it holds. */
+export interface Attestation {
+  readonly step: Step
+  /** Undefined for a member of 0.5.0 or earlier, which only sends its model. */
+  readonly digest: string | undefined
 }
 
 export interface ModelSource {

@@ -19,10 +19,7 @@ import type { ResumeOptions, Resumption } from './resume-model.ts'
 /** Returns the model from which this member trains next, given its `own`. */
 export type Resume = (
   own: StepModel,
-  request: Pick<ResumeOptions, 'wantedStep' | 'onMissing' | 'signal'> & {
-    /** Whether the others are training. They do not wait long for this member, so it must not wait either. */
-    readonly isBehind: boolean
-  },
+  request: Pick<ResumeOptions, 'wantedStep' | 'isPatient' | 'onMissing' | 'signal'>,
 ) => Promise<Resumption>
 
 export interface RecoveryOptions {
@@ -33,6 +30,8 @@ export interface RecoveryOptions {
   readonly rules: RecoveryRules
   readonly source: ModelSource
   readonly resume: Resume
+  /** Called after each `resume`, once `onModel` has its result. */
+  readonly saveTransferred?: () => Promise<void>
   /** Whether a member that returns after an absence requests the current model from others (recovery by `handover`). */
   readonly handsOver: boolean
   readonly role: 'peer' | 'server' | 'worker'
@@ -117,6 +116,8 @@ class Recovery {
   /** The model after the last complete step. */
   #model: StepModel = { step: 0, parameters: new Float32Array() }
   #catchUps = 0
+  /** Whether the last state transfer was complete, but ended too late for its step. */
+  #hasJustResumed = false
   /** The latest step that the other members completed without this peer. */
   #lastMissedStep: Step | undefined
   /** The mesh's current step, which is the middle of its window. It never decreases. */
@@ -135,7 +136,8 @@ class Recovery {
     greeter.onChange = () => this.#notify()
     if (rules.isDone) return
     this.#watchPresence().catch(() => {})
-    source.watch?.(() => rules.mode === 'WAIT' && this.#notify(), this.#signal).catch(() => {})
+    const mayAdopt = () => rules.mode === 'WAIT' || rules.isRepeatingLastStep
+    source.watch?.(() => mayAdopt() && this.#notify(), this.#signal).catch(() => {})
     let decision = rules.start()
     while (!this.#signal.aborted) {
       if (decision.is === 'wait') this.#wait(decision.from, decision.why)
@@ -186,8 +188,9 @@ class Recovery {
       }
     }
     const watching = watch()
+    if (!handsOver) void this.#announceIfStuck(finished.signal)
     try {
-      const resumed = await this.#resume(firstStep, AbortSignal.any([signal, this.#signal]))
+      const resumed = await this.#resume(firstStep, interruption.signal)
       const reports = run(this.#protocolMesh(), {
         ...resumed,
         firstStep,
@@ -224,36 +227,52 @@ class Recovery {
     return rules.isDone ? undefined : decision
   }
 
-  /** Gives the learner the model from which this member trains in `step`. */
-  async #resume(step: Step, signal: AbortSignal): Promise<ResumedModel> {
+  async #announceIfStuck(signal: AbortSignal): Promise<void> {
+    const { mesh, rules, greeter } = this.#options
+    await mesh.clock.sleep(rules.stallMs, { signal })
+    if (!signal.aborted && rules.announceSkippedSteps()) greeter.greetAll(rules.from)
+  }
+
+  /**
+   * Gives the learner the model from which this member trains in `step`.
+   *
+   * @param interruption ends the transfer only while it lacks a quorum. Otherwise attackers could prevent every long one
+   */
+  async #resume(step: Step, interruption: AbortSignal): Promise<ResumedModel> {
     const { learner, mesh, rules, role, resume, steps, onAdopt, onResume, onLearn, onMissing } = this.#options
     const own = this.#model
     const hasMissedStep = this.#lastMissedStep === step - 1
     const stalledAt = mesh.clock.now() + rules.stallMs
+    const request: Parameters<Resume>[1] = {
+      // Members that are training do not wait long for this one, and those that give up a step lose its round.
+      isPatient: () => !hasMissedStep && !interruption.aborted && !this.#hasJustResumed,
+      wantedStep: Math.min(step, steps) - 1,
+      onMissing(members, lacksQuorum) {
+        if (lacksQuorum) interruption.throwIfAborted()
+        onMissing(members, lacksQuorum && mesh.clock.now() >= stalledAt)
+      },
+      signal: this.#signal,
+    }
     // Nobody has trained before step 1.
     const { model, hasOlderMembers } =
-      step === 1
-        ? { model: own, hasOlderMembers: false }
-        : await resume(own, {
-            isBehind: hasMissedStep,
-            wantedStep: Math.min(step, steps) - 1,
-            onMissing: (members, isTooFew) => onMissing(members, isTooFew && mesh.clock.now() >= stalledAt),
-            signal,
-          })
+      step === 1 ? { model: own, hasOlderMembers: false } : await resume(own, request)
     // A member that has finished keeps its result. It only repeats the last step to help the others.
     const isTransferred = model !== own && own.step < steps
     if (isTransferred) {
       // Only the end of the protocol makes a model final.
       this.#setModel({ ...model, step: Math.min(model.step, steps - 1) })
+      this.#catchUps += 1
       onAdopt(this.#model.step)
     }
     await learner.load(this.#model.parameters, { isLent: true })
-    signal.throwIfAborted()
+    await this.#options.saveTransferred?.()
+    this.#hasJustResumed = interruption.aborted
+    interruption.throwIfAborted()
     const modelStep = Math.min(this.#model.step, steps - 1)
     const isBehind = hasMissedStep || modelStep >= step
     // The age of a worker's model says nothing about that of the servers.
     if (!isBehind && role !== 'worker' && own.step < steps) onResume(modelStep, step)
-    onLearn(step, this.#catchUps + Number(isTransferred))
+    onLearn(step, this.#catchUps)
     this.#catchUps = 0
     return { isBehind, modelStep, isTransferred, hasOlderMembers }
   }

@@ -212,6 +212,18 @@ export class RecoveryRules {
     return Math.max(this.#settings.steps, this.from)
   }
 
+  /** Whether this member takes the last step again, under a later number, before peers exchange their final models. */
+  get isRepeatingLastStep(): boolean {
+    const { steps, hasClosingStep = false } = this.#settings
+    return (
+      this.#mode === 'LEARN' &&
+      hasClosingStep &&
+      !this.#hasServers &&
+      this.#learnsFrom > steps &&
+      !this.isDone
+    )
+  }
+
   /** Whether the run is over for this member, because it has the model of the last step. */
   get isDone(): boolean {
     return this.#model >= this.#settings.steps
@@ -256,6 +268,18 @@ export class RecoveryRules {
   /** Records that the protocol has jumped ahead to `step`. Has no effect while this member waits to resume. */
   skipTo(step: Step): void {
     if (this.#mode === 'LEARN') this.#at = Math.max(this.#at, step)
+  }
+
+  /**
+   * Call this if the step with which this member has resumed does not end. The member may have skipped the step before,
+   * which an attacker has made look complete. The others give that step up only if they know that it will not come.
+   *
+   * @returns whether `from` has changed, so that the member must send a new hello
+   */
+  announceSkippedSteps(): boolean {
+    if (this.#mode !== 'LEARN' || this.#at !== this.#learnsFrom || this.from >= this.#at) return false
+    this.#from.set(this.#settings.self, this.#at)
+    return true
   }
 
   /** Whether `peer` is expected in the current step. False if its hello says that it starts at a later step. */
@@ -346,6 +370,9 @@ export class RecoveryRules {
     // BEHIND: the other members no longer keep the messages of this member's step.
     if (reached > this.#at + window)
       return this.#wait(this.#nextBlock(Math.max(reached, this.#floor)), 'behind')
+    // The others have finished after all, so nobody is left to repeat the last step with this member.
+    if (this.isRepeatingLastStep && modelsOf >= steps && modelsOf < this.#learnsFrom)
+      return this.#wait(this.#nextBlock(this.#at), 'behind')
     // ADOPT: take over the latest model that n - f members have sent. But not that of the first step, in which the
     // others wait for this member: a fast member's vector can arrive before the last hello.
     const isAwaited = this.#isAtStart && modelsOf === this.#at && modelsOf < steps

@@ -15,17 +15,28 @@
  * Why the median is new enough: attackers take at most f of the 2f + 1 places, so the f + 1 newest honest models are
  *   among them. A median of 2f + 1 values lies within the range of any f + 1 of them.
  */
-import type { PeerId, Step } from '../../mesh/mesh.ts'
-import { type AttestationOptions, type Attestations, collectAttestations } from './collect-attestations.ts'
-import { type DownloadOptions, downloadAll, downloadFirst } from './download-models.ts'
-import { digestOfModel, medianModel } from './handover.ts'
-import type { Attestation, ModelHolders } from './model-holders.ts'
+import type { Milliseconds, Step } from '../../mesh/mesh.ts'
+import { distance } from '../../protocols/vectors.ts'
+import { attestedStep, attestersOf, type Claim, newestFirst } from './claims.ts'
+import {
+  type AttestationOptions,
+  collectAttestations,
+  type Unanswered,
+  type WaitMsFor,
+} from './collect-attestations.ts'
+import { downloadAll, downloadFirst } from './download-models.ts'
+import { attestationOf, digestOfModel, fileTimeoutMs, medianModel } from './handover.ts'
+import type { ModelHolders } from './model-holders.ts'
 import type { StepModel } from './model-source.ts'
 
 export interface ResumeOptions extends AttestationOptions {
   readonly holders: ModelHolders
   /** The largest number of attackers among `trainers`. */
   readonly f: number
+  /** How long to wait for an answer or a download that could lead to a newer model. */
+  readonly patienceMs: Milliseconds
+  /** Whether this member may still wait so long. */
+  readonly isPatient: () => boolean
   /** A model of this step is as new as this member needs. */
   readonly wantedStep: Step
   /**
@@ -33,7 +44,7 @@ export interface ResumeOptions extends AttestationOptions {
    * and a newer one that too few others hold. Otherwise it only takes a newer model.
    */
   readonly needsSameModel: boolean
-  /** No member gives up its model for one that is older than this step, with which the run began. */
+  /** The step with which the run began. No older model replaces a member's own, or shapes its new one. */
   readonly oldestStep: Step
 }
 
@@ -44,65 +55,54 @@ export interface Resumption {
   readonly hasOlderMembers: boolean
 }
 
-/** An attestation that counts. */
-interface Claim extends Attestation {
-  readonly peer: PeerId
-}
-
 export async function resumeModel(own: StepModel, options: ResumeOptions): Promise<Resumption> {
-  const { f, trainers } = options
-  const attestation = { step: own.step, digest: digestOfModel(own) }
-  const isSettled = (attestations: Attestations, awaited: number) =>
-    isChoiceSettled(own, newestFirst(attestations, trainers), awaited, options)
-  for (let attempt = 0; ; attempt++) {
-    const attestations = await collectAttestations(attestation, isSettled, options)
-    const claims = newestFirst(attestations, trainers)
-    const step = attestedStep(claims, f)
-    const model = (await takeAttested(own, claims, options)) ?? (await takeMedian(own, claims, options))
-    // A holder may disconnect during its download, so the others are asked again. An attacker could do so for ever.
-    if (model.step < step && attempt <= f) continue
+  const { f, trainers, clock } = options
+  const patientUntil = clock.now() + options.patienceMs
+  const patienceLeft = () => (options.isPatient() ? Math.max(0, patientUntil - clock.now()) : 0)
+  const collect = async (usesDigests: boolean) => {
+    const patienceMs = patienceLeft()
+    const waitMs: WaitMsFor = (answers, unanswered) =>
+      waitMsFor(unanswered, own, newestFirst(answers, trainers), {
+        ...{ ...options, usesDigests },
+        patienceMs: options.isPatient() ? patienceMs : 0,
+      })
+    const attestations = await collectAttestations(attestationOf(own), waitMs, options)
     const older = [...attestations.values()].filter(({ digest }) => digest === undefined)
-    return { model, hasOlderMembers: older.length > f }
+    return { claims: newestFirst(attestations, trainers), hasOlderMembers: older.length > f }
+  }
+
+  const first = await collect(true)
+  const attested = await takeAttested(own, first.claims, options)
+  if (attested !== undefined) return { model: attested, hasOlderMembers: first.hasOlderMembers }
+  let model = own
+  for (let attempt = 0; ; attempt++) {
+    // If the attested model has not arrived, the first answers may be too few for a median.
+    const isComplete = attempt === 0 && attestersOf(first.claims, f).length === 0
+    const { claims, hasOlderMembers } = isComplete ? first : await collect(false)
+    // A member that has withheld its answer must not have used up the time for an honest one's download.
+    const patienceMs = attempt === 0 && options.isPatient() ? options.patienceMs : patienceLeft()
+    const median = await takeMedian(own, claims, { ...options, patienceMs })
+    if (median.step > model.step) model = median
+    // A holder may disconnect during its download, so the others are asked again. An attacker could do so for ever.
+    if (model.step >= attestedStep(claims, f) || attempt > f) return { model, hasOlderMembers }
   }
 }
 
-/** Members that get the same attestations put them in the same order. */
-function newestFirst(attestations: Attestations, trainers: readonly PeerId[]): Claim[] {
-  const claims = trainers.flatMap((peer) => {
-    const attestation = attestations.get(peer)
-    return attestation ? { ...attestation, peer } : []
-  })
-  return claims.sort((a, b) => b.step - a.step)
-}
-
-/** Returns the (f+1)-th highest step. At least one honest member holds a model that is so new. */
-function attestedStep(claims: readonly Claim[], f: number): Step {
-  return claims[f]?.step ?? 0
-}
-
-/**
- * Returns the claims of the members that attest the same model of `attestedStep`, or none unless they are more than f. An
- * older model is no choice, because attackers can attest that of one outdated member.
- */
-function attestersOf(claims: readonly Claim[], f: number): readonly Claim[] {
-  const step = attestedStep(claims, f)
-  const candidates = claims.filter((claim) => claim.step === step && claim.digest !== undefined)
-  const groups = [...Map.groupBy(candidates, ({ digest }) => digest).values()]
-  const [largest = []] = groups.sort((a, b) => b.length - a.length)
-  return largest.length > f ? largest : []
-}
-
-function isChoiceSettled(
+/** Returns how long further answers are worth waiting for. That is 0 if they cannot change the choice. */
+function waitMsFor(
+  { connected, absent }: Unanswered,
   own: StepModel,
   claims: readonly Claim[],
-  awaited: number,
-  { f, wantedStep }: ResumeOptions,
-): boolean {
+  { f, wantedStep, patienceMs, usesDigests }: ResumeOptions & { readonly usesDigests: boolean },
+): Milliseconds {
+  // At least one of these members is honest, and may only be busy.
+  if (connected > f) return Math.max(patienceMs, fileTimeoutMs(own.parameters.byteLength))
   const step = attestedStep(claims, f)
-  const newer = step >= wantedStep ? 0 : claims.filter((claim) => claim.step > step).length
-  // A median needs all of the newest honest models, because attackers may have claimed the attested step.
-  const needsMedian = step > own.step && attestersOf(claims, f).length === 0
-  return newer + awaited <= f && !needsMedian
+  const countAfter = (step: Step) => claims.filter((claim) => claim.step > step).length
+  if (connected > 0 && step < wantedStep && countAfter(step) + connected > f) return patienceMs
+  if (step <= own.step || (usesDigests && attestersOf(claims, f).length > 0)) return 0
+  // A median needs the newest honest models, because attackers may have claimed `step`. It is safer without a stand-in.
+  return connected > 0 || (absent > 0 && countAfter(own.step) <= 2 * f) ? patienceMs : 0
 }
 
 /** Returns undefined if no f + 1 members attest the same model of the attested step, or if they do not send it. */
@@ -124,7 +124,7 @@ async function takeAttested(
 
   const peers = attesters.map(({ peer }) => peer).filter((peer) => peer !== self)
   const isAttested = (model: StepModel) => model.step === step && digestOfModel(model) === digest
-  return downloadFirst(peers.slice(0, f + 1), isAttested, downloadOptions(own, options))
+  return downloadFirst(peers.slice(0, f + 1), isAttested, { ...options, bytes: own.parameters.byteLength })
 }
 
 async function takeMedian(
@@ -132,20 +132,35 @@ async function takeMedian(
   claims: readonly Claim[],
   options: ResumeOptions,
 ): Promise<StepModel> {
-  const { f } = options
-  if (attestedStep(claims, f) <= own.step) return own
-  const isNewer = ({ step }: { readonly step: Step }) => step > own.step
+  const { f, oldestStep } = options
+  const attested = attestedStep(claims, f)
+  if (attested <= own.step) return own
+  const isNewer = ({ step }: { readonly step: Step }) => step > own.step && step >= oldestStep
   const newest = claims.filter(isNewer).slice(0, 2 * f + 1)
   const peers = newest.map(({ peer }) => peer)
-  const models = (await downloadAll(peers, downloadOptions(own, options))).filter(isNewer)
+  const areEnough = (models: readonly StepModel[]) =>
+    haveAgreed(
+      models.filter(({ step }) => step >= attested),
+      own,
+      f,
+    )
+  const models = (await downloadAll(peers, areEnough, options)).filter(isNewer)
   if (models.length <= f) return own
+
   // The own model is honest, so it can stand in for each model that is missing or no newer.
-  return medianModel(
-    Array.from({ length: 2 * f + 1 }, (_, i) => models[i] ?? own),
-    f,
-  )
+  const inputs = Array.from({ length: 2 * f + 1 }, (_, i) => models[i] ?? own)
+  if (models.length === inputs.length || haveAgreed(models, own, f)) return medianModel(inputs, f)
+  // Attackers may have sent f of the models, and so have chosen where the median lies between the old and the new.
+  return own.step < oldestStep ? own : { ...medianModel(inputs, f), isBlend: true }
 }
 
-function downloadOptions({ parameters }: StepModel, options: ResumeOptions): DownloadOptions {
-  return { ...options, bytes: parameters.byteLength }
+/** Models agree if their distance is at most this share of the training that the own model lacks. */
+const maxDisagreement = 0.05
+
+/** Whether more than f models agree. One of them is honest, and the median lies within their range. */
+function haveAgreed(models: readonly StepModel[], own: StepModel, f: number): boolean {
+  return models.some(({ parameters }) => {
+    const radius = maxDisagreement * distance(parameters, own.parameters)
+    return models.filter((other) => distance(parameters, other.parameters) <= radius).length > f
+  })
 }

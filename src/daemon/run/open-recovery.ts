@@ -6,21 +6,22 @@ import { fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
 import type { Mesh, PeerId, Step } from '../../mesh/mesh.ts'
 import { modelShape, writeModel } from '../../model/files/model-file.ts'
 import type { Learner } from '../../model/learner.ts'
-import { lastPauseMs } from '../../peer/limits.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { AskForAttestation } from '../../peer/services/attestations.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
 import { roundQuorum } from '../../protocols/local-steps/round-quorum.ts'
+import { updateDecoder, updateFormatOf } from '../../protocols/local-steps/updates.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
 import { maxAttackersByRole, peersWithRole } from '../../protocols/roles.ts'
 import type { Lifetime } from '../../util/cleanup.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
+import { withChildSignal } from '../../util/signal.ts'
 import { type StoredBytes, storeWithPauses } from '../../util/stored-data.ts'
 import { bytesOf, declareFrozen } from '../../util/typed-array.ts'
 import { daemonError } from '../errors.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import { ExchangedModels } from '../recovery/exchanged-models.ts'
-import { startTimeoutMs } from '../recovery/handover.ts'
+import { fileTimeoutMs, startTimeoutMs } from '../recovery/handover.ts'
 import type { ModelSource, StepModel } from '../recovery/model-source.ts'
 import { publishReserved } from '../recovery/publish-reserved.ts'
 import type { Resume } from '../recovery/recover.ts'
@@ -31,6 +32,7 @@ import type { PeerContext } from '../start/open-peer.ts'
 import { keepForeignModel } from '../state/foreign-files.ts'
 import { readCheckpoint } from '../state/read-checkpoint.ts'
 import { mergeReservations, stepToResumeAfter } from '../state/reservation.ts'
+import { tolerateFullDisk } from '../state/save-model.ts'
 import {
   checkpointPath,
   readReservation,
@@ -72,6 +74,8 @@ export interface Recovery {
   readonly onModel: (model: StepModel) => void
   /** Saves the model of the last complete step, from which this peer continues after a restart. */
   readonly save: () => Promise<void>
+  /** Saves a model that a state transfer has brought. Until then, a power cut of all would find too few copies of it. */
+  readonly saveTransferred: () => Promise<void>
 }
 
 /** The state that a running peer carries over from one roster to the next. */
@@ -82,6 +86,8 @@ export interface KeptState {
   latest?: StepModel
   /** The last step of the run under the roster of `latest`. */
   steps?: Step
+  /** Whether a state transfer has brought a newer model since the last checkpoint. */
+  isUnsaved?: boolean
 }
 
 export interface OpenRecoveryOptions {
@@ -141,8 +147,13 @@ export async function openRecovery(
     const last = await readCheckpoint(data, continues.run, buffer)
     if (last !== undefined && last.step >= start) saved = { ...last, step: start }
   }
-  const resume = openStateTransfer({ ...options, connected: () => options.record.exchange.connected() })
-  let latest = saved ?? { step: 0, parameters: await learner.parameters(buffer) }
+  const transfer = openStateTransfer({ ...options, connected: () => options.record.exchange.connected() })
+  const resume: Resume = async (own, request) => {
+    const resumption = await transfer(own, request)
+    kept.isUnsaved ||= resumption.model.step > own.step
+    return resumption
+  }
+  let latest: StepModel = saved ?? { step: 0, parameters: await learner.parameters(buffer) }
   kept.latest = latest
   // A new member needs a model at once: it evaluates it, and must know whether the others have finished.
   if (latest.step === 0 && (start > 0 || membership.changes !== undefined) && kind !== 'handover') {
@@ -162,7 +173,7 @@ export async function openRecovery(
     (await readReservation(data, run)) ?? (membership.hasBegun ? undefined : { floor: start, changes: 0 })
   if (reserved === undefined) log.warn(...logLineOf(daemonError({ code: 'DAEMON_LOST_FLOOR', data })))
   const rules = createRules(options, {
-    floor: reserved && stepToResumeAfter(reserved, changes, modelStep),
+    floor: reserved && stepToResumeAfter(reserved, changes, Math.max(start, modelStep)),
     modelStep,
   })
   let { hasBegun } = membership
@@ -182,6 +193,15 @@ export async function openRecovery(
   // Under the next roster, the floor is read again.
   let recording = Promise.resolve()
   cleanup.add(() => recording.catch(() => {}))
+  const save = async () => {
+    await keepForeignModel(data, 'checkpoint.safetensors')
+    await writeModel(checkpointPath(data), shape, latest.parameters, {
+      run,
+      step: `${latest.step}`,
+      steps: `${steps}`,
+    })
+    kept.isUnsaved = false
+  }
   return {
     mesh: publishReserved(mesh, rules, (floor) => (recording = record(floor))),
     greeter,
@@ -199,37 +219,41 @@ export async function openRecovery(
       latest = model
       kept.latest = model
     },
-    async save() {
-      await keepForeignModel(data, 'checkpoint.safetensors')
-      await writeModel(checkpointPath(data), shape, latest.parameters, {
-        run,
-        step: `${latest.step}`,
-        steps: `${steps}`,
-      })
+    save,
+    async saveTransferred() {
+      const isDue = kept.isUnsaved && settings.saveEverySteps > 0 && latest.step < steps && !latest.isBlend
+      if (isDue) await tolerateFullDisk(save, log)(latest.step)
     },
   }
 }
 
-/** Returns the swarm's model for a member that has only the `first` one. In a continued run, that one is no choice. */
+/**
+ * Returns the swarm's model for a member that has only the `first` one.
+ *
+ * After a change of the roster, the others may have finished and left. So the member then gives up after a while, and
+ * waits like any other that has lost its checkpoint.
+ */
 async function receiveModel(
   first: StepModel,
   resume: Resume,
-  { swarm, mesh, tracker }: OpenRecoveryOptions,
-  signal: AbortSignal,
+  { swarm, membership, mesh, tracker }: OpenRecoveryOptions,
+  parent: AbortSignal,
 ): Promise<StepModel> {
-  const start = swarm.settings.continues?.step ?? 0
   const request = {
-    isBehind: false,
-    wantedStep: Math.max(1, start),
+    isPatient: () => true,
+    wantedStep: Math.max(1, swarm.settings.continues?.step ?? 0),
     onMissing: (missing: readonly PeerId[]) => tracker.setWaitingFor(missing),
-    signal,
+  }
+  const giveUp = async (signal: AbortSignal) => {
+    await mesh.clock.sleep(mesh.members.length * fileTimeoutMs(first.parameters.byteLength), { signal })
+    parent.throwIfAborted()
+    return first
   }
   tracker.enterPhase('loading', 'receiving the latest model')
-  for (;;) {
-    const { model } = await resume(first, request)
-    if (model.step >= start) return model
-    await mesh.clock.sleep(lastPauseMs, { signal })
-  }
+  return withChildSignal(parent, (signal) => {
+    const received = resume(first, { ...request, signal }).then(({ model }) => model)
+    return membership.changes === undefined ? received : Promise.race([received, giveUp(signal)])
+  })
 }
 
 function createRules({ swarm, mesh }: OpenRecoveryOptions, saved: SavedState): RecoveryRules {
@@ -282,7 +306,7 @@ function createSource(
   log: Log,
 ): ModelSource {
   const { protocol, plan, settings } = swarm
-  const { resultRole, recovery } = protocol
+  const { resultRole, recovery, updateBits } = protocol
   const catchUp = recovery?.kind === 'catch-up' ? recovery : undefined
   const common = { mesh, steps: settings.training.steps, f: maxAttackersByRole(protocol, plan.f)(resultRole) }
   const models = recovery?.kind === 'handover' ? undefined : recovery?.models(plan)
@@ -297,6 +321,7 @@ function createSource(
   const wait = { policy: settings.synchrony.policy, pauses: pausesInOutage(settings) }
   return new ExchangedModels({
     updates: roundQuorum(members, plan, wait, 2 * plan.f + 1),
+    updateDecoder: updateBits && updateDecoder(plan.dimension, updateFormatOf(updateBits, plan)),
     ...{ ...common, models, catchUp, combine, dimension: plan.dimension, quorum: minVectors(settings) },
     evaluators: plan.evaluators,
     // The guard has checked the setting only if the protocol uses it.

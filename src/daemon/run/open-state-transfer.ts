@@ -1,7 +1,7 @@
 /** Connects `resumeModel` to a member's connections and to the settings of its swarm. */
 import { fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
 import type { Mesh, Milliseconds, PeerId } from '../../mesh/mesh.ts'
-import { maxAttestationGraceMs, minAttestationGraceMs } from '../../peer/limits.ts'
+import { lastPauseMs, maxAttestationGraceMs, minAttestationGraceMs } from '../../peer/limits.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { AskForAttestation } from '../../peer/services/attestations.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
@@ -34,19 +34,30 @@ export function openStateTransfer(options: StateTransferOptions): Resume {
   const trainers = holding.filter((peer) => !plan.evaluators?.has(peer))
   const f = maxAttackersByRole(protocol, plan.f)(protocol.resultRole)
   const peers = holding.filter((peer) => peer !== self)
+  // Under a `handover`, a lone server may have nobody to ask for the earlier run's model.
+  const oldestStep = protocol.recovery?.kind === 'handover' ? 0 : (settings.continues?.step ?? 0)
   const common = {
     ...{ self, clock, trainers, f },
     holders: modelHolders({ ...options, peers, ask, dimension: plan.dimension }),
     quorum: Math.min(quorumOf(swarm, holding), trainers.length - f),
+    patienceMs: settings.limits.readyTimeoutMs,
     graceMs: graceOf(settings.synchrony.deadlineMs),
     // Only local steps send updates that are relative to a common model.
     needsSameModel: protocol.recovery?.kind === 'catch-up',
-    oldestStep: settings.continues?.step ?? 0,
+    oldestStep,
   }
-  return async (own, { isBehind, ...request }) => {
-    const patienceMs = isBehind ? 0 : settings.limits.readyTimeoutMs
-    const { model, hasOlderMembers } = await resumeModel(own, { ...common, ...request, patienceMs })
-    return { model: model === own ? own : inSharedMemory(model, mesh), hasOlderMembers }
+  return async (own, request) => {
+    for (;;) {
+      const { model, hasOlderMembers } = await resumeModel(own, { ...common, ...request })
+      if (model.step >= oldestStep)
+        return { model: model === own ? own : inSharedMemory(model, mesh), hasOlderMembers }
+      // In a continued run, the initial model is no choice. Too few members have the right one yet.
+      request.onMissing(
+        trainers.filter((peer) => peer !== self),
+        true,
+      )
+      await clock.sleep(lastPauseMs, { signal: request.signal })
+    }
   }
 }
 

@@ -31,7 +31,7 @@ export function startProtocol(options: TrainOptions, signal: AbortSignal): Async
   const run = protocolRunner(options, round, heldTensorsWatch(options))
   if (recovery === undefined)
     return run(mesh, { ...freshStart, lastStep: steps, onProgress: () => {}, signal })
-  const { greeter, rules, source, resume, savedStep, onModel } = recovery
+  const { greeter, rules, source, resume, saveTransferred, savedStep, onModel } = recovery
   return learnWithRecovery({
     mesh,
     learner,
@@ -39,6 +39,7 @@ export function startProtocol(options: TrainOptions, signal: AbortSignal): Async
     rules,
     source,
     resume,
+    saveTransferred,
     savedStep,
     savedModel: recovery.latestModel,
     onModel,

@@ -39,7 +39,7 @@ import type { KnownSwarm } from '../membership/find-swarm.ts'
 import type { GatheredSwarm } from '../membership/gather-members.ts'
 import { memberNumber } from '../membership/member-number.ts'
 import { type RosterService, rosterChanged } from '../membership/roster-service.ts'
-import { digestOfModel, handoverFiles } from '../recovery/handover.ts'
+import { attestationOf, handoverFiles } from '../recovery/handover.ts'
 import { recordStartBeforePublishing } from '../recovery/start-record.ts'
 import { mostDisk } from '../start/machine.ts'
 import { openMesh } from '../start/open-mesh.ts'
@@ -120,7 +120,7 @@ export async function trainAcrossRosters(admitted: AdmittedPeer): Promise<Outcom
   const aggregator = openAggregator(peer.options.rules, peer.cleanup)
   tracker.setInfluenceSource((aggregate) => aggregator.influences.of(aggregate))
   const kept: KeptState = {}
-  const attest = () => kept.latest && { step: kept.latest.step, digest: digestOfModel(kept.latest) }
+  const attest = () => kept.latest && attestationOf(kept.latest)
   const run: Run = {
     ...admitted,
     ...aggregator,

@@ -8,11 +8,11 @@ import {
 
 const members = ['a', 'b', 'c', 'd']
 
-function rulesOf(saved: SavedState = { floor: 0, modelStep: 0 }): RecoveryRules {
+function rulesOf(saved: SavedState = { floor: 0, modelStep: 0 }, hasClosingStep = false): RecoveryRules {
   return new RecoveryRules(
     {
       ...{ self: 'a', members, f: 1, quorum: 3, window: 4, steps: 100 },
-      ...{ deadlineMs: 100, readyTimeoutMs: 1000 },
+      ...{ deadlineMs: 100, readyTimeoutMs: 1000, hasClosingStep },
     },
     saved,
   )
@@ -144,4 +144,18 @@ test('in rounds of hours, a returning member does not make the others leave a st
   assert.deepEqual(rules.decide(0, 0), { is: 'pause', until: 200 })
   rules.setRoundMs(7_200_000)
   assert.deepEqual(rules.decide(200, 0), { is: 'pause', until: 7_200_000 })
+})
+
+test('late final models end a repetition of the last step, but not the closing agreement itself', () => {
+  const learningFrom = (step: number) => {
+    const rules = rulesOf({ floor: step - 1, modelStep: 99 }, true)
+    rules.start()
+    for (const peer of members.slice(1)) rules.heardHello(peer, step, 0)
+    assert.deepEqual(decisions(rules, 0), [{ is: 'learn', step }])
+    rules.reserve(step + 1)
+    return rules
+  }
+  assert.deepEqual(decisions(learningFrom(100), 1, 100), [])
+  const [leaving, adopting] = decisions(learningFrom(105), 1, 100)
+  assert.deepEqual([leaving?.is, adopting], ['wait', { is: 'adopt', step: 100 }])
 })

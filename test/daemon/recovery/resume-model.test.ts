@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { digestOfModel } from '../../../src/daemon/recovery/handover.ts'
-import type { Attestation } from '../../../src/daemon/recovery/model-holders.ts'
-import type { StepModel } from '../../../src/daemon/recovery/model-source.ts'
+import { attestationOf } from '../../../src/daemon/recovery/handover.ts'
+import type { Attestation, StepModel } from '../../../src/daemon/recovery/model-source.ts'
 import { type ResumeOptions, resumeModel } from '../../../src/daemon/recovery/resume-model.ts'
 import { VirtualClock } from '../../../src/sim/virtual-clock.ts'
 import { type Random, seededRandom } from '../../../src/util/prng.ts'
@@ -15,7 +14,6 @@ const modelOf = (step: number, offset = 0): StepModel => ({
   step,
   parameters: Float32Array.of(step + offset, -step),
 })
-const attestationOf = (model: StepModel): Attestation => ({ step: model.step, digest: digestOfModel(model) })
 
 interface Member {
   readonly attests: Attestation
@@ -25,6 +23,7 @@ interface Member {
   readonly sendMs?: number
   /** The time at which the member disconnects. */
   readonly leavesAt?: number
+  readonly connectsAt?: number
 }
 
 const holding = (model: StepModel, more: Partial<Member> = {}): Member => ({
@@ -42,14 +41,23 @@ async function resume(own: StepModel, members: readonly Member[], options: Parti
     await clock.sleep(Math.min(ms, 1e9), { signal })
     signal.throwIfAborted()
   }
+  const isConnected = ({ connectsAt = 0, leavesAt = never }: Member) =>
+    clock.now() >= connectsAt && clock.now() < leavesAt
   let downloads = 0
   const { f = 1 } = options
   const resuming = resumeModel(own, {
     ...{ self: 'self', trainers: [...peers, 'self'], f, quorum: peers.length + 1 - f, patienceMs, clock },
-    ...{ graceMs: 2_500, wantedStep: 100, oldestStep: 0, needsSameModel: true, onMissing() {} },
+    ...{
+      graceMs: 2_500,
+      wantedStep: 100,
+      oldestStep: 0,
+      needsSameModel: true,
+      isPatient: () => true,
+      onMissing() {},
+    },
     signal: new AbortController().signal,
     holders: {
-      connected: () => peers.filter((peer) => clock.now() < (memberOf(peer).leavesAt ?? never)),
+      connected: () => peers.filter((peer) => isConnected(memberOf(peer))),
       async attest(peer, signal) {
         await wait(memberOf(peer).answerMs ?? 1, signal)
         return memberOf(peer).attests
@@ -133,6 +141,45 @@ test('a holder that disconnects during its download is replaced by another one',
   assert.deepEqual((await resume(modelOf(0), members, { f: 0, quorum: 1 })).model, modelOf(18))
 })
 
+test('a holder with a slow link is waited for, but not an attacker once the others agree', async () => {
+  const [fast, slow] = [holding(modelOf(18, 0.1)), holding(modelOf(18, 0.2), { sendMs: patienceMs / 2 })]
+  assert.deepEqual((await resume(modelOf(0), [fast, slow, holding(modelOf(0))])).model, modelOf(18, 0.1))
+  const withholding = holding(modelOf(19), { sendMs: never })
+  const { model, tookMs } = await resume(modelOf(0), [fast, holding(modelOf(18, 0.2)), withholding])
+  assert.ok(model.step === 18 && tookMs < patienceMs / 2)
+})
+
+test('a member that must hurry still waits for more than f busy ones', async () => {
+  const busy = [0.1, 0.2, 0.3].map((offset) => holding(modelOf(18, offset), { answerMs: 4_000 }))
+  assert.deepEqual((await resume(modelOf(2), busy, { quorum: 1, patienceMs: 0 })).model, modelOf(18, 0.2))
+})
+
+/** Each of its values lies between the initial model and that of step 18. */
+const planted = holding({ step: 18, parameters: Float32Array.of(3, -1) })
+
+test('a member without a model waits for an absent holder, before it blends its own with an attacker', async () => {
+  const late = holding(modelOf(18), { connectsAt: patienceMs / 2 })
+  assert.deepEqual((await resume(modelOf(0), [holding(modelOf(18)), planted, late])).model, modelOf(18))
+})
+
+test('a member does not attest such a blend, so the holders of the true model keep theirs', async () => {
+  const absent = holding(modelOf(18), { connectsAt: never })
+  const { model: blend } = await resume(modelOf(0), [holding(modelOf(18)), planted, absent])
+  const own = modelOf(18)
+  const { model } = await resume(own, [planted, holding(blend), holding(blend), holding(modelOf(18))])
+  assert.equal(model, own)
+})
+
+test('in a continued run, the initial model stands in only beside models that agree', async () => {
+  const [first, continued] = [modelOf(0), { oldestStep: 18, wantedStep: 18 }]
+  const members = [holding(modelOf(18)), holding(first)]
+  assert.equal((await resume(first, [...members, planted], continued)).model, first)
+  assert.deepEqual(
+    (await resume(first, [...members, holding(modelOf(18, 0.1))], continued)).model,
+    modelOf(18),
+  )
+})
+
 test('an evaluator does not shape the model', async () => {
   const members = [holding(modelOf(99)), holding(modelOf(18))]
   const { model } = await resume(modelOf(0), members, { f: 0, trainers: ['1', 'self'], quorum: 2 })
@@ -170,7 +217,7 @@ test('f attackers can neither plant a model, nor make it older than f + 1 honest
     )
     const [own = assert.fail(), ...others] = honest
     const members = others.map((one) =>
-      holding(one, { answerMs: random.below(10_000), sendMs: 400 + random.below(1_600) }),
+      holding(one, { answerMs: random.below(10_000), sendMs: random.below(60_000) }),
     )
     members.splice(random.below(members.length), 0, ...drawAttackers(random, f, honest))
     const { model, hasOlderMembers, tookMs } = await resume(own, members, { f })
@@ -181,6 +228,6 @@ test('f attackers can neither plant a model, nor make it older than f + 1 honest
     const context = `seed ${seed}: ${JSON.stringify(model)} from ${steps}`
     assert.ok(model.step >= held && model.step <= newest, context)
     assert.ok(rounds >= held && rounds <= newest + 0.25 && -state >= held && -state <= newest, context)
-    assert.ok(!hasOlderMembers && tookMs < (f + 2) * 2 * patienceMs, context)
+    assert.ok(!hasOlderMembers && tookMs < (f + 2) * 4 * patienceMs, context)
   }
 })

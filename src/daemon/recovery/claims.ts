@@ -1,0 +1,35 @@
+/** What the attestations of the training members prove, if at most f of them lie. */
+import type { PeerId, Step } from '../../mesh/mesh.ts'
+import type { Attestations } from './collect-attestations.ts'
+import type { Attestation } from './model-source.ts'
+
+/** An attestation that counts. */
+export interface Claim extends Attestation {
+  readonly peer: PeerId
+}
+
+/** Returns the claims in the order that the other functions need. It is the same at all members. */
+export function newestFirst(attestations: Attestations, trainers: readonly PeerId[]): Claim[] {
+  const claims = trainers.flatMap((peer) => {
+    const attestation = attestations.get(peer)
+    return attestation ? { ...attestation, peer } : []
+  })
+  return claims.sort((a, b) => b.step - a.step)
+}
+
+/** Returns the (f+1)-th highest step. At least one honest member holds a model that is so new. */
+export function attestedStep(claims: readonly Claim[], f: number): Step {
+  return claims[f]?.step ?? 0
+}
+
+/**
+ * Returns the claims of the members that attest the same model of `attestedStep`, or none unless they are more than f. An
+ * older model is no choice, because attackers can attest that of one outdated member.
+ */
+export function attestersOf(claims: readonly Claim[], f: number): readonly Claim[] {
+  const step = attestedStep(claims, f)
+  const candidates = claims.filter((claim) => claim.step === step && claim.digest !== undefined)
+  const groups = [...Map.groupBy(candidates, ({ digest }) => digest).values()]
+  const [largest = []] = groups.sort((a, b) => b.length - a.length)
+  return largest.length > f ? largest : []
+}
