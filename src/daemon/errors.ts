@@ -80,6 +80,18 @@ export type DaemonProblem =
   | { readonly code: 'DAEMON_KEY_IN_USE'; readonly self: string }
   | { readonly code: 'DAEMON_RETURNED'; readonly step: number; readonly missed: number }
   | { readonly code: 'DAEMON_ROUNDS_LOST'; readonly first: number; readonly last: number }
+  | {
+      readonly code: 'DAEMON_NEWER_MODEL_UNUSED'
+      readonly member: string
+      readonly theirStep: number
+      readonly modelStep: number
+    }
+  | {
+      readonly code: 'DAEMON_FEW_HOLDERS'
+      readonly step: number
+      readonly holders: readonly string[]
+      readonly needed: number
+    }
   | { readonly code: 'DAEMON_SKIPPED'; readonly step: number; readonly from: number }
   | { readonly code: 'DAEMON_WRONG_BACKEND'; readonly protocol: string; readonly backend: string }
   | { readonly code: 'DAEMON_NO_LEARNER'; readonly dimension: number }
@@ -225,7 +237,7 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   DAEMON_CANNOT_STREAM: ({ data, reason }) =>
     `Cannot keep the vectors of members in ${data}: ${printable(reason)}. Make room on the disk and start the peer again, or start it with --no-stream.`,
   DAEMON_OLD_STATE: ({ data, from }) =>
-    `${data} is older than the messages that other members have from this peer. It was probably restored from a copy. This peer publishes nothing before round ${from}.`,
+    `${data} is older than the messages that other members have from this peer. It was probably restored from a copy, or has lost files. This peer publishes nothing before round ${from}.`,
   DAEMON_BAD_CHANGE: ({ reason }) =>
     `Cannot change the roster: ${printable(reason)}. To see the members and the open votes, run: ${medoidCommand('members')}`,
   DAEMON_WEAKER_ROSTER: ({ n, f, before }) =>
@@ -237,7 +249,11 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   DAEMON_RETURNED: ({ step, missed }) =>
     `This peer takes part again from round ${step} on, with ${missed > 0 ? 'the model of the others' : 'the last model that it has'}.`,
   DAEMON_ROUNDS_LOST: ({ first, last }) =>
-    `The restart costs ${first === last ? `1 round (${first})` : `${last - first + 1} rounds (${first} to ${last})`}: the newest model that enough members hold is ${first > 1 ? `that of round ${first - 1}` : 'the initial one'}. After the run, medoid up --rounds adds more rounds.`,
+    `After the restart, the model lacks ${first === last ? `1 round (${first})` : `${last - first + 1} rounds (${first} to ${last})`}: the newest model that enough members hold is ${first > 1 ? `that of round ${first - 1}` : 'the initial one'}. After the run, medoid up --rounds adds more rounds.`,
+  DAEMON_NEWER_MODEL_UNUSED: ({ member, theirStep, modelStep }) =>
+    `${member} says that it holds the model of round ${theirStep}, but too few members confirm that. Training goes on from ${modelStep > 0 ? `round ${modelStep}` : 'the initial model'}, and will replace that model. To keep it, copy that member's state directory now.`,
+  DAEMON_FEW_HOLDERS: ({ step, holders, needed }) =>
+    `This peer needs the model of round ${step} from ${needed} members whose copies agree. So far ${holders.length > 0 ? `these hold one: ${holders.join(', ')}` : 'none holds one'}. If the others have lost theirs, start a new swarm with medoid init --from and a directory that has the model.`,
   DAEMON_SKIPPED: ({ step, from }) =>
     `Round ${step} cannot end, because too many members rejoin only in a later round. The swarm ${from > step ? `goes on at round ${from}` : 'repeats it'}.`,
   DAEMON_WRONG_BACKEND: ({ protocol, backend }) =>

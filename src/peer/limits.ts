@@ -360,8 +360,11 @@ export const metricsTimeoutMs = 3_000
 /** How many of the last steps a note lists as missed. Totals cover the earlier ones. */
 export const maxNotedSteps = 64
 
-/** Maximum size of an attestation in bytes. It has a step and a digest, and room for what a later release adds. */
-export const maxAttestationBytes = 1024
+/** Maximum size of an attestation in bytes. It has up to 24 bytes for each range, and room for what a later release adds. */
+export const maxAttestationBytes = 2048
+
+/** How many ranges of lacking rounds an attestation lists. A member's own journal keeps earlier ones too. */
+export const maxAttestedRanges = 32
 
 /** The least time that a resuming member waits for each attestation. It covers a round trip between continents. */
 export const minAttestationGraceMs: Milliseconds = 500

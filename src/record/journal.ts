@@ -4,7 +4,7 @@ import type { PeerId, Step } from '../mesh/mesh.ts'
 import { maxRecordedRanges } from '../peer/limits.ts'
 import { digestSchema } from '../peer/membership/swarm-document.ts'
 import { measurementSchema, type PublishedCheck } from '../peer/services/published-metrics.ts'
-import { type Rounds, roundsSchema, setRound } from './rounds.ts'
+import { confirmedRounds, type Rounds, roundsSchema, setRound } from './rounds.ts'
 import { maxSignedScripts, type Observation, observationSchema } from './statement.ts'
 
 export const journalName = 'journal.json'
@@ -56,12 +56,16 @@ export function noteTraining(journal: Journal, peer: PeerId, step: Step, hasTrai
   entry.rounds.splice(0, entry.rounds.length - Math.floor(maxRecordedRanges / journal.members.length))
 }
 
+export function noteLacking(journal: Journal, rounds: Rounds): void {
+  journal.lacking = confirmedRounds([journal.lacking ?? [], rounds], 0).slice(-maxRecordedRanges)
+}
+
 /** Notes that the swarm goes on from the model of `modelStep`, without the rounds of `gap`. */
 export function noteResumption(journal: Journal, modelStep: Step, gap: Rounds[number] | undefined): void {
   // Later gaps belong to models that nobody trains from any more.
   const earlier = (journal.lacking ?? []).filter(([, to]) => to < modelStep)
-  const lacking = (gap ? [...earlier, gap] : earlier).slice(-maxRecordedRanges)
-  journal.lacking = lacking.length > 0 ? lacking : undefined
+  journal.lacking = earlier.length > 0 ? earlier : undefined
+  if (gap !== undefined) noteLacking(journal, [gap])
 }
 
 export function noteWeight(journal: Journal, peer: PeerId, step: Step, weight: number): void {

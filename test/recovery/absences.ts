@@ -8,6 +8,7 @@ import { ExchangedModels } from '../../src/daemon/recovery/exchanged-models.ts'
 import { publishReserved } from '../../src/daemon/recovery/publish-reserved.ts'
 import { learnWithRecovery } from '../../src/daemon/recovery/recover.ts'
 import { RecoveryRules } from '../../src/daemon/recovery/recovery-rules.ts'
+import { keeping } from '../../src/daemon/recovery/resume-model.ts'
 import { resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
 import { synchronousWait } from '../../src/mesh/exchange.ts'
 import type { Mesh } from '../../src/mesh/mesh.ts'
@@ -125,7 +126,7 @@ export async function runWithAbsences({ n, steps, momentum, attack, period }: Ab
         combine: undefined,
       }),
       // The exchange of models has brought the newest one.
-      resume: async (model) => ({ model, hasOlderMembers: false }),
+      resume: async (model) => keeping(model),
       run: (mesh, from) => protocol.run(mesh, learner, { ...plan, ...from, steps, wait }),
       onReturn: (peer) => wait.attendance.forgive(peer),
       onLearn(step) {

@@ -162,3 +162,50 @@ test('under a protocol with a server, only the server says how many rounds a res
     assert.ok(lostSteps > 0)
     assert.equal(lostSteps + unobservedSteps, 6)
   }))
+
+/** Kills `machines`, deletes all their files but the key, and lets them join through `inviter`. */
+function loseFiles(machines: readonly Machine[], inviter: Machine): void {
+  for (const machine of machines) {
+    machine.kill()
+    machine.disk.restore(leftAfter['has lost all files but its key'](machine.disk.backUp()))
+    machine.start(inviter.invitation)
+  }
+}
+
+test('the record keeps a loss although three of four members lose their journals afterwards', () =>
+  simulateDaemons(1, async (swarm) => {
+    const machines = await gather(swarm, {
+      model: encodings.exact,
+      saveEverySteps: 4,
+      training: { steps: 24 },
+    })
+    await untilTraining(swarm, 7)
+    for (const machine of machines) machine.kill()
+    for (const machine of machines) machine.start()
+    await swarm.learnTogether(machines)
+    for (const machine of machines.slice(1)) {
+      loseFiles([machine], swarm.at(0))
+      await swarm.until(() => machine.life.gradients.length > 1)
+    }
+    await swarm.finish()
+    for (const { disk } of machines)
+      assert.deepEqual(JSON.parse(`${disk.backUp().get('journal.json')}`).lacking, [[5, 6]])
+  }))
+
+for (const isRunning of [true, false])
+  test(`all are told if the only holder of the model is outvoted (${isRunning ? 'it runs' : 'it restarts'})`, () =>
+    simulateDaemons(1, async (swarm) => {
+      const [holder = assert.fail(), ...others] = await gather(swarm, { model: encodings.exact })
+      await untilTraining(swarm, 7)
+      if (!isRunning) {
+        for (const machine of swarm.machines) machine.kill()
+        holder.start()
+      }
+      loseFiles(others, holder)
+      await swarm.until(() => others.every(({ life }) => life.gradients.length > 0))
+      for (const { life } of isRunning ? swarm.machines : others) {
+        await swarm.until(() => life.log.includes('DAEMON_NEWER_MODEL_UNUSED'), 1_000)
+        assert.match(life.log, new RegExp(`${holder.id} says .* round 6, .* from the initial model`))
+        if (isRunning) assert.match(life.log, /DAEMON_ROUNDS_LOST.* rounds \(1 to /)
+      }
+    }))

@@ -132,7 +132,7 @@ async function findNextSwarm(
   if (peer === founder) {
     if (state.kind !== 'finished' || !state.hasCheckpoint)
       throw refuse(
-        `it has no checkpoint of round ${run.steps}. Finish it first: ${medoidCommand('up', '--data', data)}. If the checkpoint is lost, start a new swarm from the model: ${medoidCommand('init', 'next.yaml', '--from', data)}`,
+        `it has no checkpoint of round ${run.steps}. Finish it first: ${medoidCommand('up', '--data', data)}. If the checkpoint is lost, start a new swarm from the newest model, which may be in another member's directory: ${medoidCommand('init', 'next.yaml', '--from', data)}`,
       )
     if (flags.dialOnly && peers.length > 1)
       throw refuse(

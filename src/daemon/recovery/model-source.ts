@@ -3,6 +3,7 @@
  * `requested-models.ts` implement it.
  */
 import type { Step } from '../../mesh/mesh.ts'
+import type { Rounds } from '../../record/rounds.ts'
 
 /**
  * The model after a complete step. A state transfer attests, sends and combines `parameters` as one opaque vector. So
@@ -23,6 +24,8 @@ export interface Attestation {
   readonly step: Step
   /** Undefined for a member of 0.5.0 or earlier, which only sends its model. */
   readonly digest: string | undefined
+  /** The latest rounds that the swarm's model lacks, as far as the member knows. */
+  readonly lacking?: Rounds | undefined
 }
 
 export interface ModelSource {

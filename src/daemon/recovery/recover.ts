@@ -14,7 +14,7 @@ import { withChildSignal } from '../../util/signal.ts'
 import { AwaitedMembers } from './awaited-members.ts'
 import type { ModelSource, StepModel } from './model-source.ts'
 import { blockSteps, type RecoveryAction, type RecoveryRules, type WaitReason } from './recovery-rules.ts'
-import type { ResumeOptions, Resumption } from './resume-model.ts'
+import { keeping, type ResumeOptions, type Resumption } from './resume-model.ts'
 
 /** Returns the model from which this member trains next, given its `own`. */
 export type Resume = (
@@ -51,11 +51,8 @@ export interface RecoveryOptions {
   readonly onAdopt: (step: Step) => void
   /** Called with the model after each complete step. */
   readonly onModel: (model: StepModel) => void
-  /**
-   * Called when the swarm goes on at `step` from the model of `modelStep`. That model lacks the steps in between, if there
-   * are any.
-   */
-  readonly onResume: (modelStep: Step, step: Step) => void
+  /** Called after each state transfer, unless this member is a worker or has finished. */
+  readonly onResume: (report: ResumeReport) => void
   readonly onWait: (from: Step, why: WaitReason) => void
   /**
    * Called when this peer starts or resumes training at `step`.
@@ -87,6 +84,13 @@ interface ResumedModel {
   /** Whether that model has replaced this member's own. */
   readonly isTransferred: boolean
   readonly hasOlderMembers: boolean
+}
+
+export interface ResumeReport
+  extends Pick<ResumedModel, 'isBehind' | 'modelStep'>,
+    Pick<Resumption, 'claims'> {
+  /** The step in which this member trains next. */
+  readonly step: Step
 }
 
 /** The reason with which the protocol is aborted when this peer must wait and rejoin at a later step. */
@@ -239,7 +243,8 @@ class Recovery {
    * @param interruption ends the transfer only while it lacks a quorum. Otherwise attackers could prevent every long one
    */
   async #resume(step: Step, interruption: AbortSignal): Promise<ResumedModel> {
-    const { learner, mesh, rules, role, resume, steps, onAdopt, onResume, onLearn, onMissing } = this.#options
+    const { learner, mesh, greeter, rules, role, resume, steps, onAdopt, onResume, onLearn, onMissing } =
+      this.#options
     const own = this.#model
     const hasMissedStep = this.#lastMissedStep === step - 1
     const stalledAt = mesh.clock.now() + rules.stallMs
@@ -253,9 +258,8 @@ class Recovery {
       },
       signal: this.#signal,
     }
-    // Nobody has trained before step 1.
-    const { model, hasOlderMembers } =
-      step === 1 ? { model: own, hasOlderMembers: false } : await resume(own, request)
+    const isFirstStart = step === 1 && [...greeter.states.values()].every(({ from }) => from <= 1)
+    const { model, hasOlderMembers, claims } = isFirstStart ? keeping(own) : await resume(own, request)
     // A member that has finished keeps its result. It only repeats the last step to help the others.
     const isTransferred = model !== own && own.step < steps
     if (isTransferred) {
@@ -271,7 +275,7 @@ class Recovery {
     const modelStep = Math.min(this.#model.step, steps - 1)
     const isBehind = hasMissedStep || modelStep >= step
     // The age of a worker's model says nothing about that of the servers.
-    if (!isBehind && role !== 'worker' && own.step < steps) onResume(modelStep, step)
+    if (role !== 'worker' && own.step < steps) onResume({ step, modelStep, isBehind, claims })
     onLearn(step, this.#catchUps)
     this.#catchUps = 0
     return { isBehind, modelStep, isTransferred, hasOlderMembers }

@@ -53,7 +53,12 @@ export interface Resumption {
   readonly model: StepModel
   /** Whether more than f members have a release without state transfer. Attackers alone cannot fake that. */
   readonly hasOlderMembers: boolean
+  /** What the training members have attested, the newest first. */
+  readonly claims: readonly Claim[]
 }
+
+/** The result for a member that need not ask anybody. */
+export const keeping = (model: StepModel): Resumption => ({ model, hasOlderMembers: false, claims: [] })
 
 export async function resumeModel(own: StepModel, options: ResumeOptions): Promise<Resumption> {
   const { f, trainers, clock } = options
@@ -73,7 +78,7 @@ export async function resumeModel(own: StepModel, options: ResumeOptions): Promi
 
   const first = await collect(true)
   const attested = await takeAttested(own, first.claims, options)
-  if (attested !== undefined) return { model: attested, hasOlderMembers: first.hasOlderMembers }
+  if (attested !== undefined) return { ...first, model: attested }
   let model = own
   for (let attempt = 0; ; attempt++) {
     // If the attested model has not arrived, the first answers may be too few for a median.
@@ -84,7 +89,7 @@ export async function resumeModel(own: StepModel, options: ResumeOptions): Promi
     const median = await takeMedian(own, claims, { ...options, patienceMs })
     if (median.step > model.step) model = median
     // A holder may disconnect during its download, so the others are asked again. An attacker could do so for ever.
-    if (model.step >= attestedStep(claims, f) || attempt > f) return { model, hasOlderMembers }
+    if (model.step >= attestedStep(claims, f) || attempt > f) return { model, hasOlderMembers, claims }
   }
 }
 

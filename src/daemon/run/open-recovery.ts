@@ -147,7 +147,10 @@ export async function openRecovery(
     const last = await readCheckpoint(data, continues.run, buffer)
     if (last !== undefined && last.step >= start) saved = { ...last, step: start }
   }
-  const transfer = openStateTransfer({ ...options, connected: () => options.record.exchange.connected() })
+  const transfer = openStateTransfer(
+    { ...options, connected: () => options.record.exchange.connected() },
+    log,
+  )
   const resume: Resume = async (own, request) => {
     const resumption = await transfer(own, request)
     kept.isUnsaved ||= resumption.model.step > own.step

@@ -7,11 +7,13 @@ import type { AskForAttestation } from '../../peer/services/attestations.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
 import { roundQuorum } from '../../protocols/local-steps/round-quorum.ts'
 import { maxAttackersByRole, peersWithRole } from '../../protocols/roles.ts'
+import { type Log, logLineOf } from '../../util/log.ts'
+import { daemonError } from '../errors.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import { type ModelHoldersOptions, modelHolders } from '../recovery/model-holders.ts'
 import type { StepModel } from '../recovery/model-source.ts'
 import type { Resume } from '../recovery/recover.ts'
-import { resumeModel } from '../recovery/resume-model.ts'
+import { keeping, resumeModel } from '../recovery/resume-model.ts'
 import { pausesInOutage } from '../swarm/pausing.ts'
 
 export interface StateTransferOptions {
@@ -23,13 +25,13 @@ export interface StateTransferOptions {
   readonly connected: ModelHoldersOptions['connected']
 }
 
-export function openStateTransfer(options: StateTransferOptions): Resume {
+export function openStateTransfer(options: StateTransferOptions, log: Log): Resume {
   const { swarm, mesh, askForAttestation: ask } = options
   const { protocol, plan, settings } = swarm
   const { self, clock } = mesh
   const holding = peersWithRole(mesh.members, protocol.resultRole)
   // A worker gets the model from its servers in every step.
-  if (!holding.includes(self)) return async (own) => ({ model: own, hasOlderMembers: false })
+  if (!holding.includes(self)) return async (own) => keeping(own)
 
   const trainers = holding.filter((peer) => !plan.evaluators?.has(peer))
   const f = maxAttackersByRole(protocol, plan.f)(protocol.resultRole)
@@ -47,13 +49,18 @@ export function openStateTransfer(options: StateTransferOptions): Resume {
     oldestStep,
   }
   return async (own, request) => {
-    for (;;) {
-      const { model, hasOlderMembers } = await resumeModel(own, { ...common, ...request })
+    for (let attempt = 0; ; attempt++) {
+      const { model, ...learned } = await resumeModel(own, { ...common, ...request })
       if (model.step >= oldestStep)
-        return { model: model === own ? own : inSharedMemory(model, mesh), hasOlderMembers }
-      // In a continued run, the initial model is no choice. Too few members have the right one yet.
+        return { ...learned, model: model === own ? own : inSharedMemory(model, mesh) }
+      // In a continued run, the initial model is no choice.
+      const holders = learned.claims.filter(({ step }) => step >= oldestStep).map(({ peer }) => peer)
+      if (attempt === 0)
+        log.warn(
+          ...logLineOf(daemonError({ code: 'DAEMON_FEW_HOLDERS', step: oldestStep, holders, needed: f + 1 })),
+        )
       request.onMissing(
-        trainers.filter((peer) => peer !== self),
+        trainers.filter((peer) => peer !== self && !holders.includes(peer)),
         true,
       )
       await clock.sleep(lastPauseMs, { signal: request.signal })

@@ -17,6 +17,7 @@ import {
   journalName,
   journalSchema,
   noteCheck,
+  noteLacking,
   noteResumption,
   noteTraining,
   noteWeight,
@@ -102,9 +103,11 @@ export class RecordKeeper {
     else if (stored === undefined && existsSync(join(peer.data, journalName)))
       peer.log.warn(`${journalName} is damaged, so this member's statement lacks the earlier rounds`)
     const journal = this.#journal
-    // The model keeps what it has learned from a mistake in an earlier run.
-    if (swarm.settings.continues && stored && stored !== journal)
+    // The model keeps what it has learned from a mistake in an earlier run, and still lacks that run's lost rounds.
+    if (swarm.settings.continues && stored && stored !== journal) {
       journal.everReported = everReportedIn(stored)
+      journal.lacking = stored.lacking
+    }
     const { scriptDigest = [], origin } = peer.options
     if (swarm.settings.continues ? stored?.allowsNewForm : origin.kind === 'found' && origin.swarm.fileFormat)
       journal.allowsNewForm = true
@@ -125,6 +128,8 @@ export class RecordKeeper {
     tracker.onStep = (step, influences) => {
       setRound(watched, step, true)
       watched.splice(0, watched.length - maxWatchedRanges)
+      // A change of the roster can bring a skipped round back.
+      if (journal.lacking !== undefined) setRound(journal.lacking, step, false)
       for (const [member, { weight }] of influences)
         if (weight !== undefined) noteWeight(journal, member, step, weight)
       this.#noteChecks()
@@ -143,6 +148,18 @@ export class RecordKeeper {
     if (!isFresh || this.#journal.firstWeights !== undefined) return
     this.#journal.firstWeights = await digest().catch(this.#warn)
     await this.#store()
+  }
+
+  /** The rounds that the model lacks. */
+  get lacking(): Rounds | undefined {
+    return this.#journal.lacking
+  }
+
+  /** Adds rounds that the model lacks according to more than f members. */
+  noteLacking(rounds: Rounds): void {
+    if (rounds.length === 0) return
+    noteLacking(this.#journal, rounds)
+    this.#timer ??= setTimeout(() => this.#store(), journalPauseMs)
   }
 
   /** Call this when the swarm goes on from the model of `modelStep`, without the rounds of `gap`. */

@@ -12,6 +12,7 @@ import { learnWithRecovery, type RecoveryOptions } from '../recovery/recover.ts'
 import type { WaitReason } from '../recovery/recovery-rules.ts'
 import { stallLogger } from '../status/stall-log.ts'
 import type { Recovery } from './open-recovery.ts'
+import { reportResumption } from './report-resumption.ts'
 import type { TrainOptions } from './train-options.ts'
 
 const freshStart = {
@@ -49,6 +50,7 @@ export function startProtocol(options: TrainOptions, signal: AbortSignal): Async
     handsOver: protocol.recovery?.kind === 'handover',
     role: options.role === protocol.trainer ? protocol.trainer : 'server',
     ...recoveryReports(options, wait),
+    onResume: (report) => reportResumption(options, report),
     signal,
   })
 }
@@ -150,7 +152,7 @@ export function withoutOldMomentum(learner: Learner): Learner {
 
 /** Returns callbacks that update the log and the status while this peer waits for others or rejoins the run. */
 function recoveryReports(
-  { mesh, tracker, log, swarm, data, pace, isEnded, unreached, record }: TrainOptions,
+  { mesh, tracker, log, swarm, data, pace, isEnded, unreached }: TrainOptions,
   wait: AgreementWait,
 ) {
   const logStall = stallLogger(
@@ -167,14 +169,6 @@ function recoveryReports(
   return {
     onReturn: (peer: PeerId) => 'attendance' in wait && wait.attendance.forgive(peer),
     onAdopt: (step: Step) => tracker.setStep(step),
-    onResume(modelStep: Step, step: Step) {
-      // After an early end, the model of the last step counts as that of the step before.
-      if (isEnded && modelStep + 1 === swarm.settings.training.steps) return
-      const [firstLost, lastLost] = [Math.max(first, modelStep + 1), shown(step) - 1]
-      record.noteResumption(modelStep, firstLost <= lastLost ? [firstLost, lastLost] : undefined)
-      if (firstLost <= lastLost)
-        log.warn(...logLineOf(daemonError({ code: 'DAEMON_ROUNDS_LOST', first: firstLost, last: lastLost })))
-    },
     onWait(next: Step, why: WaitReason) {
       from = next
       const step = tracker.step + 1

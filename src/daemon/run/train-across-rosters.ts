@@ -8,6 +8,7 @@ import { modelShape, readModel } from '../../model/files/model-file.ts'
 import { isExternal, type Learner, wrapLearner } from '../../model/learner.ts'
 import { Trainer } from '../../model/trainer/trainer.ts'
 import type { Libp2pMesh } from '../../peer/libp2p-mesh.ts'
+import { maxAttestedRanges } from '../../peer/limits.ts'
 import type { ChangedRoster } from '../../peer/membership/roster-history.ts'
 import { type AskForAttestation, exchangeAttestations } from '../../peer/services/attestations.ts'
 import { serveBlocks } from '../../peer/services/file-blocks.ts'
@@ -120,7 +121,9 @@ export async function trainAcrossRosters(admitted: AdmittedPeer): Promise<Outcom
   const aggregator = openAggregator(peer.options.rules, peer.cleanup)
   tracker.setInfluenceSource((aggregate) => aggregator.influences.of(aggregate))
   const kept: KeptState = {}
-  const attest = () => kept.latest && attestationOf(kept.latest)
+  const record = new RecordKeeper(admitted, host)
+  const attest = () =>
+    kept.latest && { ...attestationOf(kept.latest), lacking: record.lacking?.slice(-maxAttestedRanges) }
   const run: Run = {
     ...admitted,
     ...aggregator,
@@ -129,7 +132,7 @@ export async function trainAcrossRosters(admitted: AdmittedPeer): Promise<Outcom
     aggregator,
     kept,
     learnerCleanup: new Cleanup(),
-    record: new RecordKeeper(admitted, host),
+    record,
     durations: new StepDurations(),
     fetchFile: fileFetcher(host),
     askForAttestation: await exchangeAttestations(host, admitted.membership.signed.roster.run, attest),

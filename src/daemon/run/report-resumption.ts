@@ -1,0 +1,39 @@
+/** Tells the log and the record which rounds the swarm's model lacks, whenever this member resumes training. */
+import type { Step } from '../../mesh/mesh.ts'
+import { maxAttackersByRole } from '../../protocols/roles.ts'
+import { confirmedRounds } from '../../record/rounds.ts'
+import { logLineOf } from '../../util/log.ts'
+import { daemonError } from '../errors.ts'
+import { attestedStep } from '../recovery/claims.ts'
+import type { ResumeReport } from '../recovery/recover.ts'
+import type { TrainOptions } from './train-options.ts'
+
+/** Members that stop together can be a block of rounds apart. That is not worth a warning of its own. */
+const usualLead: Step = 2
+
+export function reportResumption(
+  { swarm, record, log, isEnded }: Pick<TrainOptions, 'swarm' | 'record' | 'log' | 'isEnded'>,
+  { step, modelStep, isBehind, claims }: ResumeReport,
+): void {
+  const { protocol, plan, settings } = swarm
+  const { steps } = settings.training
+  const f = maxAttackersByRole(protocol, plan.f)(protocol.resultRole)
+  // This member may have been away during an earlier loss, or may have lost its journal since.
+  const attestedGaps = claims.map(({ lacking = [] }) => lacking)
+  record.noteLacking(confirmedRounds(attestedGaps, f))
+  // After an early end, the model of the last step counts as that of the step before.
+  if (isBehind || (isEnded && modelStep + 1 === steps)) return
+
+  const last = Math.min(step, steps) - 1
+  // Under local steps, the rule pulls a newer model that too few members hold back to that of the others.
+  const isOutvoted = protocol.recovery?.kind === 'catch-up' && modelStep < last
+  const swarmStep = isOutvoted ? Math.min(modelStep, attestedStep(claims, f)) : modelStep
+  const first = Math.max(settings.continues?.step ?? 0, swarmStep) + 1
+  record.noteResumption(swarmStep, first <= last ? [first, last] : undefined)
+  if (first <= last) log.warn(...logLineOf(daemonError({ code: 'DAEMON_ROUNDS_LOST', first, last })))
+
+  const [newest] = claims
+  if (newest === undefined || newest.step <= swarmStep + usualLead) return
+  const unused = { member: newest.peer, theirStep: Math.min(newest.step, steps), modelStep: swarmStep }
+  log.warn(...logLineOf(daemonError({ code: 'DAEMON_NEWER_MODEL_UNUSED', ...unused })))
+}
