@@ -72,6 +72,12 @@ test('scripts go on from their model without the founder, and with a new member'
       ...words,
       ...trainer(99),
     )
+  // As if a restart had cost round 1. The other members learn that from this one.
+  const journal = join(second, 'journal.json')
+  await writeFile(
+    journal,
+    JSON.stringify({ ...JSON.parse(await readFile(journal, 'utf8')), lacking: [[1, 1]] }),
+  )
   const more = ['--rounds', '5', '--add', added, '--drop', dropped, '--no-page']
   const numberOf = (peer?: MedoidProcess) => / as (\d) with/.exec(peer?.errors ?? '')?.[1]
   const next = [up(second, ...more), up(third, ...more)]
@@ -103,6 +109,7 @@ test('scripts go on from their model without the founder, and with a new member'
     [now.previousRecords, now.firstWeights, now.settings.continues.swarm],
     [[before.record], before.weights, before.swarm],
   )
+  assert.deepEqual([now.lackingRounds, (await readReport(fourth)).record?.lostSteps], [[[1, 1]], 1])
   using record = new RunRecord(join(second, 'runs.sqlite'))
   const steps = record.read(record.runs()[0]?.id ?? 0)?.points.map(({ step }) => step)
   assert.deepEqual(

@@ -56,7 +56,10 @@ test('a new swarm neither overwrites the results that it finds, nor takes them f
 })
 
 test('every file that a release has stored has a row', () => {
-  const directories = globSync(folderOf('*', 'stored/**/identity.key')).map(dirname)
+  // A site of a study has a key too, but its state directories are those of its runs.
+  const directories = globSync(folderOf('*', 'stored/**/identity.key'))
+    .map(dirname)
+    .filter((directory) => !existsSync(join(directory, 'site.json')))
   assert.ok(directories.length > 12)
   for (const data of directories)
     for (const name of readdirSync(data)) assert.ok(rowOf(data, name), join(data, name))
