@@ -192,7 +192,7 @@ class Recovery {
       }
     }
     const watching = watch()
-    if (!handsOver) void this.#announceIfStuck(finished.signal)
+    if (role === 'peer') void this.#announceIfStuck(finished.signal)
     try {
       const resumed = await this.#resume(firstStep, interruption.signal)
       const reports = run(this.#protocolMesh(), {

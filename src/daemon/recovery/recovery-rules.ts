@@ -272,7 +272,7 @@ export class RecoveryRules {
 
   /**
    * Call this if the step with which this member has resumed does not end. The member may have skipped the step before,
-   * which an attacker has made look complete. The others give that step up only if they know that it will not come.
+   * which only looked complete. The others give that step up only if they know that this member will not come.
    *
    * @returns whether `from` has changed, so that the member must send a new hello
    */
