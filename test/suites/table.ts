@@ -166,6 +166,7 @@ export const table: readonly Row[] = [
   row('rest', 'life-cycle', 'node "$@" --schedules 68 --jobs 1', { 'scripts/daemon-life-cycle.ts': 190 }),
 
   row('manual', 'heart', 'node "$@" FOLDER', { 'test/package/heart-study.ts': 240 }),
+  row('manual', 'mixed', 'node "$@" CLONE', { 'test/e2e/releases/mixed-members.ts': 240 }),
   row('manual', 'upnp', 'npm run test:upnp', { 'test/hosts/upnp.ts': 60 }),
   row('manual', 'processes', 'npm run test:recovery:processes', { 'test/recovery/real-processes.ts': 600 }),
 ]
