@@ -185,7 +185,9 @@ const firstModelRemedies = {
 
 export const daemonSentences: Sentences<DaemonProblem> = {
   SWARM_UNREADABLE: ({ path, reason }) =>
-    `Cannot read the swarm file ${path}: ${reason}. To create one, run: ${medoidCommand('init', path)}`,
+    reason.startsWith('EISDIR')
+      ? `Cannot read the swarm file ${path}: it is a directory. Give the path of a YAML file, such as the swarm.yaml that medoid init writes.`
+      : `Cannot read the swarm file ${path}: ${reason}. To create one, run: ${medoidCommand('init', path)}`,
   SWARM_FILE_EXISTS: ({ path }) => `${path} already exists. Remove it, or choose another name.`,
   DAEMON_EMPTY_SWARM_FILE: () => 'The swarm file is empty. Remove it, and write one with medoid init.',
   SWARM_NOT_YAML: ({ reason }) =>

@@ -40,6 +40,13 @@ export function createErrorFactory<P extends Problem>(
   }
 }
 
+/** Returns an error with the same code and details, and another sentence. `reword` gets the sentence of `error`. */
+export function reworded(error: CodedError, reword: (sentence: string) => string): CodedError {
+  return new CodedError(error.problem, reword(error.message.slice(`${error.code}: `.length)), {
+    cause: error,
+  })
+}
+
 /** Whether `error` is a `CodedError`. If `code` is given, the error must also have this code. */
 export function isCodedError(error: unknown, code?: string): error is CodedError {
   return error instanceof CodedError && (code === undefined || error.code === code)

@@ -12,6 +12,8 @@ export interface ScenarioFile {
   /** The text of the file, followed by the texts of the scripts that the scenario names. */
   readonly source: string
   readonly scenario: Scenario
+  /** The swarm file that the scenario names, as it is written there. */
+  readonly swarmPath?: string
   /** Sentences about the parts of the scenario's swarm file that the simulation leaves out. */
   readonly notes?: readonly string[]
 }
@@ -31,13 +33,20 @@ export async function readScenarioFile(path: string): Promise<ScenarioFile> {
   if (isModule && isDefined(described)) return { path, source, scenario: described }
   const { scenario, sources } = await withScripts(described, path)
   const file = { path, source: [source, ...sources].join('\n') }
-  if (!isSection(scenario) || scenario.swarm === undefined)
-    return { ...file, scenario: checkScenario(scenario) }
+  if (!isSection(scenario) || scenario.swarm === undefined) {
+    try {
+      return { ...file, scenario: checkScenario(scenario) }
+    } catch (error) {
+      if (isModule) throw error
+      const { explainIfSwarmFile } = await import('./scenario-swarm.ts')
+      throw explainIfSwarmFile(error, path, source)
+    }
+  }
   // Each process of a sweep reads the scenario, and most need none of the daemon's modules.
   const { readScenarioSwarm } = await import('./scenario-swarm.ts')
-  const { defaults, notes } = await readScenarioSwarm(scenario, path)
+  const { defaults, ...swarm } = await readScenarioSwarm(scenario, path)
   const { swarm: _, ...own } = scenario
-  return { ...file, scenario: checkScenario(own, defaults), notes }
+  return { ...file, scenario: checkScenario(own, defaults), ...swarm }
 }
 
 function parseYaml(source: string): unknown {

@@ -1,16 +1,19 @@
 /** Turns the swarm file that a scenario names into the scenario's defaults. */
-import { dirname, resolve } from 'node:path'
+import { basename, dirname, resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
+import { daemonError } from '../../daemon/errors.ts'
 import { isOwnRuleSetting } from '../../daemon/swarm/own-rule-setting.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
-import { readSwarmFile } from '../../daemon/swarm/swarm-file.ts'
+import { parseSettingsYaml, parseSwarmFile, readSwarmFile } from '../../daemon/swarm/swarm-file.ts'
 import { settingRows } from '../../daemon/swarm/swarm-schema.ts'
 import { scenarioError } from '../../lab/errors.ts'
 import { scenarioRows } from '../../lab/scenario/scenario-schema.ts'
 import { mergeSections, type Section } from '../../lab/scenario/sweep.ts'
+import { isCodedError, printable, reworded } from '../../util/coded-error.ts'
 import { valueAt } from '../../util/settings-table.ts'
 
 export interface ScenarioSwarm {
+  readonly swarmPath: string
   /** The swarm's settings, as fields of a scenario. */
   readonly defaults: Section
   /** Sentences about the parts of the swarm that the simulation leaves out. */
@@ -29,7 +32,7 @@ const translated = /^(?:task\.(?:data|split)|model|training\.scriptMomentum)$/
 
 /**
  * @param scenario the unchecked scenario, whose field `swarm` is a path relative to `scenarioPath`
- * @throws SCENARIO_BAD_VALUE, SCENARIO_CANNOT_SIMULATE, SWARM_*
+ * @throws SCENARIO_BAD_VALUE, SCENARIO_CANNOT_SIMULATE, DAEMON_EMPTY_SWARM_FILE, SWARM_*
  */
 export async function readScenarioSwarm(scenario: Section, scenarioPath: string): Promise<ScenarioSwarm> {
   const { swarm: path, arms } = scenario
@@ -37,16 +40,18 @@ export async function readScenarioSwarm(scenario: Section, scenarioPath: string)
     const [value, allowed] = [JSON.stringify(path), 'the path of one swarm file']
     throw scenarioError({ code: 'SCENARIO_BAD_VALUE', field: 'swarm', value, allowed })
   }
-  const swarm = await readSwarmFile(resolve(dirname(scenarioPath), path))
+  const swarm = await readNamedSwarm(path, scenarioPath)
+  const listedArms: unknown[] = Array.isArray(arms) ? arms : [{}]
   const isSet: IsSet = (...fields) =>
-    (Array.isArray(arms) ? arms : [{}]).every((arm) =>
+    listedArms.every((arm) =>
       fields.some((field) => [scenario, arm].some((part) => valueAt(part, field.split('.')) !== undefined)),
     )
+  const standIn = [swarm.settings, scenario, ...listedArms].every(allowsQuadratic) ? 'quadratic' : 'mnist'
   const { shared, others } = sortSettings(swarm)
   const unsupported = others.find((field) => !withoutEffect.test(field))
   const obstacle = unsupported
     ? { what: `its setting ${unsupported}`, remedy: 'Remove it from a copy of that file.' }
-    : findObstacle(swarm, isSet)
+    : findObstacle(swarm, isSet, standIn)
   if (obstacle !== undefined) throw scenarioError({ code: 'SCENARIO_CANNOT_SIMULATE', path, ...obstacle })
   const notes = [
     ...(hasOwnLearner(swarm)
@@ -55,9 +60,51 @@ export async function readScenarioSwarm(scenario: Section, scenarioPath: string)
     ...(others.length > 0 ? [`not simulated: ${others.join(', ')}`] : []),
   ]
   return {
+    swarmPath: path,
     defaults: mergeSections(shared, translateTask(swarm, isSet)),
     notes: notes.map((note) => `${path}: ${note}`),
   }
+}
+
+/** Reads the swarm file of a scenario. Every error says which of the two files is wrong. */
+async function readNamedSwarm(path: string, scenarioPath: string): Promise<ResolvedSwarm> {
+  try {
+    const swarm = await readSwarmFile(resolve(dirname(scenarioPath), path))
+    if (swarm.isFileEmpty) throw daemonError({ code: 'DAEMON_EMPTY_SWARM_FILE' })
+    return swarm
+  } catch (error) {
+    if (!isCodedError(error) || error.code === 'SWARM_UNREADABLE') throw error
+    const place = `In ${printable(path)}, the swarm file of ${printable(scenarioPath)}`
+    throw reworded(error, (sentence) => `${place}: ${sentence}`)
+  }
+}
+
+/** Returns the error of an invalid YAML scenario. If the file is a swarm file, the message says so instead. */
+export function explainIfSwarmFile(error: unknown, path: string, text: string): unknown {
+  if (!isCodedError(error) || !isSwarmFile(text)) return error
+  return reworded(
+    error,
+    () =>
+      `${printable(path)} is a swarm file, not a scenario. Write a file scenario.yaml beside it, with the lines "name: trial" and "swarm: ${printable(basename(path))}", and give that file instead.`,
+  )
+}
+
+/** Whether `text` is a valid swarm file, with a top-level key that scenarios lack. */
+function isSwarmFile(text: string): boolean {
+  try {
+    parseSwarmFile(text)
+  } catch {
+    return false
+  }
+  const fields = new Set(['name', ...scenarioRows().map(({ path }) => path)])
+  return Object.keys(parseSettingsYaml(text) ?? {}).some((key) => !fields.has(key))
+}
+
+/** The quadratic task has no records to keep private, and no optimiser but SGD without momentum. */
+function allowsQuadratic(settings: unknown): boolean {
+  const optimiser = (name: string) => valueAt(settings, ['training', 'optimiser', name])
+  const isPlainSgd = (optimiser('kind') ?? 'sgd') === 'sgd' && !optimiser('momentum')
+  return isPlainSgd && valueAt(settings, ['privacy']) === undefined
 }
 
 /** Returns the settings that scenarios have too, and the paths of the others that differ from their defaults. */
@@ -84,14 +131,17 @@ function hasOwnLearner({ isForScript, modelKind }: ResolvedSwarm): boolean {
 }
 
 /** Returns a part of the swarm that the scenario must replace, and does not. */
-function findObstacle(swarm: ResolvedSwarm, isSet: IsSet): { what: string; remedy: string } | undefined {
+function findObstacle(
+  swarm: ResolvedSwarm,
+  isSet: IsSet,
+  standIn: string,
+): { what: string; remedy: string } | undefined {
   const { task, agreement, training } = swarm.settings
   const hasData = isSet('task.data', 'task.datasets')
   if (hasOwnLearner(swarm) && !hasData)
     return {
       what: "the members' script",
-      remedy:
-        'Give the scenario a stand-in, such as task: { data: quadratic }, or run the script with medoid rehearse.',
+      remedy: `Give the scenario a stand-in, such as task: { data: ${standIn} }, or run the script with medoid rehearse.`,
     }
   if (hasOwnLearner(swarm) && training.scriptMomentum && !isSet('training.momentum'))
     return {

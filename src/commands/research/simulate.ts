@@ -155,7 +155,7 @@ async function runMissing(
   const done = new Map(trace === undefined ? runs.flatMap((run) => known(run, journal)) : [])
   const waiting = runs.filter((run) => !done.has(run))
   screen.print(introduction(file, runs, done.size))
-  for (const line of [...editionLines(runs), ...(file.notes ?? [])]) screen.print(line)
+  for (const line of [...editionLines(runs, file.swarmPath), ...(file.notes ?? [])]) screen.print(line)
 
   const source = new SweepSource(file.scenario.name, `${count(runs.length, 'run')} of ${file.path}`, runs)
   for (const [run, result] of done) source.end(run, { result })

@@ -1,6 +1,7 @@
 /** Summarises the results of each arm over its seeds, as data and as CSV. */
 
 import type { AttackCounts } from '../../attack/attack-log.ts'
+import { type Edition, editionOf } from '../../settings/edition.ts'
 import type { CurvePoint, RunOutcome, RunResult } from '../results.ts'
 import type { MeasuredContraction, WorkCounts } from '../run-measurements.ts'
 import { differingPaths, settingAt } from '../scenario/labels.ts'
@@ -19,6 +20,7 @@ const phases = ['gradient', 'model'] as const
 export interface ArmSummary {
   readonly arm: number
   readonly label: string
+  readonly edition: Edition
   /** The value of each setting in which the scenario's arms differ, by its path. Absent if there is none. */
   readonly swept?: Readonly<Record<string, string>>
   readonly runs: number
@@ -74,7 +76,7 @@ export function summarise({ arms }: Scenario, results: readonly RunResult[]): Ar
   })
 }
 
-function summaryOf({ number, label }: Arm, results: readonly RunResult[]): ArmSummary {
+function summaryOf({ number, label, settings }: Arm, results: readonly RunResult[]): ArmSummary {
   const outcomes: Partial<Record<RunOutcome, number>> = {}
   for (const { outcome } of results) outcomes[outcome] = (outcomes[outcome] ?? 0) + 1
   const over = (figure: 'accuracy' | 'loss' | 'spread') =>
@@ -87,6 +89,7 @@ function summaryOf({ number, label }: Arm, results: readonly RunResult[]): ArmSu
   return {
     arm: number,
     label,
+    edition: editionOf(settings),
     runs: results.length,
     outcomes,
     standing: results[0]?.standing ?? 'impossible',
@@ -182,6 +185,7 @@ export function summaryCsv(summaries: readonly ArmSummary[]): string {
   const hasBackdoor = summaries.some(({ backdoorSuccess }) => backdoorSuccess !== undefined)
   const isPrivate = summaries.some(({ epsilon }) => epsilon !== undefined)
   const swept = Object.keys(summaries[0]?.swept ?? {})
+  const isEditionSwept = swept.includes('edition')
   // Programs may read columns by position, so new ones come last.
   const head = [
     'arm',
@@ -213,6 +217,7 @@ export function summaryCsv(summaries: readonly ArmSummary[]): string {
     'forged',
     'honest_seen',
     ...swept,
+    ...(isEditionSwept ? [] : ['edition']),
   ]
   const rows = summaries.map((row) => [
     row.arm,
@@ -243,6 +248,7 @@ export function summaryCsv(summaries: readonly ArmSummary[]): string {
     row.attackCounts?.forged ?? null,
     row.attackCounts?.honestSeen ?? null,
     ...swept.map((path) => row.swept?.[path] ?? null),
+    ...(isEditionSwept ? [] : [row.edition]),
   ])
   return csv([head, ...rows])
 }

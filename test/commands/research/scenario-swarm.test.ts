@@ -1,6 +1,6 @@
 /** A scenario that names a swarm file. */
 import assert from 'node:assert/strict'
-import { writeFile } from 'node:fs/promises'
+import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { editionLines } from '../../../src/commands/research/edition-lines.ts'
@@ -9,7 +9,8 @@ import { newSwarm } from '../../../src/commands/swarm/init.ts'
 import { initSettings } from '../../../src/commands/swarm/init-settings.ts'
 import { formatScriptSwarmFile } from '../../../src/daemon/swarm/script-swarm-file.ts'
 import { formatSwarmFile } from '../../../src/daemon/swarm/swarm-file.ts'
-import { selectRuns } from '../../../src/lab/report/runs.ts'
+import { relabelResult, selectRuns } from '../../../src/lab/report/runs.ts'
+import { summarise, summaryCsv } from '../../../src/lab/report/summary.ts'
 import { runArm } from '../../../src/lab/run/run-arm.ts'
 import { checkScenario } from '../../../src/lab/scenario/scenario.ts'
 import type { ArmSettings } from '../../../src/lab/scenario/scenario-schema.ts'
@@ -137,4 +138,81 @@ test('a simulation names its editions, and warns if all are older than that of i
   assert.deepEqual(linesOf({ edition: 2 }), ['edition: 2'])
   assert.deepEqual(linesOf({ edition: [2, 1] }), ['edition: 1 and 2'])
   assert.match(linesOf({}).join('\n'), /^edition: 1\nwarning: medoid init writes edition 2.*"swarm: FILE"/)
+})
+
+test('with a swarm file, the warning about the edition does not ask for one', async () => {
+  const { scenario, swarmPath } = await read(swarmFile('edition=1'))
+  const [, warning = ''] = editionLines(selectRuns(scenario, ''), swarmPath)
+  assert.match(warning, /set "edition: 2" in the scenario, which overrides swarm\.yaml\.$/)
+})
+
+test('a swarm file in the place of a scenario is recognised, and keeps its error code', async () => {
+  await using directory = await makeTemporaryDirectory('medoid-scenario-')
+  const path = join(directory.path, 'mine.yaml')
+  const readAsScenario = (text: string) => writeFile(path, text).then(() => readScenarioFile(path))
+  const message = /mine\.yaml is a swarm file, not a scenario\..*"swarm: mine\.yaml"/
+  for (const text of [swarmFile(), scriptFile()])
+    await assert.rejects(readAsScenario(text), { code: 'SCENARIO_BAD_VALUE', message })
+  await assert.rejects(readAsScenario('name: x\nsaveEverySteps: 4'), {
+    code: 'SCENARIO_UNKNOWN_FIELD',
+    message,
+  })
+  for (const field of ['attack: silent', 'task: { data: quadratic }'])
+    await assert.rejects(readAsScenario(`name: x\nsaveEverySteps: 4\n${field}`), /no field "saveEverySteps"/)
+  await assert.rejects(readAsScenario('n: 4'), /name is absent/)
+})
+
+test('the advised stand-in for a script is accepted', async () => {
+  const cases: [swarm: string, scenario: string, data: string][] = [
+    [scriptFile(), '', 'quadratic'],
+    [scriptFile('privacy.epsilon=3'), '', 'mnist'],
+    [scriptFile(), 'arms: [{}, { privacy: { epsilon: 3 } }]', 'mnist'],
+    [scriptFile(), 'training: { optimiser: { kind: adam } }', 'mnist'],
+  ]
+  for (const [swarm, scenario, data] of cases) {
+    const standIn = `task: { data: ${data} }`
+    await assert.rejects(read(swarm, scenario), ({ message }: Error) => message.includes(standIn))
+    await read(swarm, `${scenario}\n${standIn}`)
+  }
+})
+
+test('an empty swarm file is refused, as by medoid check', async () => {
+  for (const text of ['', '# nothing\n'])
+    await assert.rejects(read(text), { code: 'DAEMON_EMPTY_SWARM_FILE', message: /swarm\.yaml/ })
+})
+
+test('a directory in the place of a swarm file gets no advice to overwrite it', async () => {
+  await using directory = await makeTemporaryDirectory('medoid-scenario-')
+  const path = join(directory.path, 'scenario.yaml')
+  await mkdir(join(directory.path, 'state'))
+  await writeFile(path, 'name: trial\nswarm: state')
+  const message =
+    /^SWARM_UNREADABLE: Cannot read the swarm file \S*state: it is a directory\. Give the path of/
+  await assert.rejects(readScenarioFile(path), { code: 'SWARM_UNREADABLE', message })
+})
+
+test('an error inside the swarm file names that file', async () => {
+  const cases: [text: string, code: string][] = [
+    ['synchrony: { lat: 0 }', 'SWARM_UNKNOWN_FIELD'],
+    ['task: { data: quadratic }', 'SWARM_BAD_VALUE'],
+    ['n: [', 'SWARM_NOT_YAML'],
+  ]
+  for (const [text, code] of cases) {
+    const message = new RegExp(`^${code}: In swarm\\.yaml, the swarm file of \\S*scenario\\.yaml: (?!SWARM)`)
+    await assert.rejects(read(text), { code, message })
+  }
+})
+
+test('summary.csv has the edition once, after the columns of earlier releases', async () => {
+  const endsOf = async (fields: object) => {
+    const small = { name: 'x', task: { data: 'quadratic', dimension: 2 }, training: { steps: 1 } }
+    const scenario = checkScenario({ ...small, ...fields })
+    const runs = selectRuns(scenario, '')
+    const results = await Promise.all(runs.map(async (run) => relabelResult(run, await runArm(run.settings))))
+    const lines = summaryCsv(summarise(scenario, results)).trimEnd().split('\n')
+    return lines.map((line) => line.split(',').slice(-2).join())
+  }
+  assert.deepEqual(await endsOf({ n: [7, 8] }), ['n,edition', '7,1', '8,1'])
+  assert.deepEqual(await endsOf({ edition: 2 }), ['honest_seen,edition', ',2'])
+  assert.deepEqual(await endsOf({ edition: [1, 2] }), ['honest_seen,edition', ',1', ',2'])
 })
