@@ -3,7 +3,7 @@ import { appendFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Repair } from '../hosts/link-faults.ts'
-import { type Fault, faultKinds } from './faults.ts'
+import { disturbsLinks, type Fault, faultKinds } from './faults.ts'
 import { Member, type MemberContext } from './member.ts'
 import { calmSteps } from './task.ts'
 
@@ -35,10 +35,14 @@ export class ChaosRun {
   #replacements = Promise.resolve()
   #isDisturbed = false
 
-  constructor(context: Omit<MemberContext, 'attacker'>) {
+  constructor(context: Omit<MemberContext, 'attacker' | 'addressesFor'>) {
     this.#context = {
       ...context,
       attacker: () => this.members.find(({ isHonest }) => !isHonest)?.status?.peer,
+      addressesFor: (member) =>
+        this.members
+          .flatMap((other) => (other === member ? [] : (other.status?.addresses[0] ?? [])))
+          .join(','),
     }
   }
 
@@ -68,17 +72,26 @@ export class ChaosRun {
       at: i + 1,
       act: async () => this.#allow(warmUpSteps + i + 1),
     }))
-    for (const { kind, victims, from, until, strength } of faults) {
+    for (const fault of faults) {
+      const { kind, victims, from, until, strength } = fault
+      const chosen = () => this.members.filter((_, i) => victims.includes(i))
+      let reconnections: (() => void)[] = []
       let repairs: Repair[] = []
       const inject = async () => {
         this.#note(`${kind} of ${victims} begins`)
-        const chosen = this.members.filter((_, i) => victims.includes(i))
-        repairs = await Promise.all(faultKinds[kind].inject(chosen, this.members, strength))
+        if (disturbsLinks(fault))
+          reconnections = chosen().map(({ name }) => this.#context.invariants.heldModels.disturbs(name))
+        repairs = await Promise.all(faultKinds[kind].inject(chosen(), this.members, strength))
       }
       const repair = async () => {
         await Promise.all(repairs.map((repair) => repair()))
+        for (const reconnect of reconnections) reconnect()
         this.#note(`${kind} of ${victims} ends`)
       }
+      const backUp = async () => {
+        for (const member of chosen()) member.backUp()
+      }
+      if (kind === 'old backup') actions.push({ at: from * (1 - strength), act: backUp })
       actions.push({ at: from, act: inject }, { at: until, act: repair })
     }
     for (let i = 0; i < replaced; i++) {

@@ -15,7 +15,7 @@ test('a seed determines the faults; ten minutes have every kind and a power cut,
 
 test('each invariant notices its violation, and nothing else', () => {
   const violations = (isBad: boolean) => {
-    const invariants = new Invariants()
+    const invariants = new Invariants(0)
     invariants.signed('a', 'tag', 'one')
     invariants.signed('b', 'tag', 'two')
     invariants.signed('a', 'tag', isBad ? 'two' : 'one')
@@ -23,7 +23,9 @@ test('each invariant notices its violation, and nothing else', () => {
     invariants.heard('a', new Map([['b', isBad ? 100 : 101]]), 100)
     invariants.finished('a', isBad ? Number.NaN : 0.94, 0.95)
     invariants.finished('b', isBad ? 0.9 : 0.96, 0.95)
+    invariants.heldModels.starts('a', { round: 11, counts: [10] })
+    invariants.trains('a', { round: 11, counts: [isBad ? 8 : 9] })
     return invariants.violations.size
   }
-  assert.deepEqual([violations(false), violations(true)], [0, 5])
+  assert.deepEqual([violations(false), violations(true)], [0, 6])
 })

@@ -10,7 +10,7 @@ import { TestNetwork } from '../hosts/namespaces.ts'
 import { ChaosRun, warmUpSteps } from './chaos-run.ts'
 import { planFaults, schedules } from './faults.ts'
 import { Invariants } from './invariants.ts'
-import { calmSteps, liar, swarmOf, type Task, taskLearner } from './task.ts'
+import { calmSteps, liar, swarmOf, type Task, taskLearner, variantOf } from './task.ts'
 
 interface Flags {
   readonly minutes: number
@@ -35,14 +35,19 @@ async function referenceAccuracy(task: Task): Promise<number> {
     ...{ ...plan, ...task, protocol },
     learner: (position) =>
       withMomentum(position === 0 ? first : taskLearner(task, position), settings.training.momentum),
-    attacks: new Map([[liar.position, liar.attack]]),
+    attacks: new Map(task.hasAttacker ? [[liar.position, liar.attack]] : []),
   })
   return (await first.evaluate()).accuracy
 }
 
 const flags = new Command('npm run chaos --')
   .option('--minutes <number>', 'how long the faults go on', atLeast(1), 10)
-  .option('--seed <number>', 'determines the faults and the data', atLeast(0), 1)
+  .option(
+    '--seed <number>',
+    'determines the faults, the data, the model size, f and saveEverySteps',
+    atLeast(0),
+    1,
+  )
   .option('--steps <number>', 'steps of the run (default: one in 5 s)', atLeast(100))
   .addOption(new Option('--faults <schedule>').choices(Object.keys(schedules)).default('mixed'))
   .addOption(
@@ -51,12 +56,15 @@ const flags = new Command('npm run chaos --')
       .default('0'),
   )
   .option('--protocol <protocol>', 'local-steps or learn (default: that of medoid init)')
-  .option('--members <number>', 'members, of which one attacks', atLeast(5), 8)
+  .option('--members <number>', 'members, of which one attacks unless f is 0', atLeast(5), 8)
   .parse()
   .opts<Flags>()
 const { minutes, seed, protocol, steps = warmUpSteps + 12 * minutes + calmSteps } = flags
-const task = { seed, n: flags.members, protocol, steps }
-const { agreement } = swarmOf(task).settings
+const variant = variantOf(seed)
+// With f = 0, a vote needs all members, so a dead one cannot be replaced.
+const hasAttacker = variant.hasAttacker || flags.replace !== '0'
+const task = { ...variant, hasAttacker, seed, n: flags.members, protocol, steps }
+const { agreement, f } = swarmOf(task).settings
 const ticks = steps - warmUpSteps - calmSteps
 const faults = planFaults(flags.faults, seed, ticks, task.n)
 const reference = await referenceAccuracy(task)
@@ -65,8 +73,9 @@ const directory = await mkdtemp(join(tmpdir(), 'medoid-chaos-'))
 console.log(
   `chaos: ${minutes} minutes, seed ${seed}, ${steps} steps of ${agreement.protocol} with ${agreement.rule}; logs and report in ${directory}`,
 )
+console.log(`f = ${f}, saveEverySteps = ${task.saveEverySteps}, encoding: ${task.encoding}`)
 
-const invariants = new Invariants()
+const invariants = new Invariants(f)
 const run = new ChaosRun({ task, network, invariants, directory })
 const startedAt = performance.now()
 try {
@@ -80,6 +89,8 @@ try {
   await run.finish()
   for (const { name, status } of run.honest)
     invariants.finished(name, status?.evaluation?.accuracy ?? 0, reference)
+  if (invariants.checks.get('checks against a trained model') === 0)
+    invariants.violations.add('the counters never showed any training')
 } catch (error) {
   invariants.violations.add(error instanceof Error ? error.message : String(error))
 } finally {
@@ -91,7 +102,8 @@ try {
 const seconds = Math.round((performance.now() - startedAt) / 1000)
 const violations = [...invariants.violations]
 const members = run.members.map(({ name, totals, status }) => ({ name, ...totals, status }))
-const report = { ...flags, steps, seconds, reference, violations, members, faults }
+const checks = Object.fromEntries(invariants.checks)
+const report = { ...flags, ...task, seconds, reference, violations, checks, members, faults }
 await writeFile(join(directory, 'report.json'), JSON.stringify(report, undefined, 2))
 console.table(
   Object.fromEntries(
@@ -115,6 +127,9 @@ const kinds = Array.from(
 console.log(`faults: ${kinds.join(', ') || 'none'}`)
 console.log(
   `${seconds} s; ${invariants.messages} signed messages compared; accuracy without faults ${reference}`,
+)
+console.log(
+  `kept training: ${Array.from(invariants.checks, ([kind, count]) => `${count} ${kind}`).join(', ')}`,
 )
 if (violations.length > 0)
   for await (const log of glob(join(directory, '*.log'))) {

@@ -18,6 +18,8 @@ const separate: Inject = (victims, all) =>
 /** For each kind of fault, how it is made, and the largest number of its victims. */
 export const faultKinds = {
   kill: { most: 2, inject: (victims) => victims.map((member) => member.kill()) },
+  'lost directory': { most: 1, inject: (victims) => victims.map((member) => member.loseDirectory()) },
+  'old backup': { most: 1, inject: (victims) => victims.map((member) => member.restoreBackup()) },
   stop: { most: 2, inject: (victims) => victims.map((member) => member.stop()) },
   'full disk': { most: 1, inject: (victims) => victims.map((member) => member.fillDisk()) },
   partition: { most: 4, inject: separate },
@@ -39,13 +41,20 @@ export const faultKinds = {
   },
 } as const satisfies Record<string, { readonly most: number; readonly inject: Inject }>
 
+/** The kinds after which a member lacks files, and does not know which messages it has signed. */
+const losesFiles = ({ kind }: Fault) => kind === 'lost directory' || kind === 'old backup'
+
+/** Whether a running victim may be unable to reach others. */
+export const disturbsLinks = (fault: Fault) =>
+  !losesFiles(fault) && fault.kind !== 'kill' && fault.kind !== 'full disk'
+
 /** One planned fault. Its times are in ticks; an undisturbed swarm takes one step in a tick. */
 export interface Fault {
   readonly kind: keyof typeof faultKinds
   readonly victims: readonly number[]
   readonly from: number
   readonly until: number
-  /** From 0 to 1, for delay and loss. */
+  /** From 0 to 1, for delay and loss. For an old backup, the share of the run so far that it lacks. */
   readonly strength: number
 }
 
@@ -71,7 +80,11 @@ function mixed(seed: number, ticks: number, n: number): Fault[] {
   const everybody = Array.from({ length: n }, (_, i) => i)
   for (let from = 40 + 40 * random.uniform(); from < ticks; from += 120)
     faults.push({ kind: 'kill', victims: everybody, from, until: from + 1, strength: 1 })
-  return faults
+  const powerCuts = faults.filter(({ victims }) => victims.length === n)
+  // If all others have forgotten its messages too, a member without its files may equivocate (RECOVERY-REFERENCE.md).
+  const isNearPowerCut = ({ from, until }: Fault) =>
+    powerCuts.some((cut) => from - 8 < cut.from && cut.from < until + 8)
+  return faults.filter((fault) => !(losesFiles(fault) && isNearPowerCut(fault)))
 }
 
 /** Every 50 ticks the next member is killed, stopped or cut off, for 1 to 100 ticks. */

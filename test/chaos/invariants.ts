@@ -1,5 +1,6 @@
 /** What must hold in a run, whatever its faults are. Nothing here depends on time. */
 import type { DaemonStatus } from '../../src/daemon/status/status.ts'
+import { type CheckKind, checkKinds, type HeldModel, HeldModels } from '../lost-training/held-models.ts'
 
 /** How much accuracy a model may lack, compared with a run without faults. */
 export const accuracyTolerance = 0.03
@@ -7,7 +8,14 @@ export const accuracyTolerance = 0.03
 /** Collects the violations of one run. Callers report only honest members. */
 export class Invariants {
   readonly violations = new Set<string>()
+  readonly heldModels: HeldModels
+  /** The number of trainings that `heldModels` has checked. */
+  readonly checks = new Map<CheckKind, number>(checkKinds.map((kind) => [kind, 0]))
   readonly #digests = new Map<string, string>()
+
+  constructor(f: number) {
+    this.heldModels = new HeldModels(f, (kind) => this.checks.set(kind, (this.checks.get(kind) ?? 0) + 1))
+  }
 
   /** The number of messages that were checked for equivocation. */
   get messages(): number {
@@ -26,6 +34,12 @@ export class Invariants {
   blamed(member: string, faults: DaemonStatus['faults'], attacker: string | undefined): void {
     for (const { peer, code } of faults)
       if (peer !== attacker) this.violations.add(`${member} blamed the honest ${peer} for ${code}`)
+  }
+
+  /** Nobody trains from a model older than the newest one that f + 1 reachable members hold. */
+  trains(member: string, model: HeldModel): void {
+    const evidence = this.heldModels.trains(member, model)
+    if (evidence !== undefined) this.violations.add(evidence)
   }
 
   /** After the last fault, which ended at `calmFrom`, every honest member has used a vector of every other. */

@@ -13,7 +13,8 @@ import { wrapLearner } from '../../src/model/learner.ts'
 import { Publisher } from '../../src/peer/messages/publications.ts'
 import { toHex } from '../../src/util/digest.ts'
 import { createLog } from '../../src/util/log.ts'
-import { liar, swarmOf, type Task, taskLearner } from './task.ts'
+import { type Counts, countRounds } from '../lost-training/counters.ts'
+import { isLiar, liar, speedsOf, swarmOf, type Task, taskLearner } from './task.ts'
 
 /** The argument of the process. */
 export interface MemberOptions {
@@ -34,6 +35,8 @@ export type MemberOrder =
 export type MemberEvent =
   | { readonly is: 'signed'; readonly tag: string; readonly digest: string }
   | { readonly is: 'status'; readonly status: DaemonStatus; readonly cpuSeconds: number }
+  | { readonly is: 'trains'; readonly round: number; readonly counts: Counts }
+  | { readonly is: 'loads'; readonly counts: Counts }
   | { readonly is: 'held'; readonly step: number }
   | { readonly is: 'failed'; readonly reason: string }
 
@@ -62,14 +65,28 @@ const input = createInterface({ input: process.stdin }).on('line', (line) => {
 setInterval(() => printStatus(), 2000).unref()
 
 const learner = taskLearner(task, position)
+const speeds = speedsOf(task)
+let trainedRound = 0
 try {
   await runDaemon({
     data,
     origin: origin ?? { kind: 'found', swarm: swarmOf(task) },
     listen: [`/ip4/${ip}/tcp/4001`],
     rules: { threads: 1 },
-    attack: position === liar.position ? { kind: liar.attack, colluders: [] } : undefined,
+    attack: isLiar(task, position) ? { kind: liar.attack, colluders: [] } : undefined,
     learner: wrapLearner(learner, {
+      async gradient(options) {
+        const round = options.round ?? options.step
+        if (round !== trainedRound)
+          print({ is: 'trains', round, counts: countRounds(await learner.parameters(), speeds) })
+        trainedRound = round
+        return learner.gradient(options)
+      },
+      async load(parameters) {
+        print({ is: 'loads', counts: countRounds(parameters, speeds) })
+        trainedRound = 0
+        await learner.load(parameters)
+      },
       async apply(direction, step) {
         if (step > allowedStep) print({ is: 'held', step })
         while (Math.min(step, task.steps) > allowedStep) await once(input, 'line')

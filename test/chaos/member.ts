@@ -1,17 +1,21 @@
 /** One member under chaos: its host, its disk, and one process after another. */
 import type { ChildProcessWithoutNullStreams } from 'node:child_process'
-import { appendFileSync, rmSync } from 'node:fs'
+import { appendFileSync, existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import type { DaemonStatus } from '../../src/daemon/status/status.ts'
 import type { Repair } from '../hosts/link-faults.ts'
 import type { Host, TestNetwork } from '../hosts/namespaces.ts'
+import { readCheckpoint } from '../lost-training/read-checkpoint.ts'
+import { type Backup, backUp, replaceState } from '../lost-training/state-loss.ts'
 import type { Invariants } from './invariants.ts'
 import type { MemberEvent, MemberOptions, MemberOrder } from './member-process.ts'
-import { liar, type Task } from './task.ts'
+import { dimensionOf, isLiar, speedsOf, type Task } from './task.ts'
 
-const diskBytes = 1 << 20
+/** Room for the small files, and for eight models. */
+const diskBytesOf = (task: Task) => (1 << 20) + 8 * 4 * dimensionOf(task)
+const fillerPrefix = 'filler-'
 const program = fileURLToPath(new URL('member-process.ts', import.meta.url))
 
 /** What the members of a run share. */
@@ -22,6 +26,8 @@ export interface MemberContext {
   /** The absolute path of the directory for logs. */
   readonly directory: string
   readonly attacker: () => string | undefined
+  /** The addresses of all members but `member`, for `--join`. */
+  readonly addressesFor: (member: Member) => string
 }
 
 /** Runs a daemon, starts it again after a fault as systemd would, and reports what it does to the invariants. */
@@ -43,6 +49,9 @@ export class Member {
   readonly #position: number
   readonly #gradientTags = new Set<string>()
   #child: ChildProcessWithoutNullStreams | undefined
+  #backup: Backup = new Map()
+  /** The files with which the next process starts, if it has lost its own. */
+  #remains: Backup | undefined
   #allowedStep = 0
   /** The number of faults that keep a new process from starting. */
   #obstacles = 0
@@ -56,7 +65,7 @@ export class Member {
     this.name = `member-${position}`
     this.ip = `192.0.2.${position + 1}`
     this.data = join(context.directory, 'disks', this.name)
-    this.isHonest = position !== liar.position
+    this.isHonest = !isLiar(context.task, position)
   }
 
   /** Creates the host and the disk of a member. */
@@ -64,8 +73,15 @@ export class Member {
     const member = new Member(context, position, await context.network.addHost())
     const { host, ip, data } = member
     await context.network.connect(host, { bridge: 'lan', addresses: [`${ip}/24`] })
-    await host.run(`mkdir -p '${data}' && mount -t tmpfs -o size=${diskBytes},mode=700 disk '${data}'`)
+    await host.run(
+      `mkdir -p '${data}' && mount -t tmpfs -o size=${diskBytesOf(context.task)},mode=700 disk '${data}'`,
+    )
     return member
+  }
+
+  /** The state directory, as this process reaches it. */
+  get #files(): string {
+    return this.host.path(this.data)
   }
 
   /** The status of the current process. */
@@ -82,6 +98,7 @@ export class Member {
     })
     this.#child = child
     this.#hadFullDisk = false
+    if (this.isHonest) invariants.heldModels.starts(this.name, readCheckpoint(this.#files, speedsOf(task)))
     this.totals.starts += 1
     const earlierCpuSeconds = this.totals.cpuSeconds
     let reason = 'see its log'
@@ -92,6 +109,8 @@ export class Member {
     createInterface({ input: child.stdout }).on('line', (line) => {
       const event = parseEvent(line)
       if (event?.is === 'held') this.heldAtStep = event.step
+      if (event?.is === 'loads') invariants.heldModels.loads(this.name, event.counts)
+      if (event?.is === 'trains') invariants.trains(this.name, event)
       if (event?.is === 'failed') reason = event.reason
       if (event?.is === 'status') this.#takeStatus(event.status, earlierCpuSeconds + event.cpuSeconds)
       if (event?.is !== 'signed') return
@@ -101,6 +120,7 @@ export class Member {
     })
     child.on('close', (code, signal) => {
       this.#child = undefined
+      invariants.heldModels.stops(this.name)
       const wasKilled = signal === 'SIGKILL' && child.killed
       if (code === 0) this.isFinished = true
       else if (wasKilled || (this.#hadFullDisk && /ENOSPC/.test(reason))) this.#restart()
@@ -124,7 +144,24 @@ export class Member {
   kill(): Repair {
     this.#obstacles += 1
     this.#child?.kill('SIGKILL')
+    this.#context.invariants.heldModels.stops(this.name)
     return async () => this.#removeObstacle()
+  }
+
+  /** Kills the process. The next one finds only its key. */
+  loseDirectory(): Repair {
+    this.#remains = new Map()
+    return this.kill()
+  }
+
+  backUp(): void {
+    this.#backup = new Map([...backUp(this.#files)].filter(([path]) => !path.startsWith(fillerPrefix)))
+  }
+
+  /** Kills the process. The next one finds the files of the last backup. */
+  restoreBackup(): Repair {
+    this.#remains = this.#backup
+    return this.kill()
   }
 
   /** Halts the process, as a laptop does whose lid is closed. */
@@ -136,11 +173,11 @@ export class Member {
 
   /** Fills the disk. A daemon that cannot reserve its next steps must end, so the repair may start a new one. */
   fillDisk(): Repair {
-    const filler = this.host.path(join(this.data, `filler-${this.#fillers++}`))
+    const filler = join(this.#files, `${fillerPrefix}${this.#fillers++}`)
     this.#obstacles += 1
     this.#hadFullDisk = true
     // Again and again, because the daemon frees a block whenever it replaces a file.
-    const filling = setInterval(() => fill(filler), 200).unref()
+    const filling = setInterval(() => fill(filler, diskBytesOf(this.#context.task)), 200).unref()
     return async () => {
       clearInterval(filling)
       rmSync(filler, { force: true })
@@ -154,7 +191,11 @@ export class Member {
   }
 
   #restart(): void {
-    if (this.#obstacles === 0 && this.#child === undefined && !this.isFinished) this.start({ kind: 'resume' })
+    if (this.#obstacles > 0 || this.#child !== undefined || this.isFinished) return
+    if (this.#remains !== undefined) replaceState(this.#files, this.#remains)
+    this.#remains = undefined
+    const knowsSwarm = existsSync(join(this.#files, 'swarm.json'))
+    this.start(knowsSwarm ? { kind: 'resume' } : { kind: 'join', address: this.#context.addressesFor(this) })
   }
 
   #takeStatus(status: DaemonStatus, cpuSeconds: number): void {
@@ -168,9 +209,9 @@ export class Member {
   }
 }
 
-function fill(file: string): void {
+function fill(file: string, bytes: number): void {
   try {
-    appendFileSync(file, Buffer.alloc(diskBytes))
+    appendFileSync(file, Buffer.alloc(bytes))
   } catch {
     // The disk is full.
   }

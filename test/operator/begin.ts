@@ -23,7 +23,7 @@ const initWords = {
 export const roundsOf = ({ setup }: Life) => ({ script: 12, table: 20, private: 8 })[setup.kind]
 
 export async function begin(life: Life): Promise<void> {
-  const { kind, members, release, isListed } = life.setup
+  const { kind, members, release, isListed, saveEverySteps } = life.setup
   if (release !== undefined) return restore(life, release)
   const founder = life.addSite()
   const joiners: Site[] = []
@@ -31,6 +31,7 @@ export async function begin(life: Life): Promise<void> {
   life.members = [founder, ...joiners]
   life.run = { after: 0, rounds: roundsOf(life), firstStart: 0 }
   const settings = [`n=${members}`, 'f=0', `training.steps=${life.run.rounds}`]
+  if (saveEverySteps !== undefined) settings.push(`saveEverySteps=${saveEverySteps}`)
   // With f = 0, a founder signs only the look-up tables that its file names.
   if (kind !== 'private' && !isListed)
     settings.push(`lookupTables=[${kind === 'script' ? 'w' : 'head.weight'}]`)

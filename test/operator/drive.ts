@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { roundsOf } from './begin.ts'
 import { checkPorts } from './invariants/ports.ts'
 import { checkResult } from './invariants/result.ts'
+import { noteCheckpoints } from './invariants/training-kept.ts'
 import { type Life, lastWords } from './life.ts'
 import type { Site } from './site.ts'
 import { type Manner, upWords } from './up-words.ts'
@@ -12,9 +13,11 @@ import { type Manner, upWords } from './up-words.ts'
 export async function start(life: Life, site: Site, words: readonly string[]): Promise<void> {
   // Before its admission, only the swarm's id shows that a start is a return.
   const recalls = existsSync(site.state('swarm.json')) || words.includes('--swarm-id')
-  const remembered = recalls ? site.starts.at(-1)?.best : undefined
+  const remembered = recalls ? site.rememberedBest : undefined
   const best = words.includes('--best') ? words[words.indexOf('--best') + 1] : remembered
+  site.rememberedBest = best
   site.forgetReport()
+  noteCheckpoints(life)
   const id = life.processes.length
   const process = life.spawn(site, words)
   site.starts.push({ id, process, best })
@@ -118,28 +121,38 @@ export function planMoreRounds(life: Life, more = roundsOf(life), change: readon
   }
 }
 
-/**
- * Trains a few rounds, after a finished run with `--rounds`. Scripts then wait at a gate. A built-in model has just been
- * saved, and trains on. Returns false if the run has ended instead.
- */
+/** Whether a script waits at the gate, or a built-in model has been saved after the round `saved`. */
+function isUnderWay(life: Life, site: Site, saved: number): boolean {
+  if (life.setup.kind !== 'script') return (site.model?.step ?? 0) > saved
+  return site.isEvaluator ? hasMeasured(site) : waitsIn(life, site) !== undefined
+}
+
+const lastSavedRound = ({ run, members }: Life) =>
+  Math.max(run.after, ...members.map((site) => site.model?.step ?? 0))
+
+/** Like `trainOn`, but leaves scripts at their gate if all of them wait there. */
 export async function getUnderWay(life: Life, manner: Manner): Promise<boolean> {
+  return (
+    life.members.every((site) => isUnderWay(life, site, lastSavedRound(life))) || trainOn(life, manner, 1)
+  )
+}
+
+/**
+ * Trains a few rounds, after a finished run with `--rounds`. Scripts then wait at a gate, at least `rounds` beyond their
+ * last one. A built-in model has just been saved, and trains on. Returns false if the run has ended instead.
+ */
+export async function trainOn(life: Life, manner: Manner, rounds: number): Promise<boolean> {
   if (life.run.isFinished && !canContinue(life)) return false
   if (life.run.isFinished) planMoreRounds(life)
-  const { members, run, setup } = life
-  const saved = Math.max(run.after, ...members.map((site) => site.model?.step ?? 0))
-  const isUnderWay = (site: Site) =>
-    setup.kind === 'script'
-      ? site.isEvaluator
-        ? hasMeasured(site)
-        : waitsIn(life, site) !== undefined
-      : (site.model?.step ?? 0) > saved
-  if (members.every(isUnderWay)) return true
-  setGate(life, Math.max(saved + 3, ...members.map((site) => (waitsIn(life, site) ?? 0) + 1)))
+  const { members, run } = life
+  const saved = lastSavedRound(life)
+  setGate(life, Math.max(saved + 3, ...members.map((site) => (waitsIn(life, site) ?? saved) + rounds)))
   await startAll(life, manner)
   const hasEnded = () => members.some((site) => !site.isRunning)
   const hasVoted = () =>
     members.some((site) => site.events('voted').some(({ start }) => start >= run.firstStart))
-  await watch(life, 'the members train', () => members.every(isUnderWay) || hasEnded() || hasVoted())
+  const areUnderWay = () => members.every((site) => isUnderWay(life, site, saved))
+  await watch(life, 'the members train', () => areUnderWay() || hasEnded() || hasVoted())
   if (hasEnded() || hasVoted()) {
     setGate(life, 1e9)
     await awaitEnd(life)

@@ -37,6 +37,8 @@ export function readModel(path: string) {
     step: Number(header.__metadata__.step),
     swarm: String(header.__metadata__.swarm),
     weights: digestOf(bytes.subarray(end)),
+    /** All tensors, in the order of the file. */
+    values: new Float32Array(data),
     tensor: (name: string) => [...new Float32Array(data.slice(...header[name].data_offsets))],
   }
 }

@@ -1,12 +1,14 @@
 /** One sequence: its sites and processes, and the model, which is all that the test knows to have happened. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, realpathSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { type AddressInfo, createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
+import { counterSpeeds, type Speeds } from '../lost-training/counters.ts'
+import { type HeldModel, HeldModels } from '../lost-training/held-models.ts'
 import { killAll, Medoid } from '../medoid-process.ts'
 import { folders, type Setup } from './setup.ts'
 import { Site } from './site.ts'
@@ -75,6 +77,13 @@ export class Life {
   run: Run = { after: 0, rounds: 0, firstStart: 0 }
   /** Scripts wait before this round. */
   gate = 0
+  /** The speeds of the weights with which train.py counts its rounds. */
+  readonly speeds: Speeds
+  readonly heldModels = new HeldModels(0, (kind) => this.search.count('kept training', kind))
+  /** The lines of trainings.jsonl that `heldModels` knows. */
+  checkedTrainings = 0
+  /** The model that the swarm has taken over by `init --from`. */
+  firstModel: HeldModel | undefined
   readonly processes: Medoid[] = []
   /** All that the operator has done. */
   readonly transcript: string[] = []
@@ -87,6 +96,7 @@ export class Life {
   constructor(search: Search, setup: Setup) {
     this.search = search
     this.setup = setup
+    this.speeds = counterSpeeds(setup.encoding ?? 'exact')
     mkdirSync(join(this.root, 'tmp'))
     process.once('exit', this.#endScripts)
   }
@@ -96,9 +106,14 @@ export class Life {
     return this.members.at(index % this.members.length) ?? assert.fail('there is no member')
   }
 
+  get trainers(): Site[] {
+    return this.members.filter(({ isEvaluator }) => !isEvaluator)
+  }
+
   addSite(): Site {
     const name = names[this.sites.length] ?? `Site${this.sites.length}`
     const site = new Site(this.root, name, folders[this.setup.folder])
+    writeFileSync(site.file('speeds.json'), JSON.stringify(this.speeds))
     this.sites.push(site)
     return site
   }

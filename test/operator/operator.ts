@@ -4,6 +4,8 @@ import { execFileSync } from 'node:child_process'
 import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { readUsage } from '../../scripts/usage.ts'
+import { counterLengths } from '../lost-training/counters.ts'
+import { checkKinds } from '../lost-training/held-models.ts'
 import { builtCli } from '../medoid-process.ts'
 import { drawn } from './coverage.ts'
 import type { Search } from './life.ts'
@@ -32,7 +34,11 @@ function wholeNumber(name: keyof typeof flags, least: number): number {
 }
 
 const zeros = (names: readonly string[]) => new Map(names.map((name) => [name, 0]))
-const counts = new Map([['actions', zeros(Object.keys({ ...actions, ...studyActions }))]])
+const counts = new Map([
+  ['actions', zeros(Object.keys({ ...actions, ...studyActions }))],
+  ['encodings', zeros(Object.keys(counterLengths))],
+  ['kept training', zeros(checkKinds)],
+])
 for (const [command, options] of Object.entries(drawn))
   counts.set(`medoid ${command}`, zeros([command, ...options.split(/\s+/)]))
 

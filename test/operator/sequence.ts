@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import * as accidents from './actions/accidents.ts'
 import type { Action } from './actions/action.ts'
+import * as losses from './actions/losses.ts'
 import * as questions from './actions/questions.ts'
 import * as runs from './actions/runs.ts'
 import * as votes from './actions/votes.ts'
@@ -11,6 +12,7 @@ import { finish } from './drive.ts'
 import { digestOf } from './files.ts'
 import { checkNothingLost } from './invariants/nothing-lost.ts'
 import { checkOutput } from './invariants/output.ts'
+import { checkTrainingKept } from './invariants/training-kept.ts'
 import { DeadEnd, Life, type Search } from './life.ts'
 import { type Setup, setups, studySetups } from './setup.ts'
 import * as inStudy from './study/actions.ts'
@@ -18,7 +20,7 @@ import { Consortium } from './study/consortium.ts'
 import { checkStudy } from './study/invariants.ts'
 import { plainly } from './up-words.ts'
 
-export const actions: Record<string, Action> = { ...runs, ...accidents, ...votes, ...questions }
+export const actions: Record<string, Action> = { ...runs, ...accidents, ...losses, ...votes, ...questions }
 export const studyActions: Record<string, inStudy.StudyAction> = { ...inStudy }
 
 type Step = readonly [action: string, choice: unknown]
@@ -41,6 +43,7 @@ async function checked(life: Life, work: Promise<void>): Promise<void> {
     await work
   } finally {
     checkNothingLost(life)
+    checkTrainingKept(life)
     checkOutput(life)
   }
 }
@@ -104,10 +107,12 @@ const anyStudyCommand = fc.oneof(
 
 async function play(search: Search, setup: Setup, commands: Iterable<Command>): Promise<Outcome> {
   await using life = new Life(search, setup)
-  const { kind, members, folder, release, habits = [] } = setup
+  const { kind, members, folder, release, habits = [], encoding, saveEverySteps } = setup
   for (const trait of [kind, `n=${members}`, `folder:${folder}`, ...(release ? [`upgrade:${release}`] : [])])
     search.count(setup.isStudy ? 'studies' : 'swarms', trait)
   for (const habit of habits) search.count('scripts', habit)
+  if (encoding !== undefined) search.count('encodings', encoding)
+  if (saveEverySteps !== undefined) search.count('checkpoints', `saveEverySteps=${saveEverySteps}`)
   const steps: Step[] = []
   const player = setup.isStudy ? studyPlayer(life) : swarmPlayer(life)
   try {

@@ -1,6 +1,7 @@
 /** The choices that hold for a whole sequence. The first value of each is the one that shrinking prefers. */
 import { existsSync } from 'node:fs'
 import fc from 'fast-check'
+import type { Encoding } from '../lost-training/counters.ts'
 import { folderOf, releases } from '../releases/releases.ts'
 
 export const folders = {
@@ -17,6 +18,10 @@ export interface Setup {
   readonly folder: keyof typeof folders
   /** The arguments of train.py. */
   readonly habits?: readonly string[]
+  /** Decides the size of a script's model. @default 'exact' */
+  readonly encoding?: Encoding
+  /** @default that of `medoid init` */
+  readonly saveEverySteps?: number
   /** The sequence begins with an upgrade: with the directories that this release has stored. */
   readonly release?: string
   readonly isNamed?: boolean
@@ -47,6 +52,14 @@ const habits = someOf(
   ['facts'],
   ['', 'exchanged-labels', 'sound-labels'],
 )
+const encoding = fc.constantFrom<Encoding>(
+  'exact',
+  'exact',
+  'exact',
+  'quantised',
+  'quantised',
+  'larger scales',
+)
 const folder = fc.constantFrom('plain', 'spaces', 'default', 'long')
 const common = {
   folder,
@@ -75,6 +88,8 @@ export const setups: fc.Arbitrary<Setup> = fc.oneof(
       kind: fc.constant('script'),
       members: fc.constantFrom(1, 1, 1, 1, 1, 1, 2, 2, 2, 2, 3),
       habits,
+      encoding,
+      saveEverySteps: fc.constantFrom(2, 2, 1, 5, 100),
       ...common,
     }),
   },

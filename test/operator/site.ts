@@ -57,6 +57,10 @@ export class Site {
   /** `--from` with its earlier directory, if it has one. */
   from: readonly string[] = []
   starts: Start[] = []
+  /** The value of `--best` in its directory. */
+  rememberedBest: string | undefined
+  /** The id of the first start after each loss of its state directory. */
+  readonly losses: number[] = []
   /** Its files at the last check. */
   seen = { belongings: [] as string[], step: 0 }
   /** The epsilon of each private run behind its model, by the swarm's id. */
@@ -98,7 +102,16 @@ export class Site {
     this.origin = undefined
     this.hasJoined = false
     this.starts = []
+    this.rememberedBest = undefined
     this.seen.step = 0
+  }
+
+  /** The test itself has removed or replaced the files of the state directory. */
+  noteLoss(nextStart: number): void {
+    this.losses.push(nextStart)
+    this.hasJoined = false
+    this.seen = { belongings: [], step: 0 }
+    this.addUserFiles()
   }
 
   addUserFiles(): void {

@@ -6,6 +6,7 @@ import json
 import os
 import sys
 import time
+from itertools import islice
 from pathlib import Path
 from typing import Any
 
@@ -13,13 +14,25 @@ import medoid
 
 habits = set(sys.argv[1:])
 start = int(os.environ["OPERATOR_START"])
-model = {"w": [0.0, 0.0], "head": [0.0]}
+# The counters must come first. test/lost-training/counters.ts explains their groups.
+groups: list[list[float]] = json.loads(Path("speeds.json").read_text())
+speeds = [speed for group in groups for speed in group]
+model = {"counters": [0.0] * len(speeds), "w": [0.0, 0.0], "head": [0.0]}
 
 
 def note(kind: str, **facts: float) -> None:
     if medoid.phase == "swarm":
         with open("events.jsonl", "a") as events:
             events.write(json.dumps({"kind": kind, "start": start, **facts}) + "\n")
+
+
+def note_training(swarm: medoid.Swarm) -> None:
+    """Notes the rounds that each group of counters shows, in a file that all members share."""
+    if medoid.phase == "swarm":
+        counters = iter(model["counters"])
+        counts = [sum(islice(counters, len(group))) / sum(group) for group in groups]
+        with open("../trainings.jsonl", "a") as trainings:
+            trainings.write(json.dumps({"site": Path.cwd().name, "round": swarm.round, "counts": counts}) + "\n")
 
 
 def validate() -> dict[str, float]:
@@ -55,12 +68,14 @@ def wait_at_gate(swarm: medoid.Swarm) -> None:
 
 def train(swarm: medoid.Swarm) -> None:
     while swarm.receive():
+        note_training(swarm)
         wait_at_gate(swarm)
         if "crashes" in habits and medoid.phase == "swarm" and swarm.round == 4 and not Path("crashed").exists():
             Path("crashed").touch()
             raise MemoryError("once")
         if "idles" not in habits:
             model["w"][swarm.member % 2] += 1
+            model["counters"][:] = [value + speed for value, speed in zip(model["counters"], speeds)]
         if "local" in habits:
             model["head"][0] += 1
         note("trained", round=swarm.round, head=model["head"][0])
@@ -92,7 +107,7 @@ if "with" in habits and hasattr(joined, "__enter__"):
         train(entered)
 else:
     train(joined)
-Path("saved.tmp").write_text(json.dumps(model))
+Path("saved.tmp").write_text(json.dumps({"w": model["w"], "head": model["head"]}))
 os.replace("saved.tmp", "saved.json")
 if "fails-afterwards" in habits:
     raise OSError("no room for the plots")

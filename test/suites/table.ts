@@ -134,7 +134,7 @@ export const table: readonly Row[] = [
   }),
   row('quick', 'fast', shared, {
     'test/{architecture,bench-average,index,protocol-pages}.test.ts': 1,
-    'test/{agreement,attack,chaos,commands,daemon,data,exports,gar,gossip,lab,mesh}/**/*.test.ts': 1,
+    'test/{agreement,attack,chaos,commands,daemon,data,exports,gar,gossip,lab,lost-training,mesh}/**/*.test.ts': 1,
     'test/{model,package,page,peer,privacy,protocols,record,releases,sim,study,util}/**/*.test.ts': 1,
   }),
 
@@ -157,10 +157,16 @@ export const table: readonly Row[] = [
   row('rest', 'hosts', 'node "$@"', { 'test/hosts/{any-network,isolation}.ts': 90 }),
 
   // `npm run test:long` has the full form of these searches.
-  row('rest', 'chaos', 'node "$@" --minutes 3 --seed 7 --members 5', { 'test/chaos/chaos.ts': 230 }),
-  row('rest', 'operator', 'node "$@" --sequences 12 --seed 17 --shrinks 0', {
-    'test/operator/operator.ts': 250,
-  }),
+  row('rest', 'chaos', 'node "$@" --minutes 3 --seed 94 --members 5', { 'test/chaos/chaos.ts': 230 }),
+  // Seed 22 restores a backup of an earlier roster.
+  row(
+    'rest',
+    'operator',
+    'node "$@" --sequences 12 --seed 27 --shrinks 0 && node "$@" --sequences 1 --seed 22 --shrinks 0',
+    {
+      'test/operator/operator.ts': 280,
+    },
+  ),
   // failing-swarm.test.ts plays the first hundred seeds.
   row('rest', 'life-cycle', 'node "$@" --schedules 900 --seed 101', { 'scripts/life-cycle.ts': 35 }),
   row('rest', 'life-cycle', 'node "$@" --schedules 68 --jobs 1', { 'scripts/daemon-life-cycle.ts': 190 }),

@@ -1,7 +1,7 @@
 /** Signals, moves and mistakes. */
 import fc from 'fast-check'
 import { onLoopback } from '../../medoid-process.ts'
-import { canContinue, finish, getUnderWay, planMoreRounds, startAll, stop, watch } from '../drive.ts'
+import { canContinue, finish, getUnderWay, planMoreRounds, startAll, stop, trainOn, watch } from '../drive.ts'
 import { checkStatus } from '../invariants/status.ts'
 import { changesNothing, results } from '../invariants/unchanged.ts'
 import { secret } from '../life.ts'
@@ -12,9 +12,14 @@ const signal = fc.constantFrom('SIGTERM', 'SIGINT', 'SIGKILL', 'SIGKILL')
 
 export const interrupt = action({
   weight: 4,
-  choices: fc.record({ manner: manners, signal, who: fc.option(anyMember, { freq: 2 }) }),
-  async run(life, { manner, signal, who }) {
-    if (!(await getUnderWay(life, manner))) return
+  choices: fc.record({
+    manner: manners,
+    signal,
+    who: fc.option(anyMember, { freq: 2 }),
+    rounds: fc.constantFrom(1, 4, 5),
+  }),
+  async run(life, { manner, signal, who, rounds }) {
+    if (!(await trainOn(life, manner, rounds))) return
     await stop(life, who === null || !hasScript(life) ? life.members : [life.member(who)], signal)
     await checkStatus(life, life.member(who ?? 0))
   },

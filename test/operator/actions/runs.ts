@@ -1,5 +1,6 @@
 /** Starting, repeating and continuing runs. */
 import fc from 'fast-check'
+import { readCheckpoint } from '../../lost-training/read-checkpoint.ts'
 import { newcomer, roundsOf } from '../begin.ts'
 import { canContinue, finish, getUnderWay, planMoreRounds, runToEnd, start, watch } from '../drive.ts'
 import { changesNothing, results } from '../invariants/unchanged.ts'
@@ -74,6 +75,7 @@ export const takeOver = action({
     const next = `next-${life.processes.length}`
     life.run = { after: 0, rounds: roundsOf(life), firstStart: life.processes.length }
     life.contributors.clear()
+    life.firstModel = hasScript(life) ? readCheckpoint(life.member(0).state(), life.speeds) : undefined
     for (const site of life.members) {
       const from = ['--from', site.spell(manner.path)]
       site.beginAnew(next)

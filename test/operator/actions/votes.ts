@@ -1,15 +1,9 @@
-/** `medoid members`, while the scripts wait at a gate. */
+/** Votes on the end, the patience and the roster. */
 import fc from 'fast-check'
-import { newcomer } from '../begin.ts'
-import { finish, getUnderWay, release, waitsIn } from '../drive.ts'
-import type { Life } from '../life.ts'
-import { type Manner, manners } from '../up-words.ts'
+import { finish, getUnderWay, waitsIn } from '../drive.ts'
+import { manners } from '../up-words.ts'
+import { vote, voteForChange } from '../voting.ts'
 import { action, hasScript } from './action.ts'
-
-async function vote(life: Life, { path }: Manner, words: readonly string[], voters = life.members) {
-  life.search.count('votes', `${words[0]}`)
-  for (const site of voters) await life.must(site, ['members', ...words, '--data', site.spell(path)])
-}
 
 export const endEarly = action({
   weight: 2,
@@ -43,17 +37,7 @@ export const changeMembers = action({
   isPossible: (life) => hasScript(life) && life.members.length < 3,
   async run(life, { manner, wish }) {
     if (!(await getUnderWay(life, manner))) return
-    const change = life.members.length === 1 ? 'add' : wish
-    const leaving = change === 'add' ? [] : [life.member(-1)]
-    const coming = change === 'remove' ? [] : [await newcomer(life, manner.path)]
-    const named = leaving.map((site) => (life.setup.isNamed ? site.name : site.peer))
-    await vote(life, manner, [change, ...named, ...coming.map(({ peer }) => peer), '--outside-proof'])
-    life.run.isDisturbed = true
-    life.members = [...life.members.filter((site) => !leaving.includes(site)), ...coming]
-    for (const site of leaving) {
-      life.contributors.add(site)
-      release(life, site)
-    }
+    const leaving = await voteForChange(life, manner, life.members.length === 1 ? 'add' : wish)
     await finish(life, manner)
     await life.until('a removed member ends', () => leaving.every((site) => !site.isRunning))
   },

@@ -56,9 +56,14 @@ export function checkNothingLost(life: Life): void {
   }
 }
 
-/** The head counts its trainings. A restart may lose those since the last save, which `init` sets to every second round. */
+/** The head counts its trainings. A restart may lose those since the last save. Only the state directory has them. */
 function checkLocalTensors(life: Life, site: Site): void {
-  const heads = site.events('trained').map(({ head = 0 }) => head)
-  const isKept = heads.every((head, i) => head >= (heads[i - 1] ?? 0) - 1)
-  life.expect(isKept, 'local tensors keep their training', `${site.name}: ${heads}`)
+  const unsaved = (life.setup.saveEverySteps ?? 2) - 1
+  const events = site.events('trained')
+  const isKept = events.every(({ head = 0, start }, i) => {
+    const before = events[i - 1]
+    if (before === undefined || site.losses.some((loss) => before.start < loss && loss <= start)) return true
+    return head >= (before.head ?? 0) - unsaved
+  })
+  life.expect(isKept, 'local tensors keep their training', `${site.name}: ${events.map(({ head }) => head)}`)
 }

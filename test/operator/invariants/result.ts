@@ -6,6 +6,7 @@ import type { Site } from '../site.ts'
 import { checkNothingLost } from './nothing-lost.ts'
 import { checkRecord } from './record.ts'
 import { checkStatus } from './status.ts'
+import { checkFinalModel } from './training-kept.ts'
 
 export async function checkResult(life: Life): Promise<void> {
   checkNothingLost(life)
@@ -15,6 +16,7 @@ export async function checkResult(life: Life): Promise<void> {
     checkPublished(life, site)
     if (life.setup.kind === 'script') checkFindings(life, site)
     if (life.setup.kind === 'script') checkSavedFile(life, site)
+    if (life.setup.kind === 'script') checkFinalModel(life, site)
     if (life.setup.kind === 'private') checkEpsilon(life, site)
   }
   // Each command costs a process, so the members take turns.
