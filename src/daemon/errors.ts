@@ -92,6 +92,11 @@ export type DaemonProblem =
       readonly holders: readonly string[]
       readonly needed: number
     }
+  | {
+      readonly code: 'DAEMON_OUTDATED_MEMBERS'
+      readonly members: readonly string[]
+      readonly modelStep: number
+    }
   | { readonly code: 'DAEMON_SKIPPED'; readonly step: number; readonly from: number }
   | { readonly code: 'DAEMON_WRONG_BACKEND'; readonly protocol: string; readonly backend: string }
   | { readonly code: 'DAEMON_NO_LEARNER'; readonly dimension: number }
@@ -256,6 +261,8 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `${member} says that it holds the model of round ${theirStep}, but too few members confirm that. Training goes on from ${modelStep > 0 ? `round ${modelStep}` : 'the initial model'}, and will replace that model. To keep it, copy that member's state directory now.`,
   DAEMON_FEW_HOLDERS: ({ step, holders, needed }) =>
     `This peer needs the model of round ${step} from ${needed} members whose copies agree. So far ${holders.length > 0 ? `these hold one: ${holders.join(', ')}` : 'none holds one'}. If the others have lost theirs, start a new swarm with medoid init --from and a directory that has the model.`,
+  DAEMON_OUTDATED_MEMBERS: ({ members, modelStep }) =>
+    `The model at ${members.join(', ')} is older than that of round ${modelStep}. medoid 0.5.0 and earlier train on from such a model, which can undo training at all members. Upgrade medoid there before the next restart.`,
   DAEMON_SKIPPED: ({ step, from }) =>
     `Round ${step} cannot end, because too many members rejoin only in a later round. The swarm ${from > step ? `goes on at round ${from}` : 'repeats it'}.`,
   DAEMON_WRONG_BACKEND: ({ protocol, backend }) =>
