@@ -1,6 +1,7 @@
 /** The options that say how a peer can be reached. `medoid up` and `medoid doctor` share them. */
 import { readFile } from 'node:fs/promises'
 import { defaultListen } from '../../daemon/start/options.ts'
+import { isMultiaddr } from '../../peer/network/addresses.ts'
 import type { Certificate } from '../../peer/network/certificate.ts'
 import { commandError } from '../shared/errors.ts'
 
@@ -38,6 +39,11 @@ export async function readNetwork(flags: NetworkFlags, swarm?: string): Promise<
     throw commandError({ code: 'COMMAND_CONFLICT', options: `--dial-only and ${conflict}` })
   if (upnp && announce.length > 0)
     throw commandError({ code: 'COMMAND_CONFLICT', options: '--upnp and --announce' })
+  const malformed = announce.find((address) => !isMultiaddr(address))
+  if (malformed !== undefined) {
+    const allowed = 'a multiaddr, such as /dns4/example.org/tcp/4001'
+    throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--announce', value: malformed, allowed })
+  }
   return {
     listen: dialOnly || listen.length > 0 ? listen : defaultListen,
     announce,

@@ -161,3 +161,12 @@ export function isOnThisMachine(address: Multiaddr): boolean {
   const ip = address.getComponents()[0]?.value ?? ''
   return isInBlockList(loopback, ip) || ownIps()?.has(ip) === true
 }
+
+export function isMultiaddr(text: string): boolean {
+  try {
+    multiaddr(text)
+    return true
+  } catch {
+    return false
+  }
+}

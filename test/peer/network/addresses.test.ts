@@ -115,6 +115,12 @@ test('--dial-only opens no port, and excludes the options that need one', async 
   })
 })
 
+test('an --announce that is no multiaddr is refused with a code', () =>
+  assert.rejects(readNetwork({ listen: [], announce: ['nowhere'] }), {
+    code: 'COMMAND_BAD_OPTION',
+    message: /--announce is "nowhere"/,
+  }))
+
 /** Makes every DNS name resolve to `ips`, as the owner of a domain can. */
 function resolveNamesTo(t: TestContext, ...ips: readonly string[]): void {
   const found = ips.map((address) => ({ address, family: isIP(address) }))
