@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { globSync } from 'node:fs'
+import { existsSync, globSync } from 'node:fs'
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -139,8 +139,13 @@ test('every script behind a figure of the defaults gets its settings from medoid
     if (seen.has(file) || file.startsWith(join(root, 'src'))) return false
     const text = await readFile(file, 'utf8')
     if (/\b(?:initSettings|newSwarm)\(|\[["']init["']|\('init'/.test(text)) return true
-    for (const [, path = ''] of text.matchAll(/["'](\.\.?\/[^"']+\.ts)["']/g))
-      if (await usesInit(join(file, '..', path), seen.add(file))) return true
+    const named = Array.from(text.matchAll(/["']([\w./-]+\.ts)["']/g), ([, path = '']) => path)
+    const imported = Array.from(text.matchAll(/^\s*from (\w+) import /gm), ([, name]) => [
+      `${name}.py`,
+      `../${name}.py`,
+    ])
+    for (const path of [...named, ...imported.flat()].map((path) => join(file, '..', path)))
+      if (existsSync(path) && (await usesInit(path, seen.add(file)))) return true
     return false
   }
   for (const script of [...scripts, 'bench/calibration.ts', 'examples/hospitals/run.ts'])

@@ -86,7 +86,8 @@ test('sites refuse a value out of range and a surplus run from a founder that ig
   )
   await sites.finish(2)
   allMatch(await sites.reach(3, 'refused'), /at most 1 \(study\.runs\)/)
-  assert.equal(sites.processes.length, everybody.length)
+  // The founder has accepted all three runs, and may start one before it hears the refusals.
+  assert.equal(sites.processes.filter(({ name }) => name !== 'Bern').length, joiners.length)
 })
 
 test('a founder that forgets its history can neither repeat a run nor rewrite it', async (t) => {
