@@ -8,6 +8,9 @@ export interface Claim extends Attestation {
   readonly peer: PeerId
 }
 
+/** Members that stop together can be this many steps apart, which is one block. */
+export const usualLead: Step = 2
+
 /** Returns the claims in the order that the other functions need. It is the same at all members. */
 export function newestFirst(attestations: Attestations, trainers: readonly PeerId[]): Claim[] {
   const claims = trainers.flatMap((peer) => {

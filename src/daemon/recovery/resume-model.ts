@@ -17,7 +17,7 @@
  */
 import type { Milliseconds, Step } from '../../mesh/mesh.ts'
 import { distance } from '../../protocols/vectors.ts'
-import { attestedStep, attestersOf, type Claim, newestFirst } from './claims.ts'
+import { attestedStep, attestersOf, type Claim, newestFirst, usualLead } from './claims.ts'
 import {
   type AttestationOptions,
   collectAttestations,
@@ -104,7 +104,9 @@ function waitMsFor(
   if (connected > f) return Math.max(patienceMs, fileTimeoutMs(own.parameters.byteLength))
   const step = attestedStep(claims, f)
   const countAfter = (step: Step) => claims.filter((claim) => claim.step > step).length
-  if (connected > 0 && step < wantedStep && countAfter(step) + connected > f) return patienceMs
+  // An absent member may be starting too. It is worth the wait if it could confirm many rounds.
+  const awaited = connected + (countAfter(step + usualLead) > 0 ? absent : 0)
+  if (awaited > 0 && step < wantedStep && countAfter(step) + awaited > f) return patienceMs
   if (step <= own.step || (usesDigests && attestersOf(claims, f).length > 0)) return 0
   // A median needs the newest honest models, because attackers may have claimed `step`. It is safer without a stand-in.
   return connected > 0 || (absent > 0 && countAfter(own.step) <= 2 * f) ? patienceMs : 0

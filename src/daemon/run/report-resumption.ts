@@ -1,15 +1,11 @@
 /** Tells the log and the record which rounds the swarm's model lacks, whenever this member resumes training. */
-import type { Step } from '../../mesh/mesh.ts'
 import { maxAttackersByRole } from '../../protocols/roles.ts'
 import { confirmedRounds } from '../../record/rounds.ts'
 import { logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
-import { attestedStep } from '../recovery/claims.ts'
+import { attestedStep, usualLead } from '../recovery/claims.ts'
 import type { ResumeReport } from '../recovery/recover.ts'
 import type { TrainOptions } from './train-options.ts'
-
-/** Members that stop together can be a block of rounds apart. That is not worth a warning of its own. */
-const usualLead: Step = 2
 
 export function reportResumption(
   { swarm, record, log, isEnded }: Pick<TrainOptions, 'swarm' | 'record' | 'log' | 'isEnded'>,

@@ -135,6 +135,15 @@ test('a member waits for a late answer only if it could lead to a newer model', 
   assert.ok(needless.tookMs < patienceMs / 2)
 })
 
+test('a member waits for an absent one that could confirm many rounds, but not for the sake of two', async () => {
+  const resumeBeside = (step: number) => {
+    const absent = holding(modelOf(step), { connectsAt: patienceMs / 2 })
+    return resume(modelOf(10), [holding(modelOf(step)), holding(modelOf(10)), absent])
+  }
+  assert.deepEqual((await resumeBeside(18)).model, modelOf(18))
+  assert.deepEqual((await resumeBeside(12)).model, modelOf(10))
+})
+
 test('a holder that disconnects during its download is replaced by another one', async () => {
   const leaving = holding(modelOf(19), { sendMs: never, leavesAt: 3_000 })
   const members = [leaving, holding(modelOf(18)), holding(modelOf(17))]
