@@ -80,12 +80,15 @@ async function observe(
   const { colluders, sharedVectors, updates, rounds, readModel, log } = context
   sharedVectors?.add(message.tag, mesh.self, own)
   const model = readModel && (await readModel())
-  const vectors = await collectHonestVectors(mesh, message, context)
+  const { phase, step } = message.tag
+  const old = phase === 'gradient' ? await updates?.vectorsBefore?.(step) : undefined
+  const vectors =
+    old?.filter(([peer]) => !colluders.has(peer) && !context.evaluators?.has(peer)) ??
+    (await collectHonestVectors(mesh, message, context))
   log?.saw(
     message.tag,
     vectors.map(([peer]) => peer),
   )
-  const { phase, step } = message.tag
   const senders = vectors.length > 0 ? vectors.map(([peer]) => peer) : [mesh.self]
   const sizes =
     updates?.weighsSizes && phase === 'gradient'
@@ -97,6 +100,7 @@ async function observe(
     ...(rounds && { rounds }),
     ...(model && { model }),
     honest: vectors.length > 0 ? vectors.map(([, vector]) => vector) : [own],
+    ...(old && { isHonestOld: true }),
     sizes: sizes?.slice(0, senders.length),
     own,
     colluding: sharedVectors?.of(message.tag) ?? [own],

@@ -20,6 +20,11 @@ export interface AttackView extends Partial<RoundFacts> {
    * list contains only `own`.
    */
   readonly honest: readonly Float32Array[]
+  /**
+   * True if `honest` holds the updates of the round before, because members commit to theirs before any is revealed
+   * (`agreement.commitReveal`). In round 1, the list then contains only `own`.
+   */
+  readonly isHonestOld?: boolean | undefined
   /** The size of each member in `honest`, if the rule weighs sizes; 0 if it is unknown. */
   readonly sizes?: readonly number[] | undefined
   /** The vector that the attacker would send if it were honest. */

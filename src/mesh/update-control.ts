@@ -5,6 +5,11 @@ export interface UpdateControl {
   readonly weighsSizes: boolean
   /** Returns a copy of the model from which the current round's vectors are measured. */
   model?(): Float32Array
+  /**
+   * Present if members commit to their updates, so that an attacker cannot wait for the vectors of `step`. Returns those
+   * that the members sent in the round before, sorted by peer id.
+   */
+  readonly vectorsBefore?: (step: Step) => Promise<readonly (readonly [PeerId, Float32Array])[]>
   /** Returns the size that the rule gives to `peer` in `step`, as far as the attacker knows it; otherwise 0. */
   sizeOf(peer: PeerId, step: Step): number
   /** Sets the size that the attacker claims to each of the other members, counted from 0. Undefined is the true size. */

@@ -45,6 +45,25 @@ export interface EvaluateOptions {
   readonly trial?: Float32Array
 }
 
+/** What an attacker asks its own learner. */
+export interface ProbeOptions {
+  /** The parameters at which to differentiate. The learner's own model and optimiser stay as they are. */
+  readonly model: Float32Array
+  /**
+   * `loss` is the training loss. `margin` is a smoothed error rate, which spends no effort on samples that are wrong
+   * already. A model without classes answers with its loss.
+   */
+  readonly objective: 'loss' | 'margin'
+}
+
+/** The mean of an objective over about 200 of the learner's training samples. Higher values are worse. */
+export interface Probe {
+  /** NaN if it is unknown, as for most scripts. */
+  readonly loss: number
+  /** The raw gradient, before any optimiser. It is 0 in buffers. */
+  readonly gradient: Float32Array
+}
+
 export interface Evaluation {
   /** The mean loss over the samples. For a classifier it is the cross-entropy, in nats. NaN if it is unknown. */
   readonly loss: number
@@ -109,6 +128,8 @@ export interface Learner {
    * @default all test samples
    */
   evaluate(options?: EvaluateOptions): Promise<Evaluation>
+  /** For attacks: differentiates an objective. Resolves with undefined if the learner cannot. */
+  readonly probe?: IfItIs<(options: ProbeOptions) => Promise<Probe | undefined>>
   /** Resolves when the learner asks for an early end of the run, as a script does that leaves its loop. Never rejects. */
   readonly wantsToEnd?: IfItIs<Promise<void>>
   close(): Promise<void>
@@ -184,6 +205,7 @@ export function wrapLearner(learner: Learner, changes: Partial<Omit<Learner, 'di
     readInPlace: changes.parameters ? undefined : learner.readInPlace?.bind?.(learner),
     load: (parameters, options) => learner.load(parameters, options),
     evaluate: (options) => learner.evaluate(options),
+    probe: learner.probe?.bind?.(learner),
     wantsToEnd: learner.wantsToEnd,
     close: () => learner.close(),
     takeSteps: changes.gradient || changes.apply ? undefined : learner.takeSteps?.bind?.(learner),

@@ -30,6 +30,8 @@ export interface ProtocolPlan extends AgreementPlan {
   readonly sizes?: ReadonlyMap<string, number> | undefined
   /** Under local steps: those of the n members that only follow the model. The rule never sees their updates. */
   readonly evaluators?: ReadonlySet<string> | undefined
+  /** Under local steps: whether members commit to their updates before any is revealed. @default false */
+  readonly commitReveal?: boolean | undefined
   /** The edition of the swarm (util/editions/behaviours.ts). @default 1 */
   readonly edition?: Edition | undefined
 }

@@ -50,6 +50,11 @@ export const agreementSchema = z.strictObject({
     'The rule that aggregates models.',
     textSetting('a rule, such as trmean, mda or midpoint', /^.{1,256}$/).default('trmean'),
   ),
+  commitReveal: setting(
+    'For local-steps: whether members commit to their updates before any is revealed. An attacker then cannot fit its update to the honest ones of the same round. A round takes one more round trip.',
+    describeAllowed('true or false', z.boolean()).optional(),
+    '0.6.0',
+  ),
 })
 
 export interface SynchronyDefaults {
@@ -122,7 +127,7 @@ export function resolvePlan(
   { n, f, edition, agreement, synchrony, membership, scriptModel, lookupTables = 'none' }: PlanSettings,
   dimension: number,
 ): ProtocolPlan {
-  const { profile, halvings, rounds, modelRounds, rule, modelRule } = agreement
+  const { profile, halvings, rounds, modelRounds, rule, modelRule, commitReveal } = agreement
   return {
     n,
     f,
@@ -132,6 +137,7 @@ export function resolvePlan(
     ...(lookupTables !== 'none' && { tables: signedTables(lookupTables) ?? [] }),
     ...(membership?.sizes && { sizes: new Map(Object.entries(membership.sizes)) }),
     ...(membership?.evaluators && { evaluators: new Set(membership.evaluators) }),
+    ...(commitReveal && { commitReveal }),
     late: synchrony.late === 'f' ? f : synchrony.late,
     policy: synchrony.policy,
     profile,

@@ -281,6 +281,7 @@ function planOf(options: SimulatedSwarmOptions, dimension: number): ProtocolPlan
     tables: options.tables,
     sizes: options.sizes,
     evaluators: options.evaluators,
+    commitReveal: options.commitReveal,
   } satisfies Record<keyof ProtocolPlan, unknown>
 }
 
