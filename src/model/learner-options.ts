@@ -119,6 +119,11 @@ export interface LearnerOptions {
   /** Balanced batches skip classes with fewer samples than this. @default 5 */
   readonly minClassSamples?: number | undefined
   /**
+   * With balanced batches, the cross-entropy lowers the logits of the skipped and the absent classes by this much.
+   * @default it leaves them out
+   */
+  readonly softMask?: number | undefined
+  /**
    * Whether `evaluate` adds this member's log class frequencies to the logits on its own test data. This applies only
    * to balanced batches, and only if the data are not divided among the members.
    * @default true

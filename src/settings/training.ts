@@ -41,7 +41,7 @@ const stepSettings = z.strictObject({
   steps: setting('The number of training rounds.', wholeSetting(1, 100_000_000).default(400)),
   batch: setting('The batch size: samples per gradient.', wholeSetting(1, 65_536).default(64)),
   batches: setting(
-    'How each peer samples its batches. uniform: all samples are equally likely. balanced: all classes that the peer has are equally likely, and the cross-entropy leaves out the others. Then peers with non-IID data send vectors that are more alike, and the rules withstand more attacks. The trained model expects all classes to be equally frequent. auto: balanced if samples have classes, otherwise uniform.',
+    'How each peer samples its batches. uniform: all samples are equally likely. balanced: all classes that the peer has are equally likely, and the cross-entropy masks the others (see softMask). Then peers with non-IID data send vectors that are more alike, and the rules withstand more attacks. The trained model expects all classes to be equally frequent. auto: balanced if samples have classes, otherwise uniform.',
     choiceSetting('auto', 'uniform', 'balanced').default('auto'),
   ),
   momentum: setting(
@@ -90,6 +90,11 @@ export const trainingSettings = stepSettings
       numberSetting(0, 1000).optional(),
       '0.2.0',
     ),
+    softMask: setting(
+      'For balanced batches: the cross-entropy lowers the logits of the classes that a member lacks by this much. The member then resists an attacker that confuses its classes with those. If this setting is absent, the cross-entropy leaves those classes out.',
+      numberSetting(0, 100).optional(),
+      '0.6.0',
+    ),
     optimiser: setting('How the aggregated gradient updates the model.', optimiser),
     train: setting(
       "The parameters to train, by their names in the model. The others stay as they are, and are not sent. 'medoid model' lists the names.",
@@ -130,11 +135,12 @@ export function learningRateSchedule({
 export function learnerSettings(
   training: z.infer<typeof trainingSettings>,
 ): Omit<LearnerOptions, 'model' | 'data' | 'seed'> {
-  const { batch, batches, weightDecay, weightPrior, optimiser, train, freeze, loss } = training
+  const { batch, batches, softMask, weightDecay, weightPrior, optimiser, train, freeze, loss } = training
   const { kind, momentum, beta1, beta2, epsilon } = optimiser
   return {
     batch,
     batches,
+    ...(softMask !== undefined && { softMask }),
     selection: { train, freeze },
     ...(loss !== 'auto' && { loss: { kind: loss } }),
     optimiser:

@@ -2,6 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createLearner } from '../../src/model/create/create-learner.ts'
 import { createLearners } from '../../src/model/create/create-learners.ts'
+import { startLearner } from '../../src/model/thread/worker-learner.ts'
+import { learnerSettings, trainingSettings } from '../../src/settings/training.ts'
 
 const members = 3
 const options = {
@@ -63,5 +65,22 @@ test('with balanced batches the loss leaves out the classes that a learner does 
     const isOwn = alone.summary.histogram.map((samples) => samples >= 5)
     assert.ok(isOwn.includes(false))
     assert.deepEqual(isMoved, isOwn, model)
+  }
+})
+
+test('training.softMask reaches simulated learners and those in a thread, on each CPU backend', async () => {
+  const split = { kind: 'dirichlet', alpha: 0.1 } as const
+  const { batches, softMask } = learnerSettings(trainingSettings.parse({ softMask: 4 }))
+  for (const backend of ['wasm', 'cpu'] as const) {
+    const soft = { ...options, batches, softMask, backend }
+    const inThread = await startLearner({ ...soft, threads: 1, data: { ...data, split, index: 0 } })
+    const [simulated] = await createLearners({ ...soft, data: { ...data, split } })
+    const gradient = await inThread.gradient({ step: 1 })
+    await inThread.close()
+    assert.deepEqual(await simulated?.gradient({ step: 1 }), gradient)
+    await simulated?.close()
+    // The slope of an absent class's bias is its probability: positive, and far below a tenth.
+    const absent = gradient.slice(-10).filter((_, label) => Number(inThread.summary.histogram[label]) < 5)
+    assert.ok(absent.length > 0 && absent.every((slope) => slope > 0 && slope < 0.02), `${absent}`)
   }
 })

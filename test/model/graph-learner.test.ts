@@ -143,6 +143,24 @@ test('balanced batches of an ONNX model leave out classes without samples, and o
   await network.close()
 })
 
+test('a soft mask lowers the logit of an absent class, and still leaves out outputs without a class', async () => {
+  const network = networkOf('file-dynamic-batch')
+  const all = samplesOf(100, [3, 4], 0, ['a', 'b'])
+  const labels = await readClasses(all)
+  const onlyA = Uint32Array.from(labels.keys()).filter((row) => labels[row] === 0)
+  const learner = new GraphLearner({
+    ...{ network, train: subsetOf(all, onlyA), test: all, seed: 1, member: 0, batch: 8 },
+    ...{ batches: 'balanced', softMask: 4, optimiser: plainSgd, schedule: { kind: 'constant', rate: 1 } },
+  })
+  // All three logits are 0 now, and the slope of a bias is its probability minus its label.
+  await learner.load(new Float32Array(learner.dimension))
+  const [a = 0, b = 0, unused] = (await learner.gradient({ step: 1 })).slice(-3)
+  const expected = 1 / (1 + Math.exp(4))
+  assert.ok(Math.abs(a + expected) < 1e-6 && Math.abs(b - expected) < 1e-6, `${a} and ${b}`)
+  assert.equal(unused, 0)
+  await network.close()
+})
+
 test('quantities are drawn uniformly by default, and cannot be balanced', async () => {
   const network = networkOf('file-dynamic-batch', { loss: { kind: 'mse' } })
   const { inputs } = await samplesOf(40, [3, 4]).read(Uint32Array.from({ length: 40 }, (_, i) => i))

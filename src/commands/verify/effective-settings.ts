@@ -1,4 +1,5 @@
 /** The settings that had an effect on a run. A signed swarm also has the defaults of all others. */
+import { masksClasses } from '../../daemon/swarm/class-mask.ts'
 import { resolveSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
 import { predictsClass } from '../../data/data-settings.ts'
@@ -21,6 +22,7 @@ function conditionsOf(settings: SwarmSettings): Readonly<Record<string, boolean>
     'evaluation.samples': !isScript,
     'training.momentum': !isScript || training.scriptMomentum === undefined,
     'training.batch training.batches': privacy === undefined,
+    'training.softMask': masksClasses(settings),
     'training.learningRate.factor training.learningRate.everySteps': training.learningRate.kind === 'step',
     'training.learningRate.decay': training.learningRate.kind === 'inverse',
     'training.optimiser.momentum training.weightPrior': isSgd,

@@ -65,6 +65,7 @@ async function learnerOn(samples: OpenedSamples, options: LearnerOptions): Promi
   const { learner, model: held } = learnerWith(gradients, {
     ...{ network, train, test, common, seed, member, batch, batches, optimiser, schedule },
     minClassSamples: options.minClassSamples,
+    softMask: options.softMask,
     calibration: options.calibration === false ? undefined : calibration,
   })
   const warnings = engineWarnings(engines).concat(gradients?.warning ?? [])

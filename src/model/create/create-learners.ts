@@ -76,6 +76,7 @@ export async function learnerMakers(
   ) => {
     const { learner } = learnerWith(gradients, {
       ...{ network, test, seed, batch, batches, optimiser, schedule },
+      softMask: options.softMask,
       ...own,
     })
     // Closing one learner closes the shared network. This is safe, because all learners are closed at the same

@@ -55,6 +55,8 @@ export interface GraphLearnerOptions {
   readonly batches?: DrawKind | undefined
   /** See `LearnerOptions.minClassSamples`. */
   readonly minClassSamples?: number | undefined
+  /** See `LearnerOptions.softMask`. */
+  readonly softMask?: number | undefined
   /** Applied to the logits on `test`, and never on `common`. */
   readonly calibration?: Calibration | undefined
   readonly optimiser: Optimiser
@@ -311,18 +313,19 @@ function sampleOf(data: Dataset, size: number): Dataset {
 interface LossClasses {
   readonly positions: OwnClasses
   /**
-   * A mask that is added to the logits, so that the softmax ignores classes on which this learner does not train. It
-   * holds a large negative number for those classes, and 0 for the others.
+   * A mask that is added to the logits. It holds a negative number for the classes on which this learner does not
+   * train, and 0 for the others. Without `softMask`, the number is so large that the softmax ignores those classes.
    */
   readonly offsets: Float32Array
 }
 
-async function ownClassesOf({ train, minClassSamples }: GraphLearnerOptions): Promise<LossClasses> {
+async function ownClassesOf({ train, minClassSamples, softMask }: GraphLearnerOptions): Promise<LossClasses> {
   const positions = findOwnClasses(await readClasses(train), minClassSamples)
   const classes = train.target?.classes ?? []
+  const lacking = softMask === undefined ? excludedLogit : -softMask
   return {
     positions,
-    offsets: Float32Array.from(classes, (_, label) => (positions.has(label) ? 0 : excludedLogit)),
+    offsets: Float32Array.from(classes, (_, label) => (positions.has(label) ? 0 : lacking)),
   }
 }
 

@@ -23,6 +23,7 @@ const setups: Readonly<Record<string, Setup>> = {
     batches: 'balanced',
     optimiser: { kind: 'sgd', momentum: 0, weightDecay: 0.1, weightPrior: 4 },
   },
+  'SGD with a soft mask': { ...mlp, batches: 'balanced', softMask: 2 },
   'SGD with momentum': { ...mlp, optimiser: { kind: 'sgd', momentum: 0.8, weightDecay: 0.1 } },
   Adam: { ...mlp, optimiser: { kind: 'adam', ...adam } },
   'AdamW along a running mean': { ...mlp, momentum: 0.5, optimiser: { kind: 'adamw', ...adam } },

@@ -11,7 +11,7 @@ import { GraphNetwork } from '../../../src/model/training/graph-network.ts'
 import { withMomentum } from '../../../src/model/training/momentum.ts'
 import { normals } from '../helpers.ts'
 
-export interface Setup extends Partial<Pick<GraphLearnerOptions, 'optimiser' | 'batches'>> {
+export interface Setup extends Partial<Pick<GraphLearnerOptions, 'optimiser' | 'batches' | 'softMask'>> {
   readonly model: string
   /** The shape of one sample. */
   readonly shape: readonly number[]
