@@ -25,7 +25,7 @@ export const delayBudgetMs: Milliseconds = 10_000
  * The shortest time for which an exchange waits for the remaining members once it has a quorum. This time covers
  * differences in network latency, which dominate in rounds with almost no computation.
  */
-const minAllowanceMs: Milliseconds = 100
+export const minAllowanceMs: Milliseconds = 100
 
 /** Returns the setting `synchrony.deadlineMs` as a number, for code that needs a fixed deadline. `auto` gives 10 s. */
 export function fixedDeadlineMs(setting: Milliseconds | 'auto'): Milliseconds {
@@ -57,12 +57,18 @@ class TypicalDuration {
 class Pace {
   readonly computing = new TypicalDuration()
   readonly waiting = new TypicalDuration()
+  /** The wait for the quorum of a second stage. */
+  readonly transfer = new TypicalDuration()
   readonly reserves = new Map<PeerId, Milliseconds>()
   isPaced = false
 
+  get waitingMs(): Milliseconds {
+    return this.waiting.ms + this.transfer.ms
+  }
+
   get allowanceMs(): Milliseconds {
     // Attackers can lengthen the wait by delaying other members. With a factor of 1 or more it would grow without end.
-    return minAllowanceMs + 2 * this.computing.ms + this.waiting.ms / 2
+    return minAllowanceMs + 2 * this.computing.ms + this.waitingMs / 2
   }
 
   /** How late `peer` may be in the current exchange. */
@@ -76,6 +82,12 @@ export class AdaptiveDeadline {
   readonly #f: number
   readonly #paces = new Map<string, Pace>()
   readonly #arrivals = new Map<PeerId, Milliseconds>()
+  readonly #excusedAt = new Map<PeerId, Milliseconds>()
+  /** The time that each member had left at the end of the exchange, or of its first stage. */
+  readonly #unusedMs = new Map<PeerId, Milliseconds>()
+  #isSecondStage = false
+  /** The allowance when the first stage ended, before this exchange's transfer was measured. */
+  #firstAllowanceMs: Milliseconds = 0
   #answeredBefore: ReadonlySet<PeerId> = new Set()
   #pace = new Pace()
   #computesSince: Milliseconds = 0
@@ -90,7 +102,7 @@ export class AdaptiveDeadline {
 
   /** How long the current exchange may go without a quorum before it counts as stalled. */
   get stallMs(): Milliseconds {
-    return delayBudgetMs + 2 * (this.#pace.computing.ms + this.#pace.waiting.ms)
+    return delayBudgetMs + 2 * (this.#pace.computing.ms + this.#pace.waitingMs)
   }
 
   /**
@@ -120,13 +132,31 @@ export class AdaptiveDeadline {
     this.#paces.set(kind, this.#pace)
     this.#pace.isPaced = isPaced
     this.#pace.computing.add(now - this.#computesSince)
-    this.#beganAt = now
-    this.#quorumAt = undefined
-    this.#lateSince = undefined
     this.#answeredBefore = new Set(
       this.#arrivals.keys().filter((peer) => Number.isFinite(this.#arrivals.get(peer))),
     )
+    this.#unusedMs.clear()
+    this.#beginStage(now, false)
+  }
+
+  /** Continues the exchange that has just ended. Each member keeps the time that it has not used. */
+  beginSecondStage(now: Milliseconds): void {
+    this.#firstAllowanceMs = this.#pace.allowanceMs
+    this.#beginStage(now, true)
+  }
+
+  #beginStage(now: Milliseconds, isSecond: boolean): void {
+    this.#isSecondStage = isSecond
+    this.#beganAt = now
+    this.#quorumAt = undefined
+    this.#lateSince = undefined
     this.#arrivals.clear()
+    this.#excusedAt.clear()
+  }
+
+  /** Records that `peer` does not pay for the rest of the wait. */
+  excuse(peer: PeerId, now: Milliseconds): void {
+    this.#excusedAt.set(peer, now)
   }
 
   /** Whether the message of `peer` arrived in the previous exchange. */
@@ -144,7 +174,8 @@ export class AdaptiveDeadline {
    * answered, and again whenever `awaited` changes.
    */
   endsAt(awaited: readonly PeerId[], now: Milliseconds): Milliseconds {
-    if (this.#quorumAt === undefined) this.#pace.waiting.add(now - this.#beganAt)
+    const waiting = this.#isSecondStage ? this.#pace.transfer : this.#pace.waiting
+    if (this.#quorumAt === undefined) waiting.add(now - this.#beganAt)
     this.#quorumAt ??= now
     // A quorum may be smaller than n - f. The exchange must then end even if more than f members skip it.
     const latest = this.#quorumAt + this.#pace.allowanceMs + this.graceMs() + delayBudgetMs
@@ -161,13 +192,19 @@ export class AdaptiveDeadline {
    */
   end(now: Milliseconds): void {
     for (const [peer, arrivedAt] of this.#arrivals) {
-      const lateMs = Math.max(0, Math.min(arrivedAt, now) - (this.#lateSince ?? now))
-      this.#pace.reserves.set(peer, Math.max(0, Math.min(delayBudgetMs, this.#creditMs(peer) - lateMs)))
+      const waitedUntil = Math.min(arrivedAt, this.#excusedAt.get(peer) ?? now)
+      const lateMs = Math.max(0, waitedUntil - (this.#lateSince ?? now))
+      const unusedMs = this.#creditMs(peer) - lateMs
+      this.#unusedMs.set(peer, unusedMs)
+      this.#pace.reserves.set(peer, Math.max(0, Math.min(delayBudgetMs, unusedMs)))
     }
     this.resume(now)
   }
 
   #creditMs(peer: PeerId): Milliseconds {
+    const unusedMs = this.#isSecondStage ? this.#unusedMs.get(peer) : undefined
+    if (unusedMs !== undefined)
+      return Math.max(0, unusedMs + this.#pace.allowanceMs - this.#firstAllowanceMs) + minAllowanceMs
     return this.#pace.creditMs(peer) + (this.hasAnsweredBefore(peer) ? this.graceMs() : 0)
   }
 

@@ -8,7 +8,7 @@
  * - `everyone` waits for all members until a deadline. Peers use it to start training together.
  * - `synchronous` waits until a deadline too, but not for members that are disconnected or often late (attendance.ts).
  *   The deadline is fixed, or adapts to the pace of the swarm (adaptive-deadline.ts). Members that still work on more
- *   data get longer (patience.ts).
+ *   data get longer (patience.ts). One deadline can cover two stages (stages.ts).
  *
  * Assumes: at most f of the n members attack or stay silent for good.
  *
@@ -26,6 +26,7 @@ import { type Codec, type Decoder, decodeDelivery } from './codec.ts'
 import type { Delivery, Mesh, Milliseconds, PeerId, Tag } from './mesh.ts'
 import { Pacemaker } from './pacemaker.ts'
 import type { Patience } from './patience.ts'
+import { fixedEnd, type Stage, Stages } from './stages.ts'
 
 export type WaitPolicy =
   | { readonly policy: 'quorum' }
@@ -43,6 +44,8 @@ export interface SynchronousPolicy {
   readonly pacemaker?: Pacemaker
   /** Extends the deadline for members that are still working. */
   readonly patience?: Patience
+  /** Joins two stages to one exchange. Without it, each stage has a deadline of its own. */
+  readonly stages?: Stages
   /** Whether a protocol that could average fewer values waits for all but f, also after the deadline. @default false */
   readonly pauses?: boolean
 }
@@ -63,6 +66,7 @@ export function synchronousWait(
     policy: 'synchronous',
     deadlineMs: fixedDeadlineMs(deadlineMs),
     attendance: new Attendance(missLimit),
+    stages: new Stages(),
     ...(deadline === 'auto' && { adaptive: new AdaptiveDeadline(f) }),
     ...(f > 0 && { pacemaker: new Pacemaker(f, deadline) }),
   }
@@ -89,6 +93,16 @@ export interface CollectOptions<T> {
    * @default false
    */
   readonly maySkip?: boolean
+  /**
+   * Makes this one of the two stages of an exchange (stages.ts). Their tags must differ only in the kind, and they must
+   * have the same senders. Between them, each member must publish a message of the kind `closingKind`.
+   */
+  readonly stage?: Stage
+  /**
+   * Yields senders that need not be waited for any more. Their values still count if they arrive, and they miss no
+   * deadline here. If there can be no quorum without them, the stall is reported at once.
+   */
+  readonly excused?: (signal: AbortSignal) => AsyncIterable<PeerId>
   /**
    * Called repeatedly while the exchange waits, for example after a message arrives. `stalled` is true if the deadline
    * has passed without a quorum. `quorum` is then the number of values needed.
@@ -134,12 +148,15 @@ export async function collect<T>(
     quorum,
     quorumAmong,
     maySkip = false,
+    stage,
     onWaiting,
     signal: parent,
   } = options
   const received = new Map<PeerId, T>()
   const invalid = new Set<PeerId>()
   const ahead = new Set<PeerId>()
+  const excused = new Set<PeerId>()
+  const arrivals = new Map<PeerId, Milliseconds>()
   let present: ReadonlySet<PeerId> | undefined
   /** The members that were connected at any time during this exchange. */
   const wasPresent = new Set<PeerId>()
@@ -155,12 +172,17 @@ export async function collect<T>(
   let quorumAt: Milliseconds | undefined
   const isAmongAll = senders.length === mesh.members.length
   const pacemaker = wait.policy === 'synchronous' && isAmongAll ? wait.pacemaker : undefined
-  adaptive?.begin(exchangeKind(tag), beganAt, pacemaker !== undefined)
+  const stages = wait.policy === 'synchronous' ? wait.stages : undefined
+  /** Defined if this is the second stage of an exchange. */
+  const first = stages?.begin(tag, stage)
+  if (first) adaptive?.beginSecondStage(beganAt)
+  else adaptive?.begin(exchangeKind(tag), beganAt, pacemaker !== undefined)
   // Under a fixed deadline, servers and workers count on each other's timing.
   const patience = wait.policy === 'synchronous' && (adaptive || isAmongAll) ? wait.patience : undefined
-  const paced = pacemaker?.begin(mesh, tag, adaptive?.graceMs(patience?.ownRatio))
-  const patient = patience?.begin(quorum)
-  const hasMovingEnd = adaptive !== undefined || paced !== undefined || patient !== undefined
+  const paced = pacemaker?.begin(mesh, tag, adaptive?.graceMs(patience?.ownRatio), stage)
+  const patient = patience?.begin(quorum, first !== undefined)
+  const hasMovingEnd =
+    adaptive !== undefined || paced !== undefined || patient !== undefined || first !== undefined
 
   const isSender = membership(mesh, senders)
   const counts = quorumAmong === undefined ? isSender : membership(mesh, quorumAmong)
@@ -170,8 +192,13 @@ export async function collect<T>(
     const away = quorumAmong.filter((peer) => !received.has(peer) && present?.has(peer) === false)
     return quorumAmong.length - away.length < quorum ? away : []
   }
+  /** Returns the excused members if there can be no quorum without them, and otherwise none. */
+  const neededButExcused = () => {
+    const lacking = [...excused].filter((peer) => counts(peer) && !received.has(peer))
+    return (quorumAmong ?? senders).length - lacking.length < quorum ? lacking : []
+  }
   const isAwaited = (peer: PeerId) => {
-    if (received.has(peer) || invalid.has(peer) || ahead.has(peer)) return false
+    if (received.has(peer) || invalid.has(peer) || ahead.has(peer) || excused.has(peer)) return false
     if (wait.policy !== 'synchronous') return true
     return (present === undefined || present.has(peer)) && wait.attendance.isWaitedFor(peer)
   }
@@ -190,6 +217,7 @@ export async function collect<T>(
   const take = (delivery: Delivery) => {
     const { from } = delivery
     if (!isSender(from)) return mesh.blame({ peer: from, kind: 'AGREEMENT_WRONG_ROLE', tag })
+    arrivals.set(from, mesh.clock.now())
     adaptive?.arrived(from, mesh.clock.now())
     paced?.arrived(from)
     const decoded = decodeDelivery(codec, delivery)
@@ -218,15 +246,13 @@ export async function collect<T>(
         const [missing, now] = [awaited(), mesh.clock.now()]
         if (quorumAt === undefined && !isOver) watchOvertaking().catch(reject)
         quorumAt ??= now
-        // A quorum overtakes the members that attackers hold up. These then need time to finish and to send.
         const usual =
-          adaptive?.endsAt(missing, now) ??
-          Math.max(beganAt + wait.deadlineMs, quorumAt + 0.75 * wait.deadlineMs)
+          adaptive?.endsAt(missing, now) ?? fixedEnd(wait.deadlineMs, { beganAt, quorumAt }, missing, first)
         const deadline = Math.max(usual, ...(patient?.extend(missing, usual) ?? []))
         if (!isOver) endAt(Math.min(deadline, paced?.endsAt(missing) ?? deadline)).catch(reject)
       } else if (patient !== undefined && 'deadlineMs' in wait)
         working = patient.extend(awaited(), beganAt + (adaptive?.stallMs ?? wait.deadlineMs)).length
-      const away = neededButAway()
+      const away = [...new Set([...neededButAway(), ...neededButExcused()])]
       if (isOver) resolve()
       else if (away.length > 0) onWaiting?.(away, true, quorum)
       else if (isLate && counted + working < quorum)
@@ -265,6 +291,16 @@ export async function collect<T>(
         check()
       }
     }
+    const watchExcused = async (peers: AsyncIterable<PeerId>) => {
+      for await (const peer of peers) {
+        if (isOver || signal.aborted) return
+        if (!isSender(peer) || excused.has(peer)) continue
+        excused.add(peer)
+        adaptive?.excuse(peer, mesh.clock.now())
+        paced?.arrived(peer)
+        check()
+      }
+    }
     const watchOvertaking = async () => {
       if (paced === undefined) return
       await paced.watch(signal)
@@ -287,20 +323,36 @@ export async function collect<T>(
     const watchers = [watchDeliveries(), watchPresence()]
     if (patient !== undefined) watchers.push(patient.watch(onClaim, signal))
     if (maySkip && adaptive !== undefined) watchers.push(watchLaterSteps())
+    if (options.excused) watchers.push(watchExcused(options.excused(signal)))
     if ('deadlineMs' in wait) watchers.push(watchDeadline(wait.deadlineMs))
     for (const watcher of watchers) watcher.catch(reject)
     await abortable(end, signal)
   })
 
-  adaptive?.end(mesh.clock.now())
+  const endedAt = mesh.clock.now()
+  adaptive?.end(endedAt)
   paced?.end()
-  patient?.end(senders.filter((peer) => !received.has(peer) && !wasAway.has(peer)))
+  patient?.end(senders.filter((peer) => !received.has(peer) && !wasAway.has(peer) && !excused.has(peer)))
+  // A first stage leaves the members that have not failed it to the second one.
+  const recorded = senders.filter((peer) =>
+    stage === 'first' ? !received.has(peer) && !excused.has(peer) : !first?.recorded.has(peer),
+  )
+  if (stage === 'first')
+    stages?.endFirst({
+      tag,
+      beganAt,
+      quorumAt: quorumAt ?? endedAt,
+      endedAt,
+      arrivals,
+      recorded: new Set(recorded),
+    })
   if (wait.policy === 'synchronous')
-    for (const peer of senders) {
+    for (const peer of recorded) {
       if (received.has(peer)) wait.attendance.recordReceived(peer)
       else if (adaptive !== undefined && !isAwaited(peer)) wait.attendance.recordSkipped(peer)
       // A member that was disconnected all the time has delayed nobody.
-      else if (!invalid.has(peer) && wasPresent.has(peer)) wait.attendance.recordMissed(peer)
+      else if (!invalid.has(peer) && !excused.has(peer) && wasPresent.has(peer))
+        wait.attendance.recordMissed(peer)
     }
   return {
     received: senders.flatMap((peer) => {

@@ -7,10 +7,11 @@
  *
  * So a member stops waiting soon after it is *overtaken*: f + 1 members have published for the next exchange. One of
  * them is honest, and has already waited for all honest values. Those are therefore on their way to this member too.
- * docs/reference/PROOFS.md 6 has the argument.
+ * In a first stage (stages.ts), the messages that close it overtake too. docs/reference/PROOFS.md 6 has the argument.
  */
-import { delayBudgetMs, exchangeKind, fixedDeadlineMs } from './adaptive-deadline.ts'
+import { delayBudgetMs, exchangeKind, fixedDeadlineMs, minAllowanceMs } from './adaptive-deadline.ts'
 import type { Mesh, Milliseconds, PeerId, Tag, TagPattern } from './mesh.ts'
+import { closingKind, fixedMarginMs, type Stage } from './stages.ts'
 import { formatTag } from './tag.ts'
 
 /** How much overtime any f members regain together in one exchange. */
@@ -37,18 +38,27 @@ export class Pacemaker {
   readonly #maxOvertimeMs: Milliseconds
   /** The overtime that each member has used, by the kind of exchange that it has delayed. Reserves are kept by kind too. */
   readonly #used = new Map<string, Map<PeerId, Milliseconds>>()
+  /** The shortest grace period of a first stage. */
+  readonly #marginMs: Milliseconds
+  /** How much of its grace period this peer used in the previous exchange. */
+  #heldMs: Milliseconds = 0
 
   /** @param f the largest number of attackers; at least 1 */
   constructor(f: number, deadlineMs: Milliseconds | 'auto') {
     this.#f = f
     this.#fixedGraceMs = fixedDeadlineMs(deadlineMs) / 2
     this.#maxOvertimeMs = deadlineMs === 'auto' ? delayBudgetMs / (2 * f) : 0
+    this.#marginMs = deadlineMs === 'auto' ? minAllowanceMs : fixedMarginMs(deadlineMs)
   }
 
   /** @param graceMs under an adaptive deadline, how long this peer waits after it is overtaken */
-  begin(mesh: Mesh, tag: Tag, graceMs = this.#fixedGraceMs): PacedExchange {
+  begin(mesh: Mesh, tag: Tag, fullGraceMs = this.#fixedGraceMs, stage?: Stage): PacedExchange {
+    // The others charge both waits to the same deadline of this peer, so the two share one grace period.
+    const graceMs = stage === 'first' ? Math.max(this.#marginMs, fullGraceMs - this.#heldMs) : fullGraceMs
+    this.#heldMs = 0
     const owed = this.#usedBefore(tag)
-    for (const [peer, ms] of owed) owed.set(peer, Math.max(0, ms - refillMs / this.#f))
+    if (stage !== 'second')
+      for (const [peer, ms] of owed) owed.set(peer, Math.max(0, ms - refillMs / this.#f))
     let overtaken: { readonly graceEnd: Milliseconds; readonly used: Map<PeerId, Milliseconds> } | undefined
     const waitedFor = new Set<PeerId>()
     const charge = (peer: PeerId) => {
@@ -59,7 +69,7 @@ export class Pacemaker {
     return {
       watch: async (signal) => {
         const next = await Promise.race(
-          followingTags(tag).map((pattern) => sharedTag(mesh, pattern, this.#f + 1, signal)),
+          followingTags(tag, stage).map((pattern) => sharedTag(mesh, pattern, this.#f + 1, signal)),
         )
         if (next !== undefined)
           overtaken = { graceEnd: mesh.clock.now() + graceMs, used: this.#usedBefore(next) }
@@ -74,6 +84,7 @@ export class Pacemaker {
       end: () => {
         // A member that has disconnected meanwhile pays too.
         for (const peer of waitedFor) charge(peer)
+        if (overtaken) this.#heldMs = graceMs - Math.max(0, overtaken.graceEnd - mesh.clock.now())
       },
     }
   }
@@ -88,10 +99,11 @@ export class Pacemaker {
 /**
  * The exchanges that can follow the one under `tag`: the next round, the agreement on models that ends a step, the
  * next step, and the end of the run. The patterns name no kind, so that listening starts no download
- * (`TagDescription.maxPrefetched`).
+ * (`TagDescription.maxPrefetched`). A first stage is also followed by its closing messages, which are small.
  */
-function followingTags({ step, phase, round }: Tag): readonly TagPattern[] {
+function followingTags({ step, phase, round }: Tag, stage: Stage | undefined): readonly TagPattern[] {
   return [
+    ...(stage === 'first' ? [{ step, phase, kind: closingKind, round }] : []),
     { step, phase, round: round + 1 },
     ...(phase === 'gradient' ? [{ step, phase: 'model', round: 0 }] : []),
     { step: step + 1, round: 0 },

@@ -58,6 +58,18 @@ export interface PatientExchange {
   end(silent: readonly PeerId[]): void
 }
 
+/** What the stages of an exchange share (stages.ts). */
+interface Account {
+  /** This peer's computing time. */
+  readonly ownMs: Milliseconds
+  /** How long the others have needed so far. */
+  othersMs: Milliseconds
+  /** How long each member was waited for past the usual deadline. */
+  readonly usedMs: Map<PeerId, Milliseconds>
+  /** The members that have used an extension for their size. */
+  readonly extended: Set<PeerId>
+}
+
 export class Patience {
   /** Called for a member whose missed deadlines say nothing about the next exchange. */
   onFreshStart: (peer: PeerId) => void = () => {}
@@ -72,6 +84,7 @@ export class Patience {
   #onChange = () => {}
   #computesSince: Milliseconds
   #votedMs: Milliseconds = 0
+  #account: Account = { ownMs: 0, othersMs: 0, usedMs: new Map(), extended: new Set() }
 
   constructor(options: PatienceOptions) {
     this.#options = options
@@ -129,20 +142,27 @@ export class Patience {
     this.#computesSince = this.#options.clock.now()
   }
 
-  begin(quorum: number): PatientExchange {
+  /** @param isSecondStage whether to continue the previous exchange, with the rest of each extension */
+  begin(quorum: number, isSecondStage = false): PatientExchange {
     const { clock, roster, ask } = this.#options
     const { f } = roster()
-    const since = this.#computesSince
-    const ownMs = clock.now() - since
+    const since = isSecondStage ? clock.now() - this.#account.othersMs : this.#computesSince
+    if (!isSecondStage) {
+      for (const peer of this.#account.extended) this.#extended.add(peer)
+      this.#account = { ownMs: clock.now() - since, othersMs: 0, usedMs: new Map(), extended: new Set() }
+    }
+    const account = this.#account
+    const { ownMs, othersMs: firstStageMs, extended } = account
+    const usedBefore = new Map(account.usedMs)
     const arrivals: Milliseconds[] = []
     // A member that has been silent for this long counts as dead. The usual deadline gives it no less.
     const silenceMs = delayBudgetMs + ownMs
     const askEveryMs = silenceMs / 4
-    const extended = new Set<PeerId>()
     let wait = { awaited: [] as readonly PeerId[], since: 0, usualEnd: 0 }
     const countWait = (now: Milliseconds) => {
       for (const peer of wait.awaited) {
         this.#waitedMs.set(peer, (this.#waitedMs.get(peer) ?? 0) + now - wait.since)
+        account.usedMs.set(peer, Math.max(0, now - wait.usualEnd))
         if (now <= wait.usualEnd + this.#votedMs || !this.#limits.has(peer)) continue
         extended.add(peer)
         this.#reportSize(peer)
@@ -156,12 +176,12 @@ export class Patience {
         countWait(now)
         wait = { awaited, since: now, usualEnd }
         // Attackers can make neither of these later than the slowest honest member.
-        const othersMs = Math.max(ownMs, arrivals[quorum - 1] ?? 0, arrivals.at(-f - 1) ?? 0)
-        const extensionOf = this.#extensions(othersMs)
+        account.othersMs = Math.max(ownMs, firstStageMs, arrivals[quorum - 1] ?? 0, arrivals.at(-f - 1) ?? 0)
+        const extensionOf = this.#extensions(account.othersMs)
         this.#limits.clear()
         return awaited.flatMap((peer) => {
           const claim = this.#claims.get(peer)
-          const limit = usualEnd + extensionOf(peer)
+          const limit = usualEnd + extensionOf(peer) - (usedBefore.get(peer) ?? 0)
           if (!claim?.isWorking || limit <= Math.max(usualEnd, now)) return []
           if (now - claim.heardAt >= askEveryMs) ask(peer)
           if (now - claim.heardAt >= silenceMs) return []
@@ -176,7 +196,6 @@ export class Patience {
         this.#onChange = onChange
         const end = () => {
           countWait(clock.now())
-          for (const peer of extended) this.#extended.add(peer)
           this.#onChange = () => {}
           this.#limits.clear()
           this.resume()
