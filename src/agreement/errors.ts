@@ -37,6 +37,8 @@ export type AgreementProblem =
     }
   | { readonly code: 'AGREEMENT_WRONG_POLICY'; readonly policy: string; readonly allowed: string }
   | { readonly code: 'AGREEMENT_NO_HISTORY'; readonly rule: string }
+  | { readonly code: 'AGREEMENT_BAD_OPTIMISER'; readonly optimiser: string; readonly reason: string }
+  | { readonly code: 'AGREEMENT_NO_OPTIMISER'; readonly optimiser: string }
   | { readonly code: 'AGREEMENT_UNKNOWN_PROTOCOL'; readonly name: string; readonly known: readonly string[] }
   | {
       readonly code: 'AGREEMENT_BAD_PARAMETER'
@@ -81,6 +83,10 @@ export const agreementSentences: Sentences<AgreementProblem> = {
     `The protocol does not support the wait policy ${policy}. Set synchrony.policy to ${allowed}.`,
   AGREEMENT_NO_HISTORY: ({ rule }) =>
     `The rule ${rule} keeps state between rounds. Use it only as agreement.rule, under the protocol local-steps.`,
+  AGREEMENT_BAD_OPTIMISER: ({ optimiser, reason }) =>
+    `agreement.serverOptimiser cannot be "${printable(optimiser, 80)}": ${reason}`,
+  AGREEMENT_NO_OPTIMISER: ({ optimiser }) =>
+    `Only the protocol local-steps has a server optimiser. Choose that protocol, or change agreement.serverOptimiser from ${optimiser} to none.`,
   AGREEMENT_UNKNOWN_PROTOCOL: ({ name, known }) =>
     `There is no protocol "${printable(name, 40)}". Choose one of ${known.join(', ')}.`,
   AGREEMENT_BAD_PARAMETER: ({ protocol, value, allowed }) =>

@@ -1,5 +1,6 @@
 import type { CollectOptions } from '../mesh/exchange.ts'
 import type { Milliseconds, PeerId, Step } from '../mesh/mesh.ts'
+import type { BytesOrFile } from '../util/stored-data.ts'
 
 export interface StepReport {
   readonly step: Step
@@ -12,11 +13,21 @@ export interface StepReport {
    * A run resumes from this model. After a restart among older members, it may be the more precise model before the step.
    */
   readonly parameters?: Float32Array
+  /** Under local steps: the state of the server optimiser that belongs to `parameters`. Absent stands for zeros. */
+  readonly optimiserState?: OptimiserState
   /** The members whose vectors arrived. Most protocols use `gradient.received` or `model.received` instead. */
   readonly received?: readonly PeerId[]
   readonly missing?: readonly PeerId[]
   /** Why the model was left unchanged; absent if the step was taken. */
   readonly refusal?: string | undefined
+}
+
+/** What a server optimiser carries from one round to the next: float32 vectors of the model's length. */
+export interface OptimiserState {
+  /** Their memory is reused after the next report. */
+  readonly vectors: readonly BytesOrFile[]
+  /** Returns the vectors in a form that stays unchanged for good. */
+  share(): readonly BytesOrFile[]
 }
 
 /** How long a step took, by activity. */

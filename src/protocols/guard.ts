@@ -6,7 +6,7 @@ import type { AgreementWait } from '../agreement/averaging-agreement.ts'
 import { type AgreementProblem, agreementError } from '../agreement/errors.ts'
 import type { AgreementPlan, Guarantee, Phase, PhaseGuarantee } from '../agreement/guard.ts'
 import type { CodedError } from '../util/coded-error.ts'
-import type { Protocol } from './protocol.ts'
+import type { Protocol, ProtocolPlan } from './protocol.ts'
 
 export interface SizeRequirement {
   readonly phase: Phase
@@ -117,6 +117,16 @@ export function requireNotReliable(wait: AgreementWait): DirectWait {
 
 function refusePolicy(policy: string, allowed: string): Guarantee {
   const error = agreementError({ code: 'AGREEMENT_WRONG_POLICY', policy, allowed })
+  return { standing: 'impossible', sentence: error.message, error, phases: [] }
+}
+
+/** Returns a refusal if the plan has a server optimiser, which the protocol would ignore. */
+export function refuseServerOptimiser(
+  { localSteps }: Pick<Protocol, 'localSteps'>,
+  { serverOptimiser }: Pick<ProtocolPlan, 'serverOptimiser'>,
+): Guarantee | undefined {
+  if (serverOptimiser === undefined || localSteps !== undefined) return undefined
+  const error = agreementError({ code: 'AGREEMENT_NO_OPTIMISER', optimiser: serverOptimiser.kind })
   return { standing: 'impossible', sentence: error.message, error, phases: [] }
 }
 

@@ -1,7 +1,7 @@
 /** The table of protocols. CONTRIBUTING.md says how to add one. */
 import { agreementError } from '../agreement/errors.ts'
 import { readParameters, splitName } from '../util/parameter.ts'
-import { refuseLostMemory } from './guard.ts'
+import { refuseLostMemory, refuseServerOptimiser } from './guard.ts'
 import { learnRow } from './learn-row.ts'
 import { localStepsRow } from './local-steps/local-steps-row.ts'
 import type { Protocol, ProtocolRow } from './protocol.ts'
@@ -57,7 +57,7 @@ export function parseProtocol(text: string): Protocol {
   return withRecoveryFields({
     text: [name, parameters.join(',')].filter(Boolean).join(':'),
     ...made,
-    assess: (plan) => refuseLostMemory(made, plan) ?? made.assess(plan),
+    assess: (plan) => refuseLostMemory(made, plan) ?? refuseServerOptimiser(made, plan) ?? made.assess(plan),
   })
 }
 

@@ -8,7 +8,7 @@
 
 import type { AgreementPlan, Guarantee } from '../agreement/guard.ts'
 import type { LearnOptions } from '../agreement/learn.ts'
-import type { StepReport } from '../agreement/step-report.ts'
+import type { OptimiserState, StepReport } from '../agreement/step-report.ts'
 import type { TensorRange } from '../gar/leeway.ts'
 import type { RuleState, RuleTensor } from '../gar/rule-state.ts'
 import type { DescribeTag, Member, Mesh, PeerId, Step, Tag } from '../mesh/mesh.ts'
@@ -17,6 +17,8 @@ import type { Learner } from '../model/learner.ts'
 import type { Edition } from '../util/editions/behaviours.ts'
 import type { ParameterInputs, ParameterSet, ParameterValues } from '../util/parameter.ts'
 import type { StoredBytes, Vector } from '../util/stored-data.ts'
+import type { ServerOptimiser } from './local-steps/optimiser/parse-optimiser.ts'
+import type { OptimisedRounds } from './local-steps/optimiser/schedule.ts'
 
 /** The settings of a swarm that determine a protocol's guarantee, messages and costs. */
 export interface ProtocolPlan extends AgreementPlan {
@@ -32,6 +34,8 @@ export interface ProtocolPlan extends AgreementPlan {
   readonly evaluators?: ReadonlySet<string> | undefined
   /** Under local steps: whether members commit to their updates before any is revealed. @default false */
   readonly commitReveal?: boolean | undefined
+  /** Under local steps: turns the rule's result into the new model. @default the result is subtracted as it is */
+  readonly serverOptimiser?: ServerOptimiser | undefined
   /** The edition of the swarm (util/editions/behaviours.ts). @default 1 */
   readonly edition?: Edition | undefined
 }
@@ -57,6 +61,8 @@ export type RunOptions = ProtocolPlan &
   ReturnOptions & {
     /** @default an empty state, which ends with this call of the protocol */
     readonly ruleContext?: RuleContext | undefined
+    /** The rounds over which the server optimiser warms up and decays. @default 1 to `steps` */
+    readonly optimisedRounds?: OptimisedRounds | undefined
     /** Whether local steps work block by block also without `Mesh.scratch`. That is faster for large models. @default false */
     readonly worksInBlocks?: boolean | undefined
     /**
@@ -95,6 +101,8 @@ export interface ReturnOptions {
   readonly isBehind?: boolean | undefined
   /** The step whose result the learner holds. A member that is behind does not aggregate that step again. @default 0 */
   readonly modelStep?: Step | undefined
+  /** The state of the server optimiser that belongs to the learner's model. @default zeros */
+  readonly optimiserState?: OptimiserState | undefined
   /**
    * True if more than f members have medoid 0.5.0 or earlier. They expect the first update after a restart to be relative
    * to `firstModel`.

@@ -2,6 +2,7 @@
 import * as z from 'zod'
 import { profiles } from '../agreement/profile.ts'
 import { type AgreementRule, parseAgreementRule } from '../agreement/rule.ts'
+import { parseServerOptimiser } from '../protocols/local-steps/optimiser/parse-optimiser.ts'
 import type { ProtocolPlan } from '../protocols/protocol.ts'
 import { choiceSetting, describeAllowed, setting, textSetting, wholeSetting } from '../util/settings-table.ts'
 import type { Edition } from './edition.ts'
@@ -53,6 +54,11 @@ export const agreementSchema = z.strictObject({
   commitReveal: setting(
     'For local-steps: whether members commit to their updates before any is revealed. An attacker then cannot fit its update to the honest ones of the same round. A round takes one more round trip.',
     describeAllowed('true or false', z.boolean()).optional(),
+    '0.6.0',
+  ),
+  serverOptimiser: setting(
+    "For local-steps: how every member turns the rule's result into the next model. none: it is applied as it is. nesterov:momentum=0.6,decay=0.3: Nesterov momentum, and a step that falls during the last 30% of the rounds. adam:rate=0.01,beta1=0.9,beta2=0.99,epsilon=0.001: FedAdam.",
+    textSetting('none, nesterov or adam, such as nesterov:momentum=0.5', /^.{1,256}$/).optional(),
     '0.6.0',
   ),
 })
@@ -121,13 +127,14 @@ export interface PlanSettings {
  * `late: f`.
  *
  * @param dimension the number of parameters of the model
- * @throws GAR_* if a rule is invalid
+ * @throws GAR_* if a rule is invalid, AGREEMENT_BAD_OPTIMISER
  */
 export function resolvePlan(
   { n, f, edition, agreement, synchrony, membership, scriptModel, lookupTables = 'none' }: PlanSettings,
   dimension: number,
 ): ProtocolPlan {
   const { profile, halvings, rounds, modelRounds, rule, modelRule, commitReveal } = agreement
+  const serverOptimiser = parseServerOptimiser(agreement.serverOptimiser ?? 'none')
   return {
     n,
     f,
@@ -138,6 +145,7 @@ export function resolvePlan(
     ...(membership?.sizes && { sizes: new Map(Object.entries(membership.sizes)) }),
     ...(membership?.evaluators && { evaluators: new Set(membership.evaluators) }),
     ...(commitReveal && { commitReveal }),
+    ...(serverOptimiser && { serverOptimiser }),
     late: synchrony.late === 'f' ? f : synchrony.late,
     policy: synchrony.policy,
     profile,

@@ -282,6 +282,7 @@ function planOf(options: SimulatedSwarmOptions, dimension: number): ProtocolPlan
     sizes: options.sizes,
     evaluators: options.evaluators,
     commitReveal: options.commitReveal,
+    serverOptimiser: options.serverOptimiser,
   } satisfies Record<keyof ProtocolPlan, unknown>
 }
 

@@ -4,6 +4,7 @@ import { type Attack, forEachAttacker, parseAttacks } from '../../attack/parse-a
 import { parseBuiltInModel } from '../../model/built-in/built-in-models.ts'
 import { modelShape } from '../../model/files/model-file.ts'
 import { isModelFile } from '../../model/training/open-model.ts'
+import { parseServerOptimiser } from '../../protocols/local-steps/optimiser/parse-optimiser.ts'
 import type { Protocol, ProtocolPlan } from '../../protocols/protocol.ts'
 import { parseProtocol } from '../../protocols/protocol-table.ts'
 import { listRoles, resultHolders } from '../../protocols/roles.ts'
@@ -48,6 +49,7 @@ export function resolveArm(settings: ArmSettings): ResolvedArm {
     rule: parseField('agreement.rule', agreement.rule, resolveRule),
     modelRule: parseField('agreement.modelRule', agreement.modelRule, resolveRule),
   }
+  parseField('agreement.serverOptimiser', agreement.serverOptimiser ?? 'none', parseServerOptimiser)
   const attacks = parseField('attack', attack, () => attacksByPosition(settings, protocol))
   if (!isModelFile(model)) parseField('model', model, parseBuiltInModel)
   const roles = listRoles(protocol, n)

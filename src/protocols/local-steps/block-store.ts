@@ -43,12 +43,14 @@ export function diskStore(scratch: ScratchSpace, model: Float32Array, format: Up
  *
  * @param model the model before the first round
  * @param allocate see `RunOptions.allocateModel`
+ * @param stateVectors the number of vectors that the server optimiser keeps
  */
 export function pausingStore(
   { clock, members }: Pick<Mesh, 'clock' | 'members'>,
   model: Float32Array,
   format: UpdateFormat,
   allocate?: ScratchSpace['allocate'],
+  stateVectors = 0,
 ): RoundStore {
   const dimension = model.length
   // `model` may also be the first position, which nothing may overwrite.
@@ -59,8 +61,8 @@ export function pausingStore(
     models: allocate ? new ModelBuffers({ allocate }, model) : memoryStore(dimension, format).models,
     payload: new Uint8Array(updateBytes(dimension, format)),
     // An update needs one more place, because it leaves the old position intact until the new one is valid.
-    // The last place is for the quantisation error. An unused place takes addresses, but no memory.
-    free: allocate ? BlockMemory.reserve(members.length + 2, 4 * dimension) : [],
+    // Another one is for the quantisation error. An unused place takes addresses, but no memory.
+    free: allocate ? BlockMemory.reserve(members.length + 2 + stateVectors, 4 * dimension) : [],
     reserve: () => new Uint8Array(4 * dimension),
     keep: async (bytes) => bytes,
   })
@@ -78,16 +80,19 @@ interface Room extends Pick<RoundStore, 'format' | 'run' | 'models' | 'reserve'>
 }
 
 function blockStore({ format, run, models, payload, free, reserve, keep }: Room): RoundStore {
-  /** The places that this store has filled, and that nobody outside the protocol refers to. */
+  /** The places that this store has handed out, and that nobody outside the protocol refers to. */
   const unshared = new WeakMap<object, Place>()
   /** Others get a copy of a position in the kernels' memory, because that memory cannot replace a place. */
   const copies = new WeakMap<object, Uint8Array>()
-  const takePlace = () => free.pop() ?? reserve()
+  const takePlace = () => {
+    const place = free.pop() ?? reserve()
+    unshared.set(place, place)
+    return place
+  }
   const fill = async ({ bytes }: Position, pass: (move: Move) => Promise<string | undefined>) => {
     const target = takePlace()
     const digest = await pass({ position: bytes, format, target })
     if (digest === undefined) return void free.push(target)
-    unshared.set(target, target)
     return positionIn(target, digest)
   }
   return {

@@ -44,7 +44,7 @@ export async function catchUp(
 }
 
 async function joinOthers(run: LocalStepsRun, from: RoundStart): Promise<RoundStart> {
-  const { mesh, positions, timer, options } = run
+  const { mesh, positions, optimiser, timer, options } = run
   // The others are still in the step that they have reached. This member joins them there, without local
   // steps. If it went one step further, groups of members could overtake each other for ever.
   const reached = Math.min(options.steps, positions.stepReachedBy(options.f + 1))
@@ -55,9 +55,12 @@ async function joinOthers(run: LocalStepsRun, from: RoundStart): Promise<RoundSt
   const hasPositions = await timer.exchange(() => waitForPositions(run, step - 1))
   // A state transfer may have brought the result of that step already.
   const isCurrent = modelStep > 0 && modelStep === step - 1
+  if (!isCurrent && !hasPositions) optimiser.markOutdated()
   if (isCurrent || !hasPositions) return { step, w: from.w, isInHurry }
   const { after } = await approachOthers(run, step - 1, from.w)
-  const w = isCoarse(run, step - 1) ? await chooseModel(run, from.w, after) : after
+  const w = isCoarse(run, step - 1)
+    ? optimiser.skip(step - 1, await chooseModel(run, from.w, after))
+    : await optimiser.catchUp(step - 1, from.w, after)
   await loadModel(run, w)
   return { step, w, isInHurry }
 }

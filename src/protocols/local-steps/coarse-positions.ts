@@ -34,13 +34,20 @@ export async function* finishCoarseRound(
   trained: () => Promise<Float32Array>,
 ): AsyncGenerator<StepReport, Float32Array, undefined> {
   const checkpoint = await chooseCheckpoint(run, step, round.before, round.after)
-  const chosen = await chooseModel(run, await trained(), round.after)
+  const chosen = run.optimiser.skip(step, await chooseModel(run, await trained(), round.after))
   const model = await agreeIfDue(run, step, chosen)
   const evaluated = model?.after ?? round.after
   const reported = model?.after ?? checkpoint
   await loadModel(run, evaluated)
   run.store.models.report(reported)
-  yield { step, gradient: round, model, parameters: reported, times: run.timer.take() }
+  yield {
+    step,
+    gradient: round,
+    model,
+    parameters: reported,
+    ...run.optimiser.report(),
+    times: run.timer.take(),
+  }
   const w = model?.after ?? chosen
   if (w !== evaluated) await loadModel(run, w)
   return w

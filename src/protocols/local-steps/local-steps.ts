@@ -6,7 +6,8 @@
  *   update.
  * Guarantees: after the last step, peers exchange and aggregate whole models. This brings the honest models closer
  *   together; the guard says by how much. With a clamp after the rule, each coordinate of w stays between honest
- *   positions in every step, except in embedding tables and during an outage (round-rule.ts).
+ *   positions in every step, except in embedding tables and during an outage (round-rule.ts). With a server optimiser,
+ *   this holds for the optimiser's input, and not for w.
  *   That the model learns under attack is measured, not proven.
  * Terms: a member's position is the model that it has published so far: the initial model plus all its updates. Every
  *   peer keeps track of all positions (positions.ts).
@@ -18,6 +19,7 @@
  *      now close to that member's trained model.
  *   4. Move w towards these positions p_1, p_2, ...: w = w - rule(w - p_1, w - p_2, ...). So the peer's own training
  *      enters w only through its position, like the training of any other member.
+ *   5. If the swarm has a server optimiser, it turns that move into the new model (optimiser/member-optimiser.ts).
  *   After the last step, the peers run LEARN's averaging agreement on their models. The option `every` adds such
  *   agreements during the run.
  * Why an update is relative to the position, and not to w:
@@ -36,6 +38,8 @@ import { catchUp } from './catch-up.ts'
 import { finishCoarseRound, isCoarse } from './coarse-positions.ts'
 import { errorFeedback } from './error-feedback.ts'
 import { watchHeldTensors } from './held-tensors.ts'
+import { MemberOptimiser } from './optimiser/member-optimiser.ts'
+import { stateVectorCount } from './optimiser/parse-optimiser.ts'
 import { PublishedPositions } from './positions.ts'
 import {
   approachOthers,
@@ -78,7 +82,8 @@ export async function* localSteps(
     held: options.heldTensors && watchHeldTensors(options.heldTensors),
   }
   const feedbackFor = errorFeedback(store, options)
-  const run: LocalStepsRun = { mesh, learner, positions, timer, first, store, options }
+  const optimiser = new MemberOptimiser(store, options)
+  const run: LocalStepsRun = { mesh, learner, positions, optimiser, timer, first, store, options }
   // If `follow` fails, the mesh is closed, and the next exchange fails too.
   positions.follow(signal).catch(() => {})
 
@@ -113,12 +118,14 @@ export async function* localSteps(
       else w = yield* finishRound(run, step, round, round.after)
     }
   } finally {
+    optimiser.close()
     end.abort(new DOMException('the protocol has ended', 'AbortError'))
   }
 }
 
 function openStore(mesh: Mesh, model: Float32Array, format: UpdateFormat, options: RunOptions): RoundStore {
   if (mesh.scratch !== undefined) return diskStore(mesh.scratch, model, format)
-  if (options.worksInBlocks) return pausingStore(mesh, model, format, options.allocateModel)
+  if (options.worksInBlocks)
+    return pausingStore(mesh, model, format, options.allocateModel, stateVectorCount(options.serverOptimiser))
   return memoryStore(model.length, format)
 }

@@ -20,7 +20,7 @@ export interface RoundStore {
   readonly format: UpdateFormat
   run<Input, Output>(pass: BlockPass<Input, Output>, input: Input): Promise<Output>
 
-  /** Returns new room for one vector, where the positions lie. Its content is arbitrary. */
+  /** Returns new room for one vector, where the positions lie. Its content is arbitrary. `release` takes it back. */
   reserve(): Move['target']
   /** Returns `model` as a position. The caller must not change `model` afterwards. */
   adopt(model: Float32Array | StoredBytes): Promise<Position>
@@ -33,9 +33,9 @@ export interface RoundStore {
   /** Like `movePosition`. Also returns undefined if a value of the update is invalid. */
   move(position: Position, update: Update, digest?: string): Promise<Position | undefined>
   /** Returns the bytes of `position` for another member to download. They stay unchanged for good. */
-  share(position: Position): Position['bytes']
+  share(position: Pick<Position, 'bytes'>): Position['bytes']
   /** Lets a later position overwrite `position`, unless it is shared. */
-  release(position: Position): void
+  release(position: Pick<Position, 'bytes'>): void
 
   readonly models: ModelRoom
 }

@@ -24,6 +24,7 @@ import type { RunOptions } from '../protocol.ts'
 import { difference } from '../vectors.ts'
 import type { Feedback } from './encode-pass.ts'
 import type { watchHeldTensors } from './held-tensors.ts'
+import type { MemberOptimiser } from './optimiser/member-optimiser.ts'
 import { type PublishedPositions, updateTags } from './positions.ts'
 import type { Bits } from './quantisation.ts'
 import { omitRepeatedModels } from './repeated-models.ts'
@@ -47,6 +48,7 @@ export interface LocalStepsRun {
   readonly mesh: Mesh
   readonly learner: Learner
   readonly positions: PublishedPositions
+  readonly optimiser: MemberOptimiser
   readonly timer: StepTimer
   /** The model with which all members started the run. */
   readonly first: Position
@@ -209,7 +211,7 @@ async function waitUntilLeftBehind(
 /**
  * Moves this peer's model `w` towards the positions that members have published as of `step`. Aggregates the
  * differences `w - position` with the rule, and subtracts the aggregate from `w`. Returns a report whose `after` field
- * is the new model.
+ * is the new model, before the server optimiser.
  *
  * @param memory absent while catching up. Such differences span many rounds, so they are neither judged by earlier
  *   rounds nor remembered, and get neither leeway nor the rule for outages
@@ -274,11 +276,13 @@ export async function* finishRound(
   round: AgreementReport,
   aggregate: Float32Array,
 ): AsyncGenerator<StepReport, Float32Array, undefined> {
-  const model = await agreeIfDue(run, step, aggregate)
-  const w = model?.after ?? aggregate
+  const { optimiser, timer } = run
+  const optimised = await timer.rule(() => optimiser.apply(step, round.before, aggregate))
+  const model = await agreeIfDue(run, step, optimised)
+  const w = model?.after ?? optimised
   await loadModel(run, w)
   run.store.models.report(w)
-  yield { step, gradient: round, model, parameters: w, times: run.timer.take() }
+  yield { step, gradient: round, model, parameters: w, ...optimiser.report(), times: timer.take() }
   return w
 }
 

@@ -125,6 +125,7 @@ export const fates: Readonly<Record<string, Fate | readonly Fate[]>> = {
   'agreement.rule': kept('lenient>clamp'),
   'agreement.modelRule': kept('median'),
   'agreement.commitReveal': kept(false),
+  'agreement.serverOptimiser': kept('nesterov:momentum=0.5'),
   lookupTables: { value: [{ name: 'wards', start: 0, end: 12 }], afterFrom: 'auto' },
   'synchrony.policy': kept('quorum'),
   'synchrony.late': kept(0),

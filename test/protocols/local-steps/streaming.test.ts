@@ -15,6 +15,7 @@ import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
 import { diskStore, pausingStore } from '../../../src/protocols/local-steps/block-store.ts'
 import { localStepsRow } from '../../../src/protocols/local-steps/local-steps-row.ts'
 import { ModelBuffers } from '../../../src/protocols/local-steps/model-buffers.ts'
+import { parseServerOptimiser } from '../../../src/protocols/local-steps/optimiser/parse-optimiser.ts'
 import { PublishedPositions } from '../../../src/protocols/local-steps/positions.ts'
 import { constant } from '../../../src/sim/links.ts'
 import { memberName } from '../../../src/sim/world.ts'
@@ -72,6 +73,9 @@ const base: ProtocolSwarm = {
   latency: constant(5),
 }
 const combine = combineBuffersApart(combineOnThisThread, { dimension, buffers: 7 })
+
+const nesterov = { serverOptimiser: parseServerOptimiser('nesterov') }
+const adam = { serverOptimiser: parseServerOptimiser('adam') }
 
 /** A value other than the default, for each parameter of the protocol. */
 const otherValues: Record<string, number> = { local: 2, bits: 1, halvings: 2, every: 1 }
@@ -153,6 +157,9 @@ const cases: Record<string, () => Partial<ProtocolSwarm>> = {
       firstModel: new Float32Array(dimension).map((_, k) => 4000 * Math.sin(k)),
     },
   }),
+  'Nesterov momentum, and buffers': () => ({ steps: 6, options: { ...nesterov, buffers: 7, combine } }),
+  'Nesterov momentum at a member that is alone': () => ({ n: 1, f: 0, steps: 6, options: nesterov }),
+  'FedAdam, and buffers': () => ({ options: { ...adam, buffers: 7, combine } }),
 }
 
 const digestOf = (model: Float32Array) => toHex(sha256(bytesOf(model)))
@@ -162,9 +169,10 @@ for (const [seed, [name, settings]] of Object.entries(cases).entries())
   test(`streaming changes no bit of any round: ${name}`, async () => {
     const run = async (more: Partial<ProtocolSwarm>) => {
       const rounds: string[] = []
-      const isEnough = ({ step, parameters, gradient }: StepReport) => {
+      const isEnough = ({ step, parameters, gradient, optimiserState }: StepReport) => {
+        const state = optimiserState?.vectors.map((vector) => toHex(sha256(loadBytes(vector))))
         rounds.push(
-          `${step} ${gradient?.spreadBefore.toPrecision(5)} ${digestOf(parameters ?? assert.fail())}`,
+          `${step} ${gradient?.spreadBefore.toPrecision(5)} ${digestOf(parameters ?? assert.fail())} ${state}`,
         )
         return false
       }
@@ -182,6 +190,12 @@ test('a member takes n + 1 files for positions, and memory for two models and an
   const taken = { files: 0, buffers: 0 }
   await runProtocol({ ...base, steps: 6, honestMesh: (mesh) => streaming(mesh, taken) })
   assert.deepEqual(taken, { files: 4 * 5, buffers: 4 * 3 })
+})
+
+test('momentum takes one more file, and no memory', async () => {
+  const taken = { files: 0, buffers: 0 }
+  await runProtocol({ ...base, steps: 8, options: nesterov, honestMesh: (mesh) => streaming(mesh, taken) })
+  assert.deepEqual(taken, { files: 4 * 6, buffers: 4 * 3 })
 })
 
 test('the reported model and a frozen one are never handed out again', () => {
