@@ -43,7 +43,7 @@ export {
   type ThreadedOptions,
 } from './gar/threads/aggregator.ts'
 export { aggregateStream, type StreamOptions, type VectorSource } from './gar/threads/stream.ts'
-export type { Evaluation, GradientOptions, Learner } from './model/learner.ts'
+export type { Evaluation, GradientOptions, Learner, Probe, ProbeOptions } from './model/learner.ts'
 export type { LearnerOptions, LearnerSummary, LocalLearner } from './model/learner-options.ts'
 export type { PrivateLearner } from './model/private/own-learner.ts'
 export { startLearner } from './model/thread/worker-learner.ts'

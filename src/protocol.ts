@@ -35,7 +35,7 @@ export type {
 export { witnessedExchange } from './agreement/witnessed-exchange.ts'
 export type { AttackContext } from './attack/attack-context.ts'
 export { forgingScript } from './attack/forging-script.ts'
-export { type OwnAttack, ownAdversary, ownAttack } from './attack/own-attack.ts'
+export { type OwnAsyncAttack, type OwnAttack, ownAdversary, ownAttack } from './attack/own-attack.ts'
 export { type Attack, parseAttack } from './attack/parse-attack.ts'
 export {
   type AdversaryWorld,
@@ -50,9 +50,11 @@ export {
   type ScriptOptions,
 } from './attack/script.ts'
 export type {
+  AsyncAttackFactory,
   AttackedRule,
   AttackFactory,
   AttackView,
+  ModelAccess,
   PerRecipientAttack,
   RoundFacts,
   VectorAttack,
@@ -81,7 +83,7 @@ export type {
 } from './mesh/mesh.ts'
 export { formatTag, parseTag } from './mesh/tag.ts'
 export { type ModelShape, modelShape } from './model/files/model-file.ts'
-export type { Evaluation, GradientOptions, Learner } from './model/learner.ts'
+export type { Evaluation, GradientOptions, Learner, Probe, ProbeOptions } from './model/learner.ts'
 export { describeLearn } from './protocols/learn-row.ts'
 export {
   type Protocol,

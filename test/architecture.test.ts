@@ -129,7 +129,7 @@ const subfolders: Readonly<Record<string, readonly string[]>> = {
 /** Single files whose types another folder may know. */
 const sharedTypes: Readonly<Record<string, readonly string[]>> = {
   agreement: ['src/model/learner.ts'],
-  attack: ['src/model/learner.ts', 'src/data/sampling/poison.ts'],
+  attack: ['src/model/learner.ts', 'src/model/flatten.ts', 'src/data/sampling/poison.ts'],
   protocols: ['src/model/learner.ts'],
   page: ['src/daemon/status/status.ts'],
 }

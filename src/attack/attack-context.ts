@@ -3,8 +3,10 @@
 import type { Delivery, Milliseconds, PeerId, Step, Tag, TagPattern } from '../mesh/mesh.ts'
 import { formatTag } from '../mesh/tag.ts'
 import type { UpdateControl } from '../mesh/update-control.ts'
+import type { Layout } from '../model/flatten.ts'
 import type { AttackLog } from './attack-log.ts'
-import type { AttackedRule } from './vector-attack.ts'
+import type { AttackTeam } from './gradient/attack-team.ts'
+import type { AttackedRule, ModelAccess } from './vector-attack.ts'
 
 export interface AttackContext {
   /** All attackers that work together, this peer included. */
@@ -22,6 +24,14 @@ export interface AttackContext {
   readonly rounds?: number | undefined
   /** Returns a copy of the attacker's model. Present only for an attack that reads it. */
   readonly readModel?: (() => Promise<Float32Array>) | undefined
+  /** Present only for an attack that reads the model. */
+  readonly modelAccess?: (() => ModelAccess) | undefined
+  /** The model's tensors. @default one tensor */
+  readonly layout?: Layout | undefined
+  /** Present in the simulator. */
+  readonly team?: AttackTeam | undefined
+  /** Waits for an async attack. In the simulator, no virtual time passes meanwhile. @default `Clock.hold` */
+  readonly hold?: (<T>(work: Promise<T>) => Promise<T>) | undefined
   readonly log?: AttackLog | undefined
   /** Ends the run with the error of a user's attack. */
   readonly fail?: ((error: Error) => void) | undefined

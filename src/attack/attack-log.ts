@@ -24,6 +24,13 @@ export interface AttackCounts {
   readonly blind: number
 }
 
+/** How often an attack asked for a gradient, how often it got none, and the last reason for that. */
+interface ProbeCounts {
+  readonly asked: number
+  readonly failed: number
+  readonly reason: string
+}
+
 interface Round {
   /** The digests of the honest payloads, and of those that left. */
   readonly intended: Set<string>
@@ -43,6 +50,7 @@ export class AttackLog {
   readonly #rounds = new Map<Step, Round>()
   #closed: AttackCounts = { updates: 0, forged: 0, withheld: 0, honestSeen: 0, blind: 0 }
   #notFinite = 0
+  #probes: ProbeCounts = { asked: 0, failed: 0, reason: '' }
 
   /** @param isUpdate whether a message carries a member's training */
   constructor(isUpdate: (tag: Tag) => boolean) {
@@ -56,6 +64,20 @@ export class AttackLog {
   /** The rounds in which the attack returned NaN or an infinity. */
   get notFinite(): number {
     return this.#notFinite
+  }
+
+  get probes(): ProbeCounts {
+    return this.#probes
+  }
+
+  /** Records a request for a gradient. @param failure why the attack got none */
+  addProbe(failure: string | undefined): void {
+    const { asked, failed, reason } = this.#probes
+    this.#probes = {
+      asked: asked + 1,
+      failed: failed + Number(failure !== undefined),
+      reason: failure ?? reason,
+    }
   }
 
   /** Records a forged vector that is not finite: the message under a tag, or the gradient of a step. */
@@ -149,13 +171,14 @@ export function attackWarnings(
     keepsUpdates,
     isOwn,
   }: { readonly text: string; readonly keepsUpdates?: boolean; readonly isOwn?: boolean },
-  { counts, notFinite }: AttackLog,
+  { counts, notFinite, probes }: AttackLog,
 ): CodedError[] {
   const { updates, forged, withheld, blind } = counts
   const warnings: CodedError[] = []
   if (forged + withheld === 0 && !keepsUpdates)
     warnings.push(attackError({ code: 'ATTACK_DID_NOTHING', attack, updates }))
   if (blind > 0) warnings.push(attackError({ code: 'ATTACK_BLIND', attack, blind, updates }))
+  if (probes.failed > 0) warnings.push(attackError({ code: 'ATTACK_NO_GRADIENT', attack, ...probes }))
   // The built-in attacks `nan` and `inf` do so on purpose.
   if (isOwn && notFinite > 0)
     warnings.push(attackError({ code: 'ATTACK_NOT_FINITE', attack, rounds: notFinite, updates }))

@@ -5,7 +5,8 @@ import { type ParameterSet, type ParameterValues, whole, wordOr } from '../util/
 import type { NoEffectReason } from './attack-conditions.ts'
 import type { AttackContext } from './attack-context.ts'
 import { forgingMesh, perRecipientForgingMesh } from './forging.ts'
-import type { PerRecipientAttack, VectorAttack } from './vector-attack.ts'
+import type { ProbedSamples } from './gradient/attack-team.ts'
+import type { AsyncVectorAttack, PerRecipientAttack, VectorAttack } from './vector-attack.ts'
 
 export interface AttackRow {
   readonly about: string
@@ -47,7 +48,9 @@ export interface ConfiguredAttack {
    * then forges the gradient before it is encoded.
    * @default `forge`
    */
-  readonly forgeAtLearner?: () => VectorAttack
+  readonly forgeAtLearner?: () => AsyncVectorAttack
+  /** See `Attack.samples`. */
+  readonly samples?: ProbedSamples
   /**
    * Returns why the attack has no effect under a given protocol, or undefined if it has an effect. Omit this function
    * for an attack that works under every protocol.

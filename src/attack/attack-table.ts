@@ -18,6 +18,7 @@ import {
   sendingAttack,
   vectorPerRecipient,
 } from './attack-row.ts'
+import { gradientAttackRow } from './gradient/gradient-attack.ts'
 import { alie, alieZ, clampToSpread, minMax, minSum } from './hidden-attacks.ts'
 import { learningMimic, mimic } from './mimic.ts'
 import { antiCge, antiClustering, signNoise } from './rule-specific-attacks.ts'
@@ -183,6 +184,14 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
       ({ aim }) => rareRows(aim),
     ),
     'always',
+  ),
+  ascent: gradientAttackRow(
+    "steers the result up the gradient of the loss on 200 of the attackers' samples, and searches for the mix of honest vectors and that direction which moves the rule furthest. It takes the gradient `ahead` rounds ahead, and keeps the share `steady` of its last direction. In the simulator, `samples=all` draws from the data of all members",
+    'loss',
+  ),
+  margin: gradientAttackRow(
+    'like `ascent`, but raises a smoothed error rate, and so spends nothing on samples that are wrong already',
+    'margin',
   ),
   'forge-coordinates': individualVector(
     'sends its own vector, with `value` in `count` coordinates from `at` on; a negative `at` counts from the end, and `at=-1,count=8` forges the last eight. Under local-steps, the attacker claims that these coordinates lie `value` below its model',

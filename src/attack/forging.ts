@@ -13,14 +13,14 @@ import { isCodedError } from '../util/coded-error.ts'
 import { allFinite } from '../util/typed-array.ts'
 import { type AttackContext, rankOf } from './attack-context.ts'
 import { decodeVector, encodeVector, type InterceptedMessage, interceptMessagesLater } from './intercept.ts'
-import type { AttackedRule, AttackView, PerRecipientAttack, VectorAttack } from './vector-attack.ts'
+import type { AsyncVectorAttack, AttackedRule, AttackView, PerRecipientAttack } from './vector-attack.ts'
 
 /**
  * Returns a mesh that sends one forged vector to all recipients. `make` is called once for each phase, so that an
  * attack keeps separate state for gradients and for models.
  */
-export function forgingMesh(mesh: Mesh, make: () => VectorAttack, context: AttackContext): Mesh {
-  const phases = new Map<string, { readonly attack: VectorAttack; readonly aggregate: AttackedRule }>()
+export function forgingMesh(mesh: Mesh, make: () => AsyncVectorAttack, context: AttackContext): Mesh {
+  const phases = new Map<string, { readonly attack: AsyncVectorAttack; readonly aggregate: AttackedRule }>()
   return interceptMessagesLater(mesh, async (message) => {
     const { phase } = message.tag
     const { attack, aggregate } = phases.get(phase) ?? {
@@ -29,7 +29,9 @@ export function forgingMesh(mesh: Mesh, make: () => VectorAttack, context: Attac
     }
     phases.set(phase, { attack, aggregate })
     const { view } = await observe(mesh, message, context, aggregate)
-    const forged = reportingFailure(attack, view, context)
+    const { hold = (work) => mesh.clock.hold(work) } = context
+    const result = reportingFailure(attack, view, context)
+    const forged = result instanceof Promise ? await hold(result) : result
     await message.send(encodeVector(forged))
     if (allFinite(forged)) aggregate.remember?.([...view.honest, ...new Array(view.attackers).fill(forged)])
     else context.log?.addNotFinite(message.tag)
@@ -37,12 +39,28 @@ export function forgingMesh(mesh: Mesh, make: () => VectorAttack, context: Attac
 }
 
 /** The attacker's protocol code ignores errors, so a broken attack of a user would pass for a silent member. */
-function reportingFailure(attack: VectorAttack, view: AttackView, { fail }: Pick<AttackContext, 'fail'>) {
-  try {
-    return attack(view)
-  } catch (error) {
+function reportingFailure(
+  attack: AsyncVectorAttack,
+  view: AttackView,
+  { fail }: Pick<AttackContext, 'fail'>,
+) {
+  return catchingFailure(attack, view, (error) => {
     if (isCodedError(error, 'ATTACK_SCRIPT_FAILED')) fail?.(error)
     throw error
+  })
+}
+
+/** Runs an attack, and passes its error to `rethrow`. The result is a promise only if the attack returns one. */
+export function catchingFailure(
+  attack: AsyncVectorAttack,
+  view: AttackView,
+  rethrow: (error: unknown) => never,
+): ReturnType<AsyncVectorAttack> {
+  try {
+    const forged = attack(view)
+    return forged instanceof Promise ? forged.catch(rethrow) : forged
+  } catch (error) {
+    return rethrow(error)
   }
 }
 
@@ -85,10 +103,12 @@ async function observe(
   const vectors =
     old?.filter(([peer]) => !colluders.has(peer) && !context.evaluators?.has(peer)) ??
     (await collectHonestVectors(mesh, message, context))
-  log?.saw(
-    message.tag,
-    vectors.map(([peer]) => peer),
-  )
+  // Under commitments, nobody can have seen an update in round 1.
+  if (old === undefined || step > 1)
+    log?.saw(
+      message.tag,
+      vectors.map(([peer]) => peer),
+    )
   const senders = vectors.length > 0 ? vectors.map(([peer]) => peer) : [mesh.self]
   const sizes =
     updates?.weighsSizes && phase === 'gradient'
@@ -99,6 +119,7 @@ async function observe(
     phase,
     ...(rounds && { rounds }),
     ...(model && { model }),
+    ...context.modelAccess?.(),
     honest: vectors.length > 0 ? vectors.map(([, vector]) => vector) : [own],
     ...(old && { isHonestOld: true }),
     sizes: sizes?.slice(0, senders.length),
@@ -165,7 +186,7 @@ async function collectHonestVectors(
 
 export interface ForgingKnowledge
   extends Pick<AttackView, 'attackers' | 'rank' | 'aggregate' | 'random'>,
-    Pick<AttackContext, 'rounds' | 'readModel' | 'log' | 'fail'> {
+    Pick<AttackContext, 'rounds' | 'readModel' | 'modelAccess' | 'log' | 'fail'> {
   /** Returns the newest gradient of each honest member. @default no gradients */
   readonly honest?: () => readonly Float32Array[]
   /** Whether to forge the current gradient. By default, every gradient is forged. */
@@ -176,12 +197,17 @@ export interface ForgingKnowledge
  * Wraps `learner` so that it returns forged gradients, which the ordinary protocol code then sends. Use it for
  * protocols that encode or secret-share gradients, whose messages contain no plain vector to replace.
  */
-export function forgingLearner(learner: Learner, forge: VectorAttack, knowledge: ForgingKnowledge): Learner {
+export function forgingLearner(
+  learner: Learner,
+  forge: AsyncVectorAttack,
+  knowledge: ForgingKnowledge,
+): Learner {
   const {
     honest: knownHonest = () => [],
     isAttacking = () => true,
     rounds,
     readModel,
+    modelAccess,
     log,
     fail,
     ...rest
@@ -199,11 +225,12 @@ export function forgingLearner(learner: Learner, forge: VectorAttack, knowledge:
         phase: 'gradient',
         ...(rounds && { rounds }),
         ...(readModel && { model: await readModel() }),
+        ...modelAccess?.(),
         honest: honest.length > 0 ? honest : [own],
         own: own.slice(),
         colluding: [own],
       }
-      const forged = reportingFailure(forge, view, { fail })
+      const forged = await reportingFailure(forge, view, { fail })
       log?.addGradient(round, encodeVector(own), encodeVector(forged), honest.length)
       if (!allFinite(forged)) log?.addNotFinite(round)
       return forged

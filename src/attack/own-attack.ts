@@ -2,11 +2,20 @@
 import type { Poison } from '../data/sampling/poison.ts'
 import { isCodedError } from '../util/coded-error.ts'
 import { reasonWithLine } from '../util/module-file.ts'
-import { individualVector, searching } from './attack-row.ts'
+import { type AttackRow, individualVector } from './attack-row.ts'
 import { attackError } from './errors.ts'
+import { catchingFailure, forgingMesh } from './forging.ts'
 import { type Attack, attackOfRow } from './parse-attack.ts'
 import type { AdversaryWorld, Script } from './script.ts'
-import type { AttackFactory, AttackView, RoundFacts, VectorAttack } from './vector-attack.ts'
+import type {
+  AsyncAttackFactory,
+  AsyncVectorAttack,
+  AttackFactory,
+  AttackView,
+  ModelAccess,
+  RoundFacts,
+  VectorAttack,
+} from './vector-attack.ts'
 
 export interface OwnAttack {
   /** The name in tables, pictures and reports. */
@@ -18,15 +27,19 @@ export interface OwnAttack {
   readonly poison?: Poison
 }
 
+export interface OwnAsyncAttack extends Omit<OwnAttack, 'create'> {
+  readonly create: AsyncAttackFactory
+}
+
 /**
  * Returns the attack that a factory defines. It can be used like a result of `parseAttack`.
  *
  * @throws ATTACK_BAD_PARAMETER, ATTACK_BAD_VALUE
  */
-export function ownAttack(options: OwnAttack): Attack
+export function ownAttack(options: OwnAsyncAttack): Attack
 /** Returns an attack without state: all runs and attackers share `forge`. Its view has no model. */
 export function ownAttack(name: string, forge: VectorAttack): Attack
-export function ownAttack(...given: [OwnAttack] | [string, VectorAttack]): Attack {
+export function ownAttack(...given: [OwnAsyncAttack] | [string, VectorAttack]): Attack {
   if (given.length === 1) return factoryAttack(given[0])
   const [name, forge] = given
   const row = individualVector(
@@ -37,44 +50,52 @@ export function ownAttack(...given: [OwnAttack] | [string, VectorAttack]): Attac
   return { ...attackOfRow(name, row, ''), isOwn: true }
 }
 
-function factoryAttack({ name, create, parameters = '', poison }: OwnAttack): Attack {
-  const row = individualVector(
-    name,
-    {},
-    namingFailures(name, () => createChecked(create)),
-    poison,
-  )
-  // Callers of `forge` try an attack outside a run, where there is no round and no model.
-  const { forge: _, ...attack } = attackOfRow(name, searching(row, 'always'), parameters)
-  return { ...attack, readsModel: true, isOwn: true }
+function factoryAttack({ name, create, parameters = '', poison }: OwnAsyncAttack): Attack {
+  const make = namingFailures(name, () => createChecked(create))
+  const row: AttackRow = {
+    about: name,
+    parameters: {},
+    changesMessages: true,
+    isForgedOnce: false,
+    sharesView: 'always',
+    ...(poison && { poison }),
+    // There is no `forge`: its callers try an attack outside a run, where there is no round and no model.
+    make: () => ({ forgeAtLearner: make, wrapMesh: (mesh, context) => forgingMesh(mesh, make, context) }),
+  }
+  return { ...attackOfRow(name, row, parameters), readsModel: true, isOwn: true }
 }
 
 const factoryForm = 'an attack must be a factory: () => (view) => vector'
 
-function createChecked(create: AttackFactory): VectorAttack {
+function createChecked(create: AsyncAttackFactory): AsyncVectorAttack {
   if (create.length > 0) throw new TypeError(factoryForm)
   const forge = create()
   if (typeof forge !== 'function') throw new TypeError(factoryForm)
   return (view) => {
-    const forged = forge(view as AttackView & RoundFacts)
-    if (forged instanceof Float32Array && forged.length === view.own.length) return forged
-    throw new TypeError(`it must return a Float32Array of ${view.own.length} values`)
+    const checked = (forged: unknown) => {
+      if (forged instanceof Float32Array && forged.length === view.own.length) return forged
+      throw new TypeError(`it must return a Float32Array of ${view.own.length} values`)
+    }
+    const forged = forge(view as AttackView & RoundFacts & ModelAccess)
+    return forged instanceof Promise ? forged.then(checked) : checked(forged)
   }
 }
 
 /** Wraps a user's factory. Its errors, and those of its attacks, become ATTACK_SCRIPT_FAILED when a vector is forged. */
-export function namingFailures(name: string, create: () => VectorAttack): () => VectorAttack {
+export function namingFailures(name: string, create: () => VectorAttack): () => VectorAttack
+export function namingFailures(name: string, create: () => AsyncVectorAttack): () => AsyncVectorAttack
+export function namingFailures(name: string, create: () => AsyncVectorAttack): () => AsyncVectorAttack {
   return () => {
-    let forge: VectorAttack | undefined
-    return (view) => {
-      try {
-        forge ??= create()
-        return forge(view)
-      } catch (cause) {
+    let forge: AsyncVectorAttack | undefined
+    const attack: AsyncVectorAttack = (view) => {
+      forge ??= create()
+      return forge(view)
+    }
+    return (view) =>
+      catchingFailure(attack, view, (cause) => {
         // The rule refuses a trial if honest vectors are missing. That costs the attacker one round.
         throw isCodedError(cause, 'GAR_TOO_FEW_VECTORS') ? cause : failureOf(name, cause)
-      }
-    }
+      })
   }
 }
 

@@ -12,6 +12,7 @@ import { type AttackContext, rankOf } from './attack-context.ts'
 import { type AttackRow, claimParameter } from './attack-row.ts'
 import { attackTable } from './attack-table.ts'
 import { attackError } from './errors.ts'
+import type { ProbedSamples } from './gradient/attack-team.ts'
 import type { Script } from './script.ts'
 import type { VectorAttack } from './vector-attack.ts'
 
@@ -35,7 +36,7 @@ export interface Attack {
   readonly forge?: () => VectorAttack
   /**
    * Like `forge`, but for protocols that encode gradients before sending them, such as DRACO. The attack then forges
-   * the gradient before it is encoded.
+   * the gradient before it is encoded. An async attack, such as `margin`, returns a promise of the vector.
    */
   readonly forgeAtLearner?: () => VectorAttack
   /**
@@ -51,6 +52,8 @@ export interface Attack {
   readonly isDecoded?: boolean
   /** Whether the attack's view must hold the model, which costs a copy in every round. */
   readonly readsModel?: boolean
+  /** The samples of a built-in attack's gradients. Simulated attackers pool them. Only the simulator has `all`. */
+  readonly samples?: ProbedSamples
   /** Whether a user wrote the attack. */
   readonly isOwn?: boolean
   /** Whether the attack works without changing an update, as poisoned data and delays do. */
@@ -72,6 +75,13 @@ export function parseAttack(text: string): Attack {
   return attackOfRow(name, row, parameters)
 }
 
+/** @throws ATTACK_BAD_VALUE if the attack needs the samples of other members, which a daemon lacks */
+export function requireOwnSamples({ name, samples }: Attack): void {
+  if (samples !== 'all') return
+  const allowed = 'own, because only the simulator has the samples of all members'
+  throw attackError({ code: 'ATTACK_BAD_VALUE', attack: name, parameter: 'samples', value: samples, allowed })
+}
+
 /**
  * Creates a built-in attack, or a user's.
  *
@@ -81,7 +91,7 @@ export function parseAttack(text: string): Attack {
 export function attackOfRow(name: string, row: AttackRow, parameters: string): Attack {
   const { values, schedule, claim, rushMs, written } = parseAttackParameters(name, row, parameters)
   const attack = row.make(values)
-  const { forge, forgeAtLearner = forge, noEffectReason } = attack
+  const { forge, forgeAtLearner = forge, noEffectReason, samples } = attack
   return {
     name,
     text: written.length === 0 ? name : `${name}:${written.join(',')}`,
@@ -90,7 +100,8 @@ export function attackOfRow(name: string, row: AttackRow, parameters: string): A
     ...((row.keepsUpdates || row.poison) && { keepsUpdates: true }),
     ...(row.skipsNoise && { skipsNoise: true }),
     ...(forge === undefined ? {} : { forge }),
-    ...(forgeAtLearner === undefined ? {} : { forgeAtLearner }),
+    ...(forgeAtLearner === undefined ? {} : { forgeAtLearner: forgeAtLearner as () => VectorAttack }),
+    ...(samples && { samples, readsModel: true }),
     ...(noEffectReason === undefined ? {} : { noEffectReason }),
     wrapMesh(mesh, context) {
       const { updates, colluders } = context

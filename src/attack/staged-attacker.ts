@@ -10,9 +10,11 @@ import type { Learner } from '../model/learner.ts'
 import { type AttackContext, rankOf } from './attack-context.ts'
 import { AttackLog } from './attack-log.ts'
 import { forgingLearner, forgingMesh } from './forging.ts'
+import { checkedProbe, probeOf } from './gradient/probing.ts'
 import { namingFailures } from './own-attack.ts'
 import type { Attack, AttackingMesh } from './parse-attack.ts'
 import { type ForgingOptions, runScript, type Script, type ScriptOptions } from './script.ts'
+import type { ModelAccess } from './vector-attack.ts'
 
 /** The parts of a `Protocol` that decide where an attack applies. */
 interface AttackedProtocol {
@@ -68,7 +70,7 @@ export class StagedAttacker {
       this.#attacking = attack.wrapMesh(mesh, {
         ...this.#context,
         updates,
-        ...(attack.readsModel && { readModel }),
+        ...(attack.readsModel && { readModel, modelAccess: () => this.#modelAccess() }),
       })
       return attack.script === undefined ? this.#attacking : sendingThrough(mesh, () => this.#attacking)
     })
@@ -114,13 +116,28 @@ export class StagedAttacker {
       rounds,
       log,
       fail,
-      ...(attack.readsModel && { readModel: () => own.parameters() }),
+      ...(attack.readsModel && { readModel: () => own.parameters(), modelAccess: () => this.#modelAccess() }),
     })
   }
 
   async #parameters(): Promise<Float32Array> {
+    return this.#ownLearner().parameters()
+  }
+
+  #modelAccess(): ModelAccess {
+    const { attack, context } = this.#staging
+    const learner = this.#ownLearner()
+    const { dimension } = learner
+    const probe = (attack.samples && context.team?.probeOn(attack.samples)) ?? probeOf(learner)
+    return {
+      layout: context.layout ?? [{ name: 'parameters', shape: [dimension], start: 0, end: dimension }],
+      probe: checkedProbe(probe, dimension, context.log),
+    }
+  }
+
+  #ownLearner(): Learner {
     if (this.#learner === undefined) throw new TypeError('the attacker has no learner yet')
-    return this.#learner.parameters()
+    return this.#learner
   }
 
   #stage(isDecoded: boolean, attack: Layer): Mesh {

@@ -1,4 +1,6 @@
 /** The types of attacks on vectors, and the arithmetic that these attacks share. */
+import type { Layout } from '../model/flatten.ts'
+import type { ProbeFunction } from '../model/learner.ts'
 import type { Random } from '../util/prng.ts'
 
 /** The point of the run at which an attacker forges a vector. */
@@ -13,8 +15,19 @@ export interface RoundFacts {
   readonly model: Float32Array
 }
 
+/** What an attacker knows about the model, besides its parameters. */
+export interface ModelAccess {
+  /** The model's tensors, and their places in a vector. A model without named tensors has one, `parameters`. */
+  readonly layout: Layout
+  /**
+   * Returns an objective and its gradient for any model, on the attacker's training samples. If the learner cannot, it
+   * resolves with undefined, and the run gets the warning ATTACK_NO_GRADIENT.
+   */
+  readonly probe: ProbeFunction
+}
+
 /** The information available to an attacker when it forges a vector. Attacks must not modify it. */
-export interface AttackView extends Partial<RoundFacts> {
+export interface AttackView extends Partial<RoundFacts>, Partial<ModelAccess> {
   /**
    * The honest vectors that the attacker has received in this round, sorted by peer id. If no vector has arrived, the
    * list contains only `own`.
@@ -100,6 +113,14 @@ export type VectorAttack = (view: AttackView) => Float32Array
 
 /** Creates an attack with fresh state in its closure. Called once for each run, attacker and phase. */
 export type AttackFactory = () => (view: AttackView & RoundFacts) => Float32Array
+
+/** A `VectorAttack` that may wait, for example for `probe`. */
+export type AsyncVectorAttack = (view: AttackView) => Float32Array | Promise<Float32Array>
+
+/** An `AttackFactory` whose attack uses the model's layout or gradients, and so may be async. */
+export type AsyncAttackFactory = () => (
+  view: AttackView & RoundFacts & ModelAccess,
+) => Float32Array | Promise<Float32Array>
 
 /**
  * Returns the forged vector that the attacker sends to one recipient. `recipientVector` is the honest vector that this

@@ -54,7 +54,16 @@ export interface ProbeOptions {
    * already. A model without classes answers with its loss.
    */
   readonly objective: 'loss' | 'margin'
+  /** Selects the samples: calls with the same number use the same ones. A learner may ignore it. @default 0 */
+  readonly draw?: number
+  /** About how many samples to use. A learner may ignore it. @default 200 */
+  readonly samples?: number
 }
+
+export const probedSamples = 200
+
+/** Resolves with undefined if no gradient is available. */
+export type ProbeFunction = (options: ProbeOptions) => Promise<Probe | undefined>
 
 /** The mean of an objective over about 200 of the learner's training samples. Higher values are worse. */
 export interface Probe {
@@ -129,7 +138,7 @@ export interface Learner {
    */
   evaluate(options?: EvaluateOptions): Promise<Evaluation>
   /** For attacks: differentiates an objective. Resolves with undefined if the learner cannot. */
-  readonly probe?: IfItIs<(options: ProbeOptions) => Promise<Probe | undefined>>
+  readonly probe?: IfItIs<ProbeFunction>
   /** Resolves when the learner asks for an early end of the run, as a script does that leaves its loop. Never rejects. */
   readonly wantsToEnd?: IfItIs<Promise<void>>
   close(): Promise<void>
@@ -219,5 +228,6 @@ export function withoutData(learner: Learner): Learner {
     gradient: async () => {
       throw modelError({ code: 'MODEL_NO_DATA' })
     },
+    probe: undefined,
   })
 }

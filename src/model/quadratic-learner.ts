@@ -5,7 +5,7 @@
  */
 import { seededRandom } from '../util/prng.ts'
 import { requireLength } from './flatten.ts'
-import type { Evaluation, GradientOptions, Learner } from './learner.ts'
+import type { Evaluation, GradientOptions, Learner, ProbeOptions } from './learner.ts'
 import { type LearningRateSchedule, learningRate } from './schedule.ts'
 
 export interface QuadraticLearnerOptions {
@@ -63,6 +63,11 @@ export function quadraticLearner(options: QuadraticLearnerOptions): Learner {
     async evaluate({ trial = theta } = {}): Promise<Evaluation> {
       const loss = trial.reduce((sum, value, i) => sum + 0.5 * (value - Number(center[i])) ** 2, 0)
       return { loss, accuracy: loss === 0 ? 1 : 0, samples: 0 }
+    },
+    async probe({ model }: ProbeOptions) {
+      requireLength(model, dimension)
+      const gradient = model.map((value, i) => value - Number(center[i]))
+      return { loss: gradient.reduce((sum, value) => sum + 0.5 * value ** 2, 0), gradient }
     },
     async close() {},
   }

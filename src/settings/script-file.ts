@@ -9,7 +9,7 @@ import { withFormerNames } from '../attack/former-names.ts'
 import { ownAdversary, ownAttack } from '../attack/own-attack.ts'
 import type { Attack } from '../attack/parse-attack.ts'
 import type { Script } from '../attack/script.ts'
-import type { AttackFactory } from '../attack/vector-attack.ts'
+import type { AsyncAttackFactory } from '../attack/vector-attack.ts'
 import { garError } from '../gar/errors.ts'
 import { ownRule, type VectorFunction } from '../gar/own-rule.ts'
 import type { ReadyRule } from '../gar/pipeline.ts'
@@ -63,7 +63,7 @@ export async function readScriptFile(text: string): Promise<ScriptFile> {
   }
   if (isAttack(attack)) return { attack, source }
   if (typeof attack !== 'function') throw attackError({ code: 'ATTACK_NO_SCRIPT', path })
-  return { attack: ownAttack({ name, create: attack as AttackFactory, parameters }), source }
+  return { attack: ownAttack({ name, create: attack as AsyncAttackFactory, parameters }), source }
 }
 
 /**

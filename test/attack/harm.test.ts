@@ -72,6 +72,16 @@ type Harm = readonly [attack: string, inWhat: string, isHarmed: (attacked: Run, 
 
 const harms: readonly Harm[] = [
   [
+    'ascent',
+    'ten times the distance from the goal',
+    (attacked, honest) => attacked.error > 10 * honest.error,
+  ],
+  [
+    'margin',
+    'ten times the distance from the goal',
+    (attacked, honest) => attacked.error > 10 * honest.error,
+  ],
+  [
     'withhold',
     'a fifth more time: its vector takes the way over others',
     (attacked, honest) => attacked.virtualMs > 1.2 * honest.virtualMs,

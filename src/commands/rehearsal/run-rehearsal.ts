@@ -4,7 +4,7 @@ import { globSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
 import { dirname, join } from 'node:path'
-import { parseAttack } from '../../attack/parse-attack.ts'
+import { parseAttack, requireOwnSamples } from '../../attack/parse-attack.ts'
 import { requireGuarantee } from '../../daemon/start/preflight.ts'
 import { checkPrivateSwarm } from '../../daemon/swarm/private-swarm.ts'
 import { formatSwarmFile } from '../../daemon/swarm/swarm-file.ts'
@@ -140,9 +140,9 @@ export async function runRehearsal(
 export async function poisonsOf({ attacks, trainer }: Rehearsal): Promise<Poison[]> {
   const poisons: Poison[] = []
   for (const text of new Set(attacks)) {
-    const { poison, forgeAtLearner } = isScriptPath(text)
-      ? (await readScriptFile(text)).attack
-      : parseAttack(text)
+    const attack = isScriptPath(text) ? (await readScriptFile(text)).attack : parseAttack(text)
+    requireOwnSamples(attack)
+    const { poison, forgeAtLearner } = attack
     if (poison === undefined) continue
     if (trainer === undefined) poisons.push(poison)
     else if (forgeAtLearner === undefined)

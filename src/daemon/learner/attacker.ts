@@ -12,6 +12,7 @@ import { createAttackLog, StagedAttacker } from '../../attack/staged-attacker.ts
 import { attackedRule } from '../../attack/vector-attack.ts'
 import { fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
 import type { Mesh, PeerId } from '../../mesh/mesh.ts'
+import type { Layout } from '../../model/flatten.ts'
 import { type Learner, wrapLearner } from '../../model/learner.ts'
 import { attackConditionsFor } from '../../protocols/attack-conditions.ts'
 import { asInRounds } from '../../protocols/local-steps/round-rule.ts'
@@ -36,6 +37,7 @@ export interface MeshAndLearner {
 export interface AttackerOptions {
   readonly swarm: ResolvedSwarm
   readonly cleanup: Cleanup
+  readonly layout?: Layout | undefined
   /** Reports the attack's counts, and tells the attacker for whom its own protocol code still waits. */
   readonly tracker?: Pick<StatusTracker, 'attack' | 'status'>
   /** Called with the error if a user's attack fails. */
@@ -50,7 +52,7 @@ export interface AttackerOptions {
 export function wrapForAttack(
   { kind, colluders }: AttackChoice,
   honest: MeshAndLearner,
-  { swarm, cleanup, tracker, fail }: AttackerOptions,
+  { swarm, cleanup, layout, tracker, fail }: AttackerOptions,
 ): MeshAndLearner & Pick<RunOptions, 'onStart'> {
   const { mesh } = honest
   const role = mesh.members.find(({ peer }) => peer === mesh.self)?.role ?? ''
@@ -65,6 +67,7 @@ export function wrapForAttack(
   const context = {
     ...attackContext(new Set([mesh.self, ...colluders]), swarm),
     keepsWaiting: tracker && whileOthersTrain(tracker, signal),
+    layout,
     log,
     fail,
   }

@@ -418,7 +418,13 @@ async function trainAndSave(
     {
       ...(attack === undefined
         ? honest
-        : wrapForAttack(attack, honest, { swarm, cleanup: lifetime.cleanup, tracker, fail })),
+        : wrapForAttack(attack, honest, {
+            swarm,
+            cleanup: lifetime.cleanup,
+            layout: run.opened?.layout,
+            tracker,
+            fail,
+          })),
       recovery,
       pace: run.pace,
       unreached: run.unreached,

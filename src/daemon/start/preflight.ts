@@ -2,7 +2,7 @@
 
 import type { Guarantee } from '../../agreement/guard.ts'
 import { noEffectReason, requireEffect } from '../../attack/attack-conditions.ts'
-import type { Attack } from '../../attack/parse-attack.ts'
+import { type Attack, requireOwnSamples } from '../../attack/parse-attack.ts'
 import { type DataReport, reportData } from '../../data/check-data.ts'
 import type { DataSettings } from '../../data/data-settings.ts'
 import { openLocalData } from '../../data/open-data.ts'
@@ -57,6 +57,7 @@ export function checkBeforeStart(
   const guarantee = requireGuarantee(swarm, outsideProof)
   const isProven = guarantee.standing === 'proven'
   if (attack !== undefined) requireEffectInSomeRole(swarm, attack.kind)
+  if (attack !== undefined) requireOwnSamples(attack.kind)
   const standing = isProven ? guarantee.sentence : `outside the proof: ${guarantee.sentence}`
   if (!isProven) log.warn(standing)
   logPhases(log, protocol.text, guarantee)

@@ -8,7 +8,7 @@ import type { Split } from '../../data/sampling/partition.ts'
 import { createLearner } from '../../model/create/create-learner.ts'
 import { countTrained, learnerMakers } from '../../model/create/create-learners.ts'
 import type { Layout } from '../../model/flatten.ts'
-import type { Learner } from '../../model/learner.ts'
+import type { Learner, ProbeOptions } from '../../model/learner.ts'
 import { withoutData, wrapLearner } from '../../model/learner.ts'
 import type { LearnerData, LearnerOptions } from '../../model/learner-options.ts'
 import { quadraticLearner } from '../../model/quadratic-learner.ts'
@@ -166,6 +166,7 @@ function pendingLearner(opening: Promise<Learner>, dimension: number): Omit<Lear
     parameters: async () => (await opening).parameters(),
     load: async (parameters) => (await opening).load(parameters),
     evaluate: async (options) => (await opening).evaluate(options),
+    probe: async (options: ProbeOptions) => (await opening).probe?.(options),
   }
 }
 

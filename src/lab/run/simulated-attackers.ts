@@ -5,11 +5,13 @@
 import type { AgreementRule } from '../../agreement/rule.ts'
 import { type AttackContext, SharedVectors } from '../../attack/attack-context.ts'
 import { attackWarnings } from '../../attack/attack-log.ts'
+import { AttackTeam } from '../../attack/gradient/attack-team.ts'
 import type { Attack } from '../../attack/parse-attack.ts'
 import type { Script } from '../../attack/script.ts'
 import { createAttackLog, StagedAttacker } from '../../attack/staged-attacker.ts'
 import { attackedRule } from '../../attack/vector-attack.ts'
 import type { Mesh, Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Layout } from '../../model/flatten.ts'
 import type { Learner } from '../../model/learner.ts'
 import { wrapLearner } from '../../model/learner.ts'
 import { asInRounds } from '../../protocols/local-steps/round-rule.ts'
@@ -42,6 +44,7 @@ export interface SimulatedAttackerOptions {
   readonly deadlineMs: Milliseconds
   readonly attacks: ReadonlyMap<number, Attack>
   readonly adversary?: Adversary | undefined
+  readonly layout?: Layout | undefined
   readonly signal: AbortSignal
 }
 
@@ -66,8 +69,11 @@ export function startAttackers(world: SimWorld, options: SimulatedAttackerOption
   const colluders = new Set<PeerId>(meshes.filter((_, i) => attacks.has(i)).map(({ self }) => self))
   const failure = Promise.withResolvers<never>()
   const rule = protocol.localSteps === undefined ? options.rule : asInRounds(options.plan)
+  const team = new AttackTeam(colluders)
   const conspiracy: AttackContext = {
     colluders,
+    team,
+    layout: options.layout,
     rushMs: deadlineMs / 2,
     rounds: options.steps,
     evaluators: plan.evaluators,
@@ -82,7 +88,9 @@ export function startAttackers(world: SimWorld, options: SimulatedAttackerOption
     const isIdle = adversary?.idle && adversary.attackers.includes(position)
     if (isIdle) network.excludeRecipient(position)
     const decoder = isIdle ? undefined : protocol.attackedVectors?.(mesh, plan)
-    const context = { ...conspiracy, log: createAttackLog(protocol) }
+    // The member's own clock would charge the attack the time of a training, and make it late.
+    const { hold } = world.clock.forMember(position)
+    const context = { ...conspiracy, hold, log: createAttackLog(protocol) }
     const staging = { attack, protocol, context, decoder }
     return { ...staging, attacker: new StagedAttacker(mesh, staging) }
   })
@@ -97,6 +105,7 @@ export function startAttackers(world: SimWorld, options: SimulatedAttackerOption
   return {
     meshes: meshes.map((mesh, position) => staged[position]?.attacker.mesh ?? mesh),
     learner(position, own) {
+      team.setLearner((meshes[position] as Mesh).self, own)
       const { attacker, decoder } = staged[position] ?? {}
       if (attacker === undefined)
         return protocol.forgesAtLearner && options.attacks.size > 0 ? board.watching(position, own) : own

@@ -62,7 +62,7 @@ export interface SimulatedSwarmOptions extends WorldOptions, Partial<Omit<Protoc
   readonly protocol?: Protocol
   /** Returns the learner of the member with this index. Servers have the lowest indices. */
   readonly learner: (position: number) => Learner
-  /** The model's tensors, for a rule from `statefulRule`. @default one tensor */
+  /** The model's tensors, for a rule from `statefulRule` and for attacks. @default one tensor */
   readonly layout?: Layout | undefined
   /** Whether such a rule gets `loss`. The learners must be medoid's own. @default false */
   readonly ruleReadsData?: boolean

@@ -31,7 +31,7 @@ export type Loss =
   /** The output of the model is the loss itself. The targets are inputs of the model. */
   | { readonly kind: 'output' }
 
-const defaultIgnore = -100
+export const defaultIgnore = -100
 
 /**
  * Adds the loss to the graph and returns it as a scalar value.

@@ -16,10 +16,13 @@ import { differentiate } from './differentiate.ts'
 import { type ForwardPass, type ForwardTask, forwardPass } from './forward.ts'
 import type { Graph, Node } from './graph.ts'
 import { type Loss, lossOf } from './losses.ts'
+import { smoothedErrorOf } from './margin.ts'
 import type { Value } from './shapes.ts'
 
 export interface TrainingTask extends ForwardTask {
   readonly loss: Loss
+  /** Whether a smoothed error rate takes the place of the loss (margin.ts). @default false */
+  readonly isMargin?: boolean
   /**
    * Whether the graph has the input `offsets`: one number for each class, added to its logit before the loss. An offset
    * far below 0 excludes the class.
@@ -57,7 +60,7 @@ export function backwardPass(model: Graph, task: TrainingTask): BackwardPass {
     task.hasOffsets && classes !== undefined
       ? b.add(output, b.input('offsets', output.type, [classes]))
       : output
-  const loss = addLoss(b, task.loss, scores)
+  const loss = addLoss(b, task.loss, scores, task.isMargin ? smoothedErrorOf : lossOf)
   const found = differentiate(b, loss, [...parameters.values()])
   const gradients = new Map(Array.from(parameters.keys(), (name, index) => [name, found[index] as Value]))
   return { ...forward, loss, gradients }
@@ -120,5 +123,5 @@ export function statisticsGraph(model: Graph, task: TrainingTask): Graph {
 const namedStatistics = (statistics: ReadonlyMap<string, Value>) =>
   Array.from(statistics, ([name, value]) => [`statistic/${name}`, value] as const)
 
-const addLoss = (b: Builder, loss: Loss, output: Value) =>
-  lossOf(b, loss, output, (type, shape) => b.input('target', type, shape))
+const addLoss = (b: Builder, loss: Loss, output: Value, objectiveOf = lossOf) =>
+  objectiveOf(b, loss, output, (type, shape) => b.input('target', type, shape))

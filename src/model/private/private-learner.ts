@@ -6,6 +6,7 @@ import { type Learner, wrapLearner } from '../learner.ts'
 import { GraphLearner, type GraphLearnerOptions } from '../training/graph-learner.ts'
 import type { GraphNetwork } from '../training/graph-network.ts'
 import { openNetworkFor } from '../training/open-training.ts'
+import { networkProbe } from '../training/probe.ts'
 import { openClippedSum } from './clipped-sum.ts'
 import { madeUpRecords } from './made-up-records.ts'
 import { Mechanism } from './mechanism.ts'
@@ -17,6 +18,8 @@ export interface PrivateGradients {
   readonly mechanism: Mechanism
   /** Whether the offsets are added to the logits, so that the model expects all classes to be equally frequent. */
   readonly hasOffsets: boolean
+  /** Whether the member is simulated. Only then may an attack differentiate on its records, which adds no noise. */
+  readonly isSimulated: boolean
   /** See `ClippedSum.warning`. */
   readonly warning: string | undefined
   gradient(parameters: Float32Array): Promise<Float32Array>
@@ -71,6 +74,7 @@ export async function openPrivateGradients(
   return {
     mechanism,
     hasOffsets,
+    isSimulated: !('heldOutKey' in privacy),
     warning: clipped.warning,
     skippedShare: () => seen.skipped / Math.max(1, seen.records),
     gradient(parameters) {
@@ -121,6 +125,7 @@ export function learnerWith(
   })
   const learner = wrapLearner(model, {
     gradient: async () => gradients.gradient(await model.parameters()),
+    probe: gradients.isSimulated ? networkProbe(options) : undefined,
     evaluate: async (given) => ({ ...(await model.evaluate(given)), skippedShare: gradients.skippedShare() }),
   })
   return { learner, model }

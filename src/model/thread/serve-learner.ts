@@ -49,6 +49,8 @@ async function call(
       return undefined
     case 'evaluate':
       return learner.evaluate(request.options)
+    case 'probe':
+      return learner.probe?.(request.options)
     case 'save':
       await learner.save(request.directory, request.notes)
       return undefined

@@ -6,7 +6,7 @@ import { siblingModule } from '../../util/module-file.ts'
 import { abortable } from '../../util/signal.ts'
 import { turnTf32Off } from '../engines/cuda/tf32.ts'
 import { modelError } from '../errors.ts'
-import type { Evaluation, GradientOptions, StepsOptions } from '../learner.ts'
+import type { Evaluation, GradientOptions, Probe, ProbeOptions, StepsOptions } from '../learner.ts'
 import type { LearnerOptions, LearnerSummary, LocalLearner } from '../learner-options.ts'
 import { turnTelemetryOff } from '../telemetry.ts'
 import {
@@ -106,6 +106,10 @@ class WorkerLearner implements LocalLearner {
 
   evaluate(options?: Parameters<LocalLearner['evaluate']>[0]): Promise<Evaluation> {
     return this.#line.call({ method: 'evaluate', options })
+  }
+
+  probe(options: ProbeOptions): Promise<Probe | undefined> {
+    return this.#line.call({ method: 'probe', options })
   }
 
   save(directory: string, notes: Readonly<Record<string, string>>): Promise<void> {

@@ -2,7 +2,7 @@
 import type { MessagePort } from 'node:worker_threads'
 import { CodedError, isCodedError, type Problem } from '../../util/coded-error.ts'
 import { modelError } from '../errors.ts'
-import type { Evaluation, GradientOptions, Learner, StepsOptions } from '../learner.ts'
+import type { Evaluation, GradientOptions, Learner, Probe, ProbeOptions, StepsOptions } from '../learner.ts'
 
 /** A method of `LocalLearner`, and its arguments. */
 export type LearnerCall =
@@ -19,6 +19,7 @@ export type LearnerCall =
   | { readonly method: 'copyParameters'; readonly into: Float32Array }
   | { readonly method: 'load'; readonly parameters: Float32Array }
   | { readonly method: 'evaluate'; readonly options: Parameters<Learner['evaluate']>[0] }
+  | { readonly method: 'probe'; readonly options: ProbeOptions }
   | {
       readonly method: 'save'
       readonly directory: string
@@ -34,6 +35,7 @@ export interface LearnerAnswers {
   readonly copyParameters: undefined
   readonly load: undefined
   readonly evaluate: Evaluation
+  readonly probe: Probe | undefined
   readonly save: undefined
 }
 

@@ -29,12 +29,13 @@ import type { NamedTensors } from '../engines/engine.ts'
 import { requireLength } from '../flatten.ts'
 import type { Graph, Tensor } from '../graph/graph.ts'
 import type { Loss } from '../graph/losses.ts'
-import type { EvaluateOptions, Evaluation, GradientOptions, StepsOptions } from '../learner.ts'
+import type { EvaluateOptions, Evaluation, GradientOptions, ProbeFunction, StepsOptions } from '../learner.ts'
 import { initialState, type Optimiser, type OptimiserState, takeStep } from '../optimisers.ts'
 import { type LearningRateSchedule, learningRate } from '../schedule.ts'
 import { type Batch, excludedLogit } from './feeds.ts'
 import type { GraphNetwork } from './graph-network.ts'
 import type { LearnerWithMean, RunningMean } from './momentum.ts'
+import { networkProbe } from './probe.ts'
 import { stepNumbers } from './step-graph.ts'
 
 export interface GraphLearnerOptions {
@@ -78,6 +79,7 @@ export class GraphLearner implements LearnerWithMean {
   readonly dimension: number
   readonly takeSteps?: (options: StepsOptions) => Promise<void>
   readonly takeStepsAlong?: (mean: RunningMean, options: StepsOptions) => Promise<void>
+  readonly probe: ProbeFunction
   readonly #options: GraphLearnerOptions
   readonly #parameters: Float32Array
   #state: OptimiserState
@@ -90,6 +92,7 @@ export class GraphLearner implements LearnerWithMean {
     this.#parameters = options.network.initialParameters()
     this.dimension = this.#parameters.length
     this.#state = initialState(options.optimiser, this.dimension)
+    this.probe = networkProbe(options)
     if (!options.network.keepsTensors) return
     this.takeSteps = (steps) => this.#takeSteps(steps)
     this.takeStepsAlong = (mean, steps) => this.#takeSteps(steps, mean)

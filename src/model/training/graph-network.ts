@@ -71,6 +71,11 @@ const purposes = {
     name: 'offset gradient',
     build: (model, task) => trainingGraph(model, { ...task, hasOffsets: true }),
   },
+  loss: { name: 'loss', build: (model, task) => trainingGraph(model, { ...task, dropout: false }) },
+  margin: {
+    name: 'margin',
+    build: (model, task) => trainingGraph(model, { ...task, dropout: false, isMargin: true }),
+  },
   outputs: { name: 'outputs', build: evaluationGraph },
   statistics: { name: 'statistics', build: statisticsGraph },
 } satisfies Record<string, Purpose>
@@ -194,6 +199,18 @@ export class GraphNetwork {
     const purpose = offsets ? purposes.offsetGradient : purposes.gradient
     await this.#run(purpose, this.#weights(parameters), { samples, offsets }, into)
     return gradient
+  }
+
+  /** Returns the mean of an objective over the samples, and writes its gradient to `gradient`. Dropout is off. */
+  async differentiate(
+    objective: 'loss' | 'margin',
+    parameters: Float32Array,
+    samples: Samples,
+    gradient: Float32Array,
+  ): Promise<number> {
+    const into = this.#named('gradient', gradient)
+    const results = await this.#run(purposes[objective], this.#weights(parameters), { samples }, into)
+    return Number(results.get('loss')?.data[0])
   }
 
   /** Takes one step of the optimiser for each batch, on the engine's device. */

@@ -1,0 +1,62 @@
+/** Lets simulated attackers act as one: they pool their samples, and forge each vector once. */
+import type { PeerId } from '../../mesh/mesh.ts'
+import type { Learner, ProbeFunction } from '../../model/learner.ts'
+import type { AsyncVectorAttack } from '../vector-attack.ts'
+import { pooledProbe } from './probing.ts'
+
+/** `own` are the samples of the attackers, and `all` those of all members. */
+export type ProbedSamples = 'own' | 'all'
+
+interface JointAttack {
+  readonly attack: AsyncVectorAttack
+  /** The vectors of recent rounds, in the order of their exchanges. */
+  readonly forged: Map<number, Promise<Float32Array>[]>
+  last: Promise<unknown>
+}
+
+export class AttackTeam {
+  readonly #attackers: ReadonlySet<PeerId>
+  readonly #learners = new Map<PeerId, Learner>()
+  readonly #attacks = new Map<string, JointAttack>()
+
+  constructor(attackers: ReadonlySet<PeerId>) {
+    this.#attackers = attackers
+  }
+
+  /** Registers the learner of any member. */
+  setLearner(peer: PeerId, learner: Learner): void {
+    this.#learners.set(peer, learner)
+  }
+
+  probeOn(samples: ProbedSamples): ProbeFunction {
+    return pooledProbe(() =>
+      [...this.#learners]
+        .filter(([peer]) => samples === 'all' || this.#attackers.has(peer))
+        .sort(([a], [b]) => (a < b ? -1 : 1))
+        .map(([, learner]) => learner),
+    )
+  }
+
+  /**
+   * Returns one attacker's part in the attack `name`, for one phase. The first attacker that reaches an exchange forges
+   * its vector, and the others send the same.
+   */
+  join(name: string, create: () => AsyncVectorAttack): AsyncVectorAttack {
+    let position = { round: -1, exchange: 0 }
+    return (view) => {
+      const { phase, round = 0 } = view
+      const key = `${phase} ${name}`
+      const joint = this.#attacks.get(key) ?? { attack: create(), forged: new Map(), last: Promise.resolve() }
+      this.#attacks.set(key, joint)
+      position = { round, exchange: position.round === round ? position.exchange + 1 : 0 }
+      const ofRound = joint.forged.get(round) ?? []
+      joint.forged.set(round, ofRound)
+      // Attackers are at most one round apart.
+      for (const old of joint.forged.keys()) if (old < round - 1) joint.forged.delete(old)
+      const forged = ofRound[position.exchange] ?? joint.last.then(() => joint.attack(view))
+      ofRound[position.exchange] = forged
+      joint.last = Promise.allSettled([joint.last, forged]).then(() => {})
+      return forged
+    }
+  }
+}

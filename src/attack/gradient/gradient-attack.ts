@@ -1,0 +1,100 @@
+/**
+ * The attacks `ascent` and `margin`, by an attacker who knows the model. In each round, the attacker:
+ *
+ * 1. takes the honest updates, or predicts them if members commit first (update-forecast.ts);
+ * 2. differentiates its objective on its samples, at the model to which the honest updates lead;
+ * 3. adds that gradient to a running mean, the direction;
+ * 4. sends the vector that moves the rule's result furthest in that direction (mix-search.ts).
+ */
+import type { ProbeOptions } from '../../model/learner.ts'
+import { between, oneOf } from '../../util/parameter.ts'
+import type { AttackRow } from '../attack-row.ts'
+import { forgingMesh } from '../forging.ts'
+import type { AsyncVectorAttack, AttackView } from '../vector-attack.ts'
+import type { ProbedSamples } from './attack-team.ts'
+import { combine32, mean32, norm32, withNorm } from './float32-vectors.ts'
+import { MixSearch } from './mix-search.ts'
+import { type Forecast, UpdateForecast } from './update-forecast.ts'
+
+export interface GradientAttackOptions extends Pick<ProbeOptions, 'objective'> {
+  /** How many rounds the attacker looks ahead. */
+  readonly ahead: number
+  /** The weight of the old direction in the running mean. */
+  readonly steady: number
+  /** Whether the vectors are differences of models. Gradients lack the learning rate. @default false */
+  readonly areDifferences?: boolean
+}
+
+/** Returns the attack for one phase. Without a gradient, it takes the attackers' honest vectors as the way down. */
+export function gradientAttack(options: GradientAttackOptions): AsyncVectorAttack {
+  const { objective, ahead, steady, areDifferences = false } = options
+  const forecast = new UpdateForecast()
+  const search = new MixSearch()
+  let direction: Float32Array | undefined
+  let last: { readonly round: number; readonly model: Float32Array | undefined } | undefined
+
+  const honestIn = (view: AttackView): Forecast => {
+    const { honest, own, isHonestOld, round = 0, model, rank, random } = view
+    if (!isHonestOld || model === undefined) return { expected: honest, plausible: honest }
+    const revealed = honest[0] === own ? [] : honest
+    const predicted = forecast.next({ round, revealed, model, own, rank, random })
+    return revealed.length > 0 ? predicted : { expected: honest, plausible: honest }
+  }
+  const modelAhead = ({ phase, model }: AttackView, honest: readonly Float32Array[]) => {
+    if (phase === 'model') return mean32(honest)
+    if (model === undefined || ahead === 0) return model
+    if (areDifferences) return combine32([model, mean32(honest)], [1, -ahead])
+    return combine32([model, last?.model ?? model], [1 + ahead, -ahead])
+  }
+  /** Returns the direction in which the rule's result does harm. Members subtract an update from their model. */
+  const harmfulWay = async (view: AttackView, honest: readonly Float32Array[]) => {
+    const model = modelAhead(view, honest)
+    const probe = model && (await view.probe?.({ model, objective, draw: view.round ?? 0 }))
+    const own = () => mean32(view.colluding)
+    if (view.phase !== 'model') return withNorm(probe?.gradient ?? own(), -1)
+    return withNorm(probe?.gradient ?? combine32([mean32(honest), own()], [1, -1]), 1)
+  }
+
+  return async (view) => {
+    const honest = honestIn(view)
+    const { round = 0, model, phase } = view
+    // An agreement has several exchanges in one round, and one gradient serves them all.
+    if (direction === undefined || last?.round !== round) {
+      const way = await harmfulWay(view, honest.expected)
+      const usable = Number.isFinite(norm32(way)) ? way : new Float32Array(way.length)
+      direction = combine32([direction ?? usable, usable], [steady, 1 - steady])
+      last = { round, model }
+    }
+    return search.find({ ...view, ...honest, direction, areModels: phase === 'model' })
+  }
+}
+
+const parameters = {
+  ahead: between(0, 10, 2),
+  steady: between(0, 0.99, 0.6),
+  samples: oneOf('own', 'all'),
+}
+
+export function gradientAttackRow(about: string, objective: ProbeOptions['objective']): AttackRow {
+  return {
+    about,
+    parameters,
+    changesMessages: true,
+    isForgedOnce: false,
+    sharesView: 'always',
+    make(values) {
+      const options = { objective, ahead: Number(values.ahead), steady: Number(values.steady) }
+      const samples = values.samples as ProbedSamples
+      const name = JSON.stringify([options, samples])
+      return {
+        samples,
+        forgeAtLearner: () => gradientAttack(options),
+        wrapMesh(mesh, context) {
+          const { team, updates } = context
+          const create = () => gradientAttack({ ...options, areDifferences: updates !== undefined })
+          return forgingMesh(mesh, () => team?.join(name, create) ?? create(), context)
+        },
+      }
+    },
+  }
+}
