@@ -45,6 +45,8 @@ export interface AgreementReport {
   readonly received: readonly PeerId[]
   /** The size that each member of `received` claimed, or 0. Absent unless the rule weighs sizes. */
   readonly sizes?: readonly number[]
+  /** With commitments: the members of `received` that had not committed in time, but without which the round stalled. */
+  readonly uncommitted?: readonly PeerId[]
   /** Members without a valid vector in the last exchange, sorted. */
   readonly missing: readonly PeerId[]
   /** This peer's vector before the agreement, with one value for each parameter. Read-only, like `after`. */

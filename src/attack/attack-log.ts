@@ -51,6 +51,7 @@ export class AttackLog {
   #closed: AttackCounts = { updates: 0, forged: 0, withheld: 0, honestSeen: 0, blind: 0 }
   #notFinite = 0
   #probes: ProbeCounts = { asked: 0, failed: 0, reason: '' }
+  #late = 0
 
   /** @param isUpdate whether a message carries a member's training */
   constructor(isUpdate: (tag: Tag) => boolean) {
@@ -78,6 +79,15 @@ export class AttackLog {
       failed: failed + Number(failure !== undefined),
       reason: failure ?? reason,
     }
+  }
+
+  /** The rounds that left out the attacker's update, because its commitment did not hold. */
+  get late(): number {
+    return this.#late
+  }
+
+  addLate(): void {
+    this.#late += 1
   }
 
   /** Records a forged vector that is not finite: the message under a tag, or the gradient of a step. */
@@ -171,7 +181,7 @@ export function attackWarnings(
     keepsUpdates,
     isOwn,
   }: { readonly text: string; readonly keepsUpdates?: boolean; readonly isOwn?: boolean },
-  { counts, notFinite, probes }: AttackLog,
+  { counts, notFinite, probes, late }: AttackLog,
 ): CodedError[] {
   const { updates, forged, withheld, blind } = counts
   const warnings: CodedError[] = []
@@ -179,6 +189,7 @@ export function attackWarnings(
     warnings.push(attackError({ code: 'ATTACK_DID_NOTHING', attack, updates }))
   if (blind > 0) warnings.push(attackError({ code: 'ATTACK_BLIND', attack, blind, updates }))
   if (probes.failed > 0) warnings.push(attackError({ code: 'ATTACK_NO_GRADIENT', attack, ...probes }))
+  if (late > 0) warnings.push(attackError({ code: 'ATTACK_LATE', attack, rounds: late, updates }))
   // The built-in attacks `nan` and `inf` do so on purpose.
   if (isOwn && notFinite > 0)
     warnings.push(attackError({ code: 'ATTACK_NOT_FINITE', attack, rounds: notFinite, updates }))

@@ -43,6 +43,12 @@ export type AttackProblem =
       readonly failed: number
       readonly reason: string
     }
+  | {
+      readonly code: 'ATTACK_LATE'
+      readonly attack: string
+      readonly rounds: number
+      readonly updates: number
+    }
   | { readonly code: 'ATTACK_DID_NOTHING'; readonly attack: string; readonly updates: number }
   | {
       readonly code: 'ATTACK_BLIND'
@@ -68,6 +74,8 @@ export const attackSentences: Sentences<AttackProblem> = {
     `${printable(attack, 80)} returned NaN or an infinity in ${rounds} of ${updates} rounds. Members reject such updates before aggregation, so those rounds do not test the rule. Check the attack for a missing return or a division by zero.`,
   ATTACK_NO_GRADIENT: ({ attack, asked, failed, reason }) =>
     `${printable(attack, 80)} got no gradient for ${failed} of ${asked} requests: ${withFullStop(reason, 200)} So the strongest known attack was not tried${failed < asked ? ' in those rounds' : ''}, and the result may understate the harm. Gradients come from built-in and ONNX models, PyTorch scripts, and learners with the method probe. Under privacy, only the simulator computes them.`,
+  ATTACK_LATE: ({ attack, rounds, updates }) =>
+    `${printable(attack, 80)} missed the commitments in ${rounds} of ${updates} rounds, so those rounds left out its update and do not test the rule. With agreement.commitReveal, an attack must send one update to all, without waiting for the honest ones of the round. Set agreement.commitReveal=false to let it see them.`,
   ATTACK_BLIND: ({ attack, blind, updates }) =>
     `${printable(attack, 80)} saw no honest update in ${blind} of ${updates} rounds, and took its own instead, so the result may understate the attack. Let a built-in attack wait longer with rush=MILLISECONDS. Only the simulator shows an attacker the private messages of others.`,
   ATTACK_SCRIPT_FAILED: ({ name, reason }) =>

@@ -2,7 +2,7 @@
  * Attacks on how messages are sent, such as delaying or replaying them. Each function wraps the attacker's mesh, so the
  * protocol code runs unchanged.
  */
-import type { Mesh, Milliseconds, PeerId, Step, Tag } from '../mesh/mesh.ts'
+import type { Mesh, Milliseconds, PeerId, Step, TagPattern } from '../mesh/mesh.ts'
 import { formatTag } from '../mesh/tag.ts'
 import { wrapMesh } from '../mesh/wrap-mesh.ts'
 import { isCodedError } from '../util/coded-error.ts'
@@ -92,12 +92,18 @@ export function gossipWithholdingMesh(
  * The delay of a broadcast counts from the moment when the first other member has published under the same tag. This
  * aligns the delay with the others' deadlines.
  */
-export function delayingMesh(mesh: Mesh, ms: Milliseconds, { isAttacked }: AttackedTags = {}): Mesh {
+export function delayingMesh(
+  mesh: Mesh,
+  ms: Milliseconds,
+  { isAttacked, updates }: Pick<AttackContext, 'isAttacked' | 'updates'> = {},
+): Mesh {
   return interceptMessagesLater(
     mesh,
     async ({ tag, payload, means, send }) => {
       const copy = Uint8Array.from(payload)
-      if (means === 'all') await messageOfAnother(mesh, tag)
+      // With commitments, a member's first message of a round is of another kind.
+      const { kind: _, ...anyKind } = tag
+      if (means === 'all') await messageOfAnother(mesh, updates?.vectorsBefore ? anyKind : tag)
       await mesh.clock.sleep(ms)
       await send(copy)
     },
@@ -105,7 +111,7 @@ export function delayingMesh(mesh: Mesh, ms: Milliseconds, { isAttacked }: Attac
   )
 }
 
-async function messageOfAnother(mesh: Mesh, tag: Tag): Promise<void> {
+async function messageOfAnother(mesh: Mesh, tag: TagPattern): Promise<void> {
   const received = new AbortController()
   for await (const { from } of mesh.listen(tag, { signal: received.signal }))
     if (from !== mesh.self) received.abort()

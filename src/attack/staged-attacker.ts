@@ -2,7 +2,7 @@
  * Puts an attack between a member's protocol code and its mesh. The daemon and the simulator both use this class, so an
  * attack sees the same vectors in either.
  */
-import type { Mesh, Tag } from '../mesh/mesh.ts'
+import type { Mesh, Step, Tag } from '../mesh/mesh.ts'
 import { matchesTag } from '../mesh/tag.ts'
 import type { UpdateControl } from '../mesh/update-control.ts'
 import { wrapMesh } from '../mesh/wrap-mesh.ts'
@@ -24,12 +24,19 @@ interface AttackedProtocol {
 
 type Layer = (mesh: Mesh, updates?: UpdateControl) => Mesh
 
+/** The parts of `AttackedVectors` that stage an attack. */
+interface Decoding {
+  wrapMesh(attack: Layer): Mesh
+  wrapEncoded?(attack: Layer): Mesh
+  onLate?: (step: Step) => void
+}
+
 interface Staging {
   readonly attack: Attack
   readonly protocol: AttackedProtocol
   readonly context: AttackContext & { readonly log: AttackLog }
   /** Converts between messages and vectors, under a protocol that encodes its updates. */
-  readonly decoder: { wrapMesh(attack: Layer): Mesh } | undefined
+  readonly decoder: Decoding | undefined
 }
 
 const isPayload = ({ kind }: Tag) => kind !== 'word'
@@ -143,7 +150,9 @@ export class StagedAttacker {
   #stage(isDecoded: boolean, attack: Layer): Mesh {
     const { decoder, context } = this.#staging
     const watched: Layer = (mesh, updates) => context.log.watch(mesh, (mesh) => attack(mesh, updates))
-    return isDecoded && decoder ? decoder.wrapMesh(watched) : watched(this.#honest)
+    if (decoder === undefined) return watched(this.#honest)
+    decoder.onLate = () => context.log.addLate()
+    return isDecoded ? decoder.wrapMesh(watched) : (decoder.wrapEncoded?.(watched) ?? watched(this.#honest))
   }
 
   #forgeVectors({ forge, rushMs, aggregateOf, pattern = {} }: ForgingOptions): boolean {

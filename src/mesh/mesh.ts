@@ -103,6 +103,8 @@ export interface PublishOptions {
    * @default false
    */
   readonly byGossip?: boolean
+  /** For staged attacks: the payload to which this message is a commitment. A mesh never sends it. */
+  readonly commitsTo?: Uint8Array
 }
 
 export interface AskOptions {

@@ -169,6 +169,8 @@ export interface ProtocolStart {
   readonly firstModel: Vector
   /** The model from which this member trains next. */
   readonly model: Float32Array
+  /** Returns the models that the trainers have published in `step`, with their sizes. Valid until the next update. */
+  movedIn?(step: Step): readonly { readonly peer: PeerId; readonly vector: Vector; readonly size: number }[]
   /** Returns the model that `peer` has published with its `update` of `step`; undefined if earlier ones are missing. */
   publishedModel(peer: PeerId, step: Step, update: Uint8Array): Promise<Vector | undefined>
 }
@@ -182,6 +184,10 @@ export interface AttackedVectors {
    * @param attack the attack, as a function that wraps a mesh
    */
   wrapMesh(attack: (mesh: Mesh, updates?: UpdateControl) => Mesh): Mesh
+  /** Like `wrapMesh`, for an attack that reads and sends the encoded messages. @default `attack` on the plain mesh */
+  wrapEncoded?(attack: (mesh: Mesh) => Mesh): Mesh
+  /** The attacker sets this. It is called for a round that has left out its update, whose commitment came too late. */
+  onLate?: (step: Step) => void
   /**
    * Wraps the learner's methods `parameters()` and `load()`, to keep track of the attacker's current model. `wrapMesh`
    * needs that model, because the protocol's messages are differences between models.

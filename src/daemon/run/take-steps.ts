@@ -90,5 +90,10 @@ function logStep(
   if (model !== undefined) unprovenRounds.add(step, 'model', model)
   const absent = model?.missing ?? gradient?.missing ?? missing
   log.debug('step complete', { step, missing: absent?.join(',') || undefined })
+  if (gradient?.uncommitted !== undefined)
+    log.info('too few members committed in time, so this round uses late updates', {
+      step,
+      peers: gradient.uncommitted.join(','),
+    })
   if (refusal !== undefined) log.warn(`step ${step} left the model unchanged: ${refusal}`)
 }

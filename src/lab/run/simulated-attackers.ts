@@ -15,7 +15,7 @@ import type { Layout } from '../../model/flatten.ts'
 import type { Learner } from '../../model/learner.ts'
 import { wrapLearner } from '../../model/learner.ts'
 import { asInRounds } from '../../protocols/local-steps/round-rule.ts'
-import type { Protocol, ProtocolPlan } from '../../protocols/protocol.ts'
+import type { Protocol, ProtocolPlan, RunOptions } from '../../protocols/protocol.ts'
 import { wiretap } from '../../sim/wiretap.ts'
 import type { SimWorld } from '../../sim/world.ts'
 import type { AttackerResult } from '../results.ts'
@@ -56,6 +56,8 @@ export interface SimulatedAttackers {
    * needs to observe it or to forge its gradients.
    */
   readonly learner: (position: number, own: Learner) => Learner
+  /** Returns `RunOptions.onStart` for the member at index `position`. */
+  readonly onStart: (position: number) => RunOptions['onStart']
   /** Rejects if a script or a user's attack fails. */
   readonly failure: Promise<never>
   /** Returns what each attacker has done so far. */
@@ -112,6 +114,8 @@ export function startAttackers(world: SimWorld, options: SimulatedAttackerOption
       const learner = attacker.learner(own, () => board.newest())
       return decoder ? wrapLearner(learner, decoder.observe(learner)) : learner
     },
+    // A simulated attacker takes part from the first round, so only the vectors of the round before need this.
+    onStart: (position) => (plan.commitReveal ? staged[position]?.decoder?.onStart : undefined),
     failure: failure.promise,
     results: () =>
       staged.flatMap((one, member) => {

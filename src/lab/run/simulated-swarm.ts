@@ -175,7 +175,8 @@ export async function runSimulatedSwarm(options: SimulatedSwarmOptions): Promise
       learner: options.ruleReadsData ? own : undefined,
     }
     const onProgress = restarts.watch(mesh.self)
-    const run = { ...runOptions(settings), firstStep, ruleContext, onProgress, signal: over.signal }
+    const onStart = played.onStart(position)
+    const run = { ...runOptions(settings), firstStep, ruleContext, onProgress, onStart, signal: over.signal }
     // A script sees the intents of a plain member, which keeps to its deadline whatever the script withholds from it.
     if (options.adversary?.attackers.includes(position)) run.wait = withoutPacemaker(run.wait)
     if (run.wait.policy === 'synchronous') run.wait.adaptive?.resume(mesh.clock.now())

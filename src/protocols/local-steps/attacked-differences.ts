@@ -5,6 +5,8 @@
  * directions:
  * - It decodes each arriving update into the vector that an honest receiver would pass to its rule.
  * - It encodes each forged vector as an update, by the reverse conversion.
+ *
+ * In a swarm with commitments, the attack gets the vectors of the round before (`UpdateControl.vectorsBefore`).
  */
 
 import type { Delivery, Mesh, PeerId, PublishOptions, Step, Tag, TagPattern } from '../../mesh/mesh.ts'
@@ -14,8 +16,10 @@ import { wrapMesh } from '../../mesh/wrap-mesh.ts'
 import type { Learner } from '../../model/learner.ts'
 import { loadVector } from '../../util/stored-data.ts'
 import { allFinite, bytesOf, copyBytes } from '../../util/typed-array.ts'
-import type { AttackedVectors, ProtocolStart } from '../protocol.ts'
+import type { AttackedVectors, ProtocolPlan, ProtocolStart } from '../protocol.ts'
 import { subtract } from '../vectors.ts'
+import { committingFirst, revealingEarly } from './commitments/attacked-commitments.ts'
+import { usesCommitments } from './commitments/commitment-messages.ts'
 import { PublishedPositions, updateTags } from './positions.ts'
 import { omitRepeatedModels, publishFullModels } from './repeated-models.ts'
 import { memoryStore } from './round-store.ts'
@@ -25,7 +29,9 @@ import { encodeUpdate, type Position, positionAt, sizeIn, updateBytes, withSize 
 const vectorTags = { ...updateTags, kind: 'value' } as const satisfies TagPattern
 
 export class AttackedDifferences implements AttackedVectors {
+  onLate: (step: Step) => void = () => {}
   readonly #mesh: Mesh
+  readonly #commits: boolean
   readonly #format: UpdateFormat
   /** The attacker's model at the start of the current step: one value for each parameter. */
   #model: Float32Array = new Float32Array()
@@ -47,14 +53,25 @@ export class AttackedDifferences implements AttackedVectors {
   #start: ProtocolStart | undefined
   /** The step that the attacker's protocol code has reached. */
   #step: Step = 0
+  /** The latest step for which the attacker has taken a forged update itself. */
+  #forgedStep: Step = 0
+  /** With commitments: the attacker's latest round, its model before that round, and the vectors of the one before. */
+  #round: { step: Step; model: Float32Array; before: [PeerId, Float32Array][] } | undefined
 
-  /** @param fixedSizes the sizes that the settings fix */
-  constructor(mesh: Mesh, format: UpdateFormat, fixedSizes?: ReadonlyMap<PeerId, number>) {
-    this.#mesh = mesh
+  constructor(mesh: Mesh, format: UpdateFormat, plan?: ProtocolPlan) {
+    const { sizes: fixedSizes, evaluators, f = 0 } = plan ?? {}
+    const trainers = mesh.members.map(({ peer }) => peer).filter((peer) => !evaluators?.has(peer))
+    this.#commits = plan !== undefined && usesCommitments(plan)
+    this.#mesh = this.#commits
+      ? committingFirst(mesh, { trainers, f, onLate: (step) => this.onLate(step) })
+      : mesh
     this.#format = format
     this.#control = {
       weighsSizes: format.hasSize === true || fixedSizes !== undefined,
       model: () => this.#model.slice(),
+      ...(this.#commits && {
+        vectorsBefore: async (step: Step) => (this.#round?.step === step ? this.#round.before : []),
+      }),
       sizeOf: (peer, step) =>
         (peer === mesh.self && format.hasSize ? this.#claim(step, 0) : undefined) ??
         (fixedSizes ?? this.#sizes).get(peer) ??
@@ -90,7 +107,21 @@ export class AttackedDifferences implements AttackedVectors {
     }
   }
 
+  wrapEncoded(attack: (mesh: Mesh) => Mesh): Mesh {
+    const attacking = attack(this.#mesh)
+    return this.#commits ? revealingEarly(attacking) : attacking
+  }
+
   wrapMesh(attack: (mesh: Mesh, updates: UpdateControl) => Mesh): Mesh {
+    return this.wrapEncoded(() => this.#decodingMesh(attack))
+  }
+
+  /** With commitments, the others would refuse its honest update. So the attacker's own rule must get the forged one. */
+  get #takesForged(): boolean {
+    return this.#sharesView || this.#commits
+  }
+
+  #decodingMesh(attack: (mesh: Mesh, updates: UpdateControl) => Mesh): Mesh {
     const mesh = omitRepeatedModels(this.#mesh)
     const attacking = attack(
       wrapMesh(mesh, {
@@ -110,11 +141,23 @@ export class AttackedDifferences implements AttackedVectors {
       publish: async (tag, payload, options) => {
         const vector = matchesTag(updateTags, tag) ? await this.#ownVector(tag, payload) : undefined
         if (vector === undefined) return attacked.publish(tag, payload, options)
+        if (this.#commits) this.#beginRound(tag.step)
         this.#honest = { tag, payload }
         this.#sizes.set(this.#mesh.self, sizeIn(payload, this.#format))
         await attacked.publish({ ...tag, kind: vectorTags.kind }, vector, options)
       },
     })
+  }
+
+  /** The protocol applies no update of `step` before the attacker has published. */
+  #beginRound(step: Step): void {
+    const last = this.#round
+    const moved = last?.step === step - 1 ? (this.#start?.movedIn?.(last.step) ?? []) : []
+    const before = moved.map(({ peer, vector, size }): [PeerId, Float32Array] => {
+      this.#sizes.set(peer, size)
+      return [peer, this.#vectorTo(loadVector(vector), last?.model)]
+    })
+    this.#round = { step, model: this.#model.slice(), before }
   }
 
   #setModel(model: Float32Array): void {
@@ -134,7 +177,7 @@ export class AttackedDifferences implements AttackedVectors {
     const { to = members.map(({ peer }) => peer) } = options
     const update = { ...tag, kind: updateTags.kind }
     const honest = this.#honest
-    if (honest !== undefined && to.includes(self) && !this.#sharesView)
+    if (honest !== undefined && to.includes(self) && !this.#takesForged)
       await this.#mesh.publish(update, honest.payload, { to: [self] })
     const others = members.map(({ peer }) => peer).filter((peer) => peer !== self)
     const sizeFor = (peer: PeerId) =>
@@ -159,7 +202,10 @@ export class AttackedDifferences implements AttackedVectors {
     })
     for (const { peers, bytes } of messages)
       await this.#mesh.publish(update, bytes, { ...options, to: peers })
-    if (this.#sharesView && messages[0]) await this.#mesh.publish(update, messages[0].bytes, { to: [self] })
+    if (!this.#takesForged || messages[0] === undefined) return
+    if (tag.step <= this.#forgedStep || tag.step > (honest?.tag.step ?? 0)) return
+    this.#forgedStep = tag.step
+    await this.#mesh.publish(update, messages[0].bytes, { to: [self] })
   }
 
   /** Returns an update with the fault of a `payload` that cannot be encoded, so that recipients report that fault. */
@@ -183,24 +229,24 @@ export class AttackedDifferences implements AttackedVectors {
     // Listen to all steps, because a position is the sum of all updates so far.
     for await (const { from, tag, payload } of this.#mesh.listen(updateTags, options)) {
       // With a shared view, the attacker's own updates are forged, and `#ownVector` does not need them.
-      if (this.#sharesView && from === this.#mesh.self) continue
+      if (this.#takesForged && from === this.#mesh.self) continue
       const position = await this.#positionOf(from, tag, payload)
       const seen = { ...tag, kind: vectorTags.kind }
       if (position !== undefined && matchesTag(pattern, seen))
-        yield { from, tag: seen, payload: this.#vectorTo(position) }
+        yield { from, tag: seen, payload: bytesOf(this.#vectorTo(position)) }
     }
   }
 
   /** Returns the vector of the attacker's honest update. */
   async #ownVector(tag: Tag, payload: Uint8Array): Promise<Uint8Array | undefined> {
-    const position = this.#sharesView ? this.#trained : await this.#positionOf(this.#mesh.self, tag, payload)
-    return position && this.#vectorTo(position)
+    const position = this.#takesForged ? this.#trained : await this.#positionOf(this.#mesh.self, tag, payload)
+    return position && bytesOf(this.#vectorTo(position))
   }
 
   /** Returns the attacker's model minus `position`. */
-  #vectorTo(position: Float32Array): Uint8Array {
-    const vector = subtract(this.#model, position)
-    return bytesOf(this.#sharesView ? vector.fill(0, vector.length - (this.#format.buffers ?? 0)) : vector)
+  #vectorTo(position: Float32Array, model = this.#model): Float32Array {
+    const vector = subtract(model, position)
+    return this.#sharesView ? vector.fill(0, vector.length - (this.#format.buffers ?? 0)) : vector
   }
 
   async #positionOf(peer: PeerId, { step }: Tag, payload: Uint8Array): Promise<Float32Array | undefined> {

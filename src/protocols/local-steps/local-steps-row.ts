@@ -7,11 +7,12 @@ import { CodedError } from '../../util/coded-error.ts'
 import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { oneOf, whole } from '../../util/parameter.ts'
 import { assessUnlessReliable } from '../guard.ts'
-import { type ProtocolPlan, protocolRow } from '../protocol.ts'
+import { type ProtocolPlan, protocolRow, type Traffic } from '../protocol.ts'
 import { describeRendezvous } from '../rendezvous.ts'
 import { serverless } from '../serverless.ts'
 import { modelTag } from '../tags.ts'
 import { AttackedDifferences } from './attacked-differences.ts'
+import { commitmentLengths, describeCommitments } from './commitments/commitment-messages.ts'
 import { positionTags } from './fetch-position.ts'
 import { localSteps } from './local-steps.ts'
 import { updateTags, updateWindow } from './positions.ts'
@@ -54,7 +55,7 @@ export const localStepsRow = protocolRow(
         blockSteps: 2,
         decodeModels: omitRepeatedModels,
       },
-      attackedVectors: (mesh, plan) => new AttackedDifferences(mesh, updateFormatOf(bits, plan), plan?.sizes),
+      attackedVectors: (mesh, plan) => new AttackedDifferences(mesh, updateFormatOf(bits, plan), plan),
       maxRecipients: ({ n }) => n - 1,
       window: () => updateWindow,
       assess: (plan) =>
@@ -62,20 +63,20 @@ export const localStepsRow = protocolRow(
           assessLocalSteps(trainers, halvings, { every, exchanges: exchangesOf(plan) }),
         ),
       describe: (plan) => describeLocalSteps(plan, bits, exchangesOf(plan), every),
-      maxTraffic: (plan) => ({
-        messages: 1 + exchangesOf(plan),
-        bytes:
-          updateBytes(plan.dimension, updateFormatOf(bits, plan)) + 4 * plan.dimension * exchangesOf(plan),
-      }),
+      maxTraffic: (plan) => {
+        const { messages, bytes } = roundTraffic(plan, bits)
+        return {
+          messages: messages + exchangesOf(plan),
+          bytes: bytes + 4 * plan.dimension * exchangesOf(plan),
+        }
+      },
       cost: (plan, step) => {
         const { n, dimension } = plan
         const hasAgreement = every > 0 && step > 1 && (step - 1) % every === 0
+        const { messages, bytes } = roundTraffic(plan, bits)
         return {
-          messages: n * (n - 1) * (1 + (hasAgreement ? exchangesOf(plan) : 0)),
-          bytes:
-            n *
-            (n - 1) *
-            (updateBytes(dimension, updateFormatOf(bits, plan)) + (hasAgreement ? 4 * dimension : 0)),
+          messages: n * (n - 1) * (messages + (hasAgreement ? exchangesOf(plan) : 0)),
+          bytes: n * (n - 1) * (bytes + (hasAgreement ? 4 * dimension : 0)),
         }
       },
       run: (mesh, learner, options) =>
@@ -85,6 +86,12 @@ export const localStepsRow = protocolRow(
   // A script takes its local steps itself, so a round calls it once.
   { trainerDefaults: { local: 1 } },
 )
+
+/** Returns what a member sends to each other one in a round. */
+function roundTraffic(plan: ProtocolPlan, bits: Bits): Traffic {
+  const lengths = [...commitmentLengths(plan), updateBytes(plan.dimension, updateFormatOf(bits, plan))]
+  return { messages: lengths.length, bytes: lengths.reduce((sum, length) => sum + length) }
+}
 
 /** Returns the plan of the members that train. Only their updates and models count, so only they outvote attackers. */
 function trainersOf({ evaluators, ...plan }: ProtocolPlan): ProtocolPlan {
@@ -173,6 +180,6 @@ function describeLocalSteps(plan: ProtocolPlan, bits: Bits, exchanges: number, e
     if (origin !== undefined) return undefined
     if (phase === updateTags.phase && kind === updateTags.kind && round === updateTags.round) return update
     if (phase === 'model' && kind === 'value' && round < exchanges) return round === 0 ? model : modelOrEmpty
-    return describeRendezvous(tag)
+    return describeCommitments(plan, tag) ?? describeRendezvous(tag)
   }
 }

@@ -14,7 +14,8 @@
  * How, in each step, for a peer with the model w:
  *   1. Train a copy of w on H batches, with momentum.
  *   2. Publish an update: the trained model minus the peer's own position, quantised to few bits. From edition 2, it
- *      also corrects the quantisation error of the previous update (error-feedback.ts).
+ *      also corrects the quantisation error of the previous update (error-feedback.ts). With `commitReveal`, all peers
+ *      commit to their updates before any is published (commitments/commit-reveal.ts).
  *   3. Add each update that arrives in time to its sender's position. Each such position, including the peer's own, is
  *      now close to that member's trained model.
  *   4. Move w towards these positions p_1, p_2, ...: w = w - rule(w - p_1, w - p_2, ...). So the peer's own training
@@ -36,6 +37,7 @@ import type { RunOptions } from '../protocol.ts'
 import { diskStore, pausingStore } from './block-store.ts'
 import { catchUp } from './catch-up.ts'
 import { finishCoarseRound, isCoarse } from './coarse-positions.ts'
+import { usesCommitments } from './commitments/commitment-messages.ts'
 import { errorFeedback } from './error-feedback.ts'
 import { watchHeldTensors } from './held-tensors.ts'
 import { MemberOptimiser } from './optimiser/member-optimiser.ts'
@@ -67,10 +69,11 @@ export async function* localSteps(
   const format = updateFormatOf(bits, options)
   const store = openStore(mesh, w, format, options)
   const first = await store.adopt(options.streamed?.firstModel ?? options.firstModel ?? w)
-  const positions = new PublishedPositions(mesh, first, store, options.evaluators)
+  const positions = new PublishedPositions(mesh, first, store, options.evaluators, usesCommitments(options))
   options.onStart?.({
     firstModel: first.vector,
     model: w,
+    movedIn: (step) => positions.movedIn(step),
     publishedModel(peer, step, payload) {
       const update = positions.decoder.decode(payload)
       if ('value' in update) positions.take(peer, step, update.value)
@@ -104,7 +107,7 @@ export async function* localSteps(
       // 2. and 3. Publish an update, and add those of the others to their positions.
       const feedback = feedbackFor(step, start, rebases)
       isBehind = !(await exchangePositions(run, step, { start, trained: u, rebases, feedback }))
-      rebases = false
+      rebases &&= !positions.hasOwnUpdate
       if (isBehind) continue
 
       // 4. Move towards the positions.

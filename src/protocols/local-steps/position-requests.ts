@@ -48,9 +48,13 @@ export class PositionRequests {
   /** Ends the previous request for `peer`. Returns the signal that ends the new one. */
   begin(peer: PeerId, step: Step): AbortSignal {
     const end = new AbortController()
-    this.#requests.get(peer)?.end.abort()
+    this.end(peer)
     this.#requests.set(peer, { step, end })
     return end.signal
+  }
+
+  end(peer: PeerId): void {
+    this.#requests.get(peer)?.end.abort()
   }
 
   /** Nobody answers a request from before the window, and open requests are limited. */

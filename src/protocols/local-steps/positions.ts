@@ -16,6 +16,8 @@ import type { Mesh, PeerId, Step, TagPattern } from '../../mesh/mesh.ts'
 import { lazy } from '../../util/lazy.ts'
 import { abortable } from '../../util/signal.ts'
 import type { StoredBytes, Vector } from '../../util/stored-data.ts'
+import { commitTags } from './commitments/commitment-messages.ts'
+import { CommittedUpdates } from './commitments/committed-updates.ts'
 import type { Feedback } from './encode-pass.ts'
 import { fetchPosition, positionTags } from './fetch-position.ts'
 import { PositionRequests } from './position-requests.ts'
@@ -32,6 +34,13 @@ interface DatedPosition extends Position {
   readonly size: number
   /** True if the last update covered all training since the initial model, and so has a large quantisation error. */
   readonly isCoarse?: boolean
+}
+
+/** A position that the rule gets. */
+export interface MovedPosition {
+  readonly peer: PeerId
+  readonly vector: Vector
+  readonly size: number
 }
 
 /** An update whose `base` is known. */
@@ -60,6 +69,7 @@ export class PublishedPositions {
   readonly decoder: Decoder<Update>
   /** The members whose positions the rule gets. The updates of the others only show that they keep up. */
   readonly trainers: readonly PeerId[]
+  readonly committed = new CommittedUpdates()
   readonly #mesh: UsedMesh
   readonly #store: RoundStore
   readonly #first: DatedPosition
@@ -68,6 +78,11 @@ export class PublishedPositions {
   readonly #requests = new PositionRequests(updateWindow)
   /** The step of each peer's latest invalid update, which is not taken a second time. */
   readonly #refused = new Map<PeerId, Step>()
+  /** The latest step in which each peer has committed to an update. Undefined in a swarm without commitments. */
+  readonly #commitSteps: Map<PeerId, Step> | undefined
+  /** The positions that were fixed by a commitment, and that the rule has got in their round. */
+  readonly #settled = new WeakSet<Position>()
+  #hasOwnUpdate = false
   #arrival = Promise.withResolvers<void>()
   /** Settles when the latest work of the store has ended. */
   #lastWork: Promise<unknown> = Promise.resolve()
@@ -80,7 +95,14 @@ export class PublishedPositions {
   /** Returns this member's model before the current round, as a base. Few rounds need it, so it is hashed on demand. */
   #startBase: (() => Promise<Position>) | undefined
 
-  constructor(mesh: UsedMesh, first: Position, store: RoundStore, evaluators?: ReadonlySet<PeerId>) {
+  constructor(
+    mesh: UsedMesh,
+    first: Position,
+    store: RoundStore,
+    evaluators?: ReadonlySet<PeerId>,
+    hasCommitments = false,
+  ) {
+    this.#commitSteps = hasCommitments ? new Map() : undefined
     this.trainers = mesh.members.map(({ peer }) => peer).filter((peer) => !evaluators?.has(peer))
     this.decoder = updateDecoder(first.vector.length, store.format)
     this.#mesh = mesh
@@ -88,6 +110,11 @@ export class PublishedPositions {
     this.#first = { ...first, step: 0, size: 0 }
     this.#positions = new Map(mesh.members.map(({ peer }) => [peer, this.#first]))
     this.#updates = new Map(mesh.members.map(({ peer }) => [peer, new WaitingUpdates()]))
+  }
+
+  /** Whether this process has published an update. With commitments, it may leave a round before it reveals. */
+  get hasOwnUpdate(): boolean {
+    return this.#hasOwnUpdate || this.#commitSteps === undefined
   }
 
   /** Sets this member's model before the current round. It must stay unchanged until the next call. */
@@ -126,13 +153,28 @@ export class PublishedPositions {
   }
 
   async follow(signal: AbortSignal): Promise<void> {
+    if (this.#commitSteps !== undefined) this.#followCommitments(this.#commitSteps, signal).catch(() => {})
     for await (const delivery of this.#mesh.listen(updateTags, { signal })) {
       const update = decodeDelivery(this.decoder, delivery)
       if ('value' in update) this.take(delivery.from, delivery.tag.step, update.value)
     }
   }
 
+  async #followCommitments(steps: Map<PeerId, Step>, signal: AbortSignal): Promise<void> {
+    for await (const { from, tag } of this.#mesh.listen(commitTags, { signal })) {
+      steps.set(from, Math.max(tag.step, steps.get(from) ?? 0))
+      this.#wake()
+    }
+  }
+
+  /** Lets the rule of `step` also get positions that were not fixed by a commitment in time. */
+  admitLate(step: Step): void {
+    this.committed.admitLate(step)
+    this.#wake()
+  }
+
   take(peer: PeerId, step: Step, update: Update): void {
+    this.#hasOwnUpdate ||= peer === this.#mesh.self
     if (step > this.#positionOf(peer).step && step !== this.#refused.get(peer))
       this.#updates.get(peer)?.add(step, update)
     this.#wake()
@@ -141,7 +183,11 @@ export class PublishedPositions {
   /** Returns the latest step that `count` trainers have reached. An evaluator must not make them skip a round. */
   stepReachedBy(count: number): Step {
     const newest = this.trainers.map((peer) =>
-      Math.max(this.#positionOf(peer).step, ...(this.#updates.get(peer)?.byStep.keys() ?? [])),
+      Math.max(
+        this.#positionOf(peer).step,
+        this.#commitSteps?.get(peer) ?? 0,
+        ...(this.#updates.get(peer)?.byStep.keys() ?? []),
+      ),
     )
     return newest.sort((a, b) => b - a)[count - 1] ?? 0
   }
@@ -162,27 +208,47 @@ export class PublishedPositions {
 
   /**
    * Returns the members' positions after `step`, in the order of the member list. Waits until at least `minimum`
-   * positions are known. Members whose updates are still missing are left out.
+   * positions are known. Members whose updates are still missing are left out, and so are those that have not
+   * committed in time.
    */
-  async after(
-    step: Step,
-    minimum: number,
-    signal: AbortSignal,
-  ): Promise<readonly { readonly peer: PeerId; readonly vector: Vector; readonly size: number }[]> {
+  async after(step: Step, minimum: number, signal: AbortSignal): Promise<readonly MovedPosition[]> {
     this.#requests.endOutdated(step)
     for (;;) {
       const arrival = this.#arrival
       await this.#applyAll(step, signal)
       // An update that has arrived meanwhile would look like one after a gap.
       if (arrival !== this.#arrival) continue
-      const moved = this.trainers.flatMap((peer) => {
-        const { vector, size, step: reached } = this.#positionOf(peer)
-        return reached < step ? [] : [{ peer, vector, size }]
-      })
+      this.#settle(step)
+      const moved = this.movedIn(step).filter(
+        ({ peer }) => this.committed.admitsOthers(step) || this.isSettled(peer),
+      )
       const canContinue = moved.length >= minimum
       for (const peer of this.trainers) this.#askForPositionIfDue(peer, step, canContinue, signal)
       if (canContinue) return moved
       await abortable(this.#arrival.promise, signal)
+    }
+  }
+
+  /** Returns the trainers' positions that have reached `step`, without applying any update. */
+  movedIn(step: Step): MovedPosition[] {
+    return this.trainers.flatMap((peer) => {
+      const { vector, size, step: reached } = this.#positionOf(peer)
+      return reached < step ? [] : [{ peer, vector, size }]
+    })
+  }
+
+  /** Whether `peer` has fixed its current position by a commitment in time. */
+  isSettled(peer: PeerId): boolean {
+    return this.#settled.has(this.#positionOf(peer))
+  }
+
+  #settle(step: Step): void {
+    for (const peer of this.trainers) {
+      const position = this.#positionOf(peer)
+      if (!this.committed.isFixed(peer, step, position)) continue
+      this.#settled.add(position)
+      // A copy that arrived later would give an attacker a second position to choose from.
+      this.#requests.end(peer)
     }
   }
 
@@ -243,8 +309,13 @@ export class PublishedPositions {
     return result
   }
 
-  /** Returns the digest that an update claims for its result, unless it is the sender's turn to be checked. */
-  #believed({ peer, step, update }: DueUpdate): string | undefined {
+  /**
+   * Returns the digest that an update claims for its result, unless it is the sender's turn to be checked. A commitment
+   * fixes only the change, so the digest is also checked if the sender could choose the base after it has committed.
+   */
+  #believed({ peer, step, base, update }: DueUpdate): string | undefined {
+    const isBaseFixed = step === 1 || (this.#settled.has(base) && this.#positionOf(peer).step === step - 1)
+    if (this.#commitSteps !== undefined && !isBaseFixed) return undefined
     const turn = step + this.#mesh.members.findIndex((member) => member.peer === peer)
     return turn % stepsPerCheck(this.#first.vector.length) === 0 ? undefined : update.after
   }

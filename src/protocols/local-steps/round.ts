@@ -13,6 +13,7 @@ import {
 import type { StepTimer } from '../../agreement/step-timer.ts'
 import { leewayPass, watchClamp } from '../../gar/leeway.ts'
 import { subtractFrom } from '../../gar/threads/stored-passes.ts'
+import { delayBudgetMs } from '../../mesh/adaptive-deadline.ts'
 import { collect } from '../../mesh/exchange.ts'
 import type { Mesh, Milliseconds, Step } from '../../mesh/mesh.ts'
 import type { Learner } from '../../model/learner.ts'
@@ -22,6 +23,8 @@ import { requireNotReliable } from '../guard.ts'
 import { learnerSize } from '../learner-size.ts'
 import type { RunOptions } from '../protocol.ts'
 import { difference } from '../vectors.ts'
+import { commitAndReveal } from './commitments/commit-reveal.ts'
+import { usesCommitments } from './commitments/commitment-messages.ts'
 import type { Feedback } from './encode-pass.ts'
 import type { watchHeldTensors } from './held-tensors.ts'
 import type { MemberOptimiser } from './optimiser/member-optimiser.ts'
@@ -156,13 +159,17 @@ async function exchangeUpdates(
   const { f, rule, wait, onProgress, signal } = options
   const tag = { ...updateTags, step }
   const from = mesh.members.map(({ peer }) => peer)
-  await mesh.publish(tag, update)
+  const commits = usesCommitments(options)
+  if (!commits) await mesh.publish(tag, update)
   return withChildSignal(signal, async (signal) => {
-    const gathered = collect(mesh, tag, {
+    const collecting = {
       wait: requireNotReliable(wait),
       ...roundQuorum(from, options, wait, rule.minimum(f)),
       ...{ from, codec: positions.decoder, maySkip: true, ...waitingCallback(onProgress, tag), signal },
-    })
+    }
+    const gathered = commits
+      ? commitAndReveal({ mesh, positions, step, f, options: collecting }, update)
+      : collect(mesh, tag, collecting)
     const result = await Promise.race([
       gathered,
       positions.waitForStep(step + 2, f + 1, signal),
@@ -183,12 +190,19 @@ async function exchangeUpdates(
 function waitUntilApplicable(run: LocalStepsRun, step: Step): Promise<boolean> {
   const { positions } = run
   const { signal } = run.options
-  return withChildSignal(signal, (waiting) =>
-    Promise.race([
+  return withChildSignal(signal, (waiting) => {
+    if (usesCommitments(run.options)) void admitLateIfStuck(run, step, waiting)
+    return Promise.race([
       positions.after(step, neededPositions(run), signal).then(() => true),
       waitUntilLeftBehind(run, step, waiting).then(() => false),
-    ]),
-  )
+    ])
+  })
+}
+
+/** An update that matches its commitment can still be unusable. The round may then need a late one. */
+async function admitLateIfStuck({ mesh, positions }: LocalStepsRun, step: Step, signal: AbortSignal) {
+  await mesh.clock.sleep(delayBudgetMs, { signal })
+  if (!signal.aborted) positions.admitLate(step)
 }
 
 /** A swarm that pauses in an outage must not go on without the members whose positions are still being downloaded. */
@@ -234,6 +248,9 @@ async function applyRule(
   const { f, rule, combine, buffers = 0, onProgress, signal } = options
   const moved = await timer.exchange(() => positions.after(step, rule.minimum(f), signal))
   const present = new Set(moved.map(({ peer }) => peer))
+  const uncommitted = usesCommitments(options)
+    ? [...present].filter((peer) => !positions.isSettled(peer))
+    : []
   // Buffers are measured from 0, because `w - (w - position)` would round them.
   const origin = w.subarray(0, w.length - buffers)
   const differences = {
@@ -266,7 +283,7 @@ async function applyRule(
   await timer.rule(() => store.run(subtractFrom, { minuend: origin, vector: change.vector, into: after }))
   const report = reportExchange(differences, change, { before: w, f, sizes })
   // A copy of the report would compute its spread.
-  return Object.assign(report, { after, aggregate: change.vector })
+  return Object.assign(report, { after, aggregate: change.vector }, uncommitted.length > 0 && { uncommitted })
 }
 
 /** Reports the round whose result is `aggregate`. Returns the model for the next one. */

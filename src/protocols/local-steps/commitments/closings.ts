@@ -1,0 +1,65 @@
+/**
+ * Counts the closings of one round. A trainer *witnesses* the commitments that its closing lists.
+ *
+ * No honest member reveals before n - f trainers have closed, and a commitment holds only with more than (n + f) / 2
+ * witnesses. These two groups share an honest member. So a commitment that holds was made before any honest update
+ * was revealed. Any two groups of witnesses share an honest member too, so at most one commitment of each sender holds.
+ * docs/reference/PROOFS.md has the proof.
+ */
+import type { Delivery, PeerId } from '../../../mesh/mesh.ts'
+import { closingCodec, decodeClosing } from './commitment-messages.ts'
+
+export class Closings {
+  readonly #trainers: readonly PeerId[]
+  readonly #f: number
+  readonly #closed = new Set<PeerId>()
+  /** For each trainer, the number of witnesses of each of its commitments. */
+  readonly #witnesses: ReadonlyMap<PeerId, Map<string, number>>
+
+  constructor(trainers: readonly PeerId[], f: number) {
+    this.#trainers = trainers
+    this.#f = f
+    this.#witnesses = new Map(trainers.map((peer) => [peer, new Map()]))
+  }
+
+  /** Whether enough trainers have closed for a member to reveal its update. */
+  get allowsReveal(): boolean {
+    return this.#closed.size >= this.#trainers.length - this.#f
+  }
+
+  /** The trainers whose closing is missing. */
+  get open(): PeerId[] {
+    return this.#trainers.filter((peer) => !this.#closed.has(peer))
+  }
+
+  /** Ignores the closing of an evaluator, and one of the wrong length. */
+  add({ from, payload }: Pick<Delivery, 'from' | 'payload'>): void {
+    const closing = closingCodec(this.#trainers.length).decode(payload)
+    if ('fault' in closing || !this.#witnesses.has(from) || this.#closed.has(from)) return
+    this.#closed.add(from)
+    for (const [peer, commitment] of decodeClosing(this.#trainers, closing.value)) {
+      const counts = this.#witnesses.get(peer)
+      counts?.set(commitment, (counts.get(commitment) ?? 0) + 1)
+    }
+  }
+
+  /** Returns the commitment of `peer` that holds, in hexadecimal; undefined if none does so far. */
+  commitmentOf(peer: PeerId): string | undefined {
+    return this.#witnesses
+      .get(peer)
+      ?.entries()
+      .find(([, count]) => count >= this.#needed)?.[0]
+  }
+
+  /** Whether no commitment of `peer` can hold any more, whatever the missing closings list. */
+  isTooLate(peer: PeerId): boolean {
+    const most = Math.max(0, ...(this.#witnesses.get(peer)?.values() ?? []))
+    return most + this.#trainers.length - this.#closed.size < this.#needed
+  }
+
+  /** With n <= 3f, which has no guarantee, the honest members alone must still suffice. */
+  get #needed(): number {
+    const n = this.#trainers.length
+    return Math.min(n - this.#f, Math.floor((n + this.#f) / 2) + 1)
+  }
+}
