@@ -8,7 +8,7 @@
  * - `everyone` waits for all members until a deadline. Peers use it to start training together.
  * - `synchronous` waits until a deadline too, but not for members that are disconnected or often late (attendance.ts).
  *   The deadline is fixed, or adapts to the pace of the swarm (adaptive-deadline.ts). Members that still work on more
- *   data get longer (patience.ts). One deadline can cover two stages (stages.ts).
+ *   data, or at their usual speed, get longer (patience.ts). One deadline can cover two stages (stages.ts).
  *
  * Assumes: at most f of the n members attack or stay silent for good.
  *
@@ -27,6 +27,7 @@ import type { Delivery, Mesh, Milliseconds, PeerId, Tag } from './mesh.ts'
 import { Pacemaker } from './pacemaker.ts'
 import type { Patience } from './patience.ts'
 import { fixedEnd, type Stage, Stages } from './stages.ts'
+import { UsualTimes } from './usual-times.ts'
 
 export type WaitPolicy =
   | { readonly policy: 'quorum' }
@@ -44,10 +45,19 @@ export interface SynchronousPolicy {
   readonly pacemaker?: Pacemaker
   /** Extends the deadline for members that are still working. */
   readonly patience?: Patience
+  /** Lets `patience` wait for members that are always slow. It applies only in exchanges with a pacemaker. */
+  readonly usualTimes?: UsualTimes
   /** Joins two stages to one exchange. Without it, each stage has a deadline of its own. */
   readonly stages?: Stages
   /** Whether a protocol that could average fewer values waits for all but f, also after the deadline. @default false */
   readonly pauses?: boolean
+}
+
+/** The settings of the section `synchrony` that make up the policy `synchronous`. */
+export interface Synchrony {
+  readonly deadlineMs: Milliseconds | 'auto'
+  readonly missLimit: number
+  readonly waitForSlow?: boolean | undefined
 }
 
 /**
@@ -58,17 +68,19 @@ export interface SynchronousPolicy {
  * false, `auto` gives a fixed deadline of 10 s.
  */
 export function synchronousWait(
-  { deadlineMs, missLimit }: { readonly deadlineMs: Milliseconds | 'auto'; readonly missLimit: number },
+  { deadlineMs, missLimit, waitForSlow }: Synchrony,
   { f, canAdapt }: { readonly f: number; readonly canAdapt: boolean },
 ): SynchronousPolicy {
   const deadline = canAdapt ? deadlineMs : fixedDeadlineMs(deadlineMs)
+  const isSlowAwaited = waitForSlow === true && deadline === 'auto' && f > 0
   return {
     policy: 'synchronous',
     deadlineMs: fixedDeadlineMs(deadlineMs),
     attendance: new Attendance(missLimit),
     stages: new Stages(),
     ...(deadline === 'auto' && { adaptive: new AdaptiveDeadline(f) }),
-    ...(f > 0 && { pacemaker: new Pacemaker(f, deadline) }),
+    ...(f > 0 && { pacemaker: new Pacemaker(f, deadline, isSlowAwaited) }),
+    ...(isSlowAwaited && { usualTimes: new UsualTimes() }),
   }
 }
 
@@ -180,7 +192,9 @@ export async function collect<T>(
   // Under a fixed deadline, servers and workers count on each other's timing.
   const patience = wait.policy === 'synchronous' && (adaptive || isAmongAll) ? wait.patience : undefined
   const paced = pacemaker?.begin(mesh, tag, adaptive?.graceMs(patience?.ownRatio), stage)
-  const patient = patience?.begin(quorum, first !== undefined)
+  // Without a pacemaker, attackers could multiply such waits from round to round.
+  const usualTimes = wait.policy === 'synchronous' && pacemaker ? wait.usualTimes : undefined
+  const patient = patience?.begin({ tag, quorum, isSecondStage: first !== undefined, usualTimes })
   const hasMovingEnd =
     adaptive !== undefined || paced !== undefined || patient !== undefined || first !== undefined
 
@@ -224,7 +238,7 @@ export async function collect<T>(
     if ('value' in decoded) {
       if (counts(from) && !received.has(from)) counted += 1
       received.set(from, decoded.value)
-      patient?.arrived(wasAway.has(from))
+      patient?.arrived(from, wasAway.has(from))
     } else {
       invalid.add(from)
       mesh.blame({ peer: from, kind: decoded.fault, tag })
@@ -332,7 +346,10 @@ export async function collect<T>(
   const endedAt = mesh.clock.now()
   adaptive?.end(endedAt)
   paced?.end()
-  patient?.end(senders.filter((peer) => !received.has(peer) && !wasAway.has(peer) && !excused.has(peer)))
+  patient?.end(
+    senders.filter((peer) => !received.has(peer) && !wasAway.has(peer) && !excused.has(peer)),
+    awaited(),
+  )
   // A first stage leaves the members that have not failed it to the second one.
   const recorded = senders.filter((peer) =>
     stage === 'first' ? !received.has(peer) && !excused.has(peer) : !first?.recorded.has(peer),

@@ -42,9 +42,15 @@ export class Pacemaker {
   readonly #marginMs: Milliseconds
   /** How much of its grace period this peer used in the previous exchange. */
   #heldMs: Milliseconds = 0
+  readonly #waitsForSlow: boolean
 
-  /** @param f the largest number of attackers; at least 1 */
-  constructor(f: number, deadlineMs: Milliseconds | 'auto') {
+  /**
+   * @param f the largest number of attackers; at least 1
+   * @param waitsForSlow whether a member overtakes only once this peer no longer waits for it. Otherwise a member with
+   *   a slow link would, together with f attackers, end the wait for its own value
+   */
+  constructor(f: number, deadlineMs: Milliseconds | 'auto', waitsForSlow = false) {
+    this.#waitsForSlow = waitsForSlow
     this.#f = f
     this.#fixedGraceMs = fixedDeadlineMs(deadlineMs) / 2
     this.#maxOvertimeMs = deadlineMs === 'auto' ? delayBudgetMs / (2 * f) : 0
@@ -61,6 +67,7 @@ export class Pacemaker {
       for (const [peer, ms] of owed) owed.set(peer, Math.max(0, ms - refillMs / this.#f))
     let overtaken: { readonly graceEnd: Milliseconds; readonly used: Map<PeerId, Milliseconds> } | undefined
     const waitedFor = new Set<PeerId>()
+    const overtakers = this.#waitsForSlow ? new Overtakers(this.#f + 1) : undefined
     const charge = (peer: PeerId) => {
       if (overtaken === undefined || !waitedFor.delete(peer)) return
       const ms = (overtaken.used.get(peer) ?? 0) + Math.max(0, mesh.clock.now() - overtaken.graceEnd)
@@ -69,12 +76,16 @@ export class Pacemaker {
     return {
       watch: async (signal) => {
         const next = await Promise.race(
-          followingTags(tag, stage).map((pattern) => sharedTag(mesh, pattern, this.#f + 1, signal)),
+          followingTags(tag, stage).map(
+            (pattern) =>
+              overtakers?.watch(mesh, pattern, signal) ?? sharedTag(mesh, pattern, this.#f + 1, signal),
+          ),
         )
         if (next !== undefined)
           overtaken = { graceEnd: mesh.clock.now() + graceMs, used: this.#usedBefore(next) }
       },
       endsAt: (awaited) => {
+        overtakers?.ignore(awaited)
         if (overtaken === undefined) return Number.POSITIVE_INFINITY
         const { graceEnd, used } = overtaken
         for (const peer of awaited) waitedFor.add(peer)
@@ -109,6 +120,41 @@ function followingTags({ step, phase, round }: Tag, stage: Stage | undefined): r
     { step: step + 1, round: 0 },
     { step, phase: 'done', round: 0 },
   ]
+}
+
+/** Like `sharedTag`, but leaves out senders for as long as the current exchange waits for them. */
+class Overtakers {
+  readonly #count: number
+  readonly #senders = new Map<string, { readonly tag: Tag; readonly peers: PeerId[] }>()
+  readonly #shared = Promise.withResolvers<Tag>()
+  #ignored: ReadonlySet<PeerId> = new Set()
+
+  constructor(count: number) {
+    this.#count = count
+  }
+
+  watch(mesh: Mesh, pattern: TagPattern, signal: AbortSignal): Promise<Tag | undefined> {
+    const listen = async () => {
+      for await (const { tag, from } of mesh.listen(pattern, { signal })) {
+        const senders = this.#senders.get(formatTag(tag)) ?? { tag, peers: [] }
+        this.#senders.set(formatTag(tag), senders)
+        senders.peers.push(from)
+        this.#check()
+      }
+      return undefined
+    }
+    return Promise.race([this.#shared.promise, listen()])
+  }
+
+  ignore(peers: readonly PeerId[]): void {
+    this.#ignored = new Set(peers)
+    this.#check()
+  }
+
+  #check(): void {
+    for (const { tag, peers } of this.#senders.values())
+      if (peers.filter((peer) => !this.#ignored.has(peer)).length >= this.#count) this.#shared.resolve(tag)
+  }
 }
 
 /** Returns the first tag of `pattern` under which `count` members have published; undefined if `signal` aborts. */

@@ -3,15 +3,17 @@
  *
  * A member gets this *extension* only while it keeps saying that it works. So a dead member gets none, and an attacker
  * gets at most that of the largest honest site. Sizes set the extension, unless more than f members vote for a duration.
+ * With `synchrony.waitForSlow`, a member's usual time counts like a size (usual-times.ts).
  * The pacemaker still ends the wait of a peer that the others have overtaken. docs/reference/PROOFS.md 6 has the bounds.
  */
 import { delayBudgetMs } from './adaptive-deadline.ts'
-import type { Clock, Milliseconds, PeerId } from './mesh.ts'
+import type { Clock, Milliseconds, PeerId, Tag } from './mesh.ts'
+import type { UsualTimes } from './usual-times.ts'
 
 /** A member may take this many times as long for a record as the others. The usual deadline allows the same. */
 export const tolerance = 4
 
-/** No size earns an extension of more than this many times the time that the others have needed. */
+/** No size or usual time earns an extension of more than this many times the time that the others have needed. */
 export const maxStretch = 128
 
 /** The operator is told of a wait for a member that claims at least this many times the size of a small one. */
@@ -34,28 +36,51 @@ export interface PatienceOptions {
   readonly ownClaim: () => WorkClaim
   /** Returns the size by which a member is waited for. @default the claimed one */
   readonly sizeOf?: (peer: PeerId, claimed: number | null) => number | null
-  /** Asks a member for its claim. The answer must be passed to `hear`. */
-  readonly ask: (peer: PeerId) => void
+  /** Asks a member for its claim. The answer must be passed to `hear`. @default claims do not expire */
+  readonly ask?: (peer: PeerId) => void
   /** Called once for a member whose huge size makes this peer wait past the usual deadline, as an honest site may. */
   readonly onLargeMember?: (peer: PeerId, size: number) => void
   /** Called once for a member that sends nothing despite such a wait, or is waited for twice with an unknown size. */
   readonly onLongWait?: (peer: PeerId, size: number | null) => void
+  /** Called once for a member that makes this peer wait past the usual deadline, if its size does not explain that. */
+  readonly onSlowMember?: (wait: SlowWait) => void
+}
+
+/** A wait that is still going on. The times count from the start of the round. */
+export interface SlowWait {
+  readonly peer: PeerId
+  /** The size that the member claims; 0 if it names none. */
+  readonly size: number
+  readonly ms: Milliseconds
+  readonly othersMs: Milliseconds
+}
+
+export interface PatientExchangeOptions {
+  readonly tag: Tag
+  readonly quorum: number
+  /** Whether to continue the previous exchange, with the rest of each extension. */
+  readonly isSecondStage: boolean
+  readonly usualTimes: UsualTimes | undefined
 }
 
 /** The part of `Patience` in one exchange. */
 export interface PatientExchange {
   /** Records a valid value. `wasAway`: its sender was disconnected at some time in this exchange. */
-  arrived(wasAway?: boolean): void
+  arrived(peer: PeerId, wasAway: boolean): void
   /**
    * Returns, for those of `awaited` that still have an extension, the time at which it ends unless they speak again.
    *
    * @param usualEnd the time at which the exchange would end or stall without extensions
    */
   extend(awaited: readonly PeerId[], usualEnd: Milliseconds): readonly Milliseconds[]
-  /** Calls `onChange` whenever `extend` may have another result. Resolves when `signal` aborts. */
+  /** Calls `onChange` whenever `extend` may have another result. Ends when `signal` aborts. */
   watch(onChange: () => void, signal: AbortSignal): Promise<void>
-  /** Records that the exchange has ended without the values of `silent`, although they were connected. */
-  end(silent: readonly PeerId[]): void
+  /**
+   * Records that the exchange has ended without the values of `silent`, although they were connected.
+   *
+   * @param awaited the members for which it waited until its end
+   */
+  end(silent: readonly PeerId[], awaited: readonly PeerId[]): void
 }
 
 /** What the stages of an exchange share (stages.ts). */
@@ -80,6 +105,7 @@ export class Patience {
   /** The members that have used an extension in an earlier exchange. */
   readonly #extended = new Set<PeerId>()
   readonly #large = new Set<PeerId>()
+  readonly #slow = new Set<PeerId>()
   readonly #reported = new Set<PeerId>()
   #onChange = () => {}
   #computesSince: Milliseconds
@@ -142,8 +168,7 @@ export class Patience {
     this.#computesSince = this.#options.clock.now()
   }
 
-  /** @param isSecondStage whether to continue the previous exchange, with the rest of each extension */
-  begin(quorum: number, isSecondStage = false): PatientExchange {
+  begin({ tag, quorum, isSecondStage, usualTimes }: PatientExchangeOptions): PatientExchange {
     const { clock, roster, ask } = this.#options
     const { f } = roster()
     const since = isSecondStage ? clock.now() - this.#account.othersMs : this.#computesSince
@@ -154,11 +179,18 @@ export class Patience {
     const account = this.#account
     const { ownMs, othersMs: firstStageMs, extended } = account
     const usedBefore = new Map(account.usedMs)
+    const stageSince = since + firstStageMs
+    const timed = usualTimes?.begin(tag, stageSince)
+    // Each stage has its own usual time. What the first has used counts only against the limit for both.
+    const slownessOf = (peer: PeerId) =>
+      timed === undefined
+        ? 0
+        : (usedBefore.get(peer) ?? 0) + tolerance * (firstStageMs + timed.expectedMs(peer) - account.othersMs)
     const arrivals: Milliseconds[] = []
     // A member that has been silent for this long counts as dead. The usual deadline gives it no less.
     const silenceMs = delayBudgetMs + ownMs
     const askEveryMs = silenceMs / 4
-    let wait = { awaited: [] as readonly PeerId[], since: 0, usualEnd: 0 }
+    let wait = { awaited: [] as readonly PeerId[], since: 0, usualEnd: 0, hasQuorum: false }
     const countWait = (now: Milliseconds) => {
       for (const peer of wait.awaited) {
         this.#waitedMs.set(peer, (this.#waitedMs.get(peer) ?? 0) + now - wait.since)
@@ -166,30 +198,38 @@ export class Patience {
         if (now <= wait.usualEnd + this.#votedMs || !this.#limits.has(peer)) continue
         extended.add(peer)
         this.#reportSize(peer)
+        // Without a quorum, attackers may have held the member up.
+        if (wait.hasQuorum) this.#reportSlowness(peer, now - since, account.othersMs)
       }
     }
     return {
-      // An outage is no time of work, and an extension would multiply it.
-      arrived: (wasAway) => void arrivals.push(wasAway ? (arrivals.at(-1) ?? 0) : clock.now() - since),
+      arrived: (peer, wasAway) => {
+        // An outage is no time of work, and an extension would multiply it.
+        arrivals.push(wasAway ? (arrivals.at(-1) ?? 0) : clock.now() - since)
+        if (!wasAway) timed?.arrived(peer, clock.now() - stageSince)
+      },
       extend: (awaited, usualEnd) => {
         const now = clock.now()
         countWait(now)
-        wait = { awaited, since: now, usualEnd }
+        wait = { awaited, since: now, usualEnd, hasQuorum: arrivals.length >= quorum }
         // Attackers can make neither of these later than the slowest honest member.
         account.othersMs = Math.max(ownMs, firstStageMs, arrivals[quorum - 1] ?? 0, arrivals.at(-f - 1) ?? 0)
-        const extensionOf = this.#extensions(account.othersMs)
+        const extensionOf = this.#extensions(account.othersMs, slownessOf)
         this.#limits.clear()
         return awaited.flatMap((peer) => {
           const claim = this.#claims.get(peer)
           const limit = usualEnd + extensionOf(peer) - (usedBefore.get(peer) ?? 0)
           if (!claim?.isWorking || limit <= Math.max(usualEnd, now)) return []
-          if (now - claim.heardAt >= askEveryMs) ask(peer)
-          if (now - claim.heardAt >= silenceMs) return []
+          const heardAt = ask ? claim.heardAt : Number.POSITIVE_INFINITY
+          if (now - heardAt >= askEveryMs) ask?.(peer)
+          if (now - heardAt >= silenceMs) return []
           this.#limits.set(peer, limit)
-          return Math.min(limit, claim.heardAt + silenceMs)
+          return Math.min(limit, heardAt + silenceMs)
         })
       },
-      end: (silent) => {
+      end: (silent, awaited) => {
+        for (const peer of awaited)
+          if (this.#claims.get(peer)?.isWorking) timed?.missed(peer, clock.now() - stageSince)
         for (const peer of silent) if (extended.has(peer) && this.#large.has(peer)) this.#reportLongWait(peer)
       },
       watch: async (onChange, signal) => {
@@ -204,6 +244,8 @@ export class Patience {
         while (!signal.aborted) {
           await clock.sleep(askEveryMs, { signal })
           if (!signal.aborted) onChange()
+          // The simulator detects a deadlock by the absence of timers.
+          if (ask === undefined && this.#limits.size === 0) return
         }
       },
     }
@@ -219,20 +261,37 @@ export class Patience {
     }
   }
 
+  #reportSlowness(peer: PeerId, ms: Milliseconds, othersMs: Milliseconds): void {
+    const size = this.#sizeOf(peer)
+    if (size === null || this.#slow.has(peer)) return
+    const timePerSample = ms / othersMs / Math.max(1, size / this.#smallSize())
+    // A size explains nothing if the member would have to be incredibly fast for each sample.
+    if (timePerSample <= tolerance && timePerSample >= 1 / maxStretch) return
+    this.#slow.add(peer)
+    this.#options.onSlowMember?.({ peer, size, ms, othersMs })
+  }
+
   #reportLongWait(peer: PeerId): void {
     if (this.#reported.has(peer)) return
     this.#reported.add(peer)
     this.#options.onLongWait?.(peer, this.#sizeOf(peer))
   }
 
-  /** @param othersMs how long the other members have needed for the step */
-  #extensions(othersMs: Milliseconds): (peer: PeerId) => Milliseconds {
+  /**
+   * @param othersMs how long the other members have needed for the step
+   * @param slownessOf the extension that a member's usual time calls for, whatever its size
+   */
+  #extensions(
+    othersMs: Milliseconds,
+    slownessOf = (_: PeerId): Milliseconds => 0,
+  ): (peer: PeerId) => Milliseconds {
     const { leastMs, mostMs } = this.voted
     const small = this.#smallSize()
     return (peer) => {
       const size = this.#sizeOf(peer)
       const stretch = size === null ? maxStretch : Math.min(maxStretch, tolerance * (size / small - 1))
-      return Math.min(mostMs, Math.max(leastMs, stretch * othersMs))
+      const slownessMs = Math.min(maxStretch * othersMs, slownessOf(peer))
+      return Math.min(mostMs, Math.max(leastMs, stretch * othersMs, slownessMs))
     }
   }
 

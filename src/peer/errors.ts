@@ -4,6 +4,7 @@
  */
 import type { Verdict } from '../mesh/fault.ts'
 import { createErrorFactory, type Sentences } from '../util/coded-error.ts'
+import { formatDuration } from '../util/format.ts'
 import { medoidCommand, quoteWord } from '../util/shell-command.ts'
 
 export type PeerProblem =
@@ -42,6 +43,14 @@ export type PeerProblem =
       readonly code: 'PEER_LONG_WAIT'
       readonly peer: string
       readonly size: number | null
+      readonly votes: number
+    }
+  | {
+      readonly code: 'PEER_SLOW_MEMBER'
+      readonly peer: string
+      readonly size: number
+      readonly ms: number
+      readonly othersMs: number
       readonly votes: number
     }
   | { readonly code: 'PEER_BAD_LIMITS'; readonly reason: string }
@@ -96,6 +105,8 @@ export const peerSentences: Sentences<PeerProblem> = {
       : `${variable} is not a valid URL, so no WebSocket can be dialled through it. Check its host and port. In a password, write # as %23, / as %2F, ? as %3F and % as %25`,
   PEER_LONG_WAIT: ({ peer, size, votes }) =>
     `The swarm waits past its deadline for ${peer}, which ${size === null ? 'has not reported its data set size' : `claims ${size.toLocaleString('en')} samples, far more than others, but then sent no update`}. Nobody can check a size. To stop waiting, run at ${votes} members: ${medoidCommand('members', 'patience', '0s')}`,
+  PEER_SLOW_MEMBER: ({ peer, size, ms, othersMs, votes }) =>
+    `Rounds wait for ${peer}${size > 0 ? `, which claims ${size.toLocaleString('en')} samples` : ''}. It has taken at least ${formatDuration(ms)} where the others took ${formatDuration(othersMs)}. That need not be a fault: ask its operator about its machine, link and data. To stop waiting, run at ${votes} members: ${medoidCommand('members', 'patience', '0s')}`,
   PEER_BAD_LIMITS: ({ reason }) =>
     `The network limits contradict each other: ${reason}. Correct the swarm file.`,
   PEER_NOT_IN_ROSTER: ({ self }) =>

@@ -6,8 +6,8 @@
 import type { AgreementWait } from '../agreement/averaging-agreement.ts'
 import { combineBuffersApart } from '../agreement/combine-buffers.ts'
 import { type Combine, combineOnThisThread } from '../agreement/rule.ts'
-import { synchronousWait } from '../mesh/exchange.ts'
-import type { Milliseconds, Step } from '../mesh/mesh.ts'
+import { type Synchrony, synchronousWait } from '../mesh/exchange.ts'
+import type { Step } from '../mesh/mesh.ts'
 import type { Patience } from '../mesh/patience.ts'
 import { hasBehaviour } from '../util/editions/behaviours.ts'
 import type { Protocol, ProtocolPlan, RunOptions } from './protocol.ts'
@@ -18,7 +18,7 @@ export interface RunSettings {
   readonly protocol: Protocol
   readonly plan: ProtocolPlan
   readonly steps: Step
-  readonly synchrony: { readonly deadlineMs: Milliseconds | 'auto'; readonly missLimit: number }
+  readonly synchrony: Synchrony
   /** A member keeps the messages of this many steps before and after its current one. */
   readonly window: Step
   /** Returns the batch size for a step. @default the learner's own batch size */

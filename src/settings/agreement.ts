@@ -97,6 +97,11 @@ export function synchronySchema({ maxMembers, late, deadlineMs }: SynchronyDefau
       'Deadlines that a member may miss in a row before the others stop waiting for it.',
       wholeSetting(1, 1000).default(2),
     ),
+    waitForSlow: setting(
+      'For deadlineMs: auto and f > 0: whether a member with a slow machine or link is waited for while it works at its usual speed, up to 128 times as long as the others. Without it, an attacker that answers early can shut such a member out (docs/guides/WAITING.md).',
+      describeAllowed('true or false', z.boolean()).optional(),
+      '0.6.0',
+    ),
   })
 }
 

@@ -15,6 +15,7 @@ export interface Rounds {
   /** 1 sends the update without a commitment. @default 2 */
   readonly stages?: 1 | 2
   readonly deadlineMs?: number | 'auto'
+  readonly waitForSlow?: boolean
   readonly computeMs: (member: number, round: number) => number
   /** How long the update of a member takes to arrive. */
   readonly transferMs?: (member: number, round: number) => number
@@ -30,7 +31,7 @@ export async function play(options: Rounds) {
   const { clock, meshes } = swarm({ n: 4, seed: 1, latency: uniform(1, 5) })
   const members = meshes.map(({ self }) => self)
   const { signal } = new AbortController()
-  const seen = { missing: [] as number[], hasStalled: false, ms: 0 }
+  const seen = { missing: [] as number[], hasStalled: false, ms: 0, named: [] as number[] }
   const publishAfter = (ms: number, mesh: Mesh, tag: Tag) => {
     mesh.advance(tag.step)
     if (ms !== never) clock.after(ms, () => void mesh.publish(tag, Uint8Array.of(1)).catch(() => {}))
@@ -46,13 +47,17 @@ export async function play(options: Rounds) {
       ...{ self: mesh.self, clock: mesh.clock, ask },
       roster: () => ({ members, f: 1 }),
       ownClaim: () => claimOf(mesh.self),
+      onSlowMember: ({ peer }) => mesh === meshes[0] && seen.named.push(members.indexOf(peer)),
     })
     members.forEach(ask)
     return patience
   }
   const run = async (mesh: Mesh, member: number): Promise<SynchronousPolicy> => {
-    const usual = synchronousWait({ deadlineMs, missLimit: 2 }, { f: 1, canAdapt: true })
-    const wait = sizes ? { ...usual, patience: patienceOf(mesh) } : usual
+    const usual = synchronousWait(
+      { deadlineMs, missLimit: 2, waitForSlow: options.waitForSlow },
+      { f: 1, canAdapt: true },
+    )
+    const wait = sizes || options.waitForSlow ? { ...usual, patience: patienceOf(mesh) } : usual
     const onWaiting = (_: unknown, stalled: boolean) => {
       seen.hasStalled ||= stalled
     }
@@ -68,6 +73,7 @@ export async function play(options: Rounds) {
         send('commit', 0)
         await collect(mesh, tagOf(round, 'commit'), { ...shared, stage: 'first' })
         await mesh.publish(tagOf(round, closingKind), Uint8Array.of(1))
+        if (member === 0 && lagMs) publishAfter(0, meshes[3] as Mesh, tagOf(round, closingKind))
         await receive(mesh, tagOf(round, closingKind), 3)
       }
       send('update', transferMs?.(member, round) ?? 0)
@@ -81,7 +87,9 @@ export async function play(options: Rounds) {
     }
     return wait
   }
-  const [wait] = await clock.until(Promise.all(meshes.slice(0, lagMs ? 3 : 4).map(run)))
+  // Nobody catches up here, so a member that is left behind may never finish.
+  const runs = meshes.slice(0, lagMs ? 3 : 4).map(run)
+  const wait = await clock.until(Promise.race([runs[0], Promise.all(runs).then(([first]) => first)]))
   const debts = members.map((peer) => wait?.attendance.debtOf(peer))
   return { ...seen, debts, stallMs: wait?.adaptive?.stallMs ?? 0 }
 }

@@ -132,3 +132,45 @@ test('two votes make four members wait for a slow one, a vote survives a restart
     await first.members('patience', 'auto')
     await swarm.until(() => third.status?.patience === undefined, 3000)
   }))
+
+/** Starts four members of equal size. The third is slow, and the last one answers as early as the first two. */
+async function gatherWithSlow(swarm: VirtualSwarm, waitForSlow: boolean, attack = 'delay:ms=0') {
+  const gathered = swarm.gather({ training: { steps: 5 }, synchrony: { waitForSlow } }, attack)
+  for (let i = 0; i < 4; i++) {
+    await swarm.until(() => swarm.machines.length > i)
+    swarm.at(i).gradientMs = i === 2 ? 18_000 : 1000
+    swarm.at(i).size = 100
+  }
+  return (await gathered) as [Machine, Machine, Machine, Machine]
+}
+
+test('with waitForSlow, an attacker that answers early does not shut out a slow site', async () => {
+  for (const waitForSlow of [false, true])
+    await play(async (swarm) => {
+      const [fast, , slow] = await gatherWithSlow(swarm, waitForSlow)
+      await swarm.until(() => fast.status?.step === 4)
+      assert.equal(rowOf(slow, fast).missed === 0, waitForSlow)
+      if (waitForSlow) assert.match(fast.life.log, new RegExp(`warn +PEER_SLOW_MEMBER .*${slow.id}`))
+    })
+})
+
+test('with waitForSlow, a slow site that hangs costs four of its rounds, and one without power less', async () => {
+  for (const [hangs, limitMs] of [
+    [true, 5 * 18_000],
+    [false, 15_000],
+  ] as const)
+    await play(async (swarm) => {
+      const [fast, , slow] = await gatherWithSlow(swarm, true)
+      await swarm.until(() => slow.life.gradients.length === 2)
+      if (hangs) slow.gradientMs = 3_600_000
+      await swarm.until(() => fast.status?.step === 2)
+      if (!hangs) slow.cutPower()
+      await swarm.until(() => (fast.status?.step ?? 0) >= 4, limitMs + 5000)
+    })
+})
+
+test('with waitForSlow, the attack silent holds up no round longer than the slow site does', () =>
+  play(async (swarm) => {
+    const [fast] = await gatherWithSlow(swarm, true, 'silent')
+    await swarm.until(() => fast.status?.step === 1, 90_000)
+  }))

@@ -46,6 +46,7 @@ function conditionsOf(settings: SwarmSettings): Readonly<Record<string, boolean>
       protocol.hasProfiles === true,
     'agreement.halvings': agreement.profile === 'proven',
     'agreement.growingBatch': agreement.growingBatch,
+    'synchrony.waitForSlow': settings.synchrony.deadlineMs === 'auto' && settings.f > 0,
     'membership.peers': membership.policy === 'listed',
   }
 }

@@ -49,6 +49,8 @@ export async function openPace(
   const isPrivate = settings.privacy !== undefined
   const tellsSize =
     followsSizes && !isPrivate && !plan.sizes?.has(identity.peer) && !plan.evaluators?.has(identity.peer)
+  // Otherwise the staged attack `silent` would also claim to be a slow site, and hold up the first round.
+  const isSilent = settings.synchrony.waitForSlow === true && options.attack?.kind.text === 'silent'
   let voteMs = await readPatience(data, settings.continues ? undefined : run)
   let answeredStep: Step = 0
   let trainedStep: Step = 0
@@ -65,10 +67,14 @@ export async function openPace(
   const ownClaim = (): WorkClaim => ({
     size: !tellsSize ? 0 : script && answeredStep === 0 ? null : learnerSize(learner),
     isWorking:
-      tracker.isTakingPart && overtaken === undefined && (isPrivate || script?.health?.() !== 'restarting'),
+      !isSilent &&
+      tracker.isTakingPart &&
+      overtaken === undefined &&
+      (isPrivate || script?.health?.() !== 'restarting'),
     voteMs,
   })
   const warnings: CodedError[] = []
+  const votesToStop = () => history.current.members.length - history.current.f - protocol.serverF
   const patience = new Patience({
     self: identity.peer,
     clock: systemClock,
@@ -85,11 +91,12 @@ export async function openPace(
         records,
       }),
     onLongWait(member, size) {
-      const votes = history.current.members.length - history.current.f - protocol.serverF
-      const warning = peerError({ code: 'PEER_LONG_WAIT', peer: member, size, votes })
+      const warning = peerError({ code: 'PEER_LONG_WAIT', peer: member, size, votes: votesToStop() })
       warnings.push(warning)
       log.warn(...logLineOf(warning))
     },
+    onSlowMember: (wait) =>
+      log.warn(...logLineOf(peerError({ code: 'PEER_SLOW_MEMBER', ...wait, votes: votesToStop() }))),
   })
   tracker.setPatience(patience)
   return {

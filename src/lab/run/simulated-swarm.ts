@@ -11,8 +11,9 @@ import type { StepReport } from '../../agreement/step-report.ts'
 import type { Attack } from '../../attack/parse-attack.ts'
 import type { RuleState } from '../../gar/rule-state.ts'
 import { fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
-import type { Milliseconds } from '../../mesh/mesh.ts'
+import type { Mesh, Milliseconds } from '../../mesh/mesh.ts'
 import { defaultWindow, type Step } from '../../mesh/mesh.ts'
+import { Patience } from '../../mesh/patience.ts'
 import type { Layout } from '../../model/flatten.ts'
 import type { Learner } from '../../model/learner.ts'
 import type { Protocol, ProtocolPlan } from '../../protocols/protocol.ts'
@@ -58,6 +59,8 @@ export interface SimulatedSwarmOptions extends WorldOptions, Partial<Omit<Protoc
   readonly policy?: 'synchronous' | 'quorum' | 'reliable'
   readonly deadlineMs?: Milliseconds | 'auto'
   readonly missLimit?: number
+  /** The setting `synchrony.waitForSlow`. Every connected member counts as working. @default false */
+  readonly waitForSlow?: boolean
   /** @default LEARN */
   readonly protocol?: Protocol
   /** Returns the learner of the member with this index. Servers have the lowest indices. */
@@ -180,6 +183,8 @@ export async function runSimulatedSwarm(options: SimulatedSwarmOptions): Promise
     // A script sees the intents of a plain member, which keeps to its deadline whatever the script withholds from it.
     if (options.adversary?.attackers.includes(position)) run.wait = withoutPacemaker(run.wait)
     if (run.wait.policy === 'synchronous') run.wait.adaptive?.resume(mesh.clock.now())
+    if (run.wait.policy === 'synchronous' && run.wait.usualTimes)
+      run.wait = { ...run.wait, patience: simulatedPatience(mesh, plan.f) }
     for await (const report of protocol.run(mesh, learner, run)) {
       if (!isHonest(position)) continue
       steps += 1
@@ -257,10 +262,10 @@ function worldOf(
 }
 
 function runSettingsOf(options: SimulatedSwarmOptions, protocol: Protocol, dimension: number): RunSettings {
-  const { steps, batch, deadlineMs = defaultDeadlineMs, missLimit = 2 } = options
+  const { steps, batch, deadlineMs = defaultDeadlineMs, missLimit = 2, waitForSlow } = options
   const plan = planOf(options, dimension)
   const window = Math.max(defaultWindow, protocol.window?.(plan) ?? 0)
-  return { protocol, plan, steps, batch, window, synchrony: { deadlineMs, missLimit } }
+  return { protocol, plan, steps, batch, window, synchrony: { deadlineMs, missLimit, waitForSlow } }
 }
 
 /** The compiler refuses a plan that leaves out a field, so a new field of the plan also reaches the simulator. */
@@ -285,6 +290,15 @@ function planOf(options: SimulatedSwarmOptions, dimension: number): ProtocolPlan
     commitReveal: options.commitReveal,
     serverOptimiser: options.serverOptimiser,
   } satisfies Record<keyof ProtocolPlan, unknown>
+}
+
+/** Simulated members send no claims. Each counts as working, which is also an attacker's best claim. */
+function simulatedPatience({ self, clock, members }: Mesh, f: number): Patience {
+  const roster = { members: members.map(({ peer }) => peer), f }
+  const claim = { size: 0, isWorking: true, voteMs: null }
+  const patience = new Patience({ self, clock, roster: () => roster, ownClaim: () => claim })
+  for (const peer of roster.members) patience.hear(peer, claim)
+  return patience
 }
 
 function withoutPacemaker(wait: AgreementWait): AgreementWait {

@@ -16,6 +16,7 @@ export function simulationOptions({
   settings,
 }: Swarm): Omit<SimulatedSwarmOptions, 'learner'> {
   const { steps, batch, synchrony } = scheduleOf(settings)
-  const { deadlineMs, missLimit } = synchrony
-  return { ...plan, protocol, seed: settings.seed, steps, ...(batch && { batch }), deadlineMs, missLimit }
+  const { deadlineMs, missLimit, waitForSlow } = synchrony
+  const waiting = { deadlineMs, missLimit, ...(waitForSlow && { waitForSlow }) }
+  return { ...plan, protocol, seed: settings.seed, steps, ...(batch && { batch }), ...waiting }
 }

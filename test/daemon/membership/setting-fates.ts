@@ -131,6 +131,7 @@ export const fates: Readonly<Record<string, Fate | readonly Fate[]>> = {
   'synchrony.late': kept(0),
   'synchrony.deadlineMs': kept(1234),
   'synchrony.missLimit': kept(5),
+  'synchrony.waitForSlow': kept(false),
   'membership.policy': kept('listed'),
   'membership.peers': { value: peers, afterFrom: peers.toSorted() },
   'membership.names': kept({ [second.peer]: 'Geneva' }),
