@@ -181,11 +181,11 @@ export class Patience {
     const usedBefore = new Map(account.usedMs)
     const stageSince = since + firstStageMs
     const timed = usualTimes?.begin(tag, stageSince)
+    // The usual deadline covers this peer's own time. It may not cover the others' time, which attackers can lengthen.
+    const coveredMs = isSecondStage ? 0 : ownMs
     // Each stage has its own usual time. What the first has used counts only against the limit for both.
     const slownessOf = (peer: PeerId) =>
-      timed === undefined
-        ? 0
-        : (usedBefore.get(peer) ?? 0) + tolerance * (firstStageMs + timed.expectedMs(peer) - account.othersMs)
+      timed === undefined ? 0 : (usedBefore.get(peer) ?? 0) + tolerance * (timed.expectedMs(peer) - coveredMs)
     const arrivals: Milliseconds[] = []
     // A member that has been silent for this long counts as dead. The usual deadline gives it no less.
     const silenceMs = delayBudgetMs + ownMs

@@ -26,6 +26,12 @@ for (const stages of [1, 2] as const) {
     await assertProtected({ stages, rounds: 12, computeMs: slowMember(6), lagMs })
   })
 
+  test(`in ${stages} stages, a peer that an attacker has let go before the others still waits for a slow one`, async () => {
+    const heldMs = (member: number, round: number) => (member > 0 && round === 4 ? 200 * second : 0)
+    const computeMs = (member: number, round: number) => heldMs(member, round) + slowMember(10)(member)
+    await assertProtected({ stages, rounds: 6, computeMs, lagMs: early })
+  })
+
   test(`in ${stages} stages, an early attacker shuts out no slow link, even on a slow machine`, async () => {
     const transferMs = (member: number) => (member === 2 ? 60 * second : 0)
     for (const factor of [1, 50])
