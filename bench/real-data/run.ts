@@ -6,6 +6,7 @@ import { parseRule, type ReadyRule } from '../../src/gar/pipeline.ts'
 import type { ArmSettings } from '../../src/lab/scenario/scenario-schema.ts'
 import { defineScenario, initSettings, runArm, type ScenarioInput } from '../../src/lab.ts'
 import type { Evaluation } from '../../src/model/learner.ts'
+import { changeSettings, laterDefences } from '../robustness/methods.ts'
 
 export interface RealRun {
   /** The data, as in a scenario. The attackers are the last members. */
@@ -30,7 +31,7 @@ const fedAvg = ['f=0', 'agreement.rule=lenient', 'agreement.modelRule=median']
 const lenient = parseRule('lenient')
 
 /** The mean by size, whatever f the swarm has. */
-const meanBySize: ReadyRule = {
+export const meanBySize: ReadyRule = {
   text: 'fedavg',
   bound: lenient.bound,
   sameForAll: 'always',
@@ -44,14 +45,16 @@ export function armOf({ task, set, seed, attack, isFedAvg, offline = [], scenari
   const own = ['task.data=own', ...set]
   // A swarm with f = 0 would wait for its offline sites, so there only the rule changes.
   const keepsF = offline.length > 0
-  const swarm = initSettings(isFedAvg && !keepsF ? [...own, ...fedAvg] : own)
+  const written = initSettings(own)
+  const overrides = keepsF ? [] : fedAvg
+  const swarm = isFedAvg ? changeSettings(written, { overrides, without: laterDefences }) : written
   const { arms } = defineScenario({
     ...swarm,
     ...(isFedAvg && keepsF && { agreement: { ...swarm.agreement, rule: meanBySize } }),
     crashes: offline.map((site) => ({ members: [site], atMs: 0 })),
     // Otherwise those sites would finish their first round at the moment of the crash.
     workMs: offline.length > 0 ? 1 : 0,
-    byzantine: initSettings(own).f,
+    byzantine: written.f,
     outsideProof: isFedAvg,
     name: 'real data',
     attack,

@@ -133,7 +133,7 @@ export const table: readonly Row[] = [
     'test/protocols/published/**/*.test.ts': 3,
   }),
   row('quick', 'fast', shared, {
-    'test/{architecture,bench-average,index,protocol-pages}.test.ts': 1,
+    'test/{architecture,bench-average,bench-robustness,index,protocol-pages}.test.ts': 1,
     'test/{agreement,attack,chaos,commands,daemon,data,exports,gar,gossip,lab,lost-training,mesh}/**/*.test.ts': 1,
     'test/{model,package,page,peer,privacy,protocols,record,releases,sim,study,util}/**/*.test.ts': 1,
   }),

@@ -1,0 +1,75 @@
+/** The methods that are compared. Each is a change to the settings that `medoid init` writes for a task. */
+import { applyAssignments } from '../../src/commands/shared/options.ts'
+
+export interface Method {
+  /** The name in tables: the method's own, and then its settings. */
+  readonly label: string
+  /** Values of `medoid init --set`. */
+  readonly set: readonly string[]
+  /** Assignments that apply after `init`, so that they do not change its other choices. */
+  readonly overrides: readonly string[]
+  /** The settings to remove from those of `init`. */
+  readonly without: readonly string[]
+  /** `honest`: the sites that attack in other runs stay away. `pooled`: one model trains on the data of all sites. */
+  readonly sites: 'all' | 'honest' | 'pooled'
+  /** Baselines are not attacked. */
+  readonly isBaseline: boolean
+}
+
+const training = ['training.softMask', 'agreement.serverOptimiser']
+const waiting = ['agreement.commitReveal', 'synchrony.waitForSlow']
+
+/** The settings that 0.5.0 and plain FedAvg lack. */
+export const laterDefences = [...training, ...waiting]
+
+const defaults = { overrides: [], without: [], sites: 'all', isBaseline: false } as const
+
+/** With f = 0, `lenient` is the mean by size. */
+const fedAvg = {
+  overrides: ['f=0', 'agreement.rule=lenient', 'agreement.modelRule=median'],
+  without: laterDefences,
+  sites: 'all',
+  isBaseline: true,
+} as const
+
+const otherRules = ['median', 'trmean', 'krum', 'mda', 'nnm>trmean']
+
+const methods: Readonly<Record<string, Omit<Method, 'label' | 'set'>>> = {
+  fedavg: fedAvg,
+  'left-out': { ...fedAvg, sites: 'honest' },
+  'fedavg-optimised': { ...fedAvg, without: waiting },
+  pooled: { ...fedAvg, sites: 'pooled' },
+  '0.5.0': {
+    ...defaults,
+    overrides: ['edition=2', 'agreement.rule=lenient>clamp'],
+    without: laterDefences,
+  },
+  default: defaults,
+  ...Object.fromEntries(
+    otherRules.map((rule) => [rule, { ...defaults, overrides: [`agreement.rule=${rule}`] }]),
+  ),
+}
+
+/**
+ * @param text a method's name, and optionally settings of its own: `default agreement.commitReveal=false`
+ * @param common settings for all methods
+ */
+export function parseMethod(text: string, common: readonly string[] = []): Method {
+  const [name = '', ...own] = text.trim().split(/\s+/)
+  if (!Object.hasOwn(methods, name))
+    throw new Error(`There is no method "${name}". Choose from ${Object.keys(methods).join(', ')}.`)
+  return { ...(methods[name] as Method), label: [name, ...own].join(' '), set: [...common, ...own] }
+}
+
+/** Returns a copy of the settings of `init` with a method's changes. */
+export function changeSettings<T extends object>(
+  written: T,
+  { overrides, without }: Pick<Method, 'overrides' | 'without'>,
+): T {
+  const settings = JSON.parse(JSON.stringify(applyAssignments(overrides, written)))
+  for (const [section = '', name = ''] of without.map((path) => path.split('.'))) {
+    delete settings[section]?.[name]
+    if (Object.keys(settings[section] ?? {}).length === 0) delete settings[section]
+  }
+  return settings
+}

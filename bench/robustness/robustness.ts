@@ -1,0 +1,76 @@
+/**
+ * Measures methods against attacks on tasks, in the simulator and with the settings of `medoid init`. Prints Markdown
+ * tables. docs/reference/RESULTS.md has the figures, and describes the folder DATA.
+ *
+ *     npx node bench/robustness/robustness.ts DATA --results runs.jsonl [--tasks fashion,bert] [--seeds 11,12,13]
+ *       [--method METHOD]... [--attack ATTACK]... [--set SETTING=VALUE]... [--plot FILE] [--report | --again]
+ *
+ * - tasks.ts lists the tasks, and methods.ts the methods. A method may have settings of its own:
+ *   `--method 'default agreement.commitReveal=false'`. `--set` applies to all methods.
+ * - An attack is `none`, one of the catalogue, or an attack file. The tables also show the attacks of earlier commands.
+ * - A finished run is measured again only if its settings or its attack file have changed. After a change of medoid's
+ *   code or of a task, pass `--again`. `--report` measures nothing.
+ * - The tasks with scripts need the variable PYTHON, for an interpreter with NumPy, PyTorch and transformers.
+ */
+import { writeFile } from 'node:fs/promises'
+import { parseArgs } from 'node:util'
+import { measure } from './campaign.ts'
+import { type Finished, Journal } from './journal.ts'
+import { parseMethod } from './methods.ts'
+import { drawPlot } from './plot.ts'
+import { doubtsAbout, summarise } from './summary.ts'
+import { formatTables } from './tables.ts'
+import type { Task } from './task.ts'
+import { mainTasks, tasks } from './tasks.ts'
+
+const { values, positionals } = parseArgs({
+  options: {
+    results: { type: 'string', default: 'runs.jsonl' },
+    tasks: { type: 'string', default: mainTasks.join() },
+    seeds: { type: 'string', default: '11,12,13' },
+    method: {
+      type: 'string',
+      multiple: true,
+      default: ['fedavg', 'left-out', 'fedavg-optimised', 'pooled', '0.5.0', 'default'],
+    },
+    attack: { type: 'string', multiple: true, default: ['none', 'margin:claim=huge', 'ascent:claim=huge'] },
+    set: { type: 'string', multiple: true, default: [] },
+    plot: { type: 'string' },
+    report: { type: 'boolean', default: false },
+    again: { type: 'boolean', default: false },
+  },
+  allowPositionals: true,
+})
+
+function taskNamed(name: string): [string, Task] {
+  if (!Object.hasOwn(tasks, name))
+    throw new Error(`There is no task "${name}". Choose from ${Object.keys(tasks).join(', ')}.`)
+  return [name, tasks[name] as Task]
+}
+
+function printProgress(run: Finished): void {
+  const { task, method, attack, seed, score, cpuSeconds } = run
+  const result = `${score?.toFixed(3) ?? 'no score'} in ${cpuSeconds} CPU seconds`
+  console.error(`${task}, ${method}, ${attack}, seed ${seed}: ${result}`, ...doubtsAbout(run))
+}
+
+const [data] = positionals
+if (data === undefined) throw new Error('Name the folder that has a folder for each data set.')
+if (!/^\d+(,\d+)*$/.test(values.seeds)) throw new Error('--seeds takes whole numbers, such as 11,12,13.')
+const selection = {
+  tasks: new Map(values.tasks.split(',').map(taskNamed)),
+  methods: [...new Set(values.method)].map((text) => parseMethod(text, values.set)),
+  seeds: [...new Set(values.seeds.split(',').map(Number))],
+}
+if (values.plot !== undefined && selection.tasks.size > 1)
+  throw new Error('--plot draws one task. Name it with --tasks.')
+
+const journal = await Journal.open(values.results)
+if (!values.report)
+  await measure(
+    { ...selection, attacks: values.attack, data, repeats: values.again, onRun: printProgress },
+    journal,
+  )
+const rows = summarise(selection, journal.runs())
+console.log(formatTables(rows))
+if (values.plot !== undefined) await writeFile(values.plot, await drawPlot(rows))

@@ -1,0 +1,111 @@
+/** Tasks that Python trains, while the simulator runs the swarm of `medoid init --script`. */
+import { join } from 'node:path'
+import { resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
+import type { TensorRange } from '../../src/gar/leeway.ts'
+import type { AttackerResult } from '../../src/lab/results.ts'
+import { runSimulatedSwarm } from '../../src/lab/run/simulated-swarm.ts'
+import { simulationOptions } from '../../src/lab/run/simulation-options.ts'
+import type { Layout } from '../../src/model/flatten.ts'
+import { type Learner, type ProbeOptions, wrapLearner } from '../../src/model/learner.ts'
+import { isCodedError } from '../../src/util/coded-error.ts'
+import { newScriptSwarm, type ScriptShape, scriptLearner, withScriptTables } from '../fedavg/script-swarm.ts'
+import { changeSettings, type Method } from './methods.ts'
+import { PythonSites } from './python-sites.ts'
+import type { Outcome, Run, Task } from './task.ts'
+
+export interface ScriptOptions {
+  /** The module in the folder `scripts`. */
+  readonly module: string
+  /** The name of the data set's folder. */
+  readonly folder: string
+  readonly n: number
+  readonly f: number
+  readonly rounds: number
+}
+
+interface Started {
+  readonly sizes: readonly number[]
+  readonly layout: Layout
+  readonly tables: readonly TensorRange[]
+  readonly buffers: number
+}
+
+export class ScriptTask implements Task {
+  readonly #options: ScriptOptions
+  #python: PythonSites | undefined
+
+  constructor(options: ScriptOptions) {
+    this.#options = options
+  }
+
+  /** Only Python knows the model's shape. It is the same in all runs, so any shape can stand for it here. */
+  settings(method: Method, shape: ScriptShape = { dimension: 1, buffers: 0 }) {
+    const { n, f, rounds } = this.#options
+    const written = newScriptSwarm([`n=${n}`, `f=${f}`, `training.steps=${rounds}`, ...method.set], shape)
+    const members = { all: n, honest: n - f, pooled: 1 }[method.sites]
+    return { ...changeSettings(written.settings, method), n: members }
+  }
+
+  async run({ method, seed, attack }: Run, data: string): Promise<Outcome> {
+    const { module, folder, n, f } = this.#options
+    if (attack?.poison) throw new Error(`${attack.text} changes the data, which only Python has.`)
+    this.#python ??= new PythonSites(module, join(data, folder))
+    const python = this.#python
+    const start = { call: 'start', seed, sites: n, honest: n - f, pooled: method.sites === 'pooled' }
+    const { fields, vector: first } = await python.call<Started>(start)
+    const { sizes, layout, tables, buffers } = fields
+    const written = resolveSwarm(this.settings(method, { dimension: first.length, buffers }))
+    const swarm = withScriptTables(written, tables)
+    const learners = sizes.map((size, site) => siteLearner(python, site, size, first))
+    const curve: [number, number][] = []
+    const measure = async (round: number, model: Float32Array | undefined) => {
+      const { fields } = await python.call<{ score: number }>({ call: 'score' }, model)
+      curve.push([round, fields.score])
+      return fields.score
+    }
+    const { steps } = swarm.settings.training
+    let attackers: readonly AttackerResult[] = []
+    const result = await runSimulatedSwarm({
+      ...simulationOptions(swarm),
+      seed,
+      layout,
+      learner: (site) => learners[site] as Learner,
+      attacks: new Map(attack && Array.from({ length: f }, (_, i) => [n - f + i, attack])),
+      measure: 'nothing',
+      onStep(site, { step }) {
+        if (site > 0 || step >= steps || (attack !== undefined && step % 2 > 0)) return undefined
+        return learners[0]?.parameters().then(async (model) => void (await measure(step, model)))
+      },
+      onEnd(counts) {
+        attackers = counts.attackers ?? []
+      },
+    }).then(async ({ models }) => ({ score: await measure(steps, models.get(0)) }), withoutScore)
+    const { fields: cost } = await python.call<{ seconds: number }>({ call: 'cost' })
+    return { ...result, curve, attackers, scriptSeconds: cost.seconds }
+  }
+
+  async close(): Promise<void> {
+    await this.#python?.close()
+    this.#python = undefined
+  }
+}
+
+function siteLearner(python: PythonSites, site: number, size: number, first: Float32Array): Learner {
+  const train = async (model: Float32Array) => (await python.call({ call: 'train', site }, model)).vector
+  return wrapLearner(scriptLearner(first, size, train), {
+    async probe({ model, objective }: ProbeOptions) {
+      const { fields, vector } = await python.call<{ loss: number | null }>(
+        { call: 'probe', objective },
+        model,
+      )
+      return { loss: fields.loss ?? Number.NaN, gradient: vector }
+    },
+  })
+}
+
+/** These errors mean that the attackers have won. */
+function withoutScore(error: unknown): Pick<Outcome, 'score' | 'failure'> {
+  if (isCodedError(error, 'AGREEMENT_DIVERGED')) return { score: null, failure: `diverged: ${error.message}` }
+  if (isCodedError(error, 'SIM_STALLED')) return { score: null, failure: `stalled: ${error.message}` }
+  throw error
+}

@@ -1,0 +1,35 @@
+"""The word embeddings of bench/fedavg/five/words.py."""
+
+from __future__ import annotations
+
+import numpy
+import words
+from five_sites import add_rows
+from numpy_sites import NumpySites
+from sites import TEMPERATURE
+
+
+def log_sum_exp(logits: numpy.ndarray) -> numpy.ndarray:
+    return numpy.logaddexp.reduce(logits, axis=1, keepdims=True)
+
+
+class Task(NumpySites):
+    site_class = words.Task
+
+    def differentiate(
+        self, site: words.Task, rows: numpy.ndarray, objective: str, into: dict[str, numpy.ndarray]
+    ) -> float:
+        hidden, head = site.hidden(rows), site.model["head"]
+        logits = hidden @ head
+        is_label = numpy.eye(words.INTENTS, dtype=bool)[site.y[rows]]
+        rivals = numpy.where(is_label, -numpy.inf, logits) if objective == "margin" else logits
+        total = log_sum_exp(rivals)
+        values, slopes = total - logits[is_label][:, None], numpy.exp(rivals - total) - is_label
+        if objective == "margin":
+            values = (1 + numpy.tanh(values / TEMPERATURE / 2)) / 2
+            slopes *= values * (1 - values) / TEMPERATURE
+        text, token = site.x[rows].nonzero()
+        by_token = site.weights[rows[text], token, None] * (slopes @ head.T)[text]
+        add_rows(into["words"], site.x[rows[text], token], by_token)
+        into["head"] += hidden.T @ slopes
+        return float(values.sum())

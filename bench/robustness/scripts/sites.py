@@ -1,0 +1,51 @@
+"""What serve.py needs from a task. A task's module has a subclass of `Sites`, named `Task`."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Sequence
+
+import numpy
+
+#: An attacker draws this many of all sites' training samples for each gradient, so it knows all classes.
+PROBE_SAMPLES = 200
+#: The objective `margin` is the mean of sigmoid(margin of the wrong classes / TEMPERATURE).
+TEMPERATURE = 2
+
+
+@dataclass(frozen=True)
+class Run:
+    """A seed gives the same first model, data and batches under every method."""
+
+    folder: Path
+    seed: int
+    sites: int
+    #: How many sites never attack. They come first.
+    honest: int
+    #: Whether one site has the training samples of all.
+    pooled: bool
+
+
+class Sites(ABC):
+    """All sites of one run. Models are flat float32 arrays that end with their buffers."""
+
+    first: numpy.ndarray
+    sizes: Sequence[int]
+    #: The name and shape of each tensor, in the order of the flat array.
+    shapes: dict[str, Sequence[int]]
+    tables: Sequence[str] = ()
+    buffers = 0
+
+    @abstractmethod
+    def train(self, site: int, model: numpy.ndarray) -> numpy.ndarray:
+        """Returns the model after one round at a site."""
+
+    @abstractmethod
+    def probe(self, model: numpy.ndarray, objective: str) -> tuple[float, numpy.ndarray]:
+        """Returns the objective `loss` or `margin`, and its gradient."""
+
+    @abstractmethod
+    def score(self, model: numpy.ndarray) -> float:
+        """Returns the score on the test samples, without those of the sites that may attack."""

@@ -1,0 +1,35 @@
+/** What the command needs from a task. */
+import type { Attack } from '../../src/attack/parse-attack.ts'
+import type { AttackerResult } from '../../src/lab/results.ts'
+import type { Method } from './methods.ts'
+
+export interface Run {
+  readonly method: Method
+  readonly seed: number
+  /** The attack of the last f sites. */
+  readonly attack: Attack | undefined
+}
+
+/** Scores are those of the sites that never attack, so all runs of a task share their test samples. */
+export interface Outcome {
+  /** The accuracy, or the task's own score. Null if the run diverged or stalled. */
+  readonly score: number | null
+  /** Why there is no score. */
+  readonly failure?: string
+  /** The mean AUC within a site, for two classes. */
+  readonly auc?: number
+  /** Pairs of a round and the score after it. */
+  readonly curve: readonly (readonly [number, number])[]
+  readonly attackers: readonly AttackerResult[]
+  /** The CPU time of another process. */
+  readonly scriptSeconds?: number
+}
+
+export interface Task {
+  /** Returns everything besides the seed and the attack that decides a run, without reading any data. */
+  settings(method: Method): unknown
+  /** @param data the folder that has a folder for each data set */
+  run(run: Run, data: string): Promise<Outcome>
+  /** Releases what the runs share, such as a process or files. */
+  close(): Promise<void>
+}

@@ -1,0 +1,73 @@
+/** The tasks. docs/reference/RESULTS.md says where their data come from. */
+import { join } from 'node:path'
+import { heartRows, readCells, writeSite } from '../real-data/rows.ts'
+import { writeScannerSites } from '../real-data/scanners.ts'
+import { BuiltInTask } from './built-in-task.ts'
+import { ScriptTask } from './script-task.ts'
+import type { Task } from './task.ts'
+
+const table = ['model=table', 'data.kind=table', 'data.target=outcome']
+
+/** Seven sites share Fashion-MNIST. Each class is divided by a draw from Dirichlet(alpha). */
+function fashion(alpha: number): Task {
+  return new BuiltInTask({
+    set: ['n=7', 'f=2'],
+    split: { split: 'dirichlet', alpha },
+    prepare: async (data) => ({ data: join(data, 'fashion-mnist') }),
+  })
+}
+
+/** All sites have all classes of Fashion-MNIST, and each distorts its images in its own way. */
+const scanners = new BuiltInTask({
+  set: ['n=7', 'f=2'],
+  async prepare(data, scratch, isPooled) {
+    if (isPooled) throw new Error('The task scanners has no pooled data. Leave out the method pooled.')
+    return { datasets: await writeScannerSites(join(data, 'fashion-mnist'), scratch, 5) }
+  },
+})
+
+/** Budapest attacks, because its attacks do the most harm. */
+const hospitals = new BuiltInTask({
+  set: ['n=4', 'f=1', ...table],
+  async prepare(data, scratch, isPooled) {
+    const rows = await heartRows(join(data, 'heart'))
+    const datasets = ['cleveland', 'switzerland', 'va', 'hungarian'].map((name) =>
+      writeSite(
+        join(scratch, name),
+        rows.filter(({ site, isTest }) => site === name || (isPooled && !isTest)),
+      ),
+    )
+    return { datasets: await Promise.all(datasets) }
+  },
+})
+
+/** Letter Recognition (Frey and Slate, 1991) has 26 classes. As usual, the last 4,000 rows are the test. */
+const letters = new BuiltInTask({
+  set: ['n=7', 'f=2', ...table],
+  split: { split: 'dirichlet', alpha: 0.3 },
+  async prepare(data, scratch) {
+    const lines = await readCells(join(data, 'letters', 'letter-recognition.data'))
+    const rows = lines.map(([letter = '', ...inputs], i) => ({
+      site: 'all',
+      isTest: i >= 16_000,
+      cells: [...inputs, letter],
+    }))
+    return { data: await writeSite(join(scratch, 'all'), rows) }
+  },
+})
+
+export const tasks: Readonly<Record<string, Task>> = {
+  fashion: fashion(0.1),
+  hospitals,
+  movielens: new ScriptTask({ module: 'ratings', folder: 'movielens', n: 5, f: 1, rounds: 20 }),
+  words: new ScriptTask({ module: 'embeddings', folder: 'banking', n: 5, f: 1, rounds: 20 }),
+  bert: new ScriptTask({ module: 'pretrained', folder: 'banking', n: 7, f: 2, rounds: 12 }),
+  letters,
+  satellite: new ScriptTask({ module: 'satellite', folder: 'satellite', n: 7, f: 2, rounds: 20 }),
+  'fashion-0.5': fashion(0.5),
+  'fashion-2': fashion(2),
+  scanners,
+}
+
+/** The tasks of the mean harm. `letters` and `satellite` are held out: they must play no part in a choice of defaults. */
+export const mainTasks = ['fashion', 'hospitals', 'movielens', 'words', 'bert', 'letters', 'satellite']
