@@ -150,7 +150,7 @@ test('a built-in task runs the protocol with its attacker, and without that site
   const [leftOut, attacked] = await resume(campaign, join(await folderOf(t), 'runs.jsonl'))
   assert.deepEqual(
     leftOut?.curve.map(([round]) => round),
-    [1, 2, 3, 4],
+    [2, 4],
   )
   assert.deepEqual(leftOut?.attackers, [])
   assert.deepEqual(

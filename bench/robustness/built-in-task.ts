@@ -59,7 +59,8 @@ export class BuiltInTask implements Task {
       task: { ...settings.task, ...(await this.#prepare(data, method.sites === 'pooled')) },
       attack: attack ?? 'none',
       seed,
-      evaluation: { everySteps: attack === undefined ? 1 : 2, samples: 10_000, members: measured },
+      // Under attack, the curve is only drawn. Otherwise it decides when a run reaches FedAvg's score.
+      evaluation: { everySteps: 2, samples: attack === undefined ? 10_000 : 2000, members: measured },
       outsideProof: true,
       backend: 'cpu',
     }).arms

@@ -73,7 +73,7 @@ export class ScriptTask implements Task {
       attacks: new Map(attack && Array.from({ length: f }, (_, i) => [n - f + i, attack])),
       measure: 'nothing',
       onStep(site, { step }) {
-        if (site > 0 || step >= steps || (attack !== undefined && step % 2 > 0)) return undefined
+        if (site > 0 || step >= steps || step % 2 > 0) return undefined
         return learners[0]?.parameters().then(async (model) => void (await measure(step, model)))
       },
       onEnd(counts) {

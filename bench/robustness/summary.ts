@@ -64,8 +64,14 @@ export function overTasks(
 
 /** Returns the mean curve over the seeds. It ends where the first seed diverges. */
 export function meanCurve({ runs }: Cell): { round: number; scores: number[] }[] {
-  const shortest = runs.map(({ curve }) => curve).reduce((a, b) => (b.length < a.length ? b : a))
-  return shortest.map(([round], i) => ({ round, scores: runs.map(({ curve }) => curve[i]?.[1] ?? 0) }))
+  return [
+    ...Map.groupBy(
+      runs.flatMap(({ curve }) => curve),
+      ([round]) => round,
+    ),
+  ]
+    .filter(([, points]) => points.length === runs.length)
+    .map(([round, points]) => ({ round, scores: points.map(([, score]) => score) }))
 }
 
 /** Returns the first round in which the mean curve of `cell` reaches the end of that of `target`. */
