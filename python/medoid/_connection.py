@@ -64,6 +64,7 @@ class Request(TypedDict, total=False):
     reason: str
     privacy: Privacy
     last: bool
+    probe: bool
     swarms: list[str]
 
 
@@ -75,6 +76,7 @@ class Report(TypedDict, total=False):
     metrics: dict[str, float | None]
     nanOutput: bool
     labelled: object
+    gradients: list[str]
     left: bool
     error: str
 

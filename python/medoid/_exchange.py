@@ -68,6 +68,11 @@ class Exchange:
         """The exchanged tensors that are no buffers."""
         return {name for name in self._shapes if not self._roles[name].is_buffer}
 
+    @property
+    def parameter_places(self) -> dict[str, slice]:
+        """The bytes of each exchanged parameter in the shared memory."""
+        return {name: place for name, place in self._places.items() if not self._roles[name].is_buffer}
+
     def check(self) -> None:
         """Refuses a choice of tensors that would run, but would not do what the script asks for."""
         if self.parameters.isdisjoint(self._places):

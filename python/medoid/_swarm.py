@@ -6,6 +6,7 @@ import atexit
 import math
 import os
 import sys
+import weakref
 from pathlib import Path
 from types import SimpleNamespace, TracebackType
 from typing import TYPE_CHECKING, Any, Callable, Mapping, Sequence, SupportsFloat, TypeVar
@@ -38,6 +39,7 @@ if TYPE_CHECKING:
 
     from ._gradients import Batch
     from ._private import PrivateModule
+    from ._probe import Probe
     from ._records import Records
     from ._schedules import Schedules
     from ._steps import StepWatch
@@ -174,6 +176,7 @@ class Swarm:
         self.__optimizers = optimizers
         self.__schedules = _schedules(schedules)
         self.__watch: StepWatch | FileWatch | None = None
+        self.__probe: Probe | None = None
         if self.__model.has_shapes:
             self.__connect()
 
@@ -191,6 +194,7 @@ class Swarm:
         return self
 
     def __exit__(self, kind: type | None, error: BaseException | None, trace: TracebackType | None) -> None:
+        self.__end_probe()
         if error is None:
             Swarm.leave(self)
         elif self.__model.has_shapes and not self.__has_ended:
@@ -228,7 +232,11 @@ class Swarm:
         self.__connection = connect()
         self.__farewell = Farewell(self.__connection)
         size = self.__exchange.size
-        self.__memory = memoryview(map_memory(self.__connection.greet(hello, size), size))
+        descriptor = self.__connection.greet(hello, size)
+        #: The gradients for a staged attack follow the model in this file.
+        self.__memory_file = os.dup(descriptor)
+        weakref.finalize(self, os.close, self.__memory_file)
+        self.__memory = memoryview(map_memory(descriptor, size))
         if self.__reads_model:
             self.__exchange.store_first(self.__memory)
         self.__watch = self.__round_watch()
@@ -313,7 +321,22 @@ class Swarm:
             self.__watch.begin(self.__facts.round)
         if self.__checkpoints is not None:
             self.__checkpoints.begin_pass()
+        if request.get("probe"):
+            self.__begin_probe()
         self.__is_training, self.__is_last = True, request.get("last", False)
+
+    def __begin_probe(self) -> None:
+        # A raw gradient has no noise, so a private script never hands one over, whatever medoid asks.
+        if self.__private is None and self.__is_leader and not self.__model.is_sharded and "torch" in sys.modules:
+            from ._probe import Probe
+
+            self.__probe = Probe(self.__given, self.__model, self.__exchange.parameter_places, self.__memory)
+
+    def __end_probe(self) -> Probe | None:
+        probe, self.__probe = self.__probe, None
+        if probe is not None:
+            probe.close()
+        return probe
 
     def add_schedule(self, schedule: LRScheduler) -> None:
         """Registers a scheduler after `join`, like `schedules=`. Use it if the scheduler needs `swarm.steps`."""
@@ -366,6 +389,7 @@ class Swarm:
         Swarm.stop(self)
         while self.__is_training or Swarm.receive(self):
             self.__is_training = False
+            self.__end_probe()
             self.__model.finish(has_trained=False)
             if self.__is_leader:
                 self.__connection.loaded()
@@ -416,6 +440,8 @@ class Swarm:
         if kind == "trained":
             self.__store()
             report = with_device(report, self.__model)
+        if (probe := self.__end_probe()) is not None:
+            report["gradients"] = probe.write(self.__memory_file)
         self.__connection.answer(report)
 
     def __store(self) -> None:

@@ -53,6 +53,7 @@ export type ModelProblem =
   | { readonly code: 'MODEL_TRAINER_LOST_ROUND'; readonly round: number }
   | { readonly code: 'MODEL_TRAINER_REPLACED'; readonly text: string }
   | { readonly code: 'MODEL_TRAINER_IGNORES_MODEL'; readonly round: number }
+  | { readonly code: 'MODEL_TRAINER_NO_MARGIN' }
   | { readonly code: 'MODEL_TRAINER_WASTES_BUDGET'; readonly steps: number; readonly reason: string }
   | {
       readonly code: 'MODEL_TRAINER_UNCHANGED'
@@ -149,6 +150,8 @@ export const modelSentences: Sentences<ModelProblem> = {
   MODEL_TRAINER_REPLACED: (p) => printable(p.text, 1024),
   MODEL_TRAINER_IGNORES_MODEL: (p) =>
     `In several rounds up to round ${p.round}, the trainer's results did not depend on the swarm's model, so this member trains alone. Check that the script does not replace that model after receive, for example with a checkpoint or a copy of its own. If it trains until it converges, train less in a round.`,
+  MODEL_TRAINER_NO_MARGIN: () =>
+    "The attack asked for the gradient of the margin, and got that of the script's loss. The margin needs a cross-entropy loss, without torch.compile or other custom autograd functions.",
   MODEL_TRAINER_LOST_ROUND: (p) =>
     `The trainer failed in round ${p.round} and could not repeat that training, so the model lacks it. The log has the failure. Fix the script before the next run.`,
   MODEL_TRAINER_LEFT: (p) =>

@@ -33,6 +33,8 @@ class Daemon:
     def __init__(self, folder, requests, refusal):
         self.path = os.path.join(folder, "socket")
         self.sent, self.returned, self.reports = [], [], []
+        #: For each answer, the numbers that follow the model in the shared memory.
+        self.appended = []
         self.stops = 0
         self._server = socket.socket(socket.AF_UNIX)
         self._server.bind(self.path)
@@ -66,6 +68,7 @@ class Daemon:
                 write(message)
                 if message["kind"] in ("end", "abort") or not (line := next(answers, "")):
                     return
+                self.appended.append(numpy.fromfile(memory.filename, numpy.float32)[count:])
                 self.reports.append(json.loads(line))
                 self.returned.append(numpy.array(memory))
 

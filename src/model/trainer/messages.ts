@@ -71,6 +71,8 @@ const scriptMessage = z.discriminatedUnion('kind', [
     device: z.string().max(256).optional(),
     /** Whether the script has left its loop. It has not trained, and waits for the final model. */
     left: z.boolean().optional(),
+    /** The objectives whose gradients follow the model in the shared memory's file, if medoid has asked for them. */
+    gradients: z.array(z.string().max(64)).max(16).optional(),
   }),
   /** The script asks for the end of the run. It may send this at any time, and gets no answer. */
   z.object({ kind: z.literal('stop') }),
@@ -86,7 +88,7 @@ export type Hello = Extract<ScriptMessage, { kind: 'hello' }>
 /** The results that a script reports after training or an evaluation. */
 export type TrainerReport = Pick<
   Extract<ScriptMessage, { kind: 'trained' }>,
-  'samples' | 'metrics' | 'nanOutput' | 'device' | 'left'
+  'samples' | 'metrics' | 'nanOutput' | 'device' | 'left' | 'gradients'
 > &
   Pick<Extract<ScriptMessage, { kind: 'evaluated' }>, 'labelled'>
 
@@ -146,6 +148,8 @@ export type TrainerRequest =
       readonly privacy?: ScriptPrivacy
       /** Outside the swarm's run: no training follows, and no `end`. */
       readonly last?: boolean | undefined
+      /** Asks for the raw gradients of the first batches, because this member stages an attack. */
+      readonly probe?: true
     } & Partial<Pick<ScriptRunFacts, 'steps' | 'member' | 'name'>>)
   /** Evaluate the model in the shared memory. */
   | { readonly kind: 'evaluate' }

@@ -17,6 +17,7 @@ import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { advanceWarning } from '../../util/signal.ts'
 import type { StoredBytes } from '../../util/stored-data.ts'
 import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
+import { allFinite } from '../../util/typed-array.ts'
 import { modelError } from '../errors.ts'
 import { DiscardWatch } from './discard-watch.ts'
 import type { FeatureStatistics } from './feature-statistics.ts'
@@ -31,6 +32,7 @@ import {
 } from './messages.ts'
 import { type ModelScan, modelScanner } from './scan-model.ts'
 import { type EnvironmentOptions, pythonFolder, scriptEnvironment } from './script-environment.ts'
+import type { Gradients } from './script-gradients.ts'
 import { type ScriptExit, ScriptProcess } from './script-process.ts'
 import { isBuffer, placeTensors, type ScriptTensors } from './script-tensors.ts'
 import { SharedModel } from './shared-model.ts'
@@ -72,6 +74,8 @@ export interface Training extends ScriptResult {
   readonly hasMoved: boolean
   /** Whether the last few results have not depended on the swarm's model. */
   readonly ignoresModel: boolean
+  /** Reads the raw gradients that the script has appended to the model. */
+  readGradients(): Promise<Gradients>
 }
 
 /** A script always gets at least this much time to start. */
@@ -204,7 +208,9 @@ export class TrainerScript {
       const { hasMoved, start, result } = await this.#checkModel(model)
       const ignoresModel = hasMoved && this.#discardWatch.add(start, result, request.round)
       const bytes = (this.#memory as SharedModel).inPlace(this.tensors.stretches)
-      return take({ report, hasMoved, ignoresModel, bytes, read: (into) => this.#read(0, into) })
+      const read = (into: Float32Array) => this.#read(0, into)
+      const readGradients = () => this.#readGradients(report.gradients ?? [])
+      return take({ report, hasMoved, ignoresModel, bytes, read, readGradients })
     })
   }
 
@@ -402,6 +408,21 @@ export class TrainerScript {
   async #read(from: number, into: Float32Array): Promise<Float32Array> {
     if (await this.#memory?.read(this.tensors.stretches, from, into)) return into
     throw this.#fail(badMessage('the script has shortened the shared memory'))
+  }
+
+  async #readGradients(objectives: readonly string[]): Promise<Gradients> {
+    const { dimension, stretches, script } = this.tensors
+    const gradients: Gradients = {}
+    for (const objective of ['loss', 'margin'] as const) {
+      if (!objectives.includes(objective)) continue
+      const offset = dimension * (1 + objectives.indexOf(objective))
+      const moved = stretches.map((one) => ({ ...one, shared: offset + one.shared }))
+      const gradient = new Float32Array(dimension)
+      if (!(await this.#memory?.read(moved, 0, gradient)) || !allFinite(gradient))
+        throw this.#fail(badMessage(`the gradient of the ${objective} is missing or not finite`))
+      gradients[objective] = gradient.fill(0, dimension - (script?.buffers ?? 0))
+    }
+    return gradients
   }
 
   /** Throws unless the model in the shared memory is finite. */

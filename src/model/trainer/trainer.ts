@@ -19,12 +19,15 @@ import type {
   ExternalLearner,
   GradientOptions,
   LoadOptions,
+  Probe,
+  ProbeOptions,
   ScriptHealth,
   ScriptModel,
 } from '../learner.ts'
 import { CurrentModel } from './current-model.ts'
 import type { FeatureStatistics } from './feature-statistics.ts'
 import type { ScriptPrivacy, TrainerReport } from './messages.ts'
+import { ScriptGradients } from './script-gradients.ts'
 import { ScriptSupervisor, type TrainerOptions } from './script-supervisor.ts'
 import { firstModelDigest } from './script-tensors.ts'
 import type { ScriptWarnings } from './script-warnings.ts'
@@ -99,6 +102,8 @@ export class Trainer implements ExternalLearner {
   /** Whether the script was away for the latest evaluation. */
   #owesEvaluation = false
   #privacy: ScriptPrivacy | undefined
+  /** Undefined unless this member stages an attack that may ask for gradients. */
+  #gradients: ScriptGradients | undefined
   #lostSteps = 0
   #answersInRow = 0
   /** The script's result for the last `gradient`, until the model changes. */
@@ -151,6 +156,16 @@ export class Trainer implements ExternalLearner {
 
   async keepPrivate(choose: (records: number) => ScriptPrivacy): Promise<void> {
     this.#privacy = choose((await this.#supervisor.running)?.privateRecords ?? this.privateRecords ?? 0)
+  }
+
+  /** Lets `probe` answer after the next training. A private script is never asked, because a raw gradient has no noise. */
+  recordGradients(): void {
+    if (!this.isPrivate) this.#gradients ??= new ScriptGradients(this.warnings)
+  }
+
+  /** Returns the gradient of the first batches that the script has trained in its latest round, whatever `model` is. */
+  async probe(options: ProbeOptions): Promise<Probe | undefined> {
+    return this.#gradients?.probe(options)
   }
 
   async whenReady(): Promise<void> {
@@ -206,6 +221,14 @@ export class Trainer implements ExternalLearner {
     const supervisor = this.#supervisor
     const { signal } = supervisor
     const privacy = this.#privacy
+    const gradients = this.#gradients?.isDue(round) ? this.#gradients : undefined
+    const request = {
+      step,
+      round,
+      last,
+      ...(privacy && { privacy }),
+      ...(gradients && { probe: true as const }),
+    }
     this.#hasTrained = false
     let hasFailed = false
     const giveUp = () => {
@@ -220,10 +243,11 @@ export class Trainer implements ExternalLearner {
       const { version } = this.#model
       try {
         return await this.#ask((before, release) =>
-          script.train(before, { step, round, last, ...(privacy && { privacy }) }, async (training) => {
+          script.train(before, request, async (training) => {
             const { left = false } = training.report
             supervisor.onTrained(script, left)
             if (left) return undefined
+            gradients?.keep(round, await training.readGradients())
             this.#record(training, step, round)
             return take(training, { before, version, release })
           }),

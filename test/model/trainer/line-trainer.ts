@@ -2,6 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import type { Behaviour } from './normalised.ts'
+import type { Probed } from './probed.ts'
 
 const pathOf = (name: string) => JSON.stringify(fileURLToPath(new URL(name, import.meta.url)))
 
@@ -23,4 +24,9 @@ const quote = (parameter: string | number) => JSON.stringify(`${parameter}`)
 /** Runs `normalised.ts`. */
 export function normalisedTrainer(behaviour: Behaviour = {}): string {
   return `${JSON.stringify(process.execPath)} ${pathOf('normalised.ts')} '${JSON.stringify(behaviour)}'`
+}
+
+/** Runs `probed.ts`. */
+export function probedTrainer(probed: Probed): string {
+  return `${JSON.stringify(process.execPath)} ${pathOf('probed.ts')} '${JSON.stringify(probed)}'`
 }

@@ -1,0 +1,71 @@
+"""Builds a smoothed error rate from the graph of a script's loss, whose nodes have saved the outputs and the labels."""
+
+from __future__ import annotations
+
+import math
+from typing import Any, Iterable, Sequence
+
+import torch
+from torch.autograd.function import BackwardCFunction
+
+#: A sample counts as 0.73 wrong if another class leads by this many logits. Built-in models use the same value.
+_TEMPERATURE = 2
+
+#: PyTorch has no public type for a node of the graph with its saved tensors.
+Node = Any
+
+
+def nodes_of(losses: Iterable[torch.Tensor]) -> list[Node]:
+    """All nodes of the graph behind `losses`."""
+    found: dict[Node, None] = {}
+    pending = [loss.grad_fn for loss in losses]
+    while pending:
+        node = pending.pop()
+        if node is not None and node not in found:
+            found[node] = None
+            pending.extend(earlier for earlier, _ in node.next_functions)
+    return list(found)
+
+
+def count_labels(nodes: Sequence[Node]) -> int:
+    """The size of the batch, if a loss function of PyTorch has saved its labels; otherwise 0."""
+    return max((node._saved_target.numel() for node in nodes if hasattr(type(node), "_saved_target")), default=0)
+
+
+def error_rates(nodes: Sequence[Node]) -> list[torch.Tensor]:
+    """For each cross-entropy in the graph, the smoothed error of each label, between 0 and 1.
+
+    There are none if the graph has a function in Python, which may not allow a second backward pass. torch.compile,
+    reentrant checkpointing, SyncBatchNorm and the hooks of Opacus add such functions.
+    """
+    if any(isinstance(node, BackwardCFunction) for node in nodes):
+        return []
+    with torch.enable_grad():
+        leads = [lead for lead in map(_lead_of_wrong_class, nodes) if lead is not None and lead.numel() > 0]
+        return [torch.sigmoid(lead / _TEMPERATURE) for lead in leads]
+
+
+def _lead_of_wrong_class(node: Node) -> torch.Tensor | None:
+    name = node.name()
+    if name in ("NllLossBackward0", "NllLoss2DBackward0"):
+        return _lead_among_classes(node._saved_self.float(), node._saved_target, node._saved_ignore_index)
+    if name == "BinaryCrossEntropyWithLogitsBackward0":
+        logits = node._saved_self.float()
+    elif name == "BinaryCrossEntropyBackward0":
+        logits = node._saved_self.float().logit(eps=1e-6)
+    else:
+        return None
+    lead: torch.Tensor = (1 - 2 * node._saved_target.detach()) * logits
+    return lead.flatten()
+
+
+def _lead_among_classes(scores: torch.Tensor, labels: torch.Tensor, ignored: int) -> torch.Tensor:
+    rows = torch.atleast_2d(scores).movedim(1, -1).flatten(end_dim=-2)
+    labels = labels.flatten().long()
+    # PyTorch presents a negative `ignored` as an unsigned number, which no tensor can hold.
+    counts = labels >= 0 if ignored >= 2**63 else labels != ignored
+    rows, labels = rows[counts], labels[counts, None]
+    rivals = rows.scatter(1, labels, -math.inf)
+    # The value is that of the best rival. The gradient is spread over all rivals, which makes it less noisy.
+    smooth = rivals.logsumexp(1)
+    return smooth + (rivals.amax(1) - smooth).detach() - rows.gather(1, labels)[:, 0]

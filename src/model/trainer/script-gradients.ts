@@ -1,0 +1,35 @@
+/** The raw gradients that a script records for a staged attack. docs/reference/TRAINER-PROTOCOL.md describes them. */
+import { modelError } from '../errors.ts'
+import type { Probe, ProbeOptions } from '../learner.ts'
+import type { ScriptWarnings } from './script-warnings.ts'
+
+export type Gradients = Partial<Record<ProbeOptions['objective'], Float32Array>>
+
+export class ScriptGradients {
+  readonly #warnings: ScriptWarnings
+  #round: number | undefined
+  #latest: Gradients = {}
+
+  constructor(warnings: ScriptWarnings) {
+    this.#warnings = warnings
+  }
+
+  /** A round may have several requests to train. Only the first starts from the swarm's model. */
+  isDue(round: number): boolean {
+    return round !== this.#round
+  }
+
+  keep(round: number, gradients: Gradients): void {
+    this.#round = round
+    this.#latest = gradients
+  }
+
+  /** Answers with the gradient of the loss if the script has none of the margin. */
+  probe({ objective }: ProbeOptions): Probe | undefined {
+    const gradient = this.#latest[objective] ?? this.#latest.loss
+    if (gradient === undefined) return undefined
+    if (this.#latest[objective] === undefined)
+      this.#warnings.add(modelError({ code: 'MODEL_TRAINER_NO_MARGIN' }))
+    return { loss: Number.NaN, gradient: gradient.slice() }
+  }
+}
