@@ -8,7 +8,7 @@ from typing import Any, Iterable, Sequence
 import torch
 from torch.autograd.function import BackwardCFunction
 
-#: A sample counts as 0.73 wrong if another class leads by this many logits. Built-in models use the same value.
+#: In logits. The objective is the same as that of built-in models, in src/model/graph/margin.ts.
 _TEMPERATURE = 2
 
 #: PyTorch has no public type for a node of the graph with its saved tensors.
@@ -65,7 +65,4 @@ def _lead_among_classes(scores: torch.Tensor, labels: torch.Tensor, ignored: int
     # PyTorch presents a negative `ignored` as an unsigned number, which no tensor can hold.
     counts = labels >= 0 if ignored >= 2**63 else labels != ignored
     rows, labels = rows[counts], labels[counts, None]
-    rivals = rows.scatter(1, labels, -math.inf)
-    # The value is that of the best rival. The gradient is spread over all rivals, which makes it less noisy.
-    smooth = rivals.logsumexp(1)
-    return smooth + (rivals.amax(1) - smooth).detach() - rows.gather(1, labels)[:, 0]
+    return rows.scatter(1, labels, -math.inf).logsumexp(1) - rows.gather(1, labels)[:, 0]

@@ -37,8 +37,7 @@ def error_rate(logits, labels):
     rates = []
     for row, label in zip(logits, labels.tolist()):
         rivals = torch.cat([row[:label], row[label + 1 :]])
-        rate = torch.sigmoid((rivals.max() - row[label]) / 2).detach()
-        rates.append(rate * (1 - rate) / 2 * (rivals.logsumexp(0) - row[label]))
+        rates.append(torch.sigmoid((rivals.exp().sum().log() - row[label]) / 2))
     return torch.stack(rates).mean()
 
 

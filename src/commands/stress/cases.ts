@@ -1,8 +1,10 @@
 /** The runs of a stress test: what the chosen site does, and under which rule. */
+import { attackTable } from '../../attack/attack-table.ts'
 import { splitAttacks } from '../../attack/parse-attack.ts'
 import { resizeSwarm } from '../../daemon/swarm/resize-swarm.ts'
 import { type ResolvedSwarm, resolveUncheckedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import { predictsClass } from '../../data/data-settings.ts'
+import { fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
 
 export const methods = ['medoid', 'FedAvg'] as const
 export type Method = (typeof methods)[number]
@@ -24,6 +26,17 @@ export const isMisbehaviour = (behaviour: string): boolean => !references.some((
 export const isSameCase = (a: StressCase, b: StressCase): boolean =>
   a.method === b.method && a.behaviour === b.behaviour
 
+const nameOf = (behaviour: string): string => behaviour.replace(/:.*/s, '')
+
+/** Returns the objective that a built-in attack differentiates; undefined for any other behaviour. */
+export function objectiveOfAttack(behaviour: string): 'loss' | 'margin' | undefined {
+  if (nameOf(behaviour) === 'margin') return 'margin'
+  return nameOf(behaviour) === 'ascent' ? 'loss' : undefined
+}
+
+/** Whether a built-in attack tries many vectors on the rule. With a large model, that takes longer than a round. */
+export const searches = (behaviour: string): boolean => attackTable[nameOf(behaviour)]?.sharesView !== undefined
+
 /** Returns the attacks of `--attack`, or else those that do the most harm in docs/reference/RESULTS.md. */
 export function attacksToTry(
   { settings }: ResolvedSwarm,
@@ -35,9 +48,11 @@ export function attacksToTry(
   const forging = settings.privacy
     ? ['oppose:target=all', 'sideways', 'ipm:tau=0.5']
     : ['oppose:target=all,claim=huge', 'sideways:claim=huge', 'sign-flip:scale=10']
+  // They hand over no raw gradient either.
+  const withGradients = settings.privacy ? [] : ['ascent:claim=huge', 'margin:claim=huge']
   // medoid cannot change the labels that a script reads.
   const hasLabels = trainer === undefined && predictsClass(settings.data)
-  return hasLabels ? [...forging, 'label-flip'] : forging
+  return [...forging, ...(hasLabels ? ['label-flip'] : []), ...withGradients]
 }
 
 export function planCases({ settings }: ResolvedSwarm, attacks: readonly string[]): StressCase[] {
@@ -58,10 +73,25 @@ export function swarmOfCase(swarm: ResolvedSwarm, { method, behaviour }: StressC
   return behaviour === 'left-out' ? resizeSwarm(whole, whole.settings.n - 1) : whole
 }
 
+/** Bounds of the wait for a searching attacker. The upper one is the limit of the setting. */
+const [minSearchMs, maxSearchMs] = [60_000, 24 * 3_600_000]
+
+/**
+ * Gives the attacker as long for a round as a whole honest run takes. A real attacker has a machine of its own, and a
+ * staged one that misses the deadline would look harmless.
+ */
+export function withTimeToSearch(swarm: ResolvedSwarm, honestSeconds: number): ResolvedSwarm {
+  const { settings } = swarm
+  const wanted = Math.max(minSearchMs, Math.ceil(1000 * honestSeconds), fixedDeadlineMs(settings.synchrony.deadlineMs))
+  const synchrony = { ...settings.synchrony, deadlineMs: Math.min(maxSearchMs, wanted) }
+  return { ...swarm, settings: { ...settings, synchrony } }
+}
+
 function asFedAvg(swarm: ResolvedSwarm, isAttacked: boolean): ResolvedSwarm {
   const { settings } = swarm
   // With f = 0, `lenient` is the mean by size. Sizes are secret in a private swarm.
   const rule = settings.privacy ? 'average' : 'lenient'
+  const { commitReveal, serverOptimiser, ...plain } = settings.agreement
   const averaging = resolveUncheckedSwarm({
     ...settings,
     // Like a server of FedAvg, this edition goes on without an update that is invalid or missing.
@@ -69,7 +99,7 @@ function asFedAvg(swarm: ResolvedSwarm, isAttacked: boolean): ResolvedSwarm {
     ...(isAttacked && { edition: 1 }),
     f: 0,
     lookupTables: 'none',
-    agreement: { ...settings.agreement, rule },
+    agreement: { ...plain, rule },
     synchrony: { ...settings.synchrony, late: 0 },
   })
   return { ...swarm, ...averaging }

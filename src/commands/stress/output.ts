@@ -4,6 +4,7 @@ import { printable } from '../../util/coded-error.ts'
 import { alignColumns } from '../shared/terminal.ts'
 import { isMisbehaviour, isSameCase, type Method, methods } from './cases.ts'
 import type { StressRun } from './report.ts'
+import { describeStrongestAttack } from './strongest-attack.ts'
 import type { Summary, SummaryCell } from './summary.ts'
 
 const caution = 'These are the attacks that were tried, not a bound: another attack may do more harm.'
@@ -47,6 +48,7 @@ export function summaryLines(summary: Summary, runs: readonly StressRun[]): stri
     '',
     ...warnings,
     ...worst,
+    ...describeStrongestAttack(summary.strongestAttack),
     ...methodNotes(summary, runs),
     caution,
   ]
@@ -64,7 +66,7 @@ function worstAttack({ rows, metric, attacker }: Summary, method: Method): strin
   return `Worst under ${method}: ${result}, against ${formatCell(without[method])} without site ${attacker}.`
 }
 
-function methodNotes({ attacker }: Summary, runs: readonly StressRun[]): string[] {
+function methodNotes({ attacker, attackerSees }: Summary, runs: readonly StressRun[]): string[] {
   const [whole] = runs
   const without = runs.find((run) => isSameCase(run, { method: 'medoid', behaviour: 'left-out' }))
   return [
@@ -72,6 +74,9 @@ function methodNotes({ attacker }: Summary, runs: readonly StressRun[]): string[
     whole?.f === 0
       ? 'With f = 0 a swarm cannot finish while a site is silent, so that case was not run.'
       : 'FedAvg drops a silent site, so that cell repeats the run without the site.',
+    ...(attackerSees === 'earlier rounds'
+      ? ["Under medoid, members commit first, so the attacker saw only the updates of earlier rounds. Under FedAvg it saw the current ones."]
+      : []),
     'Each figure is one run. The repeated run gives an idea of how much they differ by chance.',
   ]
 }
@@ -93,7 +98,7 @@ export function drawSummary(summary: Summary): Promise<string> {
   const isWide = least > 0 && Math.max(...values) > widestLinearRatio * least
   return drawBars({
     title: `How much can site ${attacker} hurt the model?`,
-    subtitle: caution,
+    subtitle: summary.strongestAttack.tried ? caution : 'The strongest known attack was not tried, so the harm may be far greater.',
     value: { title: heading(summary), scale: isWide ? 'log' : 'linear' },
     series: methods,
     groups,

@@ -12,9 +12,10 @@ import { siteAt } from '../rehearsal/members.ts'
 import type { MemberReport } from '../rehearsal/report.ts'
 import { type Rehearsal, type RehearsalContext, runRehearsal } from '../rehearsal/run-rehearsal.ts'
 import { Screen } from '../shared/terminal.ts'
-import { isMisbehaviour, type StressCase, swarmOfCase } from './cases.ts'
+import { isMisbehaviour, type StressCase, searches, swarmOfCase, withTimeToSearch } from './cases.ts'
 import { copyProject, listProject, type ProjectEntry } from './project-copy.ts'
-import type { StressRun, StressSite } from './report.ts'
+import type { StressReport, StressRun, StressSite } from './report.ts'
+import { gradientUsed } from './strongest-attack.ts'
 
 /** The rehearsal in which all sites are honest. `out` is the directory of the whole test. */
 export type StressSetup = Rehearsal & { readonly out: string }
@@ -52,11 +53,12 @@ export async function projectOf({ trainer, datasets, out }: StressSetup): Promis
 export async function runStressCase(
   setup: StressSetup,
   one: StressCase,
-  attacker: number | undefined,
+  { attacker, runs: [honest] }: StressReport,
   { screen, signal }: RehearsalContext,
 ): Promise<StressRun> {
   const startedAt = performance.now()
-  const swarm = swarmOfCase(setup.swarm, one)
+  const planned = swarmOfCase(setup.swarm, one)
+  const swarm = searches(one.behaviour) ? withTimeToSearch(planned, honest?.seconds ?? 0) : planned
   const out = await makeRunFolder(setup.out, one)
   await using scratch = await makeConfidentialDirectory('medoid-rehearsal-')
   const rehearsal: Rehearsal = {
@@ -86,15 +88,21 @@ export async function runStressCase(
 async function measure(
   rehearsal: Rehearsal,
   context: RehearsalContext,
-): Promise<Pick<StressRun, 'outcome' | 'notes' | 'sites'>> {
+): Promise<Pick<StressRun, 'outcome' | 'notes' | 'sites' | 'gradient' | 'isLate'>> {
   try {
     const { failure, peers } = await runRehearsal(rehearsal, context)
-    if (failure?.code === 'AGREEMENT_DIVERGED') return { outcome: 'diverged', notes: [], sites: [] }
+    const [attack = ''] = rehearsal.attacks
+    const attacker = peers.find(({ honest }) => !honest)
+    const gradient = gradientUsed(attack, attacker)
+    if (failure?.code === 'AGREEMENT_DIVERGED') return { outcome: 'diverged', notes: [], gradient, sites: [] }
     if (failure) return { outcome: 'failed', notes: [failure.message], sites: [] }
     const warnings = peers.flatMap((peer) => peer.warnings)
+    const misses = attacker !== undefined && searches(attack) ? missesOf(attacker, peers) : undefined
     return {
       outcome: 'finished',
-      notes: doubtsAmong(warnings, rehearsal.attacks),
+      notes: [...doubtsAmong(warnings, rehearsal.attacks), ...(misses ? [misses] : [])],
+      gradient,
+      ...(misses && { isLate: true }),
       sites: peers.flatMap((peer, i) => (peer.honest ? resultOf(peer, siteAt(i, rehearsal.leftOut)) : [])),
     }
   } catch (error) {
@@ -103,6 +111,13 @@ async function measure(
     if (!isCodedError(error, 'COMMAND_PEER_FAILED')) throw error
     return { outcome: 'failed', notes: [error.message], sites: [] }
   }
+}
+
+/** Returns an honest member's warning that the attacker has missed many rounds. */
+function missesOf({ peer }: MemberReport, peers: readonly MemberReport[]): string | undefined {
+  return peers
+    .flatMap(({ honest, warnings }) => (honest ? warnings : []))
+    .find(({ code, message }) => code === 'DAEMON_MISSED_STEPS' && message.includes(peer))?.message
 }
 
 function resultOf(member: MemberReport, site: number): StressSite {

@@ -2,6 +2,7 @@
 import { join } from 'node:path'
 import { parseBestMetric } from '../../daemon/state/best-round.ts'
 import { formatSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
+import { usesCommitments } from '../../protocols/local-steps/commitments/commitment-messages.ts'
 import { isScriptPath } from '../../settings/script-file.ts'
 import { lockFile } from '../../util/file-lock.ts'
 import { formatDuration } from '../../util/format.ts'
@@ -15,7 +16,8 @@ import { type StressFlags, unknownSizes } from './options.ts'
 import { describeBehaviour, drawSummary, summaryLines } from './output.ts'
 import { readStressReport, reportName, type StressReport, type StressRun } from './report.ts'
 import { logName, projectOf, runStressCase, type StressSetup } from './run-case.ts'
-import { largestSite, summariseStress } from './summary.ts'
+import { strongestAttack } from './strongest-attack.ts'
+import { largestSite, type Summary, summariseStress } from './summary.ts'
 
 /**
  * Runs the cases that `setup.out` has no result for, and prints the table of all.
@@ -43,7 +45,7 @@ export async function stress(
     screen.print(
       `run ${plannedRuns().length + 1} of ${cases.length}: ${what}${timeLeft(plannedRuns(), cases)}`,
     )
-    const run = await runStressCase(setup, one, report.attacker, context)
+    const run = await runStressCase(setup, one, report, context)
     requireReference(run, out)
     report.runs.push(run)
     // Inputs count from the end of the first run, in which a script may download or cache its data.
@@ -62,7 +64,11 @@ export async function stress(
   summariseStress(report.runs, cases, attacker, metric)
   for (const one of cases) await runIfMissing(one)
 
-  const summary = summariseStress(report.runs, cases, attacker, metric)
+  const summary: Summary = {
+    ...summariseStress(report.runs, cases, attacker, metric),
+    attackerSees: usesCommitments(swarm.plan) ? 'earlier rounds' : 'this round',
+    strongestAttack: strongestAttack(plannedRuns(), swarm.settings.privacy !== undefined),
+  }
   for (const line of summaryLines(summary, plannedRuns())) screen.print(line)
   const plot = join(out, 'medoid-stress.svg')
   await writeOutputFile(plot, await drawSummary(summary))

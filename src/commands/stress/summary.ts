@@ -3,6 +3,7 @@ import { type BestMetric, parseBestMetric } from '../../daemon/state/best-round.
 import { commandError } from '../shared/errors.ts'
 import { isSameCase, type Method, type StressCase } from './cases.ts'
 import type { StressRun, StressSite } from './report.ts'
+import type { StrongestAttack } from './strongest-attack.ts'
 
 /** The mean of the metric over the honest sites, or why there is none. */
 export type SummaryCell = number | 'diverged' | 'failed' | 'no value' | 'not run'
@@ -11,11 +12,17 @@ export interface SummaryRow extends Readonly<Record<Method, SummaryCell>> {
   readonly behaviour: string
 }
 
-export interface Summary {
+export interface SummaryTable {
   readonly metric: BestMetric
   readonly attacker: number
   readonly honestSites: readonly number[]
   readonly rows: readonly SummaryRow[]
+}
+
+export interface Summary extends SummaryTable {
+  /** The honest updates that the attacker knows under the swarm's rule. Under FedAvg, it knows those of this round. */
+  readonly attackerSees: 'this round' | 'earlier rounds'
+  readonly strongestAttack: StrongestAttack
 }
 
 /** Returns the site with the most training samples, and the last of equal ones. Undefined if a size is unknown. */
@@ -49,7 +56,7 @@ export function summariseStress(
   cases: readonly StressCase[],
   attacker: number,
   asked: BestMetric | undefined,
-): Summary {
+): SummaryTable {
   const honest = runs[0]?.sites.filter(({ site }) => site !== attacker) ?? []
   const metric = chooseMetric(honest, asked)
   const cell = (method: Method, behaviour: string): SummaryCell => {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Method, planCases, swarmOfCase } from '../../../src/commands/stress/cases.ts'
+import { attacksToTry, type Method, planCases, searches, swarmOfCase, withTimeToSearch } from '../../../src/commands/stress/cases.ts'
 import { drawSummary, summaryLines } from '../../../src/commands/stress/output.ts'
 import type { StressRun } from '../../../src/commands/stress/report.ts'
-import { summariseStress } from '../../../src/commands/stress/summary.ts'
+import { type Summary, summariseStress } from '../../../src/commands/stress/summary.ts'
 import { checkPrivateSettings } from '../../../src/daemon/swarm/private-swarm.ts'
 import { initSwarm } from '../../init-swarm.ts'
 
@@ -30,6 +30,15 @@ const runs = [
   { ...run('FedAvg', './<b>.ts', {}), outcome: 'diverged' as const },
 ]
 
+function summaryOf(sign: 1 | -1, more: Partial<Summary> = {}): Summary {
+  return {
+    ...summariseStress(runs, cases, 2, { name: 'loss', sign }),
+    attackerSees: 'this round',
+    strongestAttack: { tried: true, objectives: ['loss', 'margin'] },
+    ...more,
+  }
+}
+
 test('every cell covers the same honest sites, or has no value', () => {
   assert.deepEqual(summariseStress(runs, cases, 2, undefined).rows.map(Object.values), [
     ['honest', (10 * 1 + 30 * 5) / 40, 'not run'],
@@ -43,7 +52,7 @@ test('every cell covers the same honest sites, or has no value', () => {
 
 test('the worst attack follows the direction of the metric, beside the run without the site', () => {
   const printed = (sign: 1 | -1) =>
-    summaryLines(summariseStress(runs, cases, 2, { name: 'loss', sign }), runs).join('\n')
+    summaryLines(summaryOf(sign), runs).join('\n')
   assert.match(printed(-1), /medoid: 9\.000 \(alie\), against 5\.000 without site 2/)
   assert.match(printed(1), /medoid: 7\.000 \(silent\)/)
 })
@@ -54,7 +63,7 @@ test('an unknown metric is refused with the known ones', () => {
 
 test('the plot names a run without a bar, and keeps a file name as text', async () => {
   assert.match(
-    await drawSummary(summariseStress(runs, cases, 2, undefined)),
+    await drawSummary(summaryOf(-1)),
     /&lt;b&gt;\.ts \(FedAvg: diverged\)/,
   )
 })
@@ -71,4 +80,40 @@ test('FedAvg without an attack keeps the edition, and so the quantisation', () =
   const editionIn = (behaviour: string) =>
     swarmOfCase(initSwarm(), { method: 'FedAvg', behaviour }).plan.edition ?? 1
   assert.deepEqual(['honest', 'left-out', 'nan'].map(editionIn), [2, 2, 1])
+})
+
+test('the output and the plot say what the attacker lacked', async () => {
+  const printed = (more: Partial<Summary>) => summaryLines(summaryOf(-1, more), runs).join('\n')
+  assert.doesNotMatch(printed({}), /not tried|tried only|earlier rounds/)
+  assert.match(printed({ attackerSees: 'earlier rounds' }), /saw only the updates of earlier rounds/)
+  assert.match(printed({ strongestAttack: { tried: true, objectives: ['loss'] } }), /tried only on the loss/)
+  const untried = { strongestAttack: { tried: false, reason: 'No gradient.' } } as const
+  assert.match(printed(untried), /strongest known attack was not tried.* No gradient\./)
+  assert.match(await drawSummary(summaryOf(-1, untried)), /strongest known attack was not tried/)
+})
+
+test('the attacks with gradients are tried by default, except in a private swarm', () => {
+  assert.deepEqual(attacksToTry(initSwarm(), {}).slice(-2), ['ascent:claim=huge', 'margin:claim=huge'])
+  assert.doesNotMatch(attacksToTry(initSwarm({ privacy: { epsilon: 2 } }), {}).join(), /ascent|margin/)
+})
+
+test('FedAvg has neither commitments nor a server optimiser', () => {
+  const swarm = initSwarm({ agreement: { commitReveal: true, serverOptimiser: 'nesterov' } })
+  const defencesOf = (method: Method) => {
+    const { agreement } = swarmOfCase(swarm, { method, behaviour: 'left-out' }).settings
+    return [agreement.commitReveal, agreement.serverOptimiser]
+  }
+  assert.deepEqual(defencesOf('medoid'), [true, 'nesterov'])
+  assert.deepEqual(defencesOf('FedAvg'), [undefined, undefined])
+})
+
+test('members wait for an attacker that searches, but not for one that may send nothing', () => {
+  const behaviours = ['margin:claim=huge', 'oppose', 'silent', 'delay', './margin.ts', 'honest']
+  assert.deepEqual(behaviours.filter(searches), ['margin:claim=huge', 'oppose'])
+  const deadlineMs = (seconds: number, synchrony = {}) =>
+    withTimeToSearch(initSwarm({ synchrony }), seconds).settings.synchrony.deadlineMs
+  assert.deepEqual(
+    [deadlineMs(3), deadlineMs(300), deadlineMs(300, { deadlineMs: 400_000 }), deadlineMs(1e6)],
+    [60_000, 300_000, 400_000, 86_400_000],
+  )
 })

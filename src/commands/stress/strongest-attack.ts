@@ -1,0 +1,47 @@
+/** Whether a stress test has tried the strongest known attack, which needs the gradients of the attacker's model. */
+import type { MemberReport } from '../rehearsal/report.ts'
+import { objectiveOfAttack } from './cases.ts'
+import type { StressRun } from './report.ts'
+
+export type StrongestAttack =
+  | { readonly tried: true; readonly objectives: readonly ('loss' | 'margin')[] }
+  | { readonly tried: false; readonly reason: string }
+
+/** Returns the gradient that the attack has followed in most rounds. Undefined for an attack that needs none. */
+export function gradientUsed(
+  behaviour: string,
+  attacker: Pick<MemberReport, 'attackGradients' | 'warnings'> | undefined,
+): StressRun['gradient'] {
+  const objective = objectiveOfAttack(behaviour)
+  if (objective === undefined || attacker === undefined) return undefined
+  const { asked = 0, failed = 0 } = attacker.attackGradients ?? {}
+  if (2 * failed >= asked) return 'none'
+  return attacker.warnings.some(({ code }) => code === 'MODEL_TRAINER_NO_MARGIN') ? 'loss' : objective
+}
+
+/** Only the runs under the swarm's rule count. Under FedAvg, a ruined model may have no finite gradient. */
+export function strongestAttack(runs: readonly StressRun[], isPrivate: boolean): StrongestAttack {
+  const attacked = runs.filter(({ method, behaviour }) => method === 'medoid' && objectiveOfAttack(behaviour))
+  const inTime = attacked.filter(({ isLate }) => !isLate)
+  const objectives = (['loss', 'margin'] as const).filter((one) => inTime.some(({ gradient }) => gradient === one))
+  if (objectives.length > 0) return { tried: true, objectives }
+  return { tried: false, reason: whyNotTried(attacked, isPrivate) }
+}
+
+function whyNotTried(attacked: readonly StressRun[], isPrivate: boolean): string {
+  if (isPrivate) return 'A member of a private swarm hands over no raw gradient.'
+  if (attacked.length === 0) return 'Add margin:claim=huge and ascent:claim=huge to --attack.'
+  if (attacked.some(({ gradient }) => gradient === 'none'))
+    return 'The script gave no gradient, so margin and ascent steered by its updates. They need a PyTorch model that is not sharded, a call of backward, and the Python package of this medoid.'
+  if (attacked.some(({ isLate }) => isLate))
+    return 'Its updates came too late. Let the members wait longer with --set synchrony.deadlineMs=MILLISECONDS.'
+  return 'Its runs have failed. The warnings give the cause.'
+}
+
+/** Returns nothing if the attack was tried with both objectives. */
+export function describeStrongestAttack(attack: StrongestAttack): string[] {
+  if (!attack.tried)
+    return [`The strongest known attack was not tried, so the harm may be far greater. ${attack.reason}`]
+  if (attack.objectives.length > 1) return []
+  return [`The attack with gradients was tried only on the ${attack.objectives.join()}. It has two objectives, loss and margin.`]
+}
