@@ -65,4 +65,5 @@ def _lead_among_classes(scores: torch.Tensor, labels: torch.Tensor, ignored: int
     # PyTorch presents a negative `ignored` as an unsigned number, which no tensor can hold.
     counts = labels >= 0 if ignored >= 2**63 else labels != ignored
     rows, labels = rows[counts], labels[counts, None]
-    return rows.scatter(1, labels, -math.inf).logsumexp(1) - rows.gather(1, labels)[:, 0]
+    rivals: torch.Tensor = rows.scatter(1, labels, -math.inf).logsumexp(1)
+    return rivals - rows.gather(1, labels)[:, 0]

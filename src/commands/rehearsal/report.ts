@@ -28,6 +28,8 @@ export interface MemberReport {
   readonly attack: string | null
   /** How many updates an attacker forged and saw. Absent for an honest member. */
   readonly attackCounts?: DaemonStatus['attackCounts']
+  /** How often an attacker asked for a gradient, and got none. Absent if it never asked. */
+  readonly attackGradients?: DaemonStatus['attackGradients']
   /** Null if the model does not predict classes, or if the script reports no accuracy. */
   readonly accuracy: number | null
   /** Null if the loss is not finite, or if the script reports none. */
@@ -90,6 +92,7 @@ export function reportMember(
       attack: ending.attack ?? null,
     },
     ...(ending.attackCounts && { attackCounts: ending.attackCounts }),
+    ...(ending.attackGradients && { attackGradients: ending.attackGradients }),
     accuracy: evaluation?.accuracy ?? null,
     loss: evaluation?.loss ?? null,
     samples: evaluation?.samples ?? 0,

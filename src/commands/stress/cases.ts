@@ -35,7 +35,8 @@ export function objectiveOfAttack(behaviour: string): 'loss' | 'margin' | undefi
 }
 
 /** Whether a built-in attack tries many vectors on the rule. With a large model, that takes longer than a round. */
-export const searches = (behaviour: string): boolean => attackTable[nameOf(behaviour)]?.sharesView !== undefined
+export const searches = (behaviour: string): boolean =>
+  attackTable[nameOf(behaviour)]?.sharesView !== undefined
 
 /** Returns the attacks of `--attack`, or else those that do the most harm in docs/reference/RESULTS.md. */
 export function attacksToTry(
@@ -82,7 +83,11 @@ const [minSearchMs, maxSearchMs] = [60_000, 24 * 3_600_000]
  */
 export function withTimeToSearch(swarm: ResolvedSwarm, honestSeconds: number): ResolvedSwarm {
   const { settings } = swarm
-  const wanted = Math.max(minSearchMs, Math.ceil(1000 * honestSeconds), fixedDeadlineMs(settings.synchrony.deadlineMs))
+  const wanted = Math.max(
+    minSearchMs,
+    Math.ceil(1000 * honestSeconds),
+    fixedDeadlineMs(settings.synchrony.deadlineMs),
+  )
   const synchrony = { ...settings.synchrony, deadlineMs: Math.min(maxSearchMs, wanted) }
   return { ...swarm, settings: { ...settings, synchrony } }
 }

@@ -75,7 +75,9 @@ function methodNotes({ attacker, attackerSees }: Summary, runs: readonly StressR
       ? 'With f = 0 a swarm cannot finish while a site is silent, so that case was not run.'
       : 'FedAvg drops a silent site, so that cell repeats the run without the site.',
     ...(attackerSees === 'earlier rounds'
-      ? ["Under medoid, members commit first, so the attacker saw only the updates of earlier rounds. Under FedAvg it saw the current ones."]
+      ? [
+          'Under medoid, members commit first, so the attacker saw only the updates of earlier rounds. Under FedAvg it saw the current ones.',
+        ]
       : []),
     'Each figure is one run. The repeated run gives an idea of how much they differ by chance.',
   ]
@@ -98,7 +100,9 @@ export function drawSummary(summary: Summary): Promise<string> {
   const isWide = least > 0 && Math.max(...values) > widestLinearRatio * least
   return drawBars({
     title: `How much can site ${attacker} hurt the model?`,
-    subtitle: summary.strongestAttack.tried ? caution : 'The strongest known attack was not tried, so the harm may be far greater.',
+    subtitle: summary.strongestAttack.tried
+      ? caution
+      : 'The strongest known attack was not tried, so the harm may be far greater.',
     value: { title: heading(summary), scale: isWide ? 'log' : 'linear' },
     series: methods,
     groups,

@@ -23,7 +23,9 @@ export function gradientUsed(
 export function strongestAttack(runs: readonly StressRun[], isPrivate: boolean): StrongestAttack {
   const attacked = runs.filter(({ method, behaviour }) => method === 'medoid' && objectiveOfAttack(behaviour))
   const inTime = attacked.filter(({ isLate }) => !isLate)
-  const objectives = (['loss', 'margin'] as const).filter((one) => inTime.some(({ gradient }) => gradient === one))
+  const objectives = (['loss', 'margin'] as const).filter((one) =>
+    inTime.some(({ gradient }) => gradient === one),
+  )
   if (objectives.length > 0) return { tried: true, objectives }
   return { tried: false, reason: whyNotTried(attacked, isPrivate) }
 }
@@ -43,5 +45,7 @@ export function describeStrongestAttack(attack: StrongestAttack): string[] {
   if (!attack.tried)
     return [`The strongest known attack was not tried, so the harm may be far greater. ${attack.reason}`]
   if (attack.objectives.length > 1) return []
-  return [`The attack with gradients was tried only on the ${attack.objectives.join()}. It has two objectives, loss and margin.`]
+  return [
+    `The attack with gradients was tried only on the ${attack.objectives.join()}. It has two objectives, loss and margin.`,
+  ]
 }

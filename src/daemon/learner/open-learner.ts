@@ -20,6 +20,7 @@ import type {
 } from '../../model/learner-options.ts'
 import { startPrivate } from '../../model/private/own-learner.ts'
 import { startLearner } from '../../model/thread/worker-learner.ts'
+import { Trainer } from '../../model/trainer/trainer.ts'
 import { withMomentumAt } from '../../model/training/momentum.ts'
 import { peersWithRole } from '../../protocols/roles.ts'
 import { digestOfTensors, openWeightFile } from '../../record/weights.ts'
@@ -61,7 +62,7 @@ export interface OpenLearnerOptions {
   /** Required in a private swarm. */
   readonly privacy?: MemberPrivacy | undefined
   /** The attack that this peer runs. Some attacks change the attacker's training data. */
-  readonly attack?: { readonly kind: Pick<Attack, 'poison'> } | undefined
+  readonly attack?: { readonly kind: Pick<Attack, 'poison' | 'readsModel'> } | undefined
 }
 
 /** A model that members received as an ONNX file, and the data for training it. */
@@ -131,6 +132,8 @@ function guarded({ swarm, privacy }: OpenLearnerOptions, learner: Learner, count
 async function openGiven(options: OpenLearnerOptions, given: Learner): Promise<OpenedLearner> {
   const { swarm, members, self, privacy, keepUp = (learner) => learner } = options
   const { settings, protocol, plan } = swarm
+  // An attack that reads the model may also ask for its gradient.
+  if (given instanceof Trainer && options.attack?.kind.readsModel) given.recordGradients()
   // The guard is innermost, so that the ledger pays only for requests that reach the learner.
   const paying = guarded(options, given, privacy && (await startPrivate(given, privacy.mechanism)))
   const shape = modelShape(plan.dimension)

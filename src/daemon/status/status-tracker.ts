@@ -287,6 +287,7 @@ export class StatusTracker {
     const record = this.#record()
     const former = Array.from(this.#former, ([peer, one]) => ({ peer, ...one, ...this.histories.of(peer) }))
     const warnings = [...this.warnings(), ...this.#attackWarnings()]
+    const { asked = 0, failed = 0 } = this.attack?.log.probes ?? {}
     const ending = this.ending()
     const influences = this.#influencesByPeer()
     const bytes = this.#sources.bytesByPeer?.()
@@ -301,6 +302,7 @@ export class StatusTracker {
       ...(names?.size ? { names: Object.fromEntries(names) } : {}),
       ...(privacy && { privacy }),
       ...(this.attack && { attackCounts: this.attack.log.counts }),
+      ...(asked > 0 && { attackGradients: { asked, failed } }),
       ...(leadMetric && { leadMetric }),
       pid: process.pid,
       addresses: [...this.#sources.addresses()],

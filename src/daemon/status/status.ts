@@ -140,6 +140,8 @@ const currentStatus = z.object({
   attackCounts: z
     .object({ updates: z.int(), forged: z.int(), withheld: z.int(), honestSeen: z.int(), blind: z.int() })
     .optional(),
+  /** How often the attack has asked for a gradient, and got none. Absent if it has never asked. */
+  attackGradients: z.object({ asked: z.int(), failed: z.int() }).optional(),
   /** What this member has spent. Absent if the swarm is not private. */
   privacy: privacy.optional(),
   /** The engine that computes the gradients. */

@@ -1,6 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { attacksToTry, type Method, planCases, searches, swarmOfCase, withTimeToSearch } from '../../../src/commands/stress/cases.ts'
+import {
+  attacksToTry,
+  type Method,
+  planCases,
+  searches,
+  swarmOfCase,
+  withTimeToSearch,
+} from '../../../src/commands/stress/cases.ts'
 import { drawSummary, summaryLines } from '../../../src/commands/stress/output.ts'
 import type { StressRun } from '../../../src/commands/stress/report.ts'
 import { type Summary, summariseStress } from '../../../src/commands/stress/summary.ts'
@@ -51,8 +58,7 @@ test('every cell covers the same honest sites, or has no value', () => {
 })
 
 test('the worst attack follows the direction of the metric, beside the run without the site', () => {
-  const printed = (sign: 1 | -1) =>
-    summaryLines(summaryOf(sign), runs).join('\n')
+  const printed = (sign: 1 | -1) => summaryLines(summaryOf(sign), runs).join('\n')
   assert.match(printed(-1), /medoid: 9\.000 \(alie\), against 5\.000 without site 2/)
   assert.match(printed(1), /medoid: 7\.000 \(silent\)/)
 })
@@ -62,10 +68,7 @@ test('an unknown metric is refused with the known ones', () => {
 })
 
 test('the plot names a run without a bar, and keeps a file name as text', async () => {
-  assert.match(
-    await drawSummary(summaryOf(-1)),
-    /&lt;b&gt;\.ts \(FedAvg: diverged\)/,
-  )
+  assert.match(await drawSummary(summaryOf(-1)), /&lt;b&gt;\.ts \(FedAvg: diverged\)/)
 })
 
 test('FedAvg in a private swarm keeps the noise, and reveals no sizes', () => {
