@@ -50,7 +50,8 @@ export function armOf({ task, set, seed, attack, isFedAvg, offline = [], scenari
   const swarm = isFedAvg ? changeSettings(written, { overrides, without: laterDefences }) : written
   const { arms } = defineScenario({
     ...swarm,
-    ...(isFedAvg && keepsF && { agreement: { ...swarm.agreement, rule: meanBySize } }),
+    ...(isFedAvg &&
+      keepsF && { agreement: { ...swarm.agreement, rule: meanBySize, serverOptimiser: 'none' } }),
     crashes: offline.map((site) => ({ members: [site], atMs: 0 })),
     // Otherwise those sites would finish their first round at the moment of the crash.
     workMs: offline.length > 0 ? 1 : 0,

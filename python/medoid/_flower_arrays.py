@@ -20,6 +20,8 @@ if TYPE_CHECKING:
 class ClientArrays(Model):
     """A list of arrays, with the names of `roles`."""
 
+    expects_fedavg: bool = True
+
     def __init__(
         self, arrays: Sequence[Array], roles: dict[str, Role], identities: dict[str, Hashable] | None = None
     ) -> None:

@@ -37,6 +37,8 @@ class Model(ABC):
     is_sharded = False
     #: True once `roles` has looked for the tensors' module among all objects of the process.
     has_searched_heap = False
+    #: True if the script is written for plain FedAvg, as a Flower app is.
+    expects_fedavg: bool = False
 
     @abstractmethod
     def tensors(self) -> dict[str, Tensor]:

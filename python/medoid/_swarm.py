@@ -219,6 +219,8 @@ class Swarm:
             hello["validates"] = True
         if self.__exchange.trains_local:
             hello["trainsLocal"] = True
+        if self.__model.expects_fedavg:
+            hello["expectsFedAvg"] = True
         if self.__stated:
             hello["facts"] = self.__stated
         if tables := self.__exchange.tables(self.__tables):

@@ -5,6 +5,7 @@ import { type AgreementRule, parseAgreementRule } from '../agreement/rule.ts'
 import { parseServerOptimiser } from '../protocols/local-steps/optimiser/parse-optimiser.ts'
 import type { ProtocolPlan } from '../protocols/protocol.ts'
 import { choiceSetting, describeAllowed, setting, textSetting, wholeSetting } from '../util/settings-table.ts'
+import { asksForCommitments, chosenOptimiser } from './defences.ts'
 import type { Edition } from './edition.ts'
 import { signedTables } from './lookup-tables.ts'
 
@@ -52,13 +53,13 @@ export const agreementSchema = z.strictObject({
     textSetting('a rule, such as trmean, mda or midpoint', /^.{1,256}$/).default('trmean'),
   ),
   commitReveal: setting(
-    'For local-steps: whether members commit to their updates before any is revealed. An attacker then cannot fit its update to the honest ones of the same round. A round takes one more round trip.',
-    describeAllowed('true or false', z.boolean()).optional(),
+    'For local-steps: whether members commit to their updates before any is revealed. An attacker then cannot fit its update to the honest ones of the same round. A round takes one more round trip. It needs the policy synchronous and edition 2, and has no effect with f = 0. auto: true wherever that is possible.',
+    describeAllowed('auto, true or false', z.union([z.literal('auto'), z.boolean()])).optional(),
     '0.6.0',
   ),
   serverOptimiser: setting(
-    "For local-steps: how every member turns the rule's result into the next model. none: it is applied as it is. nesterov:momentum=0.6,decay=0.3: Nesterov momentum, and a step that falls during the last 30% of the rounds. adam:rate=0.01,beta1=0.9,beta2=0.99,epsilon=0.001: FedAdam.",
-    textSetting('none, nesterov or adam, such as nesterov:momentum=0.5', /^.{1,256}$/).optional(),
+    "For local-steps: how every member turns the rule's result into the next model. none: it is applied as it is. nesterov:momentum=0.6,decay=0.3: Nesterov momentum, and a step that falls during the last 30% of the rounds. adam:rate=0.01,beta1=0.9,beta2=0.99,epsilon=0.001: FedAdam. auto: nesterov, but none with f = 0, in edition 1, under other protocols and for a Flower app.",
+    textSetting('auto, none, nesterov or adam, such as nesterov:momentum=0.5', /^.{1,256}$/).optional(),
     '0.6.0',
   ),
 })
@@ -134,12 +135,10 @@ export interface PlanSettings {
  * @param dimension the number of parameters of the model
  * @throws GAR_* if a rule is invalid, AGREEMENT_BAD_OPTIMISER
  */
-export function resolvePlan(
-  { n, f, edition, agreement, synchrony, membership, scriptModel, lookupTables = 'none' }: PlanSettings,
-  dimension: number,
-): ProtocolPlan {
-  const { profile, halvings, rounds, modelRounds, rule, modelRule, commitReveal } = agreement
-  const serverOptimiser = parseServerOptimiser(agreement.serverOptimiser ?? 'none')
+export function resolvePlan(settings: PlanSettings, dimension: number): ProtocolPlan {
+  const { n, f, edition, agreement, synchrony, membership, scriptModel, lookupTables = 'none' } = settings
+  const { profile, halvings, rounds, modelRounds, rule, modelRule } = agreement
+  const serverOptimiser = parseServerOptimiser(chosenOptimiser(settings))
   return {
     n,
     f,
@@ -149,7 +148,7 @@ export function resolvePlan(
     ...(lookupTables !== 'none' && { tables: signedTables(lookupTables) ?? [] }),
     ...(membership?.sizes && { sizes: new Map(Object.entries(membership.sizes)) }),
     ...(membership?.evaluators && { evaluators: new Set(membership.evaluators) }),
-    ...(commitReveal && { commitReveal }),
+    ...(asksForCommitments(settings) && { commitReveal: true }),
     ...(serverOptimiser && { serverOptimiser }),
     late: synchrony.late === 'f' ? f : synchrony.late,
     policy: synchrony.policy,

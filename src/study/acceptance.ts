@@ -4,6 +4,7 @@ import { parseSwarmDescription } from '../daemon/swarm/swarm-file.ts'
 import type { SwarmSettings } from '../daemon/swarm/swarm-schema.ts'
 import type { SwarmDocument } from '../peer/membership/swarm-document.ts'
 import { withTrainerDefaults } from '../protocols/protocol-table.ts'
+import { replaceAutoOptimiser } from '../settings/defences.ts'
 import { firstDifference } from './difference.ts'
 import { hasEnded, type StudyRequest, type StudyRun } from './history.ts'
 import { outsideStudy, type ProposedRun, quoteValue, swarmOfRun } from './run-settings.ts'
@@ -75,9 +76,12 @@ function withScriptModel(
   const allowsTables = own.lookupTables !== undefined && own.lookupTables !== 'none'
   // `facts` would replace the sites' common statistics, which only an earlier model may bring along.
   const modelFile = from === undefined ? { ...signed.modelFile, facts: undefined } : signed.modelFile
+  // The founder of a Flower app signs `none` for `auto`.
+  const agreement =
+    signed.agreement.serverOptimiser === 'none' ? replaceAutoOptimiser(own.agreement, 'none') : own.agreement
   return {
     ...own,
-    agreement: { ...own.agreement, protocol: own.privacy ? protocol : withTrainerDefaults(protocol) },
+    agreement: { ...agreement, protocol: own.privacy ? protocol : withTrainerDefaults(protocol) },
     model: typeof own.model === 'number' ? own.model : signed.model,
     firstModel: own.firstModel === 'any' ? signed.firstModel : own.firstModel,
     // In a fold, every site builds the first model itself, so that it cannot stem from the left-out site's data.

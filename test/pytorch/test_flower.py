@@ -44,6 +44,7 @@ def test_a_pytorch_client_gets_names_buffers_and_ties(daemon):
     final = flower.run(client.to_client(), lambda round: {"epochs": 2 * round})
     assert mock.names == ["0.weight", "0.bias", "1.weight", "1.bias", "1.running_mean", "1.running_var"]
     assert mock.buffers == mock.names[-2:]
+    assert mock.hello["expectsFedAvg"]
     assert client.configs[1] == {"server_round": 2, "current_round": 2, "epochs": 4}
     assert [(one["samples"], one["metrics"]) for one in mock.reports[1:]] == [
         (4, {"loss": 0.25}),

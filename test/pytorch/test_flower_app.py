@@ -157,6 +157,7 @@ def test_evaluate_measures_the_model_of_the_swarm(daemon, run):
     mock = daemon("train", ("evaluate", lambda model: 0 * model + 7), "validate", "end")
     app = run(VALIDATE + "options = {'evaluate_fn': lambda round, arrays: MetricRecord({'accuracy': round / 2})}")
     assert mock.hello["evaluates"] and mock.hello["validates"]
+    assert mock.hello["expectsFedAvg"]
     assert [(one["samples"], one["metrics"]) for one in mock.reports[1:]] == [
         (5, {"loss": 3, "eval_loss": 3, "server_accuracy": 0.5}),
         (5, {"loss": 103, "val_loss": 103}),

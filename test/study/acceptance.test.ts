@@ -40,6 +40,14 @@ test('a site accepts the values of the study, up to the ends of a range', () => 
   assert.deepEqual([f, membership.evaluators], [0, [keys.Bern.peer]])
 })
 
+test('a site accepts that the founder of a Flower app signs no server optimiser, unless the study names one', () => {
+  const forged = ['agreement.serverOptimiser=none']
+  assert.equal(offerSigned([]).plan.serverOptimiser?.kind, 'nesterov')
+  assert.doesNotThrow(() => offerSigned(forged))
+  const named = acceptedStudy('agreement.serverOptimiser=nesterov')
+  assert.throws(() => offerSigned(forged, plain, named), naming('agreement.serverOptimiser'))
+})
+
 const requests: [string, StudyRequest][] = [
   ['config.lr', { set: { 'config.lr': 0.1000001 } }],
   ['config.lr', { set: { 'config.lr': 0 } }],
@@ -74,6 +82,8 @@ for (const [setting, value] of Object.entries({
   config: null,
   'agreement.rule': 'average',
   'agreement.protocol': 'learn',
+  'agreement.commitReveal': false,
+  'agreement.serverOptimiser': 'adam',
   f: 0,
   n: 3,
   edition: 1,

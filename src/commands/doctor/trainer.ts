@@ -19,8 +19,8 @@ import { type Log, silentLog } from '../../util/log.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { makeConfidentialDirectory } from '../../util/temporary-directory.ts'
 import { scriptFacts, withTemporaryScript } from '../shared/script-facts.ts'
+import { defaultEpsilon } from '../swarm/defaults/private-defaults.ts'
 import { newSwarm } from '../swarm/init.ts'
-import { defaultEpsilon } from '../swarm/private-defaults.ts'
 import type { DoctorFlags, ReportFinding } from './checks.ts'
 
 /** Reads a log. `up` restarts a script that fails, and waits for an absent founder. A trial must end with that error. */

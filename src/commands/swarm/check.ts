@@ -5,6 +5,7 @@ import { effectiveLate } from '../../agreement/contraction.ts'
 import type { Guarantee, PhaseGuarantee } from '../../agreement/guard.ts'
 import { momentumWarning, requireGuarantee } from '../../daemon/start/preflight.ts'
 import { bookmarkPath, readMembership } from '../../daemon/state/state-directory.ts'
+import { describeDefences } from '../../daemon/swarm/describe-defences.ts'
 import { isOwnRuleSetting } from '../../daemon/swarm/own-rule-setting.ts'
 import { checkPrivateSwarm, privacyTarget } from '../../daemon/swarm/private-swarm.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
@@ -92,7 +93,8 @@ async function checkSwarm(
   if (json) print(JSON.stringify({ ...report, privacy: forecast, ledger }))
   else {
     const notes = [...clampNote(swarm), ...momentumNote(swarm)].map((note) => `note       ${note}`)
-    for (const line of formatCheck(report, swarm.protocol).toSpliced(-1, 0, ...notes)) print(line)
+    const lines = formatCheck(report, swarm.protocol).toSpliced(-1, 0, ...describeDefences(swarm), ...notes)
+    for (const line of lines) print(line)
   }
   if (!json) for (const note of optimiserNote(training)) print(`note       ${note}`)
   if (!json && forecast) for (const line of forecastLines(forecast)) print(`privacy    ${line}`)

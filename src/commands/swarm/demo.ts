@@ -8,8 +8,8 @@ import { attacksOfMembers } from '../rehearsal/members.ts'
 import type { RehearsalReport } from '../rehearsal/report.ts'
 import { type RehearsalContext, type RehearsalFlags, runRehearsal } from '../rehearsal/run-rehearsal.ts'
 import { readOwnRule } from '../shared/own-rule-file.ts'
+import { defaultEpsilon, privateMnistModel, privateRule } from './defaults/private-defaults.ts'
 import { newSwarm } from './init.ts'
-import { defaultEpsilon, privateMnistModel, privateRule } from './private-defaults.ts'
 
 export interface DemoFlags extends RehearsalFlags {
   /** The number of peers. Each peer is a process. */

@@ -29,6 +29,7 @@ export type FoundingModel = Pick<ExternalLearner, 'dimension' | 'firstModel' | '
   Partial<Pick<SwarmSettings, 'lookupTables' | 'modelFile'>> & {
     /** The common statistics with which `weights` were trained. `modelFile.facts` is their digest. */
     readonly inherited?: string | undefined
+    readonly expectsFedAvg?: boolean | undefined
   }
 
 interface Founding {
@@ -46,13 +47,14 @@ interface Founding {
 export async function foundingModel(
   learner: ExternalLearner & {
     readonly facts?: StatedFacts
+    readonly expectsFedAvg?: boolean
     readonly ownStatistics?: FeatureStatistics | undefined
   },
   swarm: ResolvedSwarm,
   { stored, founder, log }: Founding,
 ): Promise<FoundingModel> {
   const { weights, privacy, membership } = swarm.settings
-  const { dimension, layout } = learner
+  const { dimension, layout, expectsFedAvg } = learner
   const stated = Object.fromEntries(Object.entries(learner.facts ?? {}).filter(([, one]) => !one.advisory))
   const maySign = privacy === undefined && oldestAdmitted(swarm) === '0.4.0' && Object.keys(stated).length > 0
   const facts = stored ? stored.scriptModel?.facts : maySign && sharedFactsSchema.parse(stated)
@@ -64,7 +66,7 @@ export async function foundingModel(
   }
   const trained = layout.filter(({ end }) => end <= dimension - (learner.script?.buffers ?? 0))
   const lookupTables = chooseTables(swarm, { layout: trained, tables: learner.tables }, stored)
-  const own = { lookupTables, dimension, script, firstModel: learner.firstModel }
+  const own = { lookupTables, dimension, script, expectsFedAvg, firstModel: learner.firstModel }
   if (weights !== 'none') {
     const inherited = await statisticsOfWeights(weights, statistics, log)
     const model = await learner.parameters()

@@ -12,8 +12,8 @@ import { writeFileAtomic } from '../../util/write-file.ts'
 import { studyDirectory } from '../shared/choices.ts'
 import { commandError } from '../shared/errors.ts'
 import { applyAssignments, parseAssignment } from '../shared/options.ts'
+import { defaultEpsilon } from './defaults/private-defaults.ts'
 import { admitOnly, badAdmission, type InitFlags, newSwarm } from './init.ts'
-import { defaultEpsilon } from './private-defaults.ts'
 
 export interface InitStudyFlags extends InitFlags {
   readonly study?: boolean

@@ -26,9 +26,8 @@ import { applyAssignments } from '../shared/options.ts'
 import { readOwnRule } from '../shared/own-rule-file.ts'
 import { optimiserNote } from './check.ts'
 import { chooseStateDirectory } from './choose-state-directory.ts'
-import { readFactsFile } from './facts-file.ts'
-import { defaultRounds, localStepsTraining, untunedTraining } from './local-steps-training.ts'
-import { shareOfMnist } from './privacy-forecast.ts'
+import { defenceDefaults } from './defaults/defences.ts'
+import { defaultRounds, localStepsTraining, untunedTraining } from './defaults/local-steps-training.ts'
 import {
   assumedRecords,
   defaultEpsilon,
@@ -37,7 +36,9 @@ import {
   privateRate,
   privateRule,
   privateTableModel,
-} from './private-defaults.ts'
+} from './defaults/private-defaults.ts'
+import { readFactsFile } from './facts-file.ts'
+import { shareOfMnist } from './privacy-forecast.ts'
 import { continuedSettings, copyKeyAndModel, readEarlierRun, takeOverOptions } from './take-over.ts'
 
 export interface InitFlags {
@@ -233,6 +234,7 @@ export function newSwarm(set: readonly string[], records?: number): ResolvedSwar
     applyAssignments([
       `evaluation.everySteps=${Math.ceil(draft.settings.training.steps / curvePoints)}`,
       ...(rate === undefined ? [] : [`training.learningRate.rate=${rate}`]),
+      ...defenceDefaults(draft.settings),
       ...assignments,
     ]),
   )

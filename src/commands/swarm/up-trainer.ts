@@ -19,6 +19,7 @@ import { formatSwarmDescription, parseSwarmDescription } from '../../daemon/swar
 import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
 import { turnTf32Off } from '../../model/engines/cuda/tf32.ts'
 import { startTrainer, type Trainer, type TrainerOptions } from '../../model/trainer/trainer.ts'
+import { replaceAutoOptimiser } from '../../settings/defences.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { commandError } from '../shared/errors.ts'
 import { type ScriptSwarm, scriptFacts, scriptProtocol, withTemporaryScript } from '../shared/script-facts.ts'
@@ -113,6 +114,7 @@ export async function chooseDirectory(
       dimension: stored.model,
       script: stored.scriptModel,
       lookupTables: storedTables(given, stored),
+      expectsFedAvg: stored.agreement.serverOptimiser === 'none',
     }
     return isRunOf(withModelOf(model, given), stored) ? [{ data, stored }] : []
   })
@@ -198,15 +200,17 @@ async function start(
  * - `model` (the number of parameters), `firstModel`, `scriptModel` and `modelFile` come from the script.
  * - The protocol gets defaults that suit a script, such as one local step per round. Not so in a private swarm, where
  *   each request to train is one step that the ledger pays for.
+ * - A Flower app keeps plain FedAvg, unless the file names a server optimiser.
  */
 function withModelOf(
-  { dimension, firstModel: found, script, lookupTables, modelFile }: FoundingModel,
+  { dimension, firstModel: found, script, lookupTables, modelFile, expectsFedAvg }: FoundingModel,
   { settings, oldestMember, fileFormat }: ResolvedSwarm,
 ): ResolvedSwarm {
   const model = typeof settings.model === 'number' ? settings.model : dimension
   const firstModel = settings.firstModel === 'any' ? found : settings.firstModel
   const scriptModel = script && { ...script, buffers: Math.min(script.buffers, model) }
-  const agreement = { ...settings.agreement, protocol: scriptProtocol(settings) }
+  const chosen = expectsFedAvg ? replaceAutoOptimiser(settings.agreement, 'none') : settings.agreement
+  const agreement = { ...chosen, protocol: scriptProtocol(settings) }
   // A script reads its data itself, and f7370257 knows no reading.
   const data = oldestMember === 'f7370257' ? { ...settings.data, reading: undefined } : settings.data
   const file = { weights: basename(settings.weights), modelFile: modelFile ?? settings.modelFile }

@@ -3,12 +3,13 @@ import { masksClasses } from '../../daemon/swarm/class-mask.ts'
 import { resolveSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
 import { predictsClass } from '../../data/data-settings.ts'
+import { chosenOptimiser, replaceAutoOptimiser } from '../../settings/defences.ts'
 import { valueAt } from '../../util/settings-table.ts'
 
 /** Returns settings and sections, separated by spaces, with the condition under which they count. All others always do. */
 function conditionsOf(settings: SwarmSettings): Readonly<Record<string, boolean>> {
   const { task, data, training, privacy, agreement, membership } = settings
-  const { protocol, modelKind } = resolveSwarm(settings)
+  const { protocol, modelKind, plan } = resolveSwarm(settings)
   const isScript = modelKind === 'own' && settings.firstModel !== 'any'
   const kind = task.data === 'mnist' ? 'images' : data.kind
   const hasClasses = task.data === 'mnist' || predictsClass(data)
@@ -45,6 +46,8 @@ function conditionsOf(settings: SwarmSettings): Readonly<Record<string, boolean>
     'agreement.profile agreement.halvings agreement.rounds agreement.modelRounds':
       protocol.hasProfiles === true,
     'agreement.halvings': agreement.profile === 'proven',
+    'agreement.commitReveal': plan.commitReveal === true && plan.f > 0,
+    'agreement.serverOptimiser': plan.serverOptimiser !== undefined,
     'agreement.growingBatch': agreement.growingBatch,
     'synchrony.waitForSlow': settings.synchrony.deadlineMs === 'auto' && settings.f > 0,
     'membership.peers': membership.policy === 'listed',
@@ -54,7 +57,8 @@ function conditionsOf(settings: SwarmSettings): Readonly<Record<string, boolean>
 export function effectiveSettings(settings: SwarmSettings): {
   agreement: Partial<SwarmSettings['agreement']>
 } {
-  const kept = structuredClone(settings)
+  const agreement = replaceAutoOptimiser(settings.agreement, chosenOptimiser(settings))
+  const kept = structuredClone({ ...settings, agreement })
   for (const [paths, counts] of Object.entries(conditionsOf(settings)))
     for (const path of counts ? [] : paths.split(' ')) {
       const names = path.split('.')

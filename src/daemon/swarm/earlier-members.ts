@@ -11,7 +11,7 @@ import { canonicalJson } from '../../util/digest.ts'
 import { type Release, releases } from '../../util/settings-table.ts'
 import { daemonError } from '../errors.ts'
 import { releaseOfCommit, unknownTo } from './features.ts'
-import type { ResolvedSwarm } from './resolve-swarm.ts'
+import { type ResolvedSwarm, resolveUncheckedSwarm } from './resolve-swarm.ts'
 import { withReadingOf, withSignedReading } from './signed-reading.ts'
 import type { SwarmSettings } from './swarm-schema.ts'
 
@@ -20,19 +20,34 @@ export type EarlierRelease = Release | keyof typeof releaseOfCommit
 
 /** Removes the settings that `medoid init` writes unasked, if `release` does not know them. */
 function withoutLaterDefaults(release: Release, settings: SwarmSettings): SwarmSettings {
-  if (release === '0.5.0') return settings
-  return inFirstEdition(release === '0.4.0' ? settings : withoutTableKeyword(settings))
+  if (release === '0.6.0') return settings
+  const undefended = withoutDefences(settings)
+  if (release === '0.5.0') return undefended
+  return inFirstEdition(release === '0.4.0' ? undefended : withoutTableKeyword(undefended))
+}
+
+/** Keeps `commitReveal: true` and a named optimiser, which the user has asked for, so that the founder refuses them. */
+function withoutDefences(settings: SwarmSettings): SwarmSettings {
+  const { softMask, ...training } = settings.training
+  const { commitReveal, serverOptimiser = 'none', ...agreement } = settings.agreement
+  const chosen = {
+    ...(commitReveal === true && { commitReveal }),
+    ...(!['auto', 'none'].includes(serverOptimiser) && { serverOptimiser }),
+  }
+  return { ...settings, training, agreement: { ...agreement, ...chosen } }
 }
 
 /** Returns the swarm as a founder signs it for members of the release `name`. @throws SWARM_BAD_VALUE */
 export function forMembersOf(name: EarlierRelease, given: ResolvedSwarm): ResolvedSwarm {
   const release: Release = Reflect.get(releaseOfCommit, name) ?? name
-  const swarm = { ...given, settings: withoutLaterDefaults(release, given.settings) }
-  const later = unknownTo(release, swarm.settings)
+  const settings = withoutLaterDefaults(release, given.settings)
+  const later = unknownTo(release, settings)
   if (later !== undefined) {
     const allowed = `a later release, because ${name} does not know ${later}`
     throw daemonError({ code: 'SWARM_BAD_VALUE', field: '--oldest-member', value: name, allowed })
   }
+  // The founder must follow the same plan as the members, who derive theirs from the signed settings.
+  const swarm = { ...given, ...resolveUncheckedSwarm(settings) }
   if (release === '0.1.0') return { ...withReadingOf({}, swarm), oldestMember: 'f7370257' }
   if (release === '0.2.0') return { ...swarm, oldestMember: 'c2db4067' }
   // The key `format` is what allows the additions of 0.4.0.

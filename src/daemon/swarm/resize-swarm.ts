@@ -8,6 +8,7 @@ import type { ProvenChange } from '../../peer/membership/roster-change.ts'
 import { type ChangedRoster, hasMember, RosterHistory } from '../../peer/membership/roster-history.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
 import { resolvePlan } from '../../settings/agreement.ts'
+import { chosenOptimiser, replaceAutoOptimiser } from '../../settings/defences.ts'
 import type { ResolvedSwarm } from './resolve-swarm.ts'
 
 /**
@@ -60,9 +61,22 @@ export function swarmUnder<Swarm extends ResolvedSwarm>(
   swarm: Swarm,
   { members, removed, end }: ChangedRoster,
 ): Swarm {
-  const sized = resizeSwarm(swarm, members.length - swarm.roles.servers.length, removed.keys())
+  const resized = resizeSwarm(swarm, members.length - swarm.roles.servers.length, removed.keys())
+  const sized = resized.settings.f === 0 && swarm.settings.f > 0 ? withOptimiserOf(swarm, resized) : resized
   if (end === undefined) return sized
   return { ...sized, settings: { ...sized.settings, training: { ...sized.settings.training, steps: end } } }
+}
+
+/** A run keeps its server optimiser when f falls to 0, where `auto` would mean none. */
+function withOptimiserOf<Swarm extends ResolvedSwarm>({ settings, plan }: Swarm, resized: Swarm): Swarm {
+  const { serverOptimiser } = plan
+  if (serverOptimiser === undefined) return resized
+  const agreement = replaceAutoOptimiser(settings.agreement, chosenOptimiser(settings))
+  return {
+    ...resized,
+    settings: { ...resized.settings, agreement },
+    plan: { ...resized.plan, serverOptimiser },
+  }
 }
 
 /** @throws PEER_BAD_ROSTER if `self` was never a member, either in the founder's roster or by a later change */

@@ -12,6 +12,7 @@ import { listRosterRoles, memberCount, type SwarmRoles } from '../../peer/member
 import type { Protocol, ProtocolPlan } from '../../protocols/protocol.ts'
 import { parseProtocol } from '../../protocols/protocol-table.ts'
 import { resolvePlan } from '../../settings/agreement.ts'
+import { findCommitmentProblem } from '../../settings/defences.ts'
 import { withoutDefaultEdition } from '../../settings/edition.ts'
 import { type ModelName, modelNames } from '../../settings/training.ts'
 import { firstProblem } from '../../util/settings-table.ts'
@@ -96,6 +97,7 @@ export function resolveUncheckedSwarm(value: unknown): ResolvedSwarm {
   }
   checkBatches(settings)
   checkBuffers(settings)
+  checkCommitments(settings)
   checkContinued(settings)
   checkNames(settings)
   checkFixedSizes(plan, protocol)
@@ -224,6 +226,11 @@ function checkBuffers({ model, scriptModel }: SwarmSettings): void {
     value: `${scriptModel.buffers}`,
     allowed,
   })
+}
+
+function checkCommitments(settings: SwarmSettings): void {
+  const problem = findCommitmentProblem(settings)
+  if (problem !== undefined) throw daemonError({ code: 'SWARM_BAD_VALUE', ...problem })
 }
 
 function checkContinued({ continues, training: { steps } }: SwarmSettings): void {

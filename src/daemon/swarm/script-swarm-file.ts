@@ -16,6 +16,8 @@ const comments: Readonly<Record<string, string>> = {
   'training.scriptMomentum': "extra momentum on top of the script's optimiser",
   'agreement.protocol': 'who sends what in a round',
   'agreement.rule': "combines the members' updates",
+  'agreement.commitReveal': 'members fix their updates before they see any; needs medoid 0.6.0',
+  'agreement.serverOptimiser': 'auto: Nesterov momentum, except for Flower apps; none: no momentum',
   lookupTables: 'embedding tables with a relaxed clamp: auto, none, or further names',
   'synchrony.late': 'honest members that may answer too late',
   'evaluation.everySteps': "rounds between two calls of the script's evaluate",
@@ -27,7 +29,8 @@ const comments: Readonly<Record<string, string>> = {
 }
 
 /** The script has its own data, model and optimiser. */
-const ignoredByScripts = /^(?:(?:task|data|training\.learningRate)\.|model$|training\.weightPrior$)/
+const ignoredByScripts =
+  /^(?:(?:task|data|training\.learningRate)\.|model$|training\.(?:weightPrior|softMask)$)/
 
 /** @param stated the paths of the settings that the user has chosen. They are written even if a script ignores them */
 export function formatScriptSwarmFile(settings: SwarmSettings, stated: readonly string[]): string {

@@ -1,4 +1,5 @@
 /** Checks that the settings of an arm fit each other. An arm is one combination of a scenario's settings. */
+import { findCommitmentProblem } from '../../settings/defences.ts'
 import { checkTableList } from '../../settings/lookup-tables.ts'
 import { findInvalidCrash } from '../crashes.ts'
 import { scenarioError } from '../errors.ts'
@@ -23,6 +24,7 @@ export function checkArm(settings: ArmSettings): ArmSettings {
   checkDatasets(arm)
   checkOptimiser(settings)
   checkPrivacy(arm)
+  checkCommitments(settings)
   checkTableList({ ...arm, plan: planOfArm(arm, 1) }, refuseTables)
   checkPositions(settings, arm.protocol.servers.length)
   checkOrder(arm)
@@ -55,6 +57,11 @@ function checkPrivacy({ settings: { privacy, task }, protocol }: ResolvedArm): v
     })
   if (protocol.localSteps === undefined) throw bad('agreement.protocol', protocol.text, 'local-steps')
   if (task.data === 'quadratic') throw bad('task.data', task.data, 'mnist or a path')
+}
+
+function checkCommitments(settings: ArmSettings): void {
+  const problem = findCommitmentProblem(settings)
+  if (problem !== undefined) throw scenarioError({ code: 'SCENARIO_BAD_VALUE', ...problem })
 }
 
 function checkOptimiser({ task, training: { optimiser } }: ArmSettings): void {

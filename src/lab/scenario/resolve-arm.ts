@@ -9,6 +9,7 @@ import type { Protocol, ProtocolPlan } from '../../protocols/protocol.ts'
 import { parseProtocol } from '../../protocols/protocol-table.ts'
 import { listRoles, resultHolders } from '../../protocols/roles.ts'
 import { resolvePlan, resolveRule } from '../../settings/agreement.ts'
+import { chosenOptimiser } from '../../settings/defences.ts'
 import { checkTablePlaces, findTables, type ModelTensors } from '../../settings/lookup-tables.ts'
 import { isScriptPath } from '../../settings/script-file.ts'
 import { isCodedError } from '../../util/coded-error.ts'
@@ -49,7 +50,7 @@ export function resolveArm(settings: ArmSettings): ResolvedArm {
     rule: parseField('agreement.rule', agreement.rule, resolveRule),
     modelRule: parseField('agreement.modelRule', agreement.modelRule, resolveRule),
   }
-  parseField('agreement.serverOptimiser', agreement.serverOptimiser ?? 'none', parseServerOptimiser)
+  parseField('agreement.serverOptimiser', chosenOptimiser(settings), parseServerOptimiser)
   const attacks = parseField('attack', attack, () => attacksByPosition(settings, protocol))
   if (!isModelFile(model)) parseField('model', model, parseBuiltInModel)
   const roles = listRoles(protocol, n)

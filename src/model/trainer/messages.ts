@@ -46,6 +46,8 @@ const scriptMessage = z.discriminatedUnion('kind', [
     validates: z.boolean().default(false),
     /** Whether the script trains tensors that it keeps at this member. */
     trainsLocal: z.boolean().optional(),
+    /** Whether the script is written for plain FedAvg, as a Flower app is. */
+    expectsFedAvg: z.boolean().optional(),
     /** Whether the script understands `abort`. */
     aborts: z.boolean().default(false),
     /** The SHA-256 digest of the weights that the script does not exchange. */

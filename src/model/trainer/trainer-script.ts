@@ -110,6 +110,7 @@ export class TrainerScript {
   /** Whether it can also do so on held-out training records. */
   validates = false
   trainsLocal = false
+  expectsFedAvg = false
   /** The number of training records, if the script declares itself private. */
   privateRecords: number | undefined
   facts: StatedFacts = {}
@@ -362,6 +363,7 @@ export class TrainerScript {
     this.ownStatistics = hello.statistics
     this.validates = hello.validates
     this.trainsLocal = hello.trainsLocal ?? false
+    this.expectsFedAvg = hello.expectsFedAvg ?? false
     this.#aborts = hello.aborts
     const bytes = tensors.dimension * Float32Array.BYTES_PER_ELEMENT
     const memory = await SharedModel.create(bytes).catch((error: Error) => {

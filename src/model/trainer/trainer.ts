@@ -89,6 +89,8 @@ export class Trainer implements ExternalLearner {
   readonly evaluates: boolean
   /** Whether the script trains tensors that it keeps at this member. */
   readonly trainsLocal?: boolean
+  /** Whether the script is written for plain FedAvg, as a Flower app is. */
+  readonly expectsFedAvg?: boolean
   readonly #validates: boolean
   readonly #model: CurrentModel
   /** Settles when the script has answered its latest request, or has failed. Never rejects. */
@@ -123,6 +125,7 @@ export class Trainer implements ExternalLearner {
     this.privateRecords = script.privateRecords
     this.evaluates = script.evaluates
     this.trainsLocal = script.trainsLocal
+    this.expectsFedAvg = script.expectsFedAvg
     this.#validates = script.validates
     this.wantsToEnd = supervisor.wantsToEnd
     this.#supervisor = supervisor

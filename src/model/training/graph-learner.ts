@@ -175,7 +175,7 @@ export class GraphLearner implements LearnerWithMean {
   async #optimiser(): Promise<Optimiser> {
     const { optimiser, train } = this.#options
     if (optimiser.kind !== 'sgd' || !optimiser.weightPrior || train.size === 0) return optimiser
-    // Balanced batches of one class have no gradient. Such a member would only pull the model towards 0.
+    // Balanced batches of one class have little or no gradient. Such a member would mainly pull the model towards 0.
     if ((await this.#ownClasses)?.positions.size === 1) return optimiser
     return { ...optimiser, weightDecay: optimiser.weightDecay + optimiser.weightPrior / train.size }
   }

@@ -37,6 +37,7 @@ export const behaviours = {
   trainersVoteToEnd: 2,
   studies: 2,
   simulatedTables: 2,
+  defences: 2,
 } as const satisfies Readonly<Record<string, Edition>>
 
 export type Behaviour = keyof typeof behaviours

@@ -158,10 +158,11 @@ test('the file for a script has at most 40 lines, and differs from the long one 
     const short = await readSwarmFile(file)
     const long = (await readSwarmFile((await run(`long-${i}.yaml`, set)).file)).settings
     const { model, training } = short.settings
+    const { softMask, ...unmasked } = long.training
     assert.deepEqual(short.settings, {
       ...long,
       model,
-      training: { ...long.training, learningRate: training.learningRate },
+      training: { ...unmasked, learningRate: training.learningRate },
     })
     assert.equal(training.learningRate.rate === 0.25, i === 1)
     assert.equal(short.oldestMember, undefined)

@@ -116,7 +116,13 @@ test('no earlier release is promised a swarm that it cannot read', () => {
 })
 
 test('each setting names the first release whose swarm file had it', () => {
-  const files = { '0.1.0': 'f7370257', '0.2.0': 'c2db4067', '0.3.0': 'bcc3c1fb', '0.4.0': 'b1114abd' }
+  const files = {
+    '0.1.0': 'f7370257',
+    '0.2.0': 'c2db4067',
+    '0.3.0': 'bcc3c1fb',
+    '0.4.0': 'b1114abd',
+    '0.5.0': '7105fb2c',
+  }
   const known = Object.entries(files).map(([release, commit]) => {
     const text = readFileSync(folderOf(commit, 'stored/swarm.yaml'), 'utf8')
     // An absent setting is a comment at the end of its paragraph.
@@ -126,7 +132,7 @@ test('each setting names the first release whose swarm file had it', () => {
   for (const { path } of rows) {
     const first = known.find(({ settings }) => valueAt(settings, path.split('.')) !== undefined)
     const stated = rows.findLast((row) => row.since && `${path}.`.startsWith(`${row.path}.`))
-    assert.equal(stated?.since ?? '0.1.0', first?.release ?? '0.5.0', path)
+    assert.equal(stated?.since ?? '0.1.0', first?.release ?? '0.6.0', path)
   }
 })
 

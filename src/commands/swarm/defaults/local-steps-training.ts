@@ -1,5 +1,5 @@
 /** Tested training settings for the protocol `local-steps`. The demo and `medoid init` use these settings. */
-import type { ModelName } from '../../settings/training.ts'
+import type { ModelName } from '../../../settings/training.ts'
 
 /** For each model, the largest learning rate that still worked in experiments with attackers. */
 const rates: Readonly<Record<ModelName, number>> = { mlp: 4, cnn: 1 }

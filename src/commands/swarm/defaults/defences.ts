@@ -1,0 +1,20 @@
+/** Chooses the defences that `medoid init` writes. docs/reference/RESULTS.md has the measurements. */
+import { masksClasses } from '../../../daemon/swarm/class-mask.ts'
+import type { SwarmSettings } from '../../../daemon/swarm/swarm-schema.ts'
+import { hasDefences } from '../../../settings/defences.ts'
+
+/** Lower values lose what masking gains on non-IID data, and higher ones resist attackers less. */
+const softMask = 4
+
+/**
+ * Returns the `name=value` assignments for a swarm with these settings. The value `auto` stays valid if the user later
+ * changes f, the protocol or the policy in the file (settings/defences.ts).
+ */
+export function defenceDefaults(settings: SwarmSettings): string[] {
+  if (!hasDefences(settings)) return []
+  const { f, privacy } = settings
+  return [
+    ...(masksClasses(settings) ? [`training.softMask=${softMask}`] : []),
+    ...(f > 0 && privacy === undefined ? ['agreement.serverOptimiser=auto'] : []),
+  ]
+}

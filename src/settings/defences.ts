@@ -1,0 +1,51 @@
+/** Decides where commitments and the server optimiser apply, and what their value `auto` means. */
+import { hasBehaviour } from '../util/editions/behaviours.ts'
+import { splitName } from '../util/parameter.ts'
+import type { Edition } from './edition.ts'
+
+export interface DefenceSettings {
+  readonly f: number
+  readonly edition?: Edition | undefined
+  readonly agreement: {
+    readonly protocol: string
+    readonly commitReveal?: boolean | 'auto' | undefined
+    readonly serverOptimiser?: string | undefined
+  }
+  readonly synchrony: { readonly policy: string }
+}
+
+/** Whether the protocol and the edition are those for which the defences were made. */
+export function hasDefences(settings: DefenceSettings): boolean {
+  return splitName(settings.agreement.protocol).name === 'local-steps' && hasBehaviour(settings, 'defences')
+}
+
+const canCommit = (settings: DefenceSettings) =>
+  hasDefences(settings) && settings.synchrony.policy === 'synchronous'
+
+/** Whether members commit to their updates, provided that f > 0. */
+export function asksForCommitments(settings: DefenceSettings): boolean {
+  return Boolean(settings.agreement.commitReveal) && canCommit(settings)
+}
+
+/** Returns the parts of the error for a `commitReveal: true` that the swarm cannot follow. */
+export function findCommitmentProblem(settings: DefenceSettings) {
+  if (settings.agreement.commitReveal !== true || canCommit(settings)) return undefined
+  const allowed =
+    'auto or false, unless the protocol is local-steps, synchrony.policy is synchronous and the edition is 2'
+  return { field: 'agreement.commitReveal', value: 'true', allowed }
+}
+
+/** Returns the setting `agreement.serverOptimiser` without `auto`. With f = 0, a swarm stays plain FedAvg. */
+export function chosenOptimiser(settings: DefenceSettings): string {
+  const { serverOptimiser = 'none' } = settings.agreement
+  if (serverOptimiser !== 'auto') return serverOptimiser
+  return hasDefences(settings) && settings.f > 0 ? 'nesterov' : 'none'
+}
+
+/** Returns the section `agreement` with `optimiser` in place of `auto`. */
+export function replaceAutoOptimiser<Agreement extends DefenceSettings['agreement']>(
+  agreement: Agreement,
+  optimiser: string,
+): Agreement {
+  return agreement.serverOptimiser === 'auto' ? { ...agreement, serverOptimiser: optimiser } : agreement
+}
