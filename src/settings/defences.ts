@@ -1,4 +1,4 @@
-/** Decides where commitments and the server optimiser apply, and what their value `auto` means. */
+/** Decides where the defences beside the rule apply, and what the value `auto` means. */
 import { hasBehaviour } from '../util/editions/behaviours.ts'
 import { splitName } from '../util/parameter.ts'
 import type { Edition } from './edition.ts'
@@ -11,7 +11,7 @@ export interface DefenceSettings {
     readonly commitReveal?: boolean | 'auto' | undefined
     readonly serverOptimiser?: string | undefined
   }
-  readonly synchrony: { readonly policy: string }
+  readonly synchrony: { readonly policy: string; readonly deadlineMs: number | 'auto' }
 }
 
 /** Whether the protocol and the edition are those for which the defences were made. */
@@ -48,4 +48,9 @@ export function replaceAutoOptimiser<Agreement extends DefenceSettings['agreemen
   optimiser: string,
 ): Agreement {
   return agreement.serverOptimiser === 'auto' ? { ...agreement, serverOptimiser: optimiser } : agreement
+}
+
+/** Whether `synchrony.waitForSlow` would have an effect. */
+export function canWaitForSlow({ f, synchrony: { policy, deadlineMs } }: DefenceSettings): boolean {
+  return f > 0 && policy === 'synchronous' && deadlineMs === 'auto'
 }

@@ -1,5 +1,5 @@
 /** The lines of `medoid check` on the defences that a swarm has beside its rule. */
-import { hasDefences } from '../../settings/defences.ts'
+import { canWaitForSlow, hasDefences } from '../../settings/defences.ts'
 import { masksClasses } from './class-mask.ts'
 import type { ResolvedSwarm } from './resolve-swarm.ts'
 
@@ -10,6 +10,7 @@ export function describeDefences({ settings, plan, isForScript }: ResolvedSwarm)
     ...(hasMask && softMask !== undefined ? [`a soft mask of ${softMask}`] : []),
     ...(plan.commitReveal && plan.f > 0 ? ['commit-then-reveal'] : []),
     ...(plan.serverOptimiser ? [`the server optimiser ${plan.serverOptimiser.text}`] : []),
+    ...(settings.synchrony.waitForSlow && canWaitForSlow(settings) ? ['waiting for slow members'] : []),
   ]
   const lines = active.length > 0 ? [`defences   ${active.join('; ')}`] : []
   if (plan.f === 0 || !hasDefences(settings)) return lines

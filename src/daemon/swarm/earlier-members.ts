@@ -30,11 +30,12 @@ function withoutLaterDefaults(release: Release, settings: SwarmSettings): SwarmS
 function withoutDefences(settings: SwarmSettings): SwarmSettings {
   const { softMask, ...training } = settings.training
   const { commitReveal, serverOptimiser = 'none', ...agreement } = settings.agreement
+  const { waitForSlow, ...synchrony } = settings.synchrony
   const chosen = {
     ...(commitReveal === true && { commitReveal }),
     ...(!['auto', 'none'].includes(serverOptimiser) && { serverOptimiser }),
   }
-  return { ...settings, training, agreement: { ...agreement, ...chosen } }
+  return { ...settings, training, synchrony, agreement: { ...agreement, ...chosen } }
 }
 
 /** Returns the swarm as a founder signs it for members of the release `name`. @throws SWARM_BAD_VALUE */

@@ -20,6 +20,7 @@ const comments: Readonly<Record<string, string>> = {
   'agreement.serverOptimiser': 'auto: Nesterov momentum, except for Flower apps; none: no momentum',
   lookupTables: 'embedding tables with a relaxed clamp: auto, none, or further names',
   'synchrony.late': 'honest members that may answer too late',
+  'synchrony.waitForSlow': 'attackers cannot shut out a slow member by answering early',
   'evaluation.everySteps': "rounds between two calls of the script's evaluate",
   saveEverySteps: 'rounds between two saved models',
   'limits.inlineBytes': 'larger vectors are fetched, not gossiped',

@@ -1,7 +1,7 @@
 /** Chooses the defences that `medoid init` writes. docs/reference/RESULTS.md has the measurements. */
 import { masksClasses } from '../../../daemon/swarm/class-mask.ts'
 import type { SwarmSettings } from '../../../daemon/swarm/swarm-schema.ts'
-import { hasDefences } from '../../../settings/defences.ts'
+import { canWaitForSlow, hasDefences } from '../../../settings/defences.ts'
 
 /** Lower values lose what masking gains on non-IID data, and higher ones resist attackers less. */
 const softMask = 4
@@ -12,9 +12,11 @@ const softMask = 4
  */
 export function defenceDefaults(settings: SwarmSettings): string[] {
   if (!hasDefences(settings)) return []
-  const { f, privacy } = settings
+  const { f, privacy, synchrony } = settings
   return [
     ...(masksClasses(settings) ? [`training.softMask=${softMask}`] : []),
+    ...(f > 0 && synchrony.policy === 'synchronous' ? ['agreement.commitReveal=auto'] : []),
     ...(f > 0 && privacy === undefined ? ['agreement.serverOptimiser=auto'] : []),
+    ...(canWaitForSlow(settings) ? ['synchrony.waitForSlow=true'] : []),
   ]
 }
