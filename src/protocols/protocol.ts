@@ -103,6 +103,8 @@ export interface ReturnOptions {
   readonly modelStep?: Step | undefined
   /** The state of the server optimiser that belongs to the learner's model. @default zeros */
   readonly optimiserState?: OptimiserState | undefined
+  /** True if the learner's model lacks training of the others. The server optimiser then skips a round. @default false */
+  readonly isModelOutdated?: boolean | undefined
   /**
    * True if more than f members have medoid 0.5.0 or earlier. They expect the first update after a restart to be relative
    * to `firstModel`.

@@ -116,6 +116,16 @@ export async function readBytesLater(content: BytesOrFile, from: number, to: num
   return bytesOf(bytes)
 }
 
+/** The most bytes of a whole model that are copied without a pause. */
+export const storedPieceBytes = 2 ** 20
+
+/** Yields the bytes of `contents`, one after another, in pieces. The caller must not write to them. */
+export function* piecesOf(contents: readonly BytesOrFile[]): Generator<Uint8Array, void> {
+  for (const content of contents)
+    for (let from = 0; from < content.byteLength; from += storedPieceBytes)
+      yield readBytes(content, from, from + storedPieceBytes)
+}
+
 /** All of `content` in memory. */
 export function loadBytes(content: BytesOrFile): Uint8Array {
   return content instanceof Uint8Array ? content : readBytes(content, 0, content.byteLength)
@@ -148,14 +158,12 @@ export function storeBytes(scratch: ScratchSpace, bytes: Uint8Array): StoredByte
   return file
 }
 
-const storedAtOnce = 2 ** 20
-
 /** Like `storeBytes`, for a whole model. `bytes` must not change meanwhile. */
 export async function storeWithPauses(scratch: ScratchSpace, bytes: Uint8Array): Promise<StoredBytes> {
-  if (bytes.length <= storedAtOnce) return storeBytes(scratch, bytes)
+  if (bytes.length <= storedPieceBytes) return storeBytes(scratch, bytes)
   const file = scratch.create()
-  for (let from = 0; from < bytes.length; from += storedAtOnce) {
-    const piece = bytes.subarray(from, from + storedAtOnce)
+  for (let from = 0; from < bytes.length; from += storedPieceBytes) {
+    const piece = bytes.subarray(from, from + storedPieceBytes)
     await file.appendLater([piece], piece.length)
   }
   return file

@@ -32,6 +32,8 @@ export interface ExchangedModelsOptions {
   /** These members count towards `quorum`, but their models are left out. */
   readonly evaluators?: ReadonlySet<PeerId> | undefined
   readonly combine: Combine | undefined
+  /** If so, a model of the middle of the run is left to the state transfer, which also brings that state. @default false */
+  readonly hasOptimiserState?: boolean
 }
 
 /** For each step, the members whose message has arrived. */
@@ -82,8 +84,9 @@ export class ExchangedModels implements ModelSource {
   }
 
   async adopt(step: Step, own: StepModel, signal: AbortSignal): Promise<StepModel> {
-    const { mesh, models, quorum, dimension, rule, f, evaluators, combine } = this.#options
-    if (this.#complete(this.#models) < step) return own
+    const { mesh, models, quorum, dimension, rule, f, evaluators, combine, steps, hasOptimiserState } =
+      this.#options
+    if (this.#complete(this.#models) < step || (hasOptimiserState && step < steps)) return own
     const from = mesh.members.map(({ peer }) => peer)
     const [tag, codec] = [models(step), streamedF32(dimension)]
     const all = await collect(mesh, tag, { from, codec, quorum, signal, wait: { policy: 'quorum' } })

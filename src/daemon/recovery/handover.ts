@@ -6,12 +6,12 @@
 import { createReadStream } from 'node:fs'
 import { fallbackRule } from '../../agreement/guard.ts'
 import { f32 } from '../../mesh/codec.ts'
-import type { Mesh, Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Mesh, Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
 import type { FetchFile, FileRequest, ReadFile } from '../../peer/services/member-files.ts'
-import { digestPass } from '../../protocols/local-steps/update-passes.ts'
-import { finishPass } from '../../util/block-pass.ts'
-import { sha256, toHex } from '../../util/digest.ts'
+import { StoredOptimiserState } from '../../protocols/local-steps/optimiser/stored-state.ts'
+import { sha256, sha256OfPieces, toHex } from '../../util/digest.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'
+import { loadVector, piecesOf, storedVector } from '../../util/stored-data.ts'
 import { bytesOf, declareFrozen } from '../../util/typed-array.ts'
 import { dataFactsPath, firstModelPath } from '../state/state-directory.ts'
 import type { SwarmSettings } from '../swarm/swarm-schema.ts'
@@ -20,24 +20,45 @@ import type { Attestation, StepModel } from './model-source.ts'
 /** The size of the step number (a little-endian u32) that is sent before a model. */
 export const stepBytes = 4
 
-/** The number of bytes needed to send a model: its step number, and `dimension` float32 parameters. */
-export const modelBytes = (dimension: number): number =>
-  stepBytes + dimension * Float32Array.BYTES_PER_ELEMENT
+/** The number of bytes needed to send a model: its step number, `dimension` float32 parameters, and the optimiser's state. */
+export const modelBytes = (dimension: number, stateVectors = 0): number =>
+  stepBytes + (1 + stateVectors) * dimension * Float32Array.BYTES_PER_ELEMENT
 
-/** Decodes a model from another member: its step number, then its parameters. Undefined if `bytes` are invalid. */
-export function decodeModel(bytes: Uint8Array, dimension: number): StepModel | undefined {
-  const decoded = f32(dimension).decode(bytes.subarray(stepBytes))
+/**
+ * Decodes a model from another member: its step number, its parameters, and either all vectors of the optimiser's state or
+ * none. Undefined if `bytes` are invalid.
+ */
+export function decodeModel(bytes: Uint8Array, dimension: number, stateVectors = 0): StepModel | undefined {
+  const count = bytes.length === modelBytes(dimension) ? 0 : stateVectors
+  const decoded = f32((1 + count) * dimension).decode(bytes.subarray(stepBytes))
   if ('fault' in decoded) return undefined
-  return { step: Buffer.from(bytes.subarray(0, stepBytes)).readUInt32LE(), parameters: decoded.value }
+  const vector = (i: number) => decoded.value.subarray(i * dimension, (i + 1) * dimension)
+  const step = Buffer.from(bytes.subarray(0, stepBytes)).readUInt32LE()
+  return modelOf(
+    step,
+    vector(0),
+    Array.from({ length: count }, (_, i) => vector(i + 1)),
+  )
+}
+
+function modelOf(step: Step, parameters: Float32Array, state: readonly Float32Array[]): StepModel {
+  if (state.length === 0) return { step, parameters }
+  return { step, parameters, optimiserState: new StoredOptimiserState(state.map(bytesOf)) }
 }
 
 const digests = new WeakMap<StepModel, string>()
 
-/** Returns the digest by which members attest a model. Each model is hashed once, however often members ask. */
+/** Returns the digest by which members attest a model and its state. Each is hashed once, however often members ask. */
 export function digestOfModel(model: StepModel): string {
-  const digest = digests.get(model) ?? finishPass(digestPass, { bytes: bytesOf(model.parameters) })
+  const digest = digests.get(model) ?? hashModel(model)
   digests.set(model, digest)
   return digest
+}
+
+function hashModel({ parameters, optimiserState }: StepModel): string {
+  const hash = sha256OfPieces()
+  for (const piece of piecesOf([bytesOf(parameters), ...(optimiserState?.vectors ?? [])])) hash.update(piece)
+  return toHex(hash.digest())
 }
 
 /** Step 0 stands for a member that has no trained model to offer. */
@@ -45,11 +66,24 @@ export function attestationOf(model: StepModel): Attestation & { readonly digest
   return { step: model.isBlend ? 0 : model.step, digest: digestOfModel(model) }
 }
 
-/** Combines 2f + 1 models into one, with their median step and the coordinate-wise median of their parameters. */
+/** Combines 2f + 1 models into one, with their median step and the coordinate-wise median of their parameters and states. */
 export function medianModel(models: readonly StepModel[], f: number): StepModel {
   const steps = models.map(({ step }) => step).sort((a, b) => a - b)
   const vectors = models.map(({ parameters }) => parameters)
-  return { step: steps[f] ?? 0, parameters: fallbackRule.aggregate(vectors, f) }
+  const states = models.map(({ optimiserState }) => optimiserState?.vectors ?? [])
+  const medianState = (i: number) =>
+    fallbackRule.aggregate(
+      states.map(({ [i]: bytes }) =>
+        bytes ? loadVector(storedVector(bytes)) : new Float32Array(vectors[0]?.length ?? 0),
+      ),
+      f,
+    )
+  const length = states.map((state) => state.length).sort((a, b) => a - b)[f] ?? 0
+  return modelOf(
+    steps[f] ?? 0,
+    fallbackRule.aggregate(vectors, f),
+    Array.from({ length }, (_, i) => medianState(i)),
+  )
 }
 
 /** How long a member may take to send a file: 5 s, and 1 s for each MB. */
@@ -90,8 +124,7 @@ export function handoverFiles(
     declareFrozen(model.parameters)
     const step = Buffer.alloc(stepBytes)
     step.writeUInt32LE(model.step)
-    const { buffer, byteOffset, byteLength } = model.parameters
-    return [step, new Uint8Array(buffer, byteOffset, byteLength)]
+    return piecesOf([step, bytesOf(model.parameters), ...(model.optimiserState?.share() ?? [])])
   }
 }
 

@@ -23,11 +23,13 @@ export interface ModelHoldersOptions {
   readonly fetchFile: FetchFile
   /** The number of values in a model. */
   readonly dimension: number
+  /** The number of vectors in the state of the server optimiser. @default 0 */
+  readonly stateVectors?: number
 }
 
 export function modelHolders(options: ModelHoldersOptions): ModelHolders {
-  const { peers, greeter, ask, fetchFile, dimension } = options
-  const file = { name: 'latest-model', maxBytes: modelBytes(dimension) } as const
+  const { peers, greeter, ask, fetchFile, dimension, stateVectors } = options
+  const file = { name: 'latest-model', maxBytes: modelBytes(dimension, stateVectors) } as const
   const attestByFile = async (peer: PeerId, signal: AbortSignal): Promise<Attestation> => {
     const part = { bytes: new Uint8Array(stepBytes), length: 0, end: stepBytes }
     const bytes = await fetchFile(peer, { ...file, part, signal })
@@ -47,6 +49,7 @@ export function modelHolders(options: ModelHoldersOptions): ModelHolders {
       // The first call may have failed only because its connection broke.
       return (await ask(peer))?.model ?? older
     },
-    fetch: async (peer, signal) => decodeModel(await fetchFile(peer, { ...file, signal }), dimension),
+    fetch: async (peer, signal) =>
+      decodeModel(await fetchFile(peer, { ...file, signal }), dimension, stateVectors),
   }
 }

@@ -2,16 +2,16 @@
  * The interface through which a member gets the current model after an absence. `exchanged-models.ts` and
  * `requested-models.ts` implement it.
  */
+import type { OptimiserState } from '../../agreement/step-report.ts'
 import type { Step } from '../../mesh/mesh.ts'
 import type { Rounds } from '../../record/rounds.ts'
 
-/**
- * The model after a complete step. A state transfer attests, sends and combines `parameters` as one opaque vector. So
- * state that must travel with the model, such as that of an optimiser, can follow the weights in it.
- */
+/** The model after a complete step. */
 export interface StepModel {
   readonly step: Step
   readonly parameters: Float32Array
+  /** Is saved, attested, sent and combined together with `parameters`. Absent stands for zeros. A final model has none. */
+  readonly optimiserState?: OptimiserState | undefined
   /**
    * True for a median of an old model and new ones that disagree. It may lack some of the training up to `step`, so this
    * member trains from it, but neither attests nor sends it.

@@ -5,7 +5,7 @@
  * and loads the other members' model after an absence.
  */
 
-import type { Progress, StepReport } from '../../agreement/step-report.ts'
+import type { OptimiserState, Progress, StepReport } from '../../agreement/step-report.ts'
 import type { Mesh, Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
 import { wrapMesh } from '../../mesh/wrap-mesh.ts'
 import type { Learner } from '../../model/learner.ts'
@@ -38,7 +38,7 @@ export interface RecoveryOptions {
   /** The step at which the checkpoint was saved. `learner` must already hold the checkpoint's model. */
   readonly savedStep: Step
   /** Returns the model that `learner` holds at the start. @default a copy from `learner` */
-  readonly savedModel?: () => Float32Array
+  readonly savedModel?: () => Omit<StepModel, 'step'>
   /** The total number of steps in the run, from the settings. */
   readonly steps: Step
   /** The mesh keeps the messages of the current step and of this many steps before it. */
@@ -84,6 +84,9 @@ interface ResumedModel {
   /** Whether that model has replaced this member's own. */
   readonly isTransferred: boolean
   readonly hasOlderMembers: boolean
+  readonly optimiserState?: OptimiserState | undefined
+  /** Whether the learner's model lacks training that other members' models have. */
+  readonly isModelOutdated?: boolean | undefined
 }
 
 export interface ResumeReport
@@ -136,7 +139,8 @@ class Recovery {
 
   async *run(): AsyncGenerator<StepReport, void, undefined> {
     const { learner, rules, mesh, greeter, source, savedStep, savedModel } = this.#options
-    this.#setModel({ step: savedStep, parameters: savedModel?.() ?? (await learner.parameters()) })
+    const { parameters, optimiserState } = savedModel?.() ?? { parameters: await learner.parameters() }
+    this.#setModel({ step: savedStep, parameters, optimiserState })
     greeter.onChange = () => this.#notify()
     if (rules.isDone) return
     this.#watchPresence().catch(() => {})
@@ -213,7 +217,7 @@ class Recovery {
         const step =
           role === 'peer' ? report.step : Math.min(report.step - Number(role === 'worker'), steps - 1)
         const parameters = report.parameters ?? report.model?.after ?? (await learner.parameters())
-        this.#complete({ step, parameters })
+        this.#complete({ step, parameters, optimiserState: report.optimiserState })
         yield report
         if (handsOver && role !== 'worker' && report.step < steps) await this.#waitForMajority(signal)
       }
@@ -259,7 +263,9 @@ class Recovery {
       signal: this.#signal,
     }
     const isFirstStart = step === 1 && [...greeter.states.values()].every(({ from }) => from <= 1)
-    const { model, hasOlderMembers, claims } = isFirstStart ? keeping(own) : await resume(own, request)
+    const { model, hasOlderMembers, claims, isOutdated } = isFirstStart
+      ? keeping(own)
+      : await resume(own, request)
     // A member that has finished keeps its result. It only repeats the last step to help the others.
     const isTransferred = model !== own && own.step < steps
     if (isTransferred) {
@@ -278,7 +284,15 @@ class Recovery {
     if (role !== 'worker' && own.step < steps) onResume({ step, modelStep, isBehind, claims })
     onLearn(step, this.#catchUps)
     this.#catchUps = 0
-    return { isBehind, modelStep, isTransferred, hasOlderMembers }
+    const { optimiserState } = this.#model
+    return {
+      isBehind,
+      modelStep,
+      isTransferred,
+      hasOlderMembers,
+      optimiserState,
+      isModelOutdated: isOutdated,
+    }
   }
 
   #protocolMesh(): Mesh {

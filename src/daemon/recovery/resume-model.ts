@@ -5,7 +5,8 @@
  * Assumes: at most f of the training members are attackers.
  * Guarantees:
  * - The result is no older than the newest model that f + 1 reachable honest members hold.
- * - It is an honest member's model, or lies between honest members' models in each coordinate.
+ * - It is an honest member's model, or lies between honest members' models in each coordinate. So does the state of a
+ *   server optimiser, which is part of the model in all that follows.
  * - Attackers can delay the result, but only for a bounded time.
  * How:
  *   1. Each member attests the step and the digest of its model. Let s be the (f+1)-th highest step.
@@ -25,7 +26,7 @@ import {
   type WaitMsFor,
 } from './collect-attestations.ts'
 import { downloadAll, downloadFirst } from './download-models.ts'
-import { attestationOf, digestOfModel, fileTimeoutMs, medianModel } from './handover.ts'
+import { attestationOf, digestOfModel, fileTimeoutMs, medianModel, modelBytes } from './handover.ts'
 import type { ModelHolders } from './model-holders.ts'
 import type { StepModel } from './model-source.ts'
 
@@ -46,6 +47,8 @@ export interface ResumeOptions extends AttestationOptions {
   readonly needsSameModel: boolean
   /** The step with which the run began. No older model replaces a member's own, or shapes its new one. */
   readonly oldestStep: Step
+  /** The number of vectors that the state of the server optimiser adds to a download. @default 0 */
+  readonly stateVectors?: number
 }
 
 export interface Resumption {
@@ -55,6 +58,8 @@ export interface Resumption {
   readonly hasOlderMembers: boolean
   /** What the training members have attested, the newest first. */
   readonly claims: readonly Claim[]
+  /** Whether `model` may lack training that f + 1 members have attested. @default false */
+  readonly isOutdated?: boolean
 }
 
 /** The result for a member that need not ask anybody. */
@@ -89,7 +94,9 @@ export async function resumeModel(own: StepModel, options: ResumeOptions): Promi
     const median = await takeMedian(own, claims, { ...options, patienceMs })
     if (median.step > model.step) model = median
     // A holder may disconnect during its download, so the others are asked again. An attacker could do so for ever.
-    if (model.step >= attestedStep(claims, f) || attempt > f) return { model, hasOlderMembers, claims }
+    const isOld = model.step < attestedStep(claims, f)
+    if (!isOld || attempt > f)
+      return { model, hasOlderMembers, claims, isOutdated: isOld || model.isBlend === true }
   }
 }
 
@@ -98,10 +105,11 @@ function waitMsFor(
   { connected, absent }: Unanswered,
   own: StepModel,
   claims: readonly Claim[],
-  { f, wantedStep, patienceMs, usesDigests }: ResumeOptions & { readonly usesDigests: boolean },
+  { f, wantedStep, patienceMs, usesDigests, stateVectors }: ResumeOptions & { readonly usesDigests: boolean },
 ): Milliseconds {
   // At least one of these members is honest, and may only be busy.
-  if (connected > f) return Math.max(patienceMs, fileTimeoutMs(own.parameters.byteLength))
+  if (connected > f)
+    return Math.max(patienceMs, fileTimeoutMs(modelBytes(own.parameters.length, stateVectors)))
   const step = attestedStep(claims, f)
   const countAfter = (step: Step) => claims.filter((claim) => claim.step > step).length
   // An absent member may be starting too. It is worth the wait if it could confirm many rounds.
@@ -131,7 +139,8 @@ async function takeAttested(
 
   const peers = attesters.map(({ peer }) => peer).filter((peer) => peer !== self)
   const isAttested = (model: StepModel) => model.step === step && digestOfModel(model) === digest
-  return downloadFirst(peers.slice(0, f + 1), isAttested, { ...options, bytes: own.parameters.byteLength })
+  const bytes = modelBytes(own.parameters.length, options.stateVectors)
+  return downloadFirst(peers.slice(0, f + 1), isAttested, { ...options, bytes })
 }
 
 async function takeMedian(

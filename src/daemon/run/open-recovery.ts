@@ -4,11 +4,11 @@ import { fallbackRule, minVectors } from '../../agreement/guard.ts'
 import type { Combine } from '../../agreement/rule.ts'
 import { fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
 import type { Mesh, PeerId, Step } from '../../mesh/mesh.ts'
-import { modelShape, writeModel } from '../../model/files/model-file.ts'
 import type { Learner } from '../../model/learner.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { AskForAttestation } from '../../peer/services/attestations.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
+import { stateVectorCount } from '../../protocols/local-steps/optimiser/parse-optimiser.ts'
 import { roundQuorum } from '../../protocols/local-steps/round-quorum.ts'
 import { updateDecoder, updateFormatOf } from '../../protocols/local-steps/updates.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
@@ -29,12 +29,11 @@ import { RecoveryRules, type SavedState } from '../recovery/recovery-rules.ts'
 import { RequestedModels } from '../recovery/requested-models.ts'
 import { VouchedModels } from '../recovery/vouched-models.ts'
 import type { PeerContext } from '../start/open-peer.ts'
+import { readCheckpoint, writeCheckpoint } from '../state/checkpoint.ts'
 import { keepForeignModel } from '../state/foreign-files.ts'
-import { readCheckpoint } from '../state/read-checkpoint.ts'
 import { mergeReservations, stepToResumeAfter } from '../state/reservation.ts'
 import { tolerateFullDisk } from '../state/save-model.ts'
 import {
-  checkpointPath,
   readReservation,
   type StoredMembership,
   writeMembership,
@@ -67,7 +66,7 @@ export interface Recovery {
    */
   readonly firstModel: Float32Array | StoredBytes | undefined
   /** Returns the model of the last complete step. */
-  readonly latestModel: () => Float32Array
+  readonly latestModel: () => StepModel
   /** The step after which the loaded model was saved; 0 for the initial model. */
   readonly savedStep: Step
   /** Call this after each complete step. Keeps the model in memory, so that `save` can write it to disk. */
@@ -124,10 +123,9 @@ export async function openRecovery(
   if (!canReturn(swarm)) return undefined
   const { settings } = swarm
   const { run } = membership.signed.roster
-  const shape = modelShape(swarm.plan.dimension)
   const kind = swarm.protocol.recovery?.kind
   const { scratch } = mesh
-  const bytes = 4 * shape.dimension
+  const bytes = 4 * swarm.plan.dimension
   const buffer =
     kept.latest?.parameters ?? new Float32Array(scratch?.allocate(bytes) ?? new ArrayBuffer(bytes))
   if (kind === 'catch-up')
@@ -135,7 +133,7 @@ export async function openRecovery(
       ? storeWithPauses(scratch, bytesOf(await learner.parameters(buffer)))
       : learner.parameters())
   const { firstModel } = kept
-  const checkpoint = kept.latest === undefined ? await readCheckpoint(data, run, buffer) : undefined
+  const checkpoint = kept.latest === undefined ? await readCheckpoint(data, run, buffer, scratch) : undefined
   let saved: StepModel | undefined = kept.latest ?? checkpoint
   const { steps } = settings.training
   // A model from before the decision to end is not closed, however many steps it has.
@@ -145,7 +143,7 @@ export async function openRecovery(
   const start = continues?.step ?? 0
   if (saved === undefined && continues !== undefined && membership.changes === undefined) {
     const last = await readCheckpoint(data, continues.run, buffer)
-    if (last !== undefined && last.step >= start) saved = { ...last, step: start }
+    if (last !== undefined && last.step >= start) saved = { parameters: last.parameters, step: start }
   }
   const transfer = openStateTransfer(
     { ...options, connected: () => options.record.exchange.connected() },
@@ -198,11 +196,7 @@ export async function openRecovery(
   cleanup.add(() => recording.catch(() => {}))
   const save = async () => {
     await keepForeignModel(data, 'checkpoint.safetensors')
-    await writeModel(checkpointPath(data), shape, latest.parameters, {
-      run,
-      step: `${latest.step}`,
-      steps: `${steps}`,
-    })
+    await writeCheckpoint(data, latest, { run, steps })
     kept.isUnsaved = false
   }
   return {
@@ -216,7 +210,7 @@ export async function openRecovery(
     resume,
     result,
     firstModel,
-    latestModel: () => latest.parameters,
+    latestModel: () => latest,
     savedStep: latest.step,
     onModel(model) {
       latest = model
@@ -327,6 +321,7 @@ function createSource(
     updateDecoder: updateBits && updateDecoder(plan.dimension, updateFormatOf(updateBits, plan)),
     ...{ ...common, models, catchUp, combine, dimension: plan.dimension, quorum: minVectors(settings) },
     evaluators: plan.evaluators,
+    hasOptimiserState: stateVectorCount(plan.serverOptimiser) > 0,
     // The guard has checked the setting only if the protocol uses it.
     rule: protocol.rules.includes('modelRule') ? plan.modelRule : fallbackRule,
   })

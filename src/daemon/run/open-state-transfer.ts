@@ -5,6 +5,7 @@ import { lastPauseMs, maxAttestationGraceMs, minAttestationGraceMs } from '../..
 import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { AskForAttestation } from '../../peer/services/attestations.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
+import { stateVectorCount } from '../../protocols/local-steps/optimiser/parse-optimiser.ts'
 import { roundQuorum } from '../../protocols/local-steps/round-quorum.ts'
 import { maxAttackersByRole, peersWithRole } from '../../protocols/roles.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
@@ -38,9 +39,10 @@ export function openStateTransfer(options: StateTransferOptions, log: Log): Resu
   const peers = holding.filter((peer) => peer !== self)
   // Under a `handover`, a lone server may have nobody to ask for the earlier run's model.
   const oldestStep = protocol.recovery?.kind === 'handover' ? 0 : (settings.continues?.step ?? 0)
+  const stateVectors = stateVectorCount(plan.serverOptimiser)
   const common = {
-    ...{ self, clock, trainers, f },
-    holders: modelHolders({ ...options, peers, ask, dimension: plan.dimension }),
+    ...{ self, clock, trainers, f, stateVectors },
+    holders: modelHolders({ ...options, peers, ask, dimension: plan.dimension, stateVectors }),
     quorum: Math.min(quorumOf(swarm, holding), trainers.length - f),
     patienceMs: settings.limits.readyTimeoutMs,
     graceMs: graceOf(settings.synchrony.deadlineMs),

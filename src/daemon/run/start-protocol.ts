@@ -132,7 +132,7 @@ function heldTensorsWatch({ swarm, layout, isHonest, tracker }: TrainOptions): R
 
 function startModels({ firstModel, latestModel }: Recovery): Pick<ReturnOptions, 'firstModel' | 'streamed'> {
   if (firstModel === undefined || firstModel instanceof Float32Array) return { firstModel }
-  return { streamed: { firstModel, model: latestModel() } }
+  return { streamed: { firstModel, model: latestModel().parameters } }
 }
 
 /**
@@ -205,12 +205,15 @@ function recoveryReports(
   }
 }
 
-function roundOptions({ swarm, aggregator, pace: { patience } }: TrainOptions): MemberRunOptions {
+function roundOptions({ swarm, aggregator, isEnded, pace: { patience } }: TrainOptions): MemberRunOptions {
   const round = runOptions({ ...swarm, ...scheduleOf(swarm.settings) }, { aggregator, patience })
   const { wait } = round
   if (wait.policy === 'synchronous') {
     patience.onFreshStart = (peer) => wait.attendance.forgive(peer)
     patience.resume()
   }
-  return round
+  const { continues, training } = swarm.settings
+  // After an early end, members repeat a round without training. The optimiser must not move the model on in it.
+  const after = isEnded ? training.steps : (continues?.step ?? 0)
+  return { ...round, optimisedRounds: { after, last: training.steps } }
 }

@@ -6,6 +6,7 @@ import { combineStoredInto, reduceStored, subtractFrom } from '../../gar/threads
 import { keepsOwnModelPass } from '../../protocols/local-steps/coarse-positions.ts'
 import { encodeUpdatePass } from '../../protocols/local-steps/encode-pass.ts'
 import { heldSharesPass } from '../../protocols/local-steps/held-tensors.ts'
+import { distancePass } from '../../protocols/local-steps/optimiser/gap-guard.ts'
 import { nesterovPass, serverAdamPass } from '../../protocols/local-steps/optimiser/optimiser-passes.ts'
 import { applyUpdatePass, digestPass, updateFaultPass } from '../../protocols/local-steps/update-passes.ts'
 import { type BlockPass, finishPass } from '../../util/block-pass.ts'
@@ -16,6 +17,7 @@ const passes: readonly BlockPass<unknown, unknown>[] = [
   applyUpdatePass,
   combineStoredInto,
   digestPass,
+  distancePass,
   encodeUpdatePass,
   heldSharesPass,
   keepsOwnModelPass,

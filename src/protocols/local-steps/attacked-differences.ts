@@ -24,7 +24,16 @@ import { PublishedPositions, updateTags } from './positions.ts'
 import { omitRepeatedModels, publishFullModels } from './repeated-models.ts'
 import { memoryStore } from './round-store.ts'
 import type { UpdateFormat } from './update-passes.ts'
-import { encodeUpdate, type Position, positionAt, sizeIn, updateBytes, withSize } from './updates.ts'
+import {
+  encodeUpdate,
+  type Position,
+  positionAt,
+  sizeIn,
+  trainedNormIn,
+  updateBytes,
+  withSize,
+  withTrainedNorm,
+} from './updates.ts'
 
 const vectorTags = { ...updateTags, kind: 'value' } as const satisfies TagPattern
 
@@ -182,6 +191,7 @@ export class AttackedDifferences implements AttackedVectors {
     const others = members.map(({ peer }) => peer).filter((peer) => peer !== self)
     const sizeFor = (peer: PeerId) =>
       this.#claim(tag.step, Math.max(0, others.indexOf(peer))) ?? this.#sizes.get(self) ?? 0
+    const norm = honest ? trainedNormIn(honest.payload, this.#format) : 0
     const recipients = Map.groupBy(
       to.filter((peer) => peer !== self),
       (peer) => this.#known.get(peer),
@@ -197,7 +207,7 @@ export class AttackedDifferences implements AttackedVectors {
       if (!forged) return { peers, bytes: this.#invalidUpdate(payload) }
       return Array.from(Map.groupBy(peers, this.#format.hasSize ? sizeFor : () => 0), ([size, peers]) => ({
         peers,
-        bytes: withSize(forged.payload.slice(), size, this.#format),
+        bytes: withSize(withTrainedNorm(forged.payload.slice(), norm, this.#format), size, this.#format),
       }))
     })
     for (const { peers, bytes } of messages)

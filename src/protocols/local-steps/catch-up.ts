@@ -57,10 +57,10 @@ async function joinOthers(run: LocalStepsRun, from: RoundStart): Promise<RoundSt
   const isCurrent = modelStep > 0 && modelStep === step - 1
   if (!isCurrent && !hasPositions) optimiser.markOutdated()
   if (isCurrent || !hasPositions) return { step, w: from.w, isInHurry }
-  const { after } = await approachOthers(run, step - 1, from.w)
+  const round = await approachOthers(run, step - 1, from.w)
   const w = isCoarse(run, step - 1)
-    ? optimiser.skip(step - 1, await chooseModel(run, from.w, after))
-    : await optimiser.catchUp(step - 1, from.w, after)
+    ? optimiser.skip(step - 1, await chooseModel(run, from.w, round.after))
+    : await optimiser.catchUp(step - 1, round)
   await loadModel(run, w)
   return { step, w, isInHurry }
 }

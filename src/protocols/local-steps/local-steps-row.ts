@@ -15,6 +15,7 @@ import { AttackedDifferences } from './attacked-differences.ts'
 import { commitmentLengths, describeCommitments } from './commitments/commitment-messages.ts'
 import { positionTags } from './fetch-position.ts'
 import { localSteps } from './local-steps.ts'
+import { agreedStatePhases } from './optimiser/parse-optimiser.ts'
 import { updateTags, updateWindow } from './positions.ts'
 import type { Bits } from './quantisation.ts'
 import { omitRepeatedModels } from './repeated-models.ts'
@@ -30,8 +31,10 @@ export const localStepsRow = protocolRow(
     halvings: whole(1, 24, 1),
     every: whole(0, 1_000_000, 0),
   },
-  ({ local, bits: bitsText, halvings, every }) => {
+  ({ local, bits: bitsText, halvings, every: chosenEvery }) => {
     const bits = Number(bitsText) as Bits
+    // Members whose optimiser state differs come together only in an agreement.
+    const everyOf = (plan: ProtocolPlan) => chosenEvery || (agreedVectors(plan) > 1 && plan.n > 1 ? 1 : 0)
     // All members must take equally many exchanges, and medoid 0.4.0 counts the evaluators for that.
     const exchangesOf = (plan: ProtocolPlan) =>
       deriveRounds(
@@ -60,27 +63,32 @@ export const localStepsRow = protocolRow(
       window: () => updateWindow,
       assess: (plan) =>
         assessTrainers(plan, (trainers) =>
-          assessLocalSteps(trainers, halvings, { every, exchanges: exchangesOf(plan) }),
+          assessLocalSteps(trainers, halvings, { every: everyOf(plan), exchanges: exchangesOf(plan) }),
         ),
-      describe: (plan) => describeLocalSteps(plan, bits, exchangesOf(plan), every),
+      describe: (plan) => describeLocalSteps(plan, bits, exchangesOf(plan), everyOf(plan)),
       maxTraffic: (plan) => {
         const { messages, bytes } = roundTraffic(plan, bits)
-        return {
-          messages: messages + exchangesOf(plan),
-          bytes: bytes + 4 * plan.dimension * exchangesOf(plan),
-        }
+        const vectors = agreedVectors(plan) * exchangesOf(plan)
+        return { messages: messages + vectors, bytes: bytes + 4 * plan.dimension * vectors }
       },
       cost: (plan, step) => {
         const { n, dimension } = plan
-        const hasAgreement = every > 0 && step > 1 && (step - 1) % every === 0
+        const every = everyOf(plan)
+        const vectors = every > 0 && step > 1 && (step - 1) % every === 0 ? agreedVectors(plan) : 0
         const { messages, bytes } = roundTraffic(plan, bits)
         return {
-          messages: n * (n - 1) * (messages + (hasAgreement ? exchangesOf(plan) : 0)),
-          bytes: n * (n - 1) * (bytes + (hasAgreement ? 4 * dimension : 0)),
+          messages: n * (n - 1) * (messages + vectors * exchangesOf(plan)),
+          bytes: n * (n - 1) * (bytes + vectors * 4 * dimension),
         }
       },
       run: (mesh, learner, options) =>
-        localSteps(mesh, learner, { ...options, local, bits, every, exchanges: exchangesOf(options) }),
+        localSteps(mesh, learner, {
+          ...options,
+          local,
+          bits,
+          every: everyOf(options),
+          exchanges: exchangesOf(options),
+        }),
     }
   },
   // A script takes its local steps itself, so a round calls it once.
@@ -92,6 +100,9 @@ function roundTraffic(plan: ProtocolPlan, bits: Bits): Traffic {
   const lengths = [...commitmentLengths(plan), updateBytes(plan.dimension, updateFormatOf(bits, plan))]
   return { messages: lengths.length, bytes: lengths.reduce((sum, length) => sum + length) }
 }
+
+/** Returns how many vectors an agreement during the run covers: the model, and the optimiser's state if it needs one. */
+const agreedVectors = ({ serverOptimiser }: ProtocolPlan) => 1 + agreedStatePhases(serverOptimiser).length
 
 /** Returns the plan of the members that train. Only their updates and models count, so only they outvote attackers. */
 function trainersOf({ evaluators, ...plan }: ProtocolPlan): ProtocolPlan {
@@ -110,14 +121,18 @@ function assessTrainers(plan: ProtocolPlan, assess: (trainers: ProtocolPlan) => 
 
 /** Returns what is known about the training rounds. docs/reference/PROOFS.md has the proof of the honest range. */
 function describeRounds(plan: ProtocolPlan): string {
-  const { f, rule, tables } = plan
+  const { f, rule, tables, serverOptimiser } = plan
   const outage = isOutage(plan, rule.minimum(f))
     ? "; during an outage, it is only proven that the aggregate's norm is at most that of an honest update"
     : ''
   const leeway = tables ? ', or in an embedding table within an n-th of the largest honest step of them' : ''
   const measured = `is not proven, and was measured with the rule ${rule.measuredAs ?? 'arc>caf'}`
+  const bounded = serverOptimiser ? "the rule's result" : 'an honest model'
+  const optimised = serverOptimiser
+    ? `; the server optimiser ${serverOptimiser.kind} can move the model beyond that range`
+    : ''
   return rule.isInHonestRange
-    ? `in every round, each coordinate of an honest model provably stays between honest members' values${leeway}${outage}; that the model learns under attack ${measured}>clamp`
+    ? `in every round, each coordinate of ${bounded} provably stays between honest members' values${leeway}${outage}${optimised}; that the model learns under attack ${measured}>clamp`
     : `that the rounds withstand attackers ${measured}`
 }
 
@@ -180,6 +195,8 @@ function describeLocalSteps(plan: ProtocolPlan, bits: Bits, exchanges: number, e
     if (origin !== undefined) return undefined
     if (phase === updateTags.phase && kind === updateTags.kind && round === updateTags.round) return update
     if (phase === 'model' && kind === 'value' && round < exchanges) return round === 0 ? model : modelOrEmpty
+    if (agreedStatePhases(plan.serverOptimiser).includes(phase) && kind === 'value' && round < exchanges)
+      return model
     return describeCommitments(plan, tag) ?? describeRendezvous(tag)
   }
 }

@@ -85,7 +85,7 @@ export async function* localSteps(
     held: options.heldTensors && watchHeldTensors(options.heldTensors),
   }
   const feedbackFor = errorFeedback(store, options)
-  const optimiser = new MemberOptimiser(store, options)
+  const optimiser = new MemberOptimiser(store, positions, options)
   const run: LocalStepsRun = { mesh, learner, positions, optimiser, timer, first, store, options }
   // If `follow` fails, the mesh is closed, and the next exchange fails too.
   positions.follow(signal).catch(() => {})

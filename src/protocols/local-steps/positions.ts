@@ -32,6 +32,8 @@ interface DatedPosition extends Position {
   readonly step: Step
   /** The size that this update claimed; 0 if it is unknown. */
   readonly size: number
+  /** The norm of the training that this update claimed. */
+  readonly trainedNorm?: number | undefined
   /** True if the last update covered all training since the initial model, and so has a large quantisation error. */
   readonly isCoarse?: boolean
 }
@@ -252,6 +254,11 @@ export class PublishedPositions {
     }
   }
 
+  /** Returns the norm of the training that the latest update of `peer` has claimed. */
+  trainedNormOf(peer: PeerId): number {
+    return this.#positionOf(peer).trainedNorm ?? 0
+  }
+
   /** Counts the members whose update of `step` covered all training so far (coarse-positions.ts). */
   countCoarse(step: Step): number {
     return this.trainers
@@ -344,7 +351,7 @@ export class PublishedPositions {
     // A fetched position may have overtaken the update.
     if (step <= this.#positionOf(peer).step) return false
     const isCoarse = base === this.#first && step > 1 && !this.#store.format.isExact
-    this.#move(peer, { ...next, step, size: update.size, isCoarse })
+    this.#move(peer, { ...next, step, size: update.size, trainedNorm: update.trainedNorm, isCoarse })
     return true
   }
 
@@ -393,8 +400,8 @@ export class PublishedPositions {
       const step = Math.max(0, ...steps)
       if (step > this.#positionOf(peer).step) {
         const updates = this.#updates.get(peer)?.byStep
-        const { size = 0 } = updates?.get(step) ?? updates?.get(step + 1) ?? {}
-        this.#move(peer, { ...position, step, size })
+        const { size = 0, trainedNorm } = updates?.get(step) ?? updates?.get(step + 1) ?? {}
+        this.#move(peer, { ...position, step, size, trainedNorm })
         this.#wake()
         return
       }

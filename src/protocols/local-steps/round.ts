@@ -130,9 +130,11 @@ export async function exchangePositions(
   step: Step,
   { start, trained, rebases, feedback }: LocalTraining,
 ): Promise<boolean> {
-  const { learner, positions, timer } = run
-  const encode = (model: Float32Array | StoredBytes) =>
-    positions.encodeMove(model, learnerSize(learner), feedback, rebases)
+  const { learner, positions, optimiser, timer } = run
+  const encode = async (model: Float32Array | StoredBytes) => {
+    const update = await positions.encodeMove(model, learnerSize(learner), feedback, rebases)
+    return update && optimiser.addTrainedNorm(update, start, model)
+  }
   positions.setStartModel(start)
   try {
     const update = await (trained ? encode(trained) : learner.readInPlace?.(encode))
@@ -294,7 +296,7 @@ export async function* finishRound(
   aggregate: Float32Array,
 ): AsyncGenerator<StepReport, Float32Array, undefined> {
   const { optimiser, timer } = run
-  const optimised = await timer.rule(() => optimiser.apply(step, round.before, aggregate))
+  const optimised = await timer.rule(() => optimiser.apply(step, round, aggregate))
   const model = await agreeIfDue(run, step, optimised)
   const w = model?.after ?? optimised
   await loadModel(run, w)
@@ -317,13 +319,13 @@ export async function agreeIfDue(
   step: Step,
   w: Float32Array,
 ): Promise<AgreementReport | undefined> {
-  const { mesh, timer, store, options } = run
+  const { mesh, optimiser, timer, store, options } = run
   const { steps, every, exchanges, f, modelRule, wait, evaluators, combine, onProgress } = options
-  const agree = (signal: AbortSignal, into: Float32Array) => {
+  const agree = (phase: string, own: Float32Array, into: Float32Array, signal: AbortSignal) => {
     mesh.advance(step + 1)
-    return averagingAgreement(omitRepeatedModels(mesh), w, {
+    return averagingAgreement(omitRepeatedModels(mesh), own, {
       step: step + 1,
-      phase: 'model',
+      phase,
       rounds: exchanges,
       rule: modelRule,
       f,
@@ -337,9 +339,14 @@ export async function agreeIfDue(
     })
   }
   // Only the closing agreement may overwrite `w`: a member that gives up another one goes on with `w`.
-  if (step === steps) return agree(options.signal, store.models.inPlaceOf(w))
+  if (step === steps) return agree('model', w, store.models.inPlaceOf(w), options.signal)
   if (every === 0 || step % every !== 0) return undefined
+  const agreeOnAll = async (signal: AbortSignal) => {
+    const model = await agree('model', w, store.models.inPlaceOf(), signal)
+    await optimiser.agreeOnState(async (phase, own) => (await agree(phase, own, own, signal)).after, signal)
+    return model
+  }
   return withChildSignal(options.signal, (signal) =>
-    Promise.race([agree(signal, store.models.inPlaceOf()), waitUntilLeftBehind(run, step, signal)]),
+    Promise.race([agreeOnAll(signal), waitUntilLeftBehind(run, step, signal)]),
   )
 }

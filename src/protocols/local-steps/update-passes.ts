@@ -30,6 +30,8 @@ export interface UpdateFormat {
   readonly buffers?: number | undefined
   /** Whether an update ends with its sender's size. @default false */
   readonly hasSize?: boolean | undefined
+  /** Whether an update states the norm of its sender's training (optimiser/gap-guard.ts). @default false */
+  readonly hasTrainedNorm?: boolean | undefined
   /** Whether the parameters travel like buffers, as their float32 values. @default false */
   readonly isExact?: boolean | undefined
 }

@@ -2,10 +2,14 @@
  * Encodes and decodes updates. Instead of its whole model, a member sends an update: the change since the model that it
  * last published (its position).
  *
- *     update = digest of the old position, digest of the new position, quantised change of the parameters, buffers, size
+ *     update = digest of the old position, digest of the new position, quantised change of the parameters, buffers,
+ *              trained norm, size
  *
  * The size is the number of records that the sender claims, as a little-endian uint32; 0 if it names none. It is there only
  * if members claim sizes. So a claim is signed with its update, and two claims in one step prove an attack.
+ *
+ * The trained norm is the length of the sender's training in this round, as a little-endian float32. It is there only if
+ * the server optimiser has momentum and f > 0.
  *
  * Buffers are the last coordinates of a model (agreement/combine-buffers.ts). They travel as their float32 values,
  * because rounding could make a small variance negative. From edition 2, so do the parameters of a small model.
@@ -28,6 +32,7 @@ import {
 import { bytesOf, declareFrozen } from '../../util/typed-array.ts'
 import { claimsSizes, type ProtocolPlan } from '../protocol.ts'
 import { encodeUpdatePass, type Feedback } from './encode-pass.ts'
+import { guardsMomentum } from './optimiser/parse-optimiser.ts'
 import { quantisedBytes } from './quantisation.ts'
 import {
   applyUpdatePass,
@@ -44,6 +49,8 @@ export interface Update {
   readonly before: string
   readonly after: string
   readonly size: number
+  /** 0 if the format has none. */
+  readonly trainedNorm?: number
   /** The decoder does not copy it. `WaitingUpdates` does. */
   readonly payload: BytesOrFile
 }
@@ -62,6 +69,7 @@ export interface EncodedUpdate {
 }
 
 const sizeBytes = 4
+const normBytes = 4
 const maxSize = 2 ** 32 - 1
 
 /** As float32, this many parameters take 40 kB. They fit into one gossip message, whose latency outweighs its size. */
@@ -70,7 +78,12 @@ export const maxExactParameters = 10_000
 export function updateBytes(dimension: number, format: UpdateFormat): number {
   const quantised = quantisedLength(dimension, format)
   const valueBytes = quantisedBytes(quantised, format.bits) + 4 * (dimension - quantised)
-  return updateHeaderBytes + valueBytes + (format.hasSize ? sizeBytes : 0)
+  return (
+    updateHeaderBytes +
+    valueBytes +
+    (format.hasTrainedNorm ? normBytes : 0) +
+    (format.hasSize ? sizeBytes : 0)
+  )
 }
 
 /** Returns the format of the updates of a swarm. */
@@ -78,7 +91,13 @@ export function updateFormatOf(bits: UpdateFormat['bits'], plan: ProtocolPlan | 
   if (plan === undefined) return { bits }
   const { dimension, buffers = 0 } = plan
   const isExact = hasBehaviour(plan, 'exactSmallModels') && dimension - buffers <= maxExactParameters
-  return { bits, buffers, hasSize: claimsSizes(plan), isExact }
+  return {
+    bits,
+    buffers,
+    hasSize: claimsSizes(plan),
+    isExact,
+    ...(guardsMomentum(plan) && { hasTrainedNorm: true }),
+  }
 }
 
 /** Writes `size` into an encoded update, if its format has one. Returns `payload`. */
@@ -94,6 +113,23 @@ export function sizeIn(payload: BytesOrFile, { hasSize }: UpdateFormat): number 
   return hasSize ? viewOf(readBytes(payload, end - sizeBytes, end)).getUint32(0, true) : 0
 }
 
+/** Like `withSize`, for the norm of the sender's training. */
+export function withTrainedNorm(payload: Uint8Array, norm: number, format: UpdateFormat): Uint8Array {
+  if (format.hasTrainedNorm) viewOf(payload).setFloat32(normOffset(payload, format), norm, true)
+  return payload
+}
+
+/** Like `sizeIn`. A claim that is negative or NaN counts as 0. */
+export function trainedNormIn(payload: BytesOrFile, format: UpdateFormat): number {
+  if (!format.hasTrainedNorm) return 0
+  const offset = normOffset(payload, format)
+  const norm = viewOf(readBytes(payload, offset, offset + normBytes)).getFloat32(0, true)
+  return norm > 0 ? norm : 0
+}
+
+const normOffset = ({ byteLength }: BytesOrFile, { hasSize }: UpdateFormat) =>
+  byteLength - (hasSize ? sizeBytes : 0) - normBytes
+
 const viewOf = (bytes: Uint8Array) => new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 
 /**
@@ -108,9 +144,8 @@ export function updateDecoder(dimension: number, format: UpdateFormat): Decoder<
     const fault = isInMemory ? finishPass(updateFaultPass, { payload, dimension, format }) : undefined
     if (fault !== undefined) return { fault }
     const digestAt = (offset: number) => toHex(readBytes(payload, offset, offset + sha256Bytes))
-    return {
-      value: { before: digestAt(0), after: digestAt(sha256Bytes), size: sizeIn(payload, format), payload },
-    }
+    const claims = { size: sizeIn(payload, format), trainedNorm: trainedNormIn(payload, format) }
+    return { value: { before: digestAt(0), after: digestAt(sha256Bytes), ...claims, payload } }
   }
   const decode = (payload: BytesOrFile) => {
     const decoded = known.get(payload) ?? check(payload)

@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict'
+import { Readable } from 'node:stream'
+import { buffer } from 'node:stream/consumers'
 import { test } from 'node:test'
 import {
   decodeModel,
@@ -6,7 +8,9 @@ import {
   type HandoverOptions,
   handoverFiles,
 } from '../../../src/daemon/recovery/handover.ts'
+import { StoredOptimiserState } from '../../../src/protocols/local-steps/optimiser/stored-state.ts'
 import { simulate } from '../../../src/sim/world.ts'
+import { bytesOf } from '../../../src/util/typed-array.ts'
 
 /** Lets a new member fetch from members that answer in the order of `copies`. One of them may attack. */
 function fetchFrom<T>(
@@ -45,6 +49,22 @@ test('a model arrives with its step, and an invalid one is refused', async () =>
   assert.deepEqual(decodeModel(await modelFile(10, 1, 5), 2), { step: 10, parameters: Float32Array.of(1, 5) })
   for (const invalid of [await modelFile(10, Number.NaN, 5), await modelFile(10, 1), Uint8Array.of(1)])
     assert.equal(decodeModel(invalid, 2), undefined)
+})
+
+test("a model arrives with all of the optimiser's state or with none, and other lengths are refused", async () => {
+  const state = [Float32Array.of(2, 3), Float32Array.of(4, 5)].map(bytesOf)
+  const model = {
+    step: 10,
+    parameters: Float32Array.of(1, 5),
+    optimiserState: new StoredOptimiserState(state),
+  }
+  const file = await buffer(Readable.from(handoverFiles('', () => model)('latest-model', 0)))
+  const decoded = decodeModel(file, 2, 2)
+  assert.deepEqual([decoded?.parameters, decoded?.optimiserState?.vectors], [model.parameters, state])
+  assert.deepEqual(decodeModel(await modelFile(10, 1, 5), 2, 2), { step: 10, parameters: model.parameters })
+  assert.equal(decodeModel(file, 2), undefined)
+  for (const invalid of [await modelFile(10, 1, 5, 2, 3), await modelFile(10, 1, 5, 2, 3, 4, Number.NaN)])
+    assert.equal(decodeModel(invalid, 2, 2), undefined)
 })
 
 test('a member does not offer the initial model, which a new member of 0.5.0 would take', () =>

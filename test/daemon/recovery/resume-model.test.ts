@@ -3,13 +3,15 @@ import { test } from 'node:test'
 import { attestationOf } from '../../../src/daemon/recovery/handover.ts'
 import type { Attestation, StepModel } from '../../../src/daemon/recovery/model-source.ts'
 import { type ResumeOptions, resumeModel } from '../../../src/daemon/recovery/resume-model.ts'
+import { StoredOptimiserState } from '../../../src/protocols/local-steps/optimiser/stored-state.ts'
 import { VirtualClock } from '../../../src/sim/virtual-clock.ts'
 import { type Random, seededRandom } from '../../../src/util/prng.ts'
+import { bytesOf } from '../../../src/util/typed-array.ts'
 
 const never = Number.POSITIVE_INFINITY
 const patienceMs = 120_000
 
-/** The first value counts the rounds, apart from `offset`. The second stands for state that travels with the model. */
+/** The first value counts the rounds, apart from `offset`. The second runs the other way. */
 const modelOf = (step: number, offset = 0): StepModel => ({
   step,
   parameters: Float32Array.of(step + offset, -step),
@@ -74,7 +76,7 @@ async function resume(own: StepModel, members: readonly Member[], options: Parti
   return { ...resumption, downloads, tookMs: virtual.now() }
 }
 
-test('a member downloads the newest model that f + 1 attest, once, with the state that follows its weights', async () => {
+test('a member downloads the newest model that f + 1 attest, once', async () => {
   const { model, downloads } = await resume(
     modelOf(10),
     [modelOf(10), modelOf(18), modelOf(18)].map((one) => holding(one)),
@@ -125,6 +127,31 @@ test('an attacker that attests the right model and sends another one costs one d
   const liar = holding(modelOf(18), { sends: modelOf(18, 1e9) })
   const { model, downloads } = await resume(modelOf(0), [liar, holding(modelOf(18)), holding(modelOf(10))])
   assert.deepEqual([model, downloads], [modelOf(18), 2])
+})
+
+const stateOf = (value: number) => [bytesOf(Float32Array.of(value, -value))]
+const withState = (model: StepModel, value: number): StepModel => ({
+  ...model,
+  optimiserState: new StoredOptimiserState(stateOf(value)),
+})
+
+test("an attacker that sends the attested weights can neither change nor remove the optimiser's state", async () => {
+  const honest = withState(modelOf(18), 2)
+  for (const sends of [withState(modelOf(18), 1e9), modelOf(18)]) {
+    const members = [holding(honest, { sends }), holding(honest), holding(modelOf(10))]
+    assert.deepEqual((await resume(modelOf(0), members)).model.optimiserState?.vectors, stateOf(2))
+  }
+})
+
+test("if the newest models differ, the optimiser's state lies between honest ones", async () => {
+  const honest = [holding(withState(modelOf(18, 0.1), 2)), holding(withState(modelOf(18, 0.2), 3))]
+  for (const [forged, median] of [
+    [withState(modelOf(18), 1e9), 3],
+    [modelOf(18), 2],
+  ] as const) {
+    const { model } = await resume(modelOf(0), [holding(forged), ...honest])
+    assert.deepEqual(model.optimiserState?.vectors, stateOf(median))
+  }
 })
 
 test('a member waits for a late answer only if it could lead to a newer model', async () => {

@@ -159,6 +159,12 @@ const cases: Record<string, () => Partial<ProtocolSwarm>> = {
   }),
   'Nesterov momentum, and buffers': () => ({ steps: 6, options: { ...nesterov, buffers: 7, combine } }),
   'Nesterov momentum at a member that is alone': () => ({ n: 1, f: 0, steps: 6, options: nesterov }),
+  'Nesterov momentum, and a member that skips rounds': () => ({
+    steps: 10,
+    deadlineMs: 100,
+    options: { ...nesterov, combine: async (...call) => combineOnThisThread(...call) },
+    workMs: (member) => constant(member === 3 ? 500 : 1),
+  }),
   'FedAdam, and buffers': () => ({ options: { ...adam, buffers: 7, combine } }),
 }
 

@@ -2,21 +2,38 @@
  * The server optimiser of one member. There is no server: every member applies the same optimiser to the rule's result.
  * docs/reference/protocols/local-steps.md has the formulas.
  */
+import type { AgreementReport } from '../../../agreement/step-report.ts'
 import type { Step } from '../../../mesh/mesh.ts'
+import { contentOf, readInto, type StoredBytes } from '../../../util/stored-data.ts'
+import { bytesOf } from '../../../util/typed-array.ts'
 import type { RunOptions } from '../../protocol.ts'
+import type { PublishedPositions } from '../positions.ts'
 import type { RoundStore } from '../round-store.ts'
+import { withTrainedNorm } from '../updates.ts'
+import { distancePass, maxResultNorm } from './gap-guard.ts'
 import { nesterovPass, serverAdamPass } from './optimiser-passes.ts'
-import { stateVectorCount } from './parse-optimiser.ts'
+import { agreedStatePhases, stateVectorCount } from './parse-optimiser.ts'
 import { correctedAdamRate, nesterovCoefficients, type OptimisedRounds, roundIn } from './schedule.ts'
 import { StoredOptimiserState } from './stored-state.ts'
 
 type Options = Pick<
   RunOptions,
-  'serverOptimiser' | 'optimisedRounds' | 'optimiserState' | 'modelStep' | 'steps' | 'buffers'
+  | 'serverOptimiser'
+  | 'optimisedRounds'
+  | 'optimiserState'
+  | 'modelStep'
+  | 'isModelOutdated'
+  | 'steps'
+  | 'f'
+  | 'buffers'
 >
+
+type Round = Pick<AgreementReport, 'before' | 'received'>
+type Positions = Pick<PublishedPositions, 'trainedNormOf'>
 
 export class MemberOptimiser {
   readonly #store: RoundStore
+  readonly #positions: Positions
   readonly #options: Options
   readonly #rounds: OptimisedRounds
   /** Undefined stands for zeros. */
@@ -25,44 +42,68 @@ export class MemberOptimiser {
   #reported: StoredOptimiserState | undefined
   /** The step whose result is this member's model. */
   #step: Step
-  #isOutdated = false
+  #isOutdated: boolean
 
-  constructor(store: RoundStore, options: Options) {
+  constructor(store: RoundStore, positions: Positions, options: Options) {
+    this.#positions = positions
     this.#store = store
     this.#options = options
     this.#rounds = options.optimisedRounds ?? { after: 0, last: options.steps }
     this.#state = options.optimiserState && new StoredOptimiserState(options.optimiserState.vectors)
     this.#reported = this.#state
     this.#step = options.modelStep ?? 0
+    this.#isOutdated = options.isModelOutdated ?? false
+  }
+
+  /** Completes `update` with the norm of the training from `start` to `trained`, if its format has one. */
+  async addTrainedNorm(
+    update: Uint8Array,
+    start: Float32Array,
+    trained: Float32Array | StoredBytes,
+  ): Promise<Uint8Array> {
+    const { format } = this.#store
+    return format.hasTrainedNorm
+      ? withTrainedNorm(update, await this.#distance(start, trained), format)
+      : update
   }
 
   /**
    * Returns the model after `step`. It may take the place of `aggregate`.
    *
-   * @param start the model before the round
    * @param aggregate the model that the round would give without an optimiser
    */
-  async apply(step: Step, start: Float32Array, aggregate: Float32Array): Promise<Float32Array> {
+  async apply(step: Step, round: Round, aggregate: Float32Array): Promise<Float32Array> {
     const { serverOptimiser: optimiser, buffers = 0 } = this.#options
-    if (optimiser === undefined || this.#isOutdated) return this.skip(step, aggregate)
+    const rounds = this.#rounds.last - this.#rounds.after
+    if (optimiser === undefined || rounds === 0 || this.#isOutdated) return this.skip(step, aggregate)
     const store = this.#store
     const t = roundIn(this.#rounds, step)
-    const rounds = this.#rounds.last - this.#rounds.after
     // The final model has no state, so a continued run starts afresh.
     const nextState = Array.from({ length: t + 1 < rounds ? stateVectorCount(optimiser) : 0 }, store.reserve)
     const into = store.models.inPlaceOf(aggregate)
-    const input = { start, aggregate, into, buffers, state: this.#state?.vectors ?? [], nextState }
+    const input = {
+      start: round.before,
+      aggregate,
+      into,
+      buffers,
+      state: this.#state?.vectors ?? [],
+      nextState,
+    }
     if (optimiser.kind === 'adam')
       await store.run(serverAdamPass, { ...input, ...optimiser, rate: correctedAdamRate(optimiser, t) })
-    else await store.run(nesterovPass, { ...input, ...nesterovCoefficients(optimiser, t, rounds) })
+    else {
+      const { rate, beta } = nesterovCoefficients(optimiser, t, rounds)
+      const hasMomentum = beta > 0 && !(await this.#closesGap(round, aggregate))
+      await store.run(nesterovPass, { ...input, rate, beta: hasMomentum ? beta : 0 })
+    }
     this.#setState(nextState.length > 0 ? new StoredOptimiserState(nextState, store) : undefined)
     this.#step = step
     return into
   }
 
   /** Like `apply`, for a member that catches up. Only if it has missed no other round can it compute the others' model. */
-  async catchUp(step: Step, start: Float32Array, aggregate: Float32Array): Promise<Float32Array> {
-    return this.#step === step - 1 ? this.apply(step, start, aggregate) : this.skip(step, aggregate)
+  async catchUp(step: Step, round: Round & Pick<AgreementReport, 'after'>): Promise<Float32Array> {
+    return this.#step === step - 1 ? this.apply(step, round, round.after) : this.skip(step, round.after)
   }
 
   /** Takes `model` as it is. The way to it is not the result of one round, so it must not become momentum. */
@@ -78,6 +119,27 @@ export class MemberOptimiser {
     this.#isOutdated = true
   }
 
+  /**
+   * Runs an agreement on each vector of the state that needs one. The state changes only if all of them end.
+   *
+   * @param agree returns the agreed vector, and may overwrite `own`
+   */
+  async agreeOnState(
+    agree: (phase: string, own: Float32Array) => Promise<Float32Array>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const store = this.#store
+    const agreed = []
+    for (const [i, phase] of agreedStatePhases(this.#options.serverOptimiser).entries()) {
+      const own = store.models.inPlaceOf()
+      const bytes = this.#state?.vectors[i]
+      if (bytes !== undefined) readInto(bytes, 0, bytesOf(own))
+      agreed.push((await store.adopt(await agree(phase, own))).bytes)
+      signal.throwIfAborted()
+    }
+    if (agreed.length > 0) this.#setState(new StoredOptimiserState(agreed))
+  }
+
   /** Returns the state for a report, and keeps it unchanged until the next call. */
   report(): { readonly optimiserState?: StoredOptimiserState } {
     if (this.#reported !== this.#state) this.#reported?.release()
@@ -88,6 +150,17 @@ export class MemberOptimiser {
   /** Call this when the protocol ends. */
   close(): void {
     this.#reported?.detach()
+  }
+
+  async #closesGap({ before, received }: Round, aggregate: Float32Array): Promise<boolean> {
+    if (!this.#store.format.hasTrainedNorm) return false
+    const norms = received.map((peer) => this.#positions.trainedNormOf(peer))
+    return (await this.#distance(before, aggregate)) > maxResultNorm(norms, this.#options.f)
+  }
+
+  #distance(start: Float32Array, model: Float32Array | StoredBytes): Promise<number> {
+    const length = start.length - (this.#options.buffers ?? 0)
+    return this.#store.run(distancePass, { one: bytesOf(start), other: contentOf(model), length })
   }
 
   #setState(state: StoredOptimiserState | undefined): void {

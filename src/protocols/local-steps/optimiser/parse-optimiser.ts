@@ -59,3 +59,24 @@ export function stateVectorCount(optimiser: ServerOptimiser | undefined): number
   if (optimiser.kind === 'adam') return 2
   return optimiser.momentum > 0 ? 1 : 0
 }
+
+/**
+ * Returns a phase for each vector of the state on which members must agree, whenever they agree on models.
+ *
+ * Under Nesterov momentum, differences between members fade by themselves (docs/reference/PROOFS.md 13). Adam divides by
+ * the size of the updates, so it can amplify a difference for ever.
+ */
+export function agreedStatePhases(optimiser: ServerOptimiser | undefined): readonly string[] {
+  return optimiser?.kind === 'adam' ? ['first-moment', 'second-moment'] : []
+}
+
+/** Whether the swarm needs gap-guard.ts. Without attackers, nobody keeps a gap open. */
+export function guardsMomentum({
+  serverOptimiser,
+  f,
+}: {
+  readonly serverOptimiser?: ServerOptimiser | undefined
+  readonly f: number
+}): boolean {
+  return serverOptimiser?.kind === 'nesterov' && serverOptimiser.momentum > 0 && f > 0
+}

@@ -2,7 +2,7 @@
 import type { Step } from '../../../mesh/mesh.ts'
 import type { NesterovSettings, ServerAdamSettings } from './parse-optimiser.ts'
 
-/** The rounds that the schedule spans. A continued run has a schedule of its own. */
+/** The rounds that the schedule spans. A continued run has a schedule of its own. If there are none, the optimiser rests. */
 export interface OptimisedRounds {
   /** The step before the first round. */
   readonly after: Step
