@@ -75,10 +75,12 @@ export const localStepsRow = protocolRow(
         const { n, dimension } = plan
         const every = everyOf(plan)
         const vectors = every > 0 && step > 1 && (step - 1) % every === 0 ? agreedVectors(plan) : 0
+        // Only the model is left out when it repeats.
+        const sentInFull = vectors === 0 ? 0 : 1 + (vectors - 1) * exchangesOf(plan)
         const { messages, bytes } = roundTraffic(plan, bits)
         return {
           messages: n * (n - 1) * (messages + vectors * exchangesOf(plan)),
-          bytes: n * (n - 1) * (bytes + vectors * 4 * dimension),
+          bytes: n * (n - 1) * (bytes + sentInFull * 4 * dimension),
         }
       },
       run: (mesh, learner, options) =>

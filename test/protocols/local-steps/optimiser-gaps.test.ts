@@ -15,6 +15,7 @@ import {
   withTrainedNorm,
 } from '../../../src/protocols/local-steps/updates.ts'
 import { distance } from '../../../src/protocols/vectors.ts'
+import { constant } from '../../../src/sim/links.ts'
 import { memberName } from '../../../src/sim/world.ts'
 import { sha256, toHex } from '../../../src/util/digest.ts'
 import { loadBytes } from '../../../src/util/stored-data.ts'
@@ -26,7 +27,7 @@ const dimension = 500
 /** Training hardly pulls the models together, because its rate is small. Updates have a norm of about 0.5. */
 const swarmOf = (optimiser: string): ProtocolSwarm => ({
   ...{ protocol: 'local-steps:local=1', n: 4, f: 1, steps: 30, dimension, rule: 'lenient>clamp' },
-  ...{ rate: 0.01, noise: 2 },
+  ...{ rate: 0.01, noise: 2, latency: constant(5) },
   options: { edition: 2, serverOptimiser: parseServerOptimiser(optimiser) },
 })
 
@@ -43,9 +44,9 @@ async function roundsApart(optimiser: string, lateStep: number): Promise<number[
     wrapMesh(mesh, {
       async publish(tag, payload, options) {
         if (!matchesTag({ ...updateTags, step: lateStep }, tag)) return mesh.publish(tag, payload, options)
-        const copy = payload.slice()
-        await mesh.publish(tag, copy, { to: [1, 2, 3].map((member) => memberName(member)) })
-        void mesh.clock.sleep(220).then(() => mesh.publish(tag, copy, { to: [memberName(0)] }))
+        // The others pass the update on, but too late for the first member's deadline.
+        await mesh.clock.sleep(193)
+        await mesh.publish(tag, payload, { to: [1, 2, 3].map((member) => memberName(member)) })
       },
     })
   const { reports } = await runProtocol({
@@ -63,8 +64,7 @@ async function roundsApart(optimiser: string, lateStep: number): Promise<number[
 
 test('after a late update, Nesterov momentum gives equal bits again within a few rounds', async () => {
   const apart = await roundsApart('nesterov', 5)
-  console.log(apart, await roundsApart('none', 5))
-  assert.ok(apart[0] === 5 && Math.max(...apart) < 20, `${apart}`)
+  assert.ok(apart[0] === 5 && Math.max(...apart) < 16, `${apart}`)
 })
 
 test('a difference from the rounds with a falling rate ends in the closing agreement', async () =>
@@ -107,7 +107,6 @@ test('an attacker that pulls two groups towards each other cannot make momentum 
   })
   const [first = [], second = []] = reports
   const gaps = first.map((report, i) => distance(modelIn(report), modelIn(second[i])))
-  console.log(gaps.map((g) => g.toFixed(2)).join(' '))
-  assert.ok(Math.max(...gaps) > 0.5 && Math.max(...gaps) < 3, `${gaps}`)
+  assert.ok(Math.max(...gaps) > 0.5 && Math.max(...gaps) < 2, `${gaps}`)
   assert.equal(gaps.at(-1), 0)
 })
