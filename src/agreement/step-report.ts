@@ -14,7 +14,7 @@ export interface StepReport {
    */
   readonly parameters?: Float32Array
   /** Under local steps: the state of the server optimiser that belongs to `parameters`. Absent stands for zeros. */
-  readonly optimiserState?: OptimiserState
+  readonly optimiserState?: ServerOptimiserState
   /** The members whose vectors arrived. Most protocols use `gradient.received` or `model.received` instead. */
   readonly received?: readonly PeerId[]
   readonly missing?: readonly PeerId[]
@@ -23,7 +23,7 @@ export interface StepReport {
 }
 
 /** What a server optimiser carries from one round to the next: float32 vectors of the model's length. */
-export interface OptimiserState {
+export interface ServerOptimiserState {
   /** Their memory is reused after the next report. */
   readonly vectors: readonly BytesOrFile[]
   /** Returns the vectors in a form that stays unchanged for good. */

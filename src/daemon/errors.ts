@@ -139,6 +139,7 @@ export type DaemonProblem =
       readonly advice?: string | undefined
     }
   | { readonly code: 'DAEMON_SCRIPT_MOMENTUM'; readonly momentum: number }
+  | { readonly code: 'DAEMON_HARD_MASK' }
   | {
       readonly code: 'DAEMON_FEW_ROUNDS'
       readonly rounds: number
@@ -307,6 +308,8 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `${member === undefined ? 'This peer' : `The member ${member}`} missed ${missed} of ${steps} rounds: ${describeMisses(missedBy)}.${advice ? ` ${advice}` : ''}`,
   DAEMON_SCRIPT_MOMENTUM: ({ momentum }) =>
     `The swarm adds a momentum of ${momentum} to the optimiser of a training script, which can ruin the model. Set training.scriptMomentum to 0 in the swarm file and start a new run, or set it to ${momentum} if that is intended.`,
+  DAEMON_HARD_MASK: () =>
+    'The swarm has server momentum and balanced batches, but no soft mask. That helps attackers. Set training.softMask to 4, or agreement.serverOptimiser to none, and start a new run.',
   DAEMON_FEW_ROUNDS: ({ rounds, bits, maxExactParameters }) =>
     `The run ends after round ${rounds}, and its updates are quantised (bits=${bits}), so a small change beside a large one can be lost. Train for more rounds${bits < 8 ? ', or set bits=8 in agreement.protocol' : ''}. In edition 2, a model of up to ${maxExactParameters} parameters is sent exactly.`,
   DAEMON_OVERTAKEN: ({ step }) =>

@@ -8,7 +8,7 @@
 
 import type { AgreementPlan, Guarantee } from '../agreement/guard.ts'
 import type { LearnOptions } from '../agreement/learn.ts'
-import type { OptimiserState, StepReport } from '../agreement/step-report.ts'
+import type { ServerOptimiserState, StepReport } from '../agreement/step-report.ts'
 import type { TensorRange } from '../gar/leeway.ts'
 import type { RuleState, RuleTensor } from '../gar/rule-state.ts'
 import type { DescribeTag, Member, Mesh, PeerId, Step, Tag } from '../mesh/mesh.ts'
@@ -102,7 +102,7 @@ export interface ReturnOptions {
   /** The step whose result the learner holds. A member that is behind does not aggregate that step again. @default 0 */
   readonly modelStep?: Step | undefined
   /** The state of the server optimiser that belongs to the learner's model. @default zeros */
-  readonly optimiserState?: OptimiserState | undefined
+  readonly optimiserState?: ServerOptimiserState | undefined
   /** True if the learner's model lacks training of the others. The server optimiser then skips a round. @default false */
   readonly isModelOutdated?: boolean | undefined
   /**

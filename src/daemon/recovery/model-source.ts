@@ -2,7 +2,7 @@
  * The interface through which a member gets the current model after an absence. `exchanged-models.ts` and
  * `requested-models.ts` implement it.
  */
-import type { OptimiserState } from '../../agreement/step-report.ts'
+import type { ServerOptimiserState } from '../../agreement/step-report.ts'
 import type { Step } from '../../mesh/mesh.ts'
 import type { Rounds } from '../../record/rounds.ts'
 
@@ -11,7 +11,7 @@ export interface StepModel {
   readonly step: Step
   readonly parameters: Float32Array
   /** Is saved, attested, sent and combined together with `parameters`. Absent stands for zeros. A final model has none. */
-  readonly optimiserState?: OptimiserState | undefined
+  readonly optimiserState?: ServerOptimiserState | undefined
   /**
    * True for a median of an old model and new ones that disagree. It may lack some of the training up to `step`, so this
    * member trains from it, but neither attests nor sends it.

@@ -5,7 +5,7 @@
  * and loads the other members' model after an absence.
  */
 
-import type { OptimiserState, Progress, StepReport } from '../../agreement/step-report.ts'
+import type { Progress, ServerOptimiserState, StepReport } from '../../agreement/step-report.ts'
 import type { Mesh, Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
 import { wrapMesh } from '../../mesh/wrap-mesh.ts'
 import type { Learner } from '../../model/learner.ts'
@@ -84,7 +84,7 @@ interface ResumedModel {
   /** Whether that model has replaced this member's own. */
   readonly isTransferred: boolean
   readonly hasOlderMembers: boolean
-  readonly optimiserState?: OptimiserState | undefined
+  readonly optimiserState?: ServerOptimiserState | undefined
   /** Whether the learner's model lacks training that other members' models have. */
   readonly isModelOutdated?: boolean | undefined
 }

@@ -19,6 +19,7 @@ import { checkLearner, dataSource, requiredBackend } from '../learner/open-learn
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import type { DaemonStatus } from '../status/status.ts'
 import type { RunFacts } from '../status/status-tracker.ts'
+import { hardMaskWarning } from '../swarm/class-mask.ts'
 import { fewRoundsWarning } from '../swarm/few-rounds.ts'
 import { checkPrivateSwarm, isolatesRecords } from '../swarm/private-swarm.ts'
 import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
@@ -63,8 +64,8 @@ export function checkBeforeStart(
   logPhases(log, protocol.text, guarantee)
   const warning = learner && isExternal(learner) ? momentumWarning(swarm) : undefined
   if (warning !== undefined) log.warn(...logLineOf(warning))
-  const ofRounds = fewRoundsWarning(swarm)
-  if (ofRounds !== undefined) log.warn(...logLineOf(ofRounds))
+  for (const other of [fewRoundsWarning(swarm), hardMaskWarning(swarm)])
+    if (other !== undefined) log.warn(...logLineOf(other))
   if (learner !== undefined && attack?.kind.poison !== undefined)
     log.warn(
       `${attack.kind.text} cannot poison the data of your own script or learner: that must do so itself`,

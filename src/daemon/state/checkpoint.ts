@@ -4,13 +4,13 @@
  */
 import { type FileHandle, open } from 'node:fs/promises'
 import * as z from 'zod'
+import type { ServerOptimiserState } from '../../agreement/step-report.ts'
 import type { Step } from '../../mesh/mesh.ts'
 import { modelShape, readModel, writeModelFile } from '../../model/files/model-file.ts'
 import { safetensorsHeader } from '../../model/files/safetensors.ts'
 import { StoredOptimiserState } from '../../protocols/local-steps/optimiser/stored-state.ts'
 import { type BytesOrFile, piecesOf, type ScratchSpace, storedPieceBytes } from '../../util/stored-data.ts'
 import { bytesOf } from '../../util/typed-array.ts'
-import type { StepModel } from '../recovery/model-source.ts'
 import { checkpointPath } from './state-directory.ts'
 
 /** More than the header of a checkpoint has. */
@@ -20,10 +20,19 @@ const stateVectorsSchema = z.enum(['0', '1', '2']).default('0').transform(Number
 
 type Metadata = Readonly<Record<string, string>>
 
-/** @param steps the last step of the run @throws MODEL_FILE_FAILED */
+interface SavedModel {
+  readonly step: Step
+  readonly parameters: Float32Array
+  readonly optimiserState?: ServerOptimiserState | undefined
+}
+
+/**
+ * @param steps the last step of the run
+ * @throws MODEL_FILE_FAILED
+ */
 export function writeCheckpoint(
   data: string,
-  { step, parameters, optimiserState }: StepModel,
+  { step, parameters, optimiserState }: SavedModel,
   { run, steps }: { readonly run: string; readonly steps: Step },
 ): Promise<void> {
   const state = optimiserState?.vectors ?? []
@@ -59,7 +68,7 @@ export async function readCheckpoint(
   run: string,
   into: Float32Array,
   scratch?: Pick<ScratchSpace, 'create'>,
-): Promise<(StepModel & { readonly steps: Step }) | undefined> {
+): Promise<(SavedModel & { readonly steps: Step }) | undefined> {
   const path = checkpointPath(data)
   const saved = await readInPlace(path, into, scratch)
     .catch(async () => ({ ...(await readModel(path, modelShape(into.length))), state: [] }))

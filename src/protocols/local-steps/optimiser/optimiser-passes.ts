@@ -9,7 +9,7 @@ import type { Move } from '../update-passes.ts'
 import type { ServerAdamSettings } from './parse-optimiser.ts'
 import type { NesterovCoefficients } from './schedule.ts'
 
-export interface OptimiserInput {
+export interface ServerOptimiserInput {
   /** The model w before the round. */
   readonly start: Float32Array
   /** w - g, where g is the rule's result. */
@@ -40,7 +40,7 @@ interface Block {
  * The state is the lead w - a, so that zeros mean no momentum. It is computed from the rounded a' and w'. Members whose
  * models have met again therefore get the same state too, bit for bit.
  */
-export const nesterovPass: BlockPass<OptimiserInput & NesterovCoefficients, void> = {
+export const nesterovPass: BlockPass<ServerOptimiserInput & NesterovCoefficients, void> = {
   name: 'nesterov',
   run: (input) => inBlocks(input, 1, (block) => nesterovBlock(block, input.rate, input.beta)),
 }
@@ -68,7 +68,7 @@ function nesterovBlock(
  *     v' = beta2 * v + (1 - beta2) * g^2
  *     w' = w - rate * m' / (sqrt(v') + epsilon)
  */
-export const serverAdamPass: BlockPass<OptimiserInput & ServerAdamSettings, void> = {
+export const serverAdamPass: BlockPass<ServerOptimiserInput & ServerAdamSettings, void> = {
   name: 'server adam',
   run: (input) => inBlocks(input, 2, (block) => adamBlock(block, input)),
 }
@@ -94,7 +94,11 @@ function adamBlock(
 }
 
 /** Calls `update` for each block of the parameters, with `count` vectors of state. */
-function* inBlocks(input: OptimiserInput, count: number, update: (block: Block) => void): Generator<void> {
+function* inBlocks(
+  input: ServerOptimiserInput,
+  count: number,
+  update: (block: Block) => void,
+): Generator<void> {
   const { start, aggregate, into, buffers } = input
   const memory = blockMemoryFor([...input.nextState, ...input.state])
   const rows = Array.from({ length: count }, (_, row) => row)

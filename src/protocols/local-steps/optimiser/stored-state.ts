@@ -1,11 +1,11 @@
-import type { OptimiserState } from '../../../agreement/step-report.ts'
+import type { ServerOptimiserState } from '../../../agreement/step-report.ts'
 import type { BytesOrFile } from '../../../util/stored-data.ts'
 import type { RoundStore } from '../round-store.ts'
 
 type Owner = Pick<RoundStore, 'share' | 'release'>
 
 /** The optimiser's state in the places of a store. A new state takes the positions' spare place, and frees the old one. */
-export class StoredOptimiserState implements OptimiserState {
+export class StoredOptimiserState implements ServerOptimiserState {
   #vectors: readonly BytesOrFile[]
   #owner: Owner | undefined
 
