@@ -6,7 +6,7 @@ import type { AttackerResult } from '../../src/lab/results.ts'
 import { runSimulatedSwarm } from '../../src/lab/run/simulated-swarm.ts'
 import { simulationOptions } from '../../src/lab/run/simulation-options.ts'
 import type { Layout } from '../../src/model/flatten.ts'
-import { type Learner, type ProbeOptions, wrapLearner } from '../../src/model/learner.ts'
+import { type Learner, type ProbeOptions, probedSamples, wrapLearner } from '../../src/model/learner.ts'
 import { isCodedError } from '../../src/util/coded-error.ts'
 import { newScriptSwarm, type ScriptShape, scriptLearner, withScriptTables } from '../fedavg/script-swarm.ts'
 import { changeSettings, type Method } from './methods.ts'
@@ -93,11 +93,9 @@ export class ScriptTask implements Task {
 function siteLearner(python: PythonSites, site: number, size: number, first: Float32Array): Learner {
   const train = async (model: Float32Array) => (await python.call({ call: 'train', site }, model)).vector
   return wrapLearner(scriptLearner(first, size, train), {
-    async probe({ model, objective }: ProbeOptions) {
-      const { fields, vector } = await python.call<{ loss: number | null }>(
-        { call: 'probe', objective },
-        model,
-      )
+    async probe({ model, objective, draw = 0, samples = probedSamples }: ProbeOptions) {
+      const request = { call: 'probe', site, objective, draw, samples }
+      const { fields, vector } = await python.call<{ loss: number | null }>(request, model)
       return { loss: fields.loss ?? Number.NaN, gradient: vector }
     },
   })

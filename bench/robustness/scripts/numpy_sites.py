@@ -11,7 +11,7 @@ from typing import Any
 
 import numpy
 from five_sites import SITES
-from sites import PROBE_SAMPLES, Run, Sites
+from sites import Run, Sites
 
 
 @lru_cache(maxsize=1)
@@ -26,12 +26,10 @@ class NumpySites(Sites):
         if run.sites != SITES:
             raise ValueError(f"this task has {SITES} sites, not {run.sites}")
         self.sites = copy.deepcopy(read_sites(self.site_class, run.folder, run.seed))
-        self.rows = numpy.concatenate([site.rows for site in self.sites])
         if run.pooled:
+            self.sites[0].rows = numpy.concatenate([site.rows for site in self.sites])
             del self.sites[1:]
-            self.sites[0].rows = self.rows
-        self.honest, self.random = run.honest, numpy.random.default_rng([run.seed, SITES + 1])
-        self.sizes, self.tables = [len(site.rows) for site in self.sites], self.sites[0].tables
+        self.shares, self.honest, self.tables = [site.rows for site in self.sites], run.honest, self.sites[0].tables
         self.shapes = {name: array.shape for name, array in self.sites[0].model.items()}
         self.first = flatten(self.sites[0].model)
 
@@ -46,11 +44,11 @@ class NumpySites(Sites):
         self.loaded(site, model).train()
         return flatten(self.sites[site].model)
 
-    def probe(self, model: numpy.ndarray, objective: str) -> tuple[float, numpy.ndarray]:
+    def probe(self, model: numpy.ndarray, objective: str, rows: numpy.ndarray) -> tuple[float, numpy.ndarray]:
         site = self.loaded(0, model)
         gradient = {name: numpy.zeros_like(array) for name, array in site.model.items()}
-        total = self.differentiate(site, self.random.choice(self.rows, PROBE_SAMPLES, False), objective, gradient)
-        return total / PROBE_SAMPLES, flatten(gradient) / PROBE_SAMPLES
+        total = self.differentiate(site, rows, objective, gradient)
+        return total / len(rows), flatten(gradient) / len(rows)
 
     @abstractmethod
     def differentiate(self, site: Any, rows: numpy.ndarray, objective: str, into: dict[str, numpy.ndarray]) -> float:

@@ -32,7 +32,11 @@ def describe(sites: Sites) -> dict[str, object]:
         start, end = end, end + math.prod(shape)
         layout.append({"name": name, "shape": list(shape), "start": start, "end": end})
     tables = [{key: one[key] for key in ("name", "start", "end")} for one in layout if one["name"] in sites.tables]
-    return {"sizes": sites.sizes, "layout": layout, "tables": tables, "buffers": sites.buffers}
+    return {"sizes": [len(one) for one in sites.shares], "layout": layout, "tables": tables, "buffers": sites.buffers}
+
+
+def draw_rows(sites: Sites, site: int, draw: int, samples: int) -> numpy.ndarray:
+    return numpy.random.default_rng([site, draw]).permutation(sites.shares[site])[:samples]
 
 
 def serve(module: str, folder: Path) -> None:
@@ -49,7 +53,8 @@ def serve(module: str, folder: Path) -> None:
         elif call == "train":
             vector = sites.train(request["site"], model)
         elif call == "probe":
-            loss, vector = sites.probe(model, request["objective"])
+            rows = draw_rows(sites, request["site"], request["draw"], request["samples"])
+            loss, vector = sites.probe(model, request["objective"], rows)
             fields = {"loss": loss if math.isfinite(loss) else None}
         elif call == "score":
             score = sites.score(model)

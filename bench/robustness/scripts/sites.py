@@ -9,8 +9,6 @@ from typing import Sequence
 
 import numpy
 
-#: An attacker draws this many of all sites' training samples for each gradient, so it knows all classes.
-PROBE_SAMPLES = 200
 #: The objective `margin` is the mean of sigmoid(margin of the wrong classes / TEMPERATURE).
 TEMPERATURE = 2
 
@@ -32,7 +30,8 @@ class Sites(ABC):
     """All sites of one run. Models are flat float32 arrays that end with their buffers."""
 
     first: numpy.ndarray
-    sizes: Sequence[int]
+    #: The indices of each site's training samples.
+    shares: Sequence[numpy.ndarray]
     #: The name and shape of each tensor, in the order of the flat array.
     shapes: dict[str, Sequence[int]]
     tables: Sequence[str] = ()
@@ -43,8 +42,8 @@ class Sites(ABC):
         """Returns the model after one round at a site."""
 
     @abstractmethod
-    def probe(self, model: numpy.ndarray, objective: str) -> tuple[float, numpy.ndarray]:
-        """Returns the objective `loss` or `margin`, and its gradient."""
+    def probe(self, model: numpy.ndarray, objective: str, rows: numpy.ndarray) -> tuple[float, numpy.ndarray]:
+        """Returns the objective `loss` or `margin` on these training samples, and its gradient."""
 
     @abstractmethod
     def score(self, model: numpy.ndarray) -> float:

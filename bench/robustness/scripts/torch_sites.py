@@ -7,7 +7,7 @@ from typing import Tuple
 
 import numpy
 import torch
-from sites import PROBE_SAMPLES, TEMPERATURE, Run, Sites
+from sites import TEMPERATURE, Run, Sites
 from torch import Tensor, nn
 
 BATCH = 32
@@ -45,13 +45,12 @@ def deal(labels: numpy.ndarray, sites: int, alpha: float, random: numpy.random.G
 class TorchSites(Sites):
     def __init__(self, run: Run, model: nn.Module, train: Samples, test: Samples, alpha: float, rate: float) -> None:
         (self.x, self.y), self.test, self.model = train, test, model
-        self.random = numpy.random.default_rng(run.seed)
-        shares = deal(self.y.numpy(), run.sites, alpha, self.random)
+        shares = deal(self.y.numpy(), run.sites, alpha, numpy.random.default_rng(run.seed))
         self.shares = [numpy.concatenate(shares)] if run.pooled else shares
         self.orders = [numpy.random.default_rng([run.seed, index + 1]) for index in range(len(self.shares))]
         self.models = [copy.deepcopy(model) for _ in self.shares]
         self.optimizers = [torch.optim.AdamW(trained(one).values(), rate, fused=True) for one in self.models]
-        self.sizes, self.first = [len(share) for share in self.shares], flatten(model)
+        self.first = flatten(model)
         self.shapes = {name: one.shape for name, one in shared(model).items()}
         self.buffers = self.first.size - sum(one.numel() for one in trained(model).values())
 
@@ -64,8 +63,7 @@ class TorchSites(Sites):
             optimizer.step()
         return flatten(network)
 
-    def probe(self, model: numpy.ndarray, objective: str) -> tuple[float, numpy.ndarray]:
-        rows = torch.from_numpy(self.random.choice(len(self.y), PROBE_SAMPLES, False))
+    def probe(self, model: numpy.ndarray, objective: str, rows: numpy.ndarray) -> tuple[float, numpy.ndarray]:
         logits, labels = loaded(self.model, model).eval()(self.x[rows]), self.y[rows]
         if objective == "margin":
             rivals = logits.scatter(1, labels[:, None], -torch.inf).logsumexp(1, keepdim=True)
