@@ -11,6 +11,8 @@ import { changeSettings, parseMethod } from '../bench/robustness/methods.ts'
 import { summarise } from '../bench/robustness/summary.ts'
 import { formatTables } from '../bench/robustness/tables.ts'
 import type { Task } from '../bench/robustness/task.ts'
+import { tasks } from '../bench/robustness/tasks.ts'
+import type { InitSettings } from '../src/commands/swarm/init-settings.ts'
 import { seededRandom } from '../src/util/prng.ts'
 
 async function folderOf(t: TestContext): Promise<string> {
@@ -158,4 +160,14 @@ test('a built-in task runs the protocol with its attacker, and without that site
     [[3, 4]],
   )
   for (const run of [leftOut, attacked]) assert.ok(Number(run?.score) > 0.9, `${run?.score}`)
+})
+
+test('fedavg-optimised keeps the optimiser that `auto` means with attackers', () => {
+  const optimiserOf = (name: string) => {
+    const { agreement } = (tasks.fashion as Task).settings(parseMethod(name)) as InitSettings
+    return agreement.serverOptimiser
+  }
+  assert.match(`${optimiserOf('default')}`, /^nesterov:momentum=/)
+  assert.equal(optimiserOf('fedavg-optimised'), optimiserOf('default'))
+  assert.equal(optimiserOf('fedavg'), undefined)
 })

@@ -6,7 +6,7 @@ import { defineScenario, initSettings, runArm, type ScenarioInput } from '../../
 import type { Evaluation } from '../../src/model/learner.ts'
 import { parseProtocol } from '../../src/protocols/protocol-table.ts'
 import { meanBySize, overSamples } from '../real-data/run.ts'
-import { changeSettings, type Method } from './methods.ts'
+import { changeSettings, type Method, withExplicitOptimiser } from './methods.ts'
 import type { Outcome, Run, Task } from './task.ts'
 
 type Data = NonNullable<ScenarioInput['task']>
@@ -31,7 +31,7 @@ export class BuiltInTask implements Task {
 
   settings(method: Method) {
     const { set, split } = this.#options
-    const written = initSettings(['task.data=own', ...set, ...method.set])
+    const written = withExplicitOptimiser(initSettings(['task.data=own', ...set, ...method.set]))
     const { n, f } = written
     const swarm = { ...changeSettings(written, method), task: { ...split }, byzantine: f }
     if (method.sites === 'all') return swarm

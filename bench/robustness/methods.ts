@@ -1,5 +1,7 @@
 /** The methods that are compared. Each is a change to the settings that `medoid init` writes for a task. */
 import { applyAssignments } from '../../src/commands/shared/options.ts'
+import { parseServerOptimiser } from '../../src/protocols/local-steps/optimiser/parse-optimiser.ts'
+import { chosenOptimiser, type DefenceSettings } from '../../src/settings/defences.ts'
 
 export interface Method {
   /** The name in tables: the method's own, and then its settings. */
@@ -59,6 +61,16 @@ export function parseMethod(text: string, common: readonly string[] = []): Metho
   if (!Object.hasOwn(methods, name))
     throw new Error(`There is no method "${name}". Choose from ${Object.keys(methods).join(', ')}.`)
   return { ...(methods[name] as Method), label: [name, ...own].join(' '), set: [...common, ...own] }
+}
+
+/**
+ * Writes out the server optimiser with all its parameters. It then stays the same under f = 0, and a new meaning of `auto`
+ * is a new setting.
+ */
+export function withExplicitOptimiser<T extends Omit<DefenceSettings, 'synchrony'>>(written: T): T {
+  const chosen = chosenOptimiser({ synchrony: { policy: 'synchronous' }, ...written })
+  const serverOptimiser = parseServerOptimiser(chosen)?.text ?? 'none'
+  return { ...written, agreement: { ...written.agreement, serverOptimiser } }
 }
 
 /** Returns a copy of the settings of `init` with a method's changes. */

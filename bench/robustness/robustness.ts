@@ -33,7 +33,11 @@ const { values, positionals } = parseArgs({
       multiple: true,
       default: ['fedavg', 'left-out', 'fedavg-optimised', 'pooled', '0.5.0', 'default'],
     },
-    attack: { type: 'string', multiple: true, default: ['none', 'margin:claim=huge,samples=all', 'ascent:claim=huge,samples=all'] },
+    attack: {
+      type: 'string',
+      multiple: true,
+      default: ['none', 'margin:claim=huge,samples=all', 'ascent:claim=huge,samples=all'],
+    },
     set: { type: 'string', multiple: true, default: [] },
     plot: { type: 'string' },
     report: { type: 'boolean', default: false },

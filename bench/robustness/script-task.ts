@@ -9,7 +9,7 @@ import type { Layout } from '../../src/model/flatten.ts'
 import { type Learner, type ProbeOptions, probedSamples, wrapLearner } from '../../src/model/learner.ts'
 import { isCodedError } from '../../src/util/coded-error.ts'
 import { newScriptSwarm, type ScriptShape, scriptLearner, withScriptTables } from '../fedavg/script-swarm.ts'
-import { changeSettings, type Method } from './methods.ts'
+import { changeSettings, type Method, withExplicitOptimiser } from './methods.ts'
 import { PythonSites } from './python-sites.ts'
 import type { Outcome, Run, Task } from './task.ts'
 
@@ -43,7 +43,7 @@ export class ScriptTask implements Task {
     const { n, f, rounds } = this.#options
     const written = newScriptSwarm([`n=${n}`, `f=${f}`, `training.steps=${rounds}`, ...method.set], shape)
     const members = { all: n, honest: n - f, pooled: 1 }[method.sites]
-    return { ...changeSettings(written.settings, method), n: members }
+    return { ...changeSettings(withExplicitOptimiser(written.settings), method), n: members }
   }
 
   async run({ method, seed, attack }: Run, data: string): Promise<Outcome> {
