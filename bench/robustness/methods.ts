@@ -68,7 +68,7 @@ export function parseMethod(text: string, common: readonly string[] = []): Metho
  * is a new setting.
  */
 export function withExplicitOptimiser<T extends Omit<DefenceSettings, 'synchrony'>>(written: T): T {
-  const chosen = chosenOptimiser({ synchrony: { policy: 'synchronous' }, ...written })
+  const chosen = chosenOptimiser({ synchrony: { policy: 'synchronous', deadlineMs: 'auto' }, ...written })
   const serverOptimiser = parseServerOptimiser(chosen)?.text ?? 'none'
   return { ...written, agreement: { ...written.agreement, serverOptimiser } }
 }
