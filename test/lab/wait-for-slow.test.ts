@@ -4,7 +4,7 @@ import { aggregate, ownRule } from '../../src/index.ts'
 import { defineScenario, runArm } from '../../src/lab.ts'
 
 /** Counts the aggregations that lack an update. One site is six times slower, and the attacker answers early. */
-async function incomplete(waitForSlow: boolean): Promise<number> {
+async function incomplete(waitForSlow: boolean, commitReveal: boolean): Promise<number> {
   let count = 0
   const counting = (updates: readonly Float32Array[], f: number) => {
     if (updates.length < 4) count += 1
@@ -14,7 +14,11 @@ async function incomplete(waitForSlow: boolean): Promise<number> {
     ...{ name: 'early', edition: 2, n: 4, f: 1, attack: 'delay:ms=0' },
     task: { data: 'quadratic', dimension: 16 },
     training: { steps: 10, learningRate: { rate: 0.02 } },
-    agreement: { protocol: 'local-steps', rule: ownRule({ name: 'counting', aggregate: counting }) },
+    agreement: {
+      protocol: 'local-steps',
+      commitReveal,
+      rule: ownRule({ name: 'counting', aggregate: counting }),
+    },
     synchrony: { late: 0, deadlineMs: 'auto', waitForSlow },
     workMs: 6000,
     slow: [{ members: [2], workMs: 36_000 }],
@@ -25,6 +29,8 @@ async function incomplete(waitForSlow: boolean): Promise<number> {
 }
 
 test('in a scenario with waitForSlow, an attacker that answers early shuts out no slow site', async () => {
-  assert.ok((await incomplete(false)) > 10)
-  assert.equal(await incomplete(true), 0)
+  for (const commitReveal of [false, true]) {
+    assert.ok((await incomplete(false, commitReveal)) > 10)
+    assert.equal(await incomplete(true, commitReveal), 0)
+  }
 })

@@ -135,7 +135,10 @@ test('two votes make four members wait for a slow one, a vote survives a restart
 
 /** Starts four members of equal size. The third is slow, and the last one answers as early as the first two. */
 async function gatherWithSlow(swarm: VirtualSwarm, waitForSlow: boolean, attack = 'delay:ms=0') {
-  const gathered = swarm.gather({ training: { steps: 5 }, synchrony: { waitForSlow } }, attack)
+  const gathered = swarm.gather(
+    { training: { steps: 5 }, agreement: { commitReveal: true }, synchrony: { waitForSlow } },
+    attack,
+  )
   for (let i = 0; i < 4; i++) {
     await swarm.until(() => swarm.machines.length > i)
     swarm.at(i).gradientMs = i === 2 ? 18_000 : 1000
