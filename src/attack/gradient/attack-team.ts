@@ -1,8 +1,6 @@
 /** Lets simulated attackers act as one: they pool their samples, and forge each vector once. */
-import type { PeerId } from '../../mesh/mesh.ts'
-import type { Learner, ProbeFunction } from '../../model/learner.ts'
+import type { ProbeFunction } from '../../model/learner.ts'
 import type { AsyncVectorAttack } from '../vector-attack.ts'
-import { pooledProbe } from './probing.ts'
 
 /** `own` are the samples of the attackers, and `all` those of all members. */
 export type ProbedSamples = 'own' | 'all'
@@ -15,26 +13,17 @@ interface JointAttack {
 }
 
 export class AttackTeam {
-  readonly #attackers: ReadonlySet<PeerId>
-  readonly #learners = new Map<PeerId, Learner>()
+  readonly #createProbe: (samples: ProbedSamples) => ProbeFunction
+  readonly #probes: Partial<Record<ProbedSamples, ProbeFunction>> = {}
   readonly #attacks = new Map<string, JointAttack>()
 
-  constructor(attackers: ReadonlySet<PeerId>) {
-    this.#attackers = attackers
-  }
-
-  /** Registers the learner of any member. */
-  setLearner(peer: PeerId, learner: Learner): void {
-    this.#learners.set(peer, learner)
+  constructor(createProbe: (samples: ProbedSamples) => ProbeFunction) {
+    this.#createProbe = createProbe
   }
 
   probeOn(samples: ProbedSamples): ProbeFunction {
-    return pooledProbe(() =>
-      [...this.#learners]
-        .filter(([peer]) => samples === 'all' || this.#attackers.has(peer))
-        .sort(([a], [b]) => (a < b ? -1 : 1))
-        .map(([, learner]) => learner),
-    )
+    this.#probes[samples] ??= this.#createProbe(samples)
+    return this.#probes[samples]
   }
 
   /**

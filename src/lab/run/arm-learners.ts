@@ -8,7 +8,7 @@ import type { Split } from '../../data/sampling/partition.ts'
 import { createLearner } from '../../model/create/create-learner.ts'
 import { countTrained, learnerMakers } from '../../model/create/create-learners.ts'
 import type { Layout } from '../../model/flatten.ts'
-import type { Learner, ProbeOptions } from '../../model/learner.ts'
+import type { Learner, ProbeFunction, ProbeOptions } from '../../model/learner.ts'
 import { withoutData, wrapLearner } from '../../model/learner.ts'
 import type { LearnerData, LearnerOptions } from '../../model/learner-options.ts'
 import { quadraticLearner } from '../../model/quadratic-learner.ts'
@@ -40,6 +40,8 @@ export interface ArmLearners {
   readonly layout?: Layout | undefined
   /** The names of the embedding tables in `layout`. */
   readonly tables?: readonly string[] | undefined
+  /** See `SimulatedSwarmOptions.jointProbe`. Absent unless the members divide one data set. */
+  readonly jointProbe?: (members: readonly number[]) => ProbeFunction
   /** Whether each member has test samples of its own. */
   readonly hasOwnTests?: boolean
   /** Measures the success of a backdoor in the model of `learners[position]`. Absent if no attacker plants one. */
@@ -60,7 +62,7 @@ export async function createArmLearners(arm: ResolvedArm): Promise<ArmLearners> 
   const { servers, data, momentum: momentumAt } = protocol
   const options = { ...modelOptions(settings), momentumAt }
   const privacy = armPrivacy(arm)
-  const { makers, layout, tables } = await learnerMakers({
+  const { makers, layout, tables, jointProbe } = await learnerMakers({
     ...options,
     privacy: privacy?.members,
     data: { ...sourceOf(settings), split: data === 'shared' ? { kind: 'whole' } : splitOf(task), members: n },
@@ -72,6 +74,7 @@ export async function createArmLearners(arm: ResolvedArm): Promise<ArmLearners> 
     learners,
     layout,
     tables,
+    jointProbe,
     privacy,
     recreate: recreateIn(learners, makers),
     measure: (position, samples) => scoreOf(learners[position], samples),

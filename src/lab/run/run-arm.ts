@@ -92,6 +92,7 @@ export async function runArm(
       restartedLearner: (position) => charging(position, swarm.recreate(position)),
       crashes,
       layout: swarm.layout,
+      jointProbe: swarm.jointProbe,
       ruleReadsData: swarm.privacy === undefined,
       measure: 'diameter',
       onStep: (position, report) => curve.afterStep(position, report.step),

@@ -6,13 +6,14 @@ import type { AgreementRule } from '../../agreement/rule.ts'
 import { type AttackContext, SharedVectors } from '../../attack/attack-context.ts'
 import { attackWarnings } from '../../attack/attack-log.ts'
 import { AttackTeam } from '../../attack/gradient/attack-team.ts'
+import { pooledProbe } from '../../attack/gradient/probing.ts'
 import type { Attack } from '../../attack/parse-attack.ts'
 import type { Script } from '../../attack/script.ts'
 import { createAttackLog, StagedAttacker } from '../../attack/staged-attacker.ts'
 import { attackedRule } from '../../attack/vector-attack.ts'
 import type { Mesh, Milliseconds, PeerId } from '../../mesh/mesh.ts'
 import type { Layout } from '../../model/flatten.ts'
-import type { Learner } from '../../model/learner.ts'
+import type { Learner, ProbeFunction } from '../../model/learner.ts'
 import { wrapLearner } from '../../model/learner.ts'
 import { asInRounds } from '../../protocols/local-steps/round-rule.ts'
 import type { Protocol, ProtocolPlan, RunOptions } from '../../protocols/protocol.ts'
@@ -45,6 +46,7 @@ export interface SimulatedAttackerOptions {
   readonly attacks: ReadonlyMap<number, Attack>
   readonly adversary?: Adversary | undefined
   readonly layout?: Layout | undefined
+  readonly jointProbe?: ((members: readonly number[]) => ProbeFunction) | undefined
   readonly signal: AbortSignal
 }
 
@@ -71,7 +73,12 @@ export function startAttackers(world: SimWorld, options: SimulatedAttackerOption
   const colluders = new Set<PeerId>(meshes.filter((_, i) => attacks.has(i)).map(({ self }) => self))
   const failure = Promise.withResolvers<never>()
   const rule = protocol.localSteps === undefined ? options.rule : asInRounds(options.plan)
-  const team = new AttackTeam(colluders)
+  const learners = new Map<number, Learner>()
+  const { jointProbe = (members) => pooledProbe(() => members.flatMap((i) => learners.get(i) ?? [])) } =
+    options
+  const team = new AttackTeam((samples) =>
+    jointProbe([...meshes.keys()].filter((i) => samples === 'all' || attacks.has(i))),
+  )
   const conspiracy: AttackContext = {
     colluders,
     team,
@@ -107,7 +114,7 @@ export function startAttackers(world: SimWorld, options: SimulatedAttackerOption
   return {
     meshes: meshes.map((mesh, position) => staged[position]?.attacker.mesh ?? mesh),
     learner(position, own) {
-      team.setLearner((meshes[position] as Mesh).self, own)
+      learners.set(position, own)
       const { attacker, decoder } = staged[position] ?? {}
       if (attacker === undefined)
         return protocol.forgesAtLearner && options.attacks.size > 0 ? board.watching(position, own) : own

@@ -15,7 +15,7 @@ import type { Mesh, Milliseconds } from '../../mesh/mesh.ts'
 import { defaultWindow, type Step } from '../../mesh/mesh.ts'
 import { Patience } from '../../mesh/patience.ts'
 import type { Layout } from '../../model/flatten.ts'
-import type { Learner } from '../../model/learner.ts'
+import type { Learner, ProbeFunction } from '../../model/learner.ts'
 import type { Protocol, ProtocolPlan } from '../../protocols/protocol.ts'
 import { parseProtocol } from '../../protocols/protocol-table.ts'
 import { listRoles, resultHolders } from '../../protocols/roles.ts'
@@ -71,6 +71,12 @@ export interface SimulatedSwarmOptions extends WorldOptions, Partial<Omit<Protoc
   readonly ruleReadsData?: boolean
   /** Maps the member index of each attacker to its attack. All attackers collude. */
   readonly attacks?: ReadonlyMap<number, Attack>
+  /**
+   * Returns a probe on the joint samples of some members, for `ascent` and `margin`: of the attackers, or with
+   * `samples=all` of everybody. These attacks are strongest if it draws all classes equally often.
+   * @default the mean of those members' `Learner.probe`
+   */
+  readonly jointProbe?: ((members: readonly number[]) => ProbeFunction) | undefined
   /** A group of attackers that one script controls. They collude with the attackers in `attacks`. */
   readonly adversary?: Adversary
   /** Crashes of honest members. A new process can replace a crashed one only if the protocol has `recovery.canRejoin`. */

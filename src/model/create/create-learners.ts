@@ -9,7 +9,7 @@ import { type Poison, poisoned } from '../../data/sampling/poison.ts'
 import type { Layout } from '../flatten.ts'
 import { sizeOf } from '../graph/graph.ts'
 import { parametersOf, separateMerged } from '../graph/parameters.ts'
-import { type Learner, withoutData, wrapLearner } from '../learner.ts'
+import { type Learner, type ProbeFunction, withoutData, wrapLearner } from '../learner.ts'
 import type { LearnerData, LearnerOptions } from '../learner-options.ts'
 import { plainSgd } from '../optimisers.ts'
 import type { SimulatedPrivacy } from '../private/options.ts'
@@ -22,6 +22,7 @@ import {
 import type { GraphLearnerOptions } from '../training/graph-learner.ts'
 import { withMomentumAt } from '../training/momentum.ts'
 import { type OpenedSamples, openModelFor, openNetworkFor, openSamples } from '../training/open-training.ts'
+import { networkProbe } from '../training/probe.ts'
 
 type Source = Pick<LearnerData, 'source' | 'samples'>
 
@@ -51,13 +52,19 @@ export async function createLearners(options: SwarmLearnerOptions): Promise<Lear
   return (await learnerMakers(options)).makers.map((make) => make())
 }
 
+export interface LearnerMakers {
+  readonly makers: (() => Learner)[]
+  readonly layout: Layout
+  readonly tables: readonly string[]
+  /** Returns a probe on the joint training samples of some members, without poison. Servers have the lowest indices. */
+  readonly jointProbe: (members: readonly number[]) => ProbeFunction
+}
+
 /**
  * Like `createLearners`, and throws the same errors, but returns a factory for each learner. Every call of a factory
  * creates a new learner in its initial state.
  */
-export async function learnerMakers(
-  options: SwarmLearnerOptions,
-): Promise<{ makers: (() => Learner)[]; layout: Layout; tables: readonly string[] }> {
+export async function learnerMakers(options: SwarmLearnerOptions): Promise<LearnerMakers> {
   const { seed, batch, batches, schedule, optimiser = plainSgd, data, poison, servers = 0 } = options
   const { momentum = 0, momentumAt = 'worker', privacy } = options
   const samples = await samplesOf(data)
@@ -102,7 +109,11 @@ export async function learnerMakers(
     { length: servers },
     () => () => withoutData(make({ train: all, member: 0 }, true)),
   )
-  return { makers: [...keepers, ...trainers], layout: network.layout, tables: network.tables }
+  const jointProbe = (members: readonly number[]) => {
+    const rows = Uint32Array.from(new Set(members.flatMap((member) => [...(shares[member - servers] ?? [])])))
+    return networkProbe({ network, train: subsetOf(all, rows), seed, member: 0, batch, batches })
+  }
+  return { makers: [...keepers, ...trainers], layout: network.layout, tables: network.tables, jointProbe }
 }
 
 /** The most input values of a member that are kept decoded. */
