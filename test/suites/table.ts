@@ -66,7 +66,7 @@ export const table: readonly Row[] = [
     'test/commands/research/simulate.test.ts': 40,
     'test/commands/shared/stop-requests.test.ts': 4,
     'test/commands/shared/terminal.test.ts': 15,
-    'test/commands/swarm/{check,choose-state-directory,private,remembered-flags,run-state}.test.ts': 4,
+    'test/commands/swarm/{check,choose-state-directory,defences,private,remembered-flags,run-state}.test.ts': 4,
     'test/commands/verdict/script-files.test.ts': 4,
     'test/daemon/{damaged-state,names,record,return}.test.ts': 15,
     'test/daemon/roster-changes.test.ts': 40,

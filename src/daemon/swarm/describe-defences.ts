@@ -1,9 +1,10 @@
 /** The lines of `medoid check` on the defences that a swarm has beside its rule. */
 import { canWaitForSlow, hasDefences } from '../../settings/defences.ts'
-import { masksClasses } from './class-mask.ts'
+import { hardMaskWarning, masksClasses } from './class-mask.ts'
 import type { ResolvedSwarm } from './resolve-swarm.ts'
 
-export function describeDefences({ settings, plan, isForScript }: ResolvedSwarm): string[] {
+export function describeDefences(swarm: ResolvedSwarm): string[] {
+  const { settings, plan, isForScript } = swarm
   const { softMask } = settings.training
   const hasMask = !isForScript && masksClasses(settings)
   const active = [
@@ -12,11 +13,9 @@ export function describeDefences({ settings, plan, isForScript }: ResolvedSwarm)
     ...(plan.serverOptimiser ? [`the server optimiser ${plan.serverOptimiser.text}`] : []),
     ...(settings.synchrony.waitForSlow && canWaitForSlow(settings) ? ['waiting for slow members'] : []),
   ]
-  const lines = active.length > 0 ? [`defences   ${active.join('; ')}`] : []
-  if (plan.f === 0 || !hasDefences(settings)) return lines
-  if (active.length === 0)
-    return ['defences   only the rule; docs/reference/UPGRADING.md shows how to add more']
-  if (hasMask && softMask === undefined && plan.serverOptimiser)
-    lines.push('warning    without training.softMask, a server optimiser helps attackers. Set the mask to 4')
-  return lines
+  const warning = isForScript ? undefined : hardMaskWarning(swarm)
+  if (active.length > 0)
+    return [`defences   ${active.join('; ')}`, ...(warning ? [`warning    ${warning.message}`] : [])]
+  const couldHaveMore = plan.f > 0 && hasDefences(settings)
+  return couldHaveMore ? ['defences   only the rule; docs/reference/UPGRADING.md shows how to add more'] : []
 }

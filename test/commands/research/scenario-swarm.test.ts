@@ -72,7 +72,8 @@ test('fields of the scenario win, and its last list still varies fastest', async
 test('the swarm of a script runs with a stand-in, and has the outage rule of its edition', async () => {
   const fields =
     'attack: silent\ntask: { data: quadratic, apart: 1 }\ntraining: { steps: 8, learningRate: { rate: 0.2 } }'
-  const { first, notes } = await read(scriptFile(), fields)
+  // Edition 1 would have no server optimiser, and only the rule may differ.
+  const { first, notes } = await read(scriptFile('agreement.serverOptimiser=none'), fields)
   assert.match(notes?.[0] ?? '', /the script does not run/)
   const lossOf = async (settings: ArmSettings) => (await runArm(settings)).final?.loss ?? Number.NaN
   assert.ok((await lossOf(first)) < 0.1)
