@@ -85,7 +85,7 @@ export const table: readonly Row[] = [
     'test/model/graph/constants.test.ts': 4,
     'test/model/private/private-learner.test.ts': 4,
     'test/model/trainer/phases.test.ts': 15,
-    'test/model/trainer/stopping.test.ts': 4,
+    'test/model/trainer/{script-gradients,stopping}.test.ts': 4,
     'test/model/trainer/trainer.test.ts': 40,
     'test/package/{earlier-installations,trim}.test.ts': 4,
     'test/package/built.test.ts': 15,
