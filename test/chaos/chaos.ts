@@ -7,6 +7,7 @@ import { Command, InvalidArgumentError, Option } from 'commander'
 import { runSimulatedSwarm } from '../../src/lab/run/simulated-swarm.ts'
 import { withMomentum } from '../../src/model/training/momentum.ts'
 import { TestNetwork } from '../hosts/namespaces.ts'
+import { roundLengthIn } from '../lost-training/round-length.ts'
 import { ChaosRun, warmUpSteps } from './chaos-run.ts'
 import { planFaults, schedules } from './faults.ts'
 import { Invariants } from './invariants.ts'
@@ -75,7 +76,7 @@ console.log(
 )
 console.log(`f = ${f}, saveEverySteps = ${task.saveEverySteps}, encoding: ${task.encoding}`)
 
-const invariants = new Invariants(f)
+const invariants = new Invariants(f, roundLengthIn(swarmOf(task)))
 const run = new ChaosRun({ task, network, invariants, directory })
 const startedAt = performance.now()
 try {

@@ -1,6 +1,7 @@
 /** What must hold in a run, whatever its faults are. Nothing here depends on time. */
 import type { DaemonStatus } from '../../src/daemon/status/status.ts'
 import { type CheckKind, checkKinds, type HeldModel, HeldModels } from '../lost-training/held-models.ts'
+import type { RoundLength } from '../lost-training/round-length.ts'
 
 /** How much accuracy a model may lack, compared with a run without faults. */
 export const accuracyTolerance = 0.03
@@ -13,8 +14,12 @@ export class Invariants {
   readonly checks = new Map<CheckKind, number>(checkKinds.map((kind) => [kind, 0]))
   readonly #digests = new Map<string, string>()
 
-  constructor(f: number) {
-    this.heldModels = new HeldModels(f, (kind) => this.checks.set(kind, (this.checks.get(kind) ?? 0) + 1))
+  constructor(f: number, roundLength?: RoundLength) {
+    this.heldModels = new HeldModels(
+      f,
+      (kind) => this.checks.set(kind, (this.checks.get(kind) ?? 0) + 1),
+      roundLength,
+    )
   }
 
   /** The number of messages that were checked for equivocation. */

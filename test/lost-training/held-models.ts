@@ -1,5 +1,6 @@
 /** The invariant that no honest member trains from a model older than the newest one that f + 1 reachable ones hold. */
 import type { Counts } from './counters.ts'
+import { plainRounds, type RoundLength } from './round-length.ts'
 
 /** Quantisation, and a member that skips its training to catch up, cost up to about one round. */
 export const toleratedRounds = 1.5
@@ -39,12 +40,14 @@ interface Link {
 export class HeldModels {
   readonly #f: number
   readonly #count: (kind: CheckKind) => void
+  readonly #roundLength: RoundLength
   readonly #holders = new Map<string, Holder>()
   readonly #links = new Map<string, Link>()
   #now = 0
 
-  constructor(f: number, count: (kind: CheckKind) => void) {
+  constructor(f: number, count: (kind: CheckKind) => void, roundLength = plainRounds) {
     this.#f = f
+    this.#roundLength = roundLength
     this.#count = count
   }
 
@@ -82,8 +85,9 @@ export class HeldModels {
     const trainer = this.#holders.get(member)
     if (trainer === undefined) return undefined
     const required = model.counts.map((_, group) => this.#requiredRounds(member, trainer, model.round, group))
+    const tolerated = toleratedRounds * this.#roundLength(model.round)
     const isOutdated = (counts: Counts) =>
-      required.some((rounds, group) => !((counts[group] ?? 0) >= rounds - toleratedRounds))
+      required.some((rounds, group) => !((counts[group] ?? 0) >= rounds - tolerated))
     const isReturning = trainer.lastTrainedAt === undefined
     if (isOutdated([])) {
       this.#count('checks against a trained model')

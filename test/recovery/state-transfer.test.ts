@@ -9,12 +9,12 @@ import type { Machine } from '../virtual/machine.ts'
 import { returningSwarms } from '../virtual/schedule.ts'
 import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 
-/** Starts members whose weights all count the rounds exactly, apart from quantisation. */
+/** Starts members whose weights all count the rounds exactly, apart from quantisation. optimiser-state.test.ts has momentum. */
 async function gather(swarm: VirtualSwarm, settings: SwarmInput & { model: number }): Promise<Machine[]> {
   const { createLearner } = swarm
   swarm.createLearner = () => countingLearner(createLearner(), settings.model, () => 0.5)
   swarm.observer = watchForLostTraining(swarm, settings.f ?? 1, () => {})
-  const machines = await swarm.gather(settings)
+  const machines = await swarm.gather({ ...settings, agreement: { serverOptimiser: 'none' } })
   for (const machine of machines) machine.gradientMs = 1_500
   return machines
 }

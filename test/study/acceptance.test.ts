@@ -182,3 +182,17 @@ test('a study file that leaves too much open is refused', () => {
   }))
     assert.throws(() => acceptedStudy(change), message)
 })
+
+test('a study can vary the server optimiser among the values that its file lists', () => {
+  const path = 'agreement.serverOptimiser'
+  const varying = acceptedStudy(`study.vary={${path}: [none, "adam:rate=0.1,beta1=0.5", "adam:rate=0"]}`)
+  const optimiserOf = (value: string) =>
+    offerSigned([], { set: { [path]: value } }, varying).plan.serverOptimiser
+  assert.equal(optimiserOf('none'), undefined)
+  assert.equal(
+    optimiserOf('adam:rate=0.1,beta1=0.5')?.text,
+    'adam:rate=0.1,beta1=0.5,beta2=0.99,epsilon=0.001',
+  )
+  assert.throws(() => optimiserOf('adam'), naming(path))
+  assert.throws(() => optimiserOf('adam:rate=0'), /AGREEMENT_BAD_OPTIMISER/)
+})

@@ -3,6 +3,7 @@
  * members hold.
  */
 import { maxExactParameters } from '../../src/protocols/local-steps/updates.ts'
+import { plainRounds } from '../lost-training/round-length.ts'
 import { countersOf, speeds } from './counting-learner.ts'
 import type { Life, Machine } from './machine.ts'
 import type { VirtualSwarm } from './swarm.ts'
@@ -21,7 +22,12 @@ const toleratedRounds = 1.25
 const toleratedError = 0.3
 
 /** Returns the callbacks by which machines report their models. A violation goes to `swarm.violations`. */
-export function watchForLostTraining(swarm: VirtualSwarm, f: number, count: (kind: string) => void) {
+export function watchForLostTraining(
+  swarm: VirtualSwarm,
+  f: number,
+  count: (kind: string) => void,
+  roundLength = plainRounds,
+) {
   const histories = new WeakMap<Life, Held[]>()
   const note = ({ life }: Machine, held: Held) => histories.set(life, [...(histories.get(life) ?? []), held])
 
@@ -51,7 +57,7 @@ export function watchForLostTraining(swarm: VirtualSwarm, f: number, count: (kin
         Math.max(0, ...held.map(({ counters }) => Number(counters[kind]))),
       )
       const newest = values.sort((a, b) => b - a)[f] ?? 0
-      if (own >= newest - toleratedRounds * speed - error) continue
+      if (own >= newest - roundLength(round) * (toleratedRounds * speed + error)) continue
       const [has, hold] = [own, newest].map((value) => (value / speed).toFixed(1))
       swarm.violations.push(
         `lost training: ${trainer.name} begins round ${round} with ${has} rounds in its weights of speed ${speed}, but f + 1 members hold ${hold}`,

@@ -5,14 +5,17 @@ import { blockSteps } from '../../src/daemon/recovery/recovery-rules.ts'
 import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
 import { delayBudgetMs } from '../../src/mesh/adaptive-deadline.ts'
 import { maxStretch } from '../../src/mesh/patience.ts'
+import { roundLengthIn } from '../lost-training/round-length.ts'
 import { countingLearner, type Encoding, encodings } from './counting-learner.ts'
 import { playEnding } from './ending.ts'
+import { watchForLostMomentum } from './lost-momentum.ts'
 import { watchForLostTraining } from './lost-training.ts'
 import type { Machine } from './machine.ts'
 import {
   deadlineMs,
   dimension,
   fixedDeadline,
+  founding,
   patienceMs,
   simulateDaemons,
   type VirtualSwarm,
@@ -143,10 +146,13 @@ export async function playSchedule(seed: number, name: SwarmName, options?: Syst
   const counts: Record<string, number> = {}
   let fingerprint = 0
   const scenario = async (swarm: VirtualSwarm) => {
-    await play(swarm, name, seed, (kind, machine) => {
+    const count = (kind: string, machine?: Machine) => {
       swarm.note(machine ? `${kind}: ${machine.name}` : kind)
       counts[kind] = (counts[kind] ?? 0) + 1
-    })
+    }
+    // An agreement on models can give a member the others' model without their state.
+    const endWatch = name === 'local-steps-every' ? () => {} : watchForLostMomentum(swarm, count)
+    await play(swarm, name, seed, count).finally(endWatch)
     counts.lostRenames = swarm.disks.reduce((sum, { lostRenames }) => sum + lostRenames, 0)
     fingerprint = swarm.network.fingerprint
   }
@@ -166,9 +172,11 @@ async function play(
   if (isUnguarded) count('withoutTolerance')
   const base: SwarmInput = isUnguarded ? { n: 3, f: 0 } : returningSwarms[name]
   const encoding = name.startsWith('local-steps') || name === 'default' ? pick(encodingDraws) : 'exact'
+  const { steps, lastStormyStep } = lengthOf(name)
   const settings: SwarmInput = {
     ...base,
-    ...(countingSwarms.includes(name) && countRounds(swarm, base, encoding, count)),
+    ...(countingSwarms.includes(name) &&
+      countRounds(swarm, { ...base, training: { steps } }, encoding, count)),
     synchrony: { ...base.synchrony, deadlineMs: seed % 2 === 0 ? deadlineMs : 'auto' },
   }
   // Workers of DRACO must compute identical gradients.
@@ -178,7 +186,6 @@ async function play(
     await playEnding(swarm, settings, attack)
     return count('endings', swarm.at(0))
   }
-  const { steps, lastStormyStep } = lengthOf(name)
   const saveEverySteps = pick([1, 2, 2, 5, 10, 100])
   let members = await swarm.gather({ ...settings, training: { steps }, saveEverySteps }, attack)
   if (attack !== undefined) count('attackers', swarm.at(-1))
@@ -240,14 +247,19 @@ async function play(
 /** Gives all members a learner that counts rounds, and checks each model from which they train. Returns its settings. */
 function countRounds(
   swarm: VirtualSwarm,
-  { f = 1 }: SwarmInput,
+  settings: SwarmInput,
   encoding: Encoding,
   count: (kind: string) => void,
 ): SwarmInput {
   const model = encodings[encoding]
   const { createLearner, random } = swarm
   swarm.createLearner = () => countingLearner(createLearner(), model, () => random.uniform())
-  swarm.observer = watchForLostTraining(swarm, f, count)
+  swarm.observer = watchForLostTraining(
+    swarm,
+    settings.f ?? 1,
+    count,
+    roundLengthIn(founding(settings).swarm),
+  )
   count(`${encoding}Models`)
   return { model }
 }
