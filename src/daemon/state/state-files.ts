@@ -93,7 +93,8 @@ export const stateFiles = {
   },
   'earlier-*': { about: 'models and records that were here when a new swarm began', copiedBy: ['rehearse'] },
   'checkpoint.safetensors': {
-    about: 'the model as one vector, from which the peer continues after a restart',
+    about:
+      "the model as one vector, and the server optimiser's state, from which the peer continues after a restart",
     copiedBy: ['doctor'],
     isLinked: true,
   },
