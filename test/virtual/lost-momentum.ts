@@ -41,8 +41,9 @@ export function watchForLostMomentum(swarm: VirtualSwarm, count: (kind: string) 
       if (expected.length > 0) check(machine, expected, leadIn(input.state))
       stepped.add(machine.life)
     }
-    yield* run(input)
+    const norm = yield* run(input)
     leadsOf(input.into).push(leadIn(input.nextState))
+    return norm
   }
   return () => {
     nesterovPass.run = run

@@ -7,7 +7,11 @@ import { keepsOwnModelPass } from '../../protocols/local-steps/coarse-positions.
 import { encodeUpdatePass } from '../../protocols/local-steps/encode-pass.ts'
 import { heldSharesPass } from '../../protocols/local-steps/held-tensors.ts'
 import { distancePass } from '../../protocols/local-steps/optimiser/gap-guard.ts'
-import { nesterovPass, serverAdamPass } from '../../protocols/local-steps/optimiser/optimiser-passes.ts'
+import {
+  dropLeadPass,
+  nesterovPass,
+  serverAdamPass,
+} from '../../protocols/local-steps/optimiser/optimiser-passes.ts'
 import { applyUpdatePass, digestPass, updateFaultPass } from '../../protocols/local-steps/update-passes.ts'
 import { type BlockPass, finishPass } from '../../util/block-pass.ts'
 import { readPlace, writeAt } from '../../util/open-file.ts'
@@ -18,6 +22,7 @@ const passes: readonly BlockPass<unknown, unknown>[] = [
   combineStoredInto,
   digestPass,
   distancePass,
+  dropLeadPass,
   encodeUpdatePass,
   heldSharesPass,
   keepsOwnModelPass,

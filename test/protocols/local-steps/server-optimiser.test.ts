@@ -3,11 +3,14 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { combineBuffersApart } from '../../../src/agreement/combine-buffers.ts'
 import { combineOnThisThread } from '../../../src/agreement/rule.ts'
+import { blockMemory } from '../../../src/gar/kernels/block-memory.ts'
 import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
+import { nesterovBlock } from '../../../src/protocols/local-steps/optimiser/optimiser-passes.ts'
 import { parseServerOptimiser } from '../../../src/protocols/local-steps/optimiser/parse-optimiser.ts'
 import type { RunOptions } from '../../../src/protocols/protocol.ts'
 import { parseProtocol } from '../../../src/protocols/protocol-table.ts'
 import { memberName } from '../../../src/sim/world.ts'
+import { seededRandom } from '../../../src/util/prng.ts'
 import { planOf, runProtocol, trafficIn } from '../protocol-swarm.ts'
 
 const protocol = 'local-steps:local=1'
@@ -80,6 +83,23 @@ test('Nesterov momentum changes no bit of a run of up to three rounds, or withou
   for (const steps of [1, 2, 3])
     assert.deepEqual(await modelsOf('nesterov', steps), await modelsOf('none', steps))
   assert.deepEqual(await modelsOf('nesterov:momentum=0,decay=0', 8), await modelsOf('none', 8))
+})
+
+test('a step of Nesterov momentum has the same bits with and without SIMD', () => {
+  const memory = blockMemory()
+  assert.ok(memory.simd?.nesterovStep, 'run npm run build')
+  const [withSimd, without] = [memory.simd, undefined].map((simd) => {
+    const random = seededRandom(1)
+    const rowOf = (row: number) => {
+      const values = memory.row(row, 1003)
+      for (const k of values.keys()) values[k] = random.normal() * 10 ** (10 - (k % 54))
+      return values
+    }
+    const [start, model, lead] = [rowOf(0), rowOf(1), rowOf(2)]
+    nesterovBlock({ start, model, state: [lead], nextState: [lead] }, { rate: 0.7, beta: 0.6 }, simd)
+    return [start, model, lead].map((values) => values.slice())
+  })
+  assert.deepEqual(withSimd, without)
 })
 
 test('a continued run warms up and decays within its own rounds', async () => {

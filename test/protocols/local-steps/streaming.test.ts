@@ -165,6 +165,10 @@ const cases: Record<string, () => Partial<ProtocolSwarm>> = {
     options: { ...nesterov, combine: async (...call) => combineOnThisThread(...call) },
     workMs: (member) => constant(member === 3 ? 500 : 1),
   }),
+  'Nesterov momentum that is dropped, because the result is too long': () => {
+    const rule = ownRule({ name: 'long', aggregate: ([first]) => first?.map((x) => 3 * x) ?? assert.fail() })
+    return { steps: 5, options: { ...nesterov, rule } }
+  },
   'FedAdam, and buffers': () => ({ options: { ...adam, buffers: 7, combine } }),
 }
 

@@ -88,6 +88,16 @@ export interface Kernel {
     packed: number,
   ): number
   areOrdinaryLevels(groups: number, bits: number, scales: number, packed: number): number
+  /** assembly/momentum.ts describes it. The binary of an earlier build lacks it. */
+  nesterovStep?(
+    start: number,
+    model: number,
+    lead: number,
+    nextLead: number,
+    bytes: number,
+    kept: number,
+    beta: number,
+  ): void
   /**
    * Adds up the float32 values that start at `address`. `bytes` is their total size, and must be a multiple of 128.
    * Benchmarks use this function to measure the memory bandwidth.

@@ -6,7 +6,7 @@
  * longer than training can explain. So each update states the norm of its sender's training in that round.
  * docs/reference/PROOFS.md 13 has the bound that follows.
  */
-import { blockMemory, rowLength } from '../../../gar/kernels/block-memory.ts'
+import { type BlockMemory, blockMemory, rowLength } from '../../../gar/kernels/block-memory.ts'
 import type { BlockPass } from '../../../util/block-pass.ts'
 import type { BytesOrFile } from '../../../util/stored-data.ts'
 import { scaleGroupLength, sumGroupSquares } from '../quantisation.ts'
@@ -34,14 +34,18 @@ export const distancePass: BlockPass<
     let squares = 0
     for (let from = 0; from < length; from += rowLength) {
       const block = { from, length: Math.min(rowLength, length - from) }
-      const groups = Math.ceil(block.length / scaleGroupLength)
-      const difference = memory.row(2, groups * scaleGroupLength)
       memory.subtract(memory.read(one, block, 0), memory.read(other, block, 1), memory.row(2, block.length))
-      const sums = memory.row(3, groups)
-      sumGroupSquares(difference.fill(0, block.length), sums, memory.simd)
-      for (const sum of sums) squares += sum
+      squares += squaredNormOfRow(memory, 2, block.length, 3)
       yield
     }
     return Math.sqrt(squares)
   },
+}
+
+/** Sums the squares of the first `length` values of `row`. Overwrites the rest of that row, and `spareRow`. */
+export function squaredNormOfRow(memory: BlockMemory, row: number, length: number, spareRow: number): number {
+  const groups = Math.ceil(length / scaleGroupLength)
+  const sums = memory.row(spareRow, groups)
+  sumGroupSquares(memory.row(row, groups * scaleGroupLength).fill(0, length), sums, memory.simd)
+  return sums.reduce((sum, squares) => sum + squares, 0)
 }

@@ -11,7 +11,7 @@ import type { PublishedPositions } from '../positions.ts'
 import type { RoundStore } from '../round-store.ts'
 import { withTrainedNorm } from '../updates.ts'
 import { distancePass, maxResultNorm } from './gap-guard.ts'
-import { nesterovPass, serverAdamPass } from './optimiser-passes.ts'
+import { dropLeadPass, nesterovPass, serverAdamPass } from './optimiser-passes.ts'
 import { agreedStatePhases, stateVectorCount } from './parse-optimiser.ts'
 import { correctedAdamRate, nesterovCoefficients, type OptimisedRounds, roundIn } from './schedule.ts'
 import { StoredOptimiserState } from './stored-state.ts'
@@ -62,9 +62,14 @@ export class MemberOptimiser {
     trained: Float32Array | StoredBytes,
   ): Promise<Uint8Array> {
     const { format } = this.#store
-    return format.hasTrainedNorm
-      ? withTrainedNorm(update, await this.#distance(start, trained), format)
-      : update
+    if (!format.hasTrainedNorm) return update
+    const length = start.length - (this.#options.buffers ?? 0)
+    const norm = await this.#store.run(distancePass, {
+      one: bytesOf(start),
+      other: contentOf(trained),
+      length,
+    })
+    return withTrainedNorm(update, norm, format)
   }
 
   /**
@@ -89,16 +94,16 @@ export class MemberOptimiser {
       state: this.#state?.vectors ?? [],
       nextState,
     }
+    this.#step = step
+    let norm = 0
     if (optimiser.kind === 'adam')
       await store.run(serverAdamPass, { ...input, ...optimiser, rate: correctedAdamRate(optimiser, t) })
-    else {
-      const { rate, beta } = nesterovCoefficients(optimiser, t, rounds)
-      const hasMomentum = beta > 0 && !(await this.#closesGap(round, aggregate))
-      await store.run(nesterovPass, { ...input, rate, beta: hasMomentum ? beta : 0 })
-    }
+    else norm = await store.run(nesterovPass, { ...input, ...nesterovCoefficients(optimiser, t, rounds) })
     this.#setState(nextState.length > 0 ? new StoredOptimiserState(nextState, store) : undefined)
-    this.#step = step
-    return into
+    const [lead] = nextState
+    if (lead === undefined || !this.#closesGap(round, norm)) return into
+    await store.run(dropLeadPass, { model: into, lead })
+    return this.skip(step, into)
   }
 
   /** Like `apply`, for a member that catches up. Only if it has missed no other round can it compute the others' model. */
@@ -152,15 +157,11 @@ export class MemberOptimiser {
     this.#reported?.detach()
   }
 
-  async #closesGap({ before, received }: Round, aggregate: Float32Array): Promise<boolean> {
+  /** @param norm that of the rule's result */
+  #closesGap({ received }: Round, norm: number): boolean {
     if (!this.#store.format.hasTrainedNorm) return false
-    const norms = received.map((peer) => this.#positions.trainedNormOf(peer))
-    return (await this.#distance(before, aggregate)) > maxResultNorm(norms, this.#options.f)
-  }
-
-  #distance(start: Float32Array, model: Float32Array | StoredBytes): Promise<number> {
-    const length = start.length - (this.#options.buffers ?? 0)
-    return this.#store.run(distancePass, { one: bytesOf(start), other: contentOf(model), length })
+    const trainedNorms = received.map((peer) => this.#positions.trainedNormOf(peer))
+    return norm > maxResultNorm(trainedNorms, this.#options.f)
   }
 
   #setState(state: StoredOptimiserState | undefined): void {

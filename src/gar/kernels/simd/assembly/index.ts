@@ -2,6 +2,7 @@
 export { addInnerProducts, addSquaredDistances, addSquaredDistancesTo, widen } from './distances'
 export { addGramOfDifferences, gramWorkBytes } from './gram'
 export { addLevelsInto, areOrdinaryLevels, packLevels, subtractRows, sumGroupSquares } from './levels'
+export { nesterovStep } from './momentum'
 export * from './rank-kernels'
 export { clamp, nearestMean, sortBy } from './ranks'
 export { areFinite, copy, gather, mean, meanOfWide, scale, sum, touch, weighted } from './sums'
