@@ -73,5 +73,5 @@ export const fuzz = oneOf(
   (bytes) => new FrameUsage().add(bytes, strangerAllowance, 0) === undefined,
   controlMessage,
   (bytes) => datagram.decodeDatagramKey(bytes) !== undefined,
-  (bytes) => decodeModel(Uint8Array.from(bytes), 2) !== undefined,
+  (bytes) => decodeModel(Uint8Array.from(bytes), 2, 2) !== undefined,
 )
