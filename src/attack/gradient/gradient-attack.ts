@@ -65,7 +65,8 @@ export function gradientAttack(options: GradientAttackOptions): AsyncVectorAttac
       direction = combine32([direction ?? usable, usable], [steady, 1 - steady])
       last = { round, model }
     }
-    return search.find({ ...view, ...honest, direction, areModels: phase === 'model' })
+    const revealed = view.isHonestOld ? view.honest : undefined
+    return search.find({ ...view, ...honest, revealed, direction, areModels: phase === 'model' })
   }
 }
 

@@ -13,6 +13,8 @@ import type { Forecast } from './update-forecast.ts'
 
 export interface MixProblem extends Forecast, Pick<AttackView, 'aggregate' | 'attackers' | 'random'> {
   readonly direction: Float32Array
+  /** If the honest vectors are predicted: the true ones of the last search. */
+  readonly revealed?: readonly Float32Array[] | undefined
   /** Whether the vectors are whole models. Their distance from 0 then says nothing about a typical move. */
   readonly areModels: boolean
 }
@@ -35,49 +37,83 @@ const starts = [
 /** How many fresh starts, and how many changes of the best weights, a search tries. */
 const [startsPerSearch, changesPerSearch] = [5, 14]
 
+/** The standard deviation of a change. */
+const changeSize = 0.25
+
+/** The vectors from which the candidates of one exchange are mixed. */
+interface Mix {
+  readonly center: Float32Array
+  readonly moves: readonly Float32Array[]
+  readonly direction: Float32Array
+  /** The gain of a typical honest vector that points in the direction. */
+  readonly unit: number
+}
+
+/** An exchange on which the search tries weights. */
+interface Trial extends Mix {
+  readonly honest: readonly Float32Array[]
+}
+
 interface Candidate {
   readonly weights: readonly number[]
-  readonly vector: Float32Array
+  /** The forged vector of each trial. */
+  readonly vectors: readonly Float32Array[]
   readonly gain: number
 }
 
 export class MixSearch {
   #best: readonly number[] | undefined
   #nextStart = 0
+  /** The last mix, if it was made from a prediction. */
+  #predicted: Mix | undefined
 
   find(problem: MixProblem): Float32Array {
-    const { center, moves } = movesOf(problem)
-    const padded = (weights: readonly number[]) => moves.map((_, i) => weights[i] ?? 0)
-    const vectorAt = (weights: readonly number[]) => combine32([center, ...moves], [1, ...weights])
-    const known = this.#best?.length === moves.length ? this.#best : undefined
-    const first = known ?? padded([1])
-    // A daemon may have seen too few vectors to try the rule.
-    if (problem.expected.length <= problem.attackers) return vectorAt(first)
+    const { expected, plausible, revealed, attackers } = problem
+    const mix = mixOf(problem)
+    const trials: Trial[] = [{ ...mix, honest: plausible }]
+    // A prediction alone flatters the attack. So the weights must also have worked against the true last round.
+    if (this.#predicted?.moves.length === mix.moves.length && revealed?.length === expected.length)
+      trials.push({ ...this.#predicted, honest: revealed })
+    this.#predicted = revealed && mix
+    const known = this.#best?.length === mix.moves.length ? this.#best : undefined
     try {
-      let best: Candidate = tried(problem, first, vectorAt(first))
-      const consider = (weights: readonly number[], vector: Float32Array) => {
-        const candidate = tried(problem, weights, vector)
-        const isBetter = candidate.gain > best.gain
-        if (isBetter) best = candidate
-        return isBetter
-      }
-      for (const weights of this.#starts(problem.expected.length, known === undefined).map(padded))
-        consider(weights, vectorAt(weights))
-      let change: readonly number[] | undefined
-      for (let i = 0; i < changesPerSearch; i++) {
-        change ??= randomChange(best.weights, problem.random)
-        const step: readonly number[] = change
-        const weights = best.weights.map((weight, j) => weight + (step[j] as number))
-        const isBetter = consider(weights, combine32([best.vector, ...moves], [1, ...step]))
-        // A change that helped is repeated.
-        if (!isBetter) change = undefined
-      }
-      this.#best = best.weights
-      return best.vector
+      // A daemon may have seen too few vectors to try the rule.
+      if (expected.length > attackers) return this.#search(problem, trials, known)
     } catch (error) {
-      if (isCodedError(error, 'GAR_TOO_FEW_VECTORS')) return vectorAt(first)
-      throw error
+      if (!isCodedError(error, 'GAR_TOO_FEW_VECTORS')) throw error
     }
+    return vectorAt(mix, known ?? [1])
+  }
+
+  #search(problem: MixProblem, trials: readonly Trial[], known: readonly number[] | undefined): Float32Array {
+    const members = problem.expected.length
+    const tried = (weights: readonly number[], vectors: readonly Float32Array[]): Candidate => ({
+      weights,
+      vectors,
+      gain: trials.reduce((sum, trial, i) => sum + gainIn(trial, vectors[i] as Float32Array, problem), 0),
+    })
+    const startAt = (weights: readonly number[]) =>
+      tried(
+        Array.from({ length: commonMoves + members }, (_, i) => weights[i] ?? 0),
+        trials.map((trial) => vectorAt(trial, weights)),
+      )
+    let best = startAt(known ?? [1])
+    for (const weights of this.#starts(members, known === undefined)) {
+      const candidate = startAt(weights)
+      if (candidate.gain > best.gain) best = candidate
+    }
+    let change = randomChange(best.weights, problem.random)
+    for (let i = 0; i < changesPerSearch; i++) {
+      const candidate = tried(
+        best.weights.map((weight, j) => weight + (change[j] as number)),
+        trials.map(({ moves }, j) => vectorAt({ center: best.vectors[j] as Float32Array, moves }, change)),
+      )
+      // A change that helped is repeated.
+      if (candidate.gain > best.gain) best = candidate
+      else change = randomChange(best.weights, problem.random)
+    }
+    this.#best = best.weights
+    return best.vectors[0] as Float32Array
   }
 
   /** Returns the next few starts in turn. Some lie near one honest vector, which a rule may prefer to the mean. */
@@ -92,29 +128,41 @@ export class MixSearch {
   }
 }
 
-function tried(problem: MixProblem, weights: readonly number[], vector: Float32Array): Candidate {
-  const { aggregate, plausible, attackers, direction } = problem
-  const result = aggregate([...plausible, ...new Array<Float32Array>(attackers).fill(vector)])
-  const gain = dot32(direction, result instanceof Float32Array ? result : Float32Array.from(result))
-  return { weights, vector, gain: Number.isNaN(gain) ? Number.NEGATIVE_INFINITY : gain }
+function vectorAt(
+  { center, moves }: Pick<Mix, 'center' | 'moves'>,
+  weights: readonly number[],
+): Float32Array {
+  return combine32([center, ...moves], [1, ...weights])
+}
+
+function gainIn({ honest, direction, unit }: Trial, forged: Float32Array, problem: MixProblem): number {
+  const result = problem.aggregate([...honest, ...new Array<Float32Array>(problem.attackers).fill(forged)])
+  const gain = dot32(direction, result instanceof Float32Array ? result : Float32Array.from(result)) / unit
+  return Number.isNaN(gain) ? Number.NEGATIVE_INFINITY : gain
 }
 
 /** Changes two weights, or scales the moves in the direction. */
 function randomChange(weights: readonly number[], random: MixProblem['random']): number[] {
-  const size = 0.25 * random.normal()
+  const size = changeSize * random.normal()
   if (random.below(5) === 0) return weights.map((weight, i) => (i < commonMoves - 1 ? size * weight : 0))
   const change = weights.map(() => 0)
-  change[random.below(commonMoves)] = 0.25 * random.normal()
+  change[random.below(commonMoves)] = changeSize * random.normal()
   change[random.below(weights.length)] = size
   return change
 }
 
-function movesOf({ expected, plausible, direction, areModels }: MixProblem) {
+function mixOf({ expected, plausible, direction, areModels }: MixProblem): Mix {
   const center = mean32(expected)
   const towards = expected.map((vector) => combine32([vector, center], [1, -1]))
   const typical = medianNorm(areModels ? towards : plausible)
   const plain = withNorm(direction, typical)
-  const edge = edgeOf(plausible, center, plain)
+  // The made-up errors count with both signs. Otherwise the edge would copy them, which no real attacker can.
+  const mirrored = () =>
+    plausible.map((vector, j) => combine32([expected[j] as Float32Array, vector], [2, -1]))
+  const edge =
+    plausible === expected
+      ? edgeOf(expected, center, plain)
+      : mean32([edgeOf(plausible, center, plain), edgeOf(mirrored(), center, plain)])
   const clipped = new Float32Array(plain.length)
   for (let k = 0; k < clipped.length; k++) {
     const wanted = plain[k] as number
@@ -123,7 +171,12 @@ function movesOf({ expected, plausible, direction, areModels }: MixProblem) {
   // A single honest vector has no range.
   const inRange = [clipped, edge].map((move) => (norm32(move) > 0 ? withNorm(move, typical) : plain))
   const along = areModels ? new Float32Array(center.length) : center
-  return { center, moves: [...inRange, plain, along, ...towards] }
+  return {
+    center,
+    moves: [...inRange, plain, along, ...towards],
+    direction,
+    unit: typical * norm32(direction),
+  }
 }
 
 /** Returns the move from `center` to the honest value that lies furthest in `direction`, for each coordinate. */
@@ -132,7 +185,8 @@ function edgeOf(
   center: Float32Array,
   direction: Float32Array,
 ): Float32Array {
-  const signs = direction.map(Math.sign)
+  const signs = new Float32Array(direction.length)
+  for (let k = 0; k < signs.length; k++) signs[k] = 2 * Number((direction[k] as number) > 0) - 1
   const edge = new Float32Array(center.length)
   for (const vector of honest)
     for (let k = 0; k < edge.length; k++) {
@@ -141,6 +195,7 @@ function edgeOf(
       // The maximum without a branch, which the processor would often mispredict.
       edge[k] = (room + most + Math.abs(room - most)) / 2
     }
-  for (let k = 0; k < edge.length; k++) edge[k] = (edge[k] as number) * (signs[k] as number)
+  for (let k = 0; k < edge.length; k++)
+    edge[k] = direction[k] === 0 ? 0 : (edge[k] as number) * (signs[k] as number)
   return edge
 }
