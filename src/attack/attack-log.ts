@@ -22,6 +22,8 @@ export interface AttackCounts {
   readonly honestSeen: number
   /** The rounds in which the attack waited for honest updates, and got none. */
   readonly blind: number
+  /** Present if the honest updates that it saw were those of earlier rounds, because members commit first. */
+  readonly sawEarlierRounds?: true | undefined
 }
 
 /** How often an attack asked for a gradient, how often it got none, and the last reason for that. */
@@ -50,6 +52,7 @@ export class AttackLog {
   readonly #rounds = new Map<Step, Round>()
   #closed: AttackCounts = { updates: 0, forged: 0, withheld: 0, honestSeen: 0, blind: 0 }
   #notFinite = 0
+  #sawEarlierRounds = false
   #probes: ProbeCounts = { asked: 0, failed: 0, reason: '' }
   #late = 0
 
@@ -59,7 +62,8 @@ export class AttackLog {
   }
 
   get counts(): AttackCounts {
-    return this.#rounds.values().reduce(withRound, this.#closed)
+    const counts = this.#rounds.values().reduce(withRound, this.#closed)
+    return this.#sawEarlierRounds ? { ...counts, sawEarlierRounds: true } : counts
   }
 
   /** The rounds in which the attack returned NaN or an infinity. */
@@ -109,6 +113,12 @@ export class AttackLog {
     const round = this.#round(tag.step)
     round.seen ??= new Set()
     for (const sender of senders) round.seen.add(sender)
+  }
+
+  /** Like `saw`, for the updates of the round before. Round 1 has none, and so does not count as blind. */
+  sawEarlier(tag: Tag, senders: readonly PeerId[]): void {
+    this.#sawEarlierRounds = true
+    if (tag.step > 1) this.saw(tag, senders)
   }
 
   /** Records a gradient that was forged before the protocol encoded it. */
@@ -197,7 +207,9 @@ export function attackWarnings(
 }
 
 /** Returns the counts in words: `forged 10 of 10 updates, and saw 30 honest ones`. */
-export function describeCounts({ updates, forged, withheld, honestSeen }: AttackCounts): string {
+export function describeCounts(counts: AttackCounts): string {
+  const { updates, forged, withheld, honestSeen, sawEarlierRounds } = counts
+  const earlier = sawEarlierRounds ? ', all of earlier rounds, because members commit first' : ''
   const silent = withheld > 0 ? `, withheld ${withheld}` : ''
-  return `forged ${forged} of ${updates} updates${silent}, and saw ${honestSeen} honest ones`
+  return `forged ${forged} of ${updates} updates${silent}, and saw ${honestSeen} honest ones${earlier}`
 }

@@ -103,13 +103,10 @@ async function observe(
   const vectors =
     old?.filter(([peer]) => !colluders.has(peer) && !context.evaluators?.has(peer)) ??
     (await collectHonestVectors(mesh, message, context))
-  // Under commitments, nobody can have seen an update in round 1.
-  if (old === undefined || step > 1)
-    log?.saw(
-      message.tag,
-      vectors.map(([peer]) => peer),
-    )
-  const senders = vectors.length > 0 ? vectors.map(([peer]) => peer) : [mesh.self]
+  const seen = vectors.map(([peer]) => peer)
+  if (old === undefined) log?.saw(message.tag, seen)
+  else log?.sawEarlier(message.tag, seen)
+  const senders = seen.length > 0 ? seen : [mesh.self]
   const sizes =
     updates?.weighsSizes && phase === 'gradient'
       ? [...senders, ...colluders].map((peer) => updates.sizeOf(peer, step))

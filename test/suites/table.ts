@@ -125,6 +125,8 @@ export const table: readonly Row[] = [
   row('rest', 'unit', shared, {
     'test/agreement/{learn,reliable-broadcast}.test.ts': 10,
     'test/attack/{backdoor,harm}.test.ts': 10,
+    'test/attack/strength.test.ts': 35,
+    'test/model/probe.test.ts': 8,
     'test/commands/research/break.test.ts': 15,
     'test/data/one-more-record.test.ts': 20,
     'test/lab/{backdoor-success,conformance/vectors,label-flip,protocols,run-arm,simulated-swarm}.test.ts': 10,

@@ -138,7 +138,14 @@ const currentStatus = z.object({
   attack: z.string().optional(),
   /** What the attack has done in this process. attack/attack-log.ts explains the counts. */
   attackCounts: z
-    .object({ updates: z.int(), forged: z.int(), withheld: z.int(), honestSeen: z.int(), blind: z.int() })
+    .object({
+      updates: z.int(),
+      forged: z.int(),
+      withheld: z.int(),
+      honestSeen: z.int(),
+      blind: z.int(),
+      sawEarlierRounds: z.literal(true).optional(),
+    })
     .optional(),
   /** How often the attack has asked for a gradient, and got none. Absent if it has never asked. */
   attackGradients: z.object({ asked: z.int(), failed: z.int() }).optional(),

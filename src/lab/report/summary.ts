@@ -124,7 +124,8 @@ function deviationOf(results: readonly RunResult[], figure: 'accuracy' | 'loss')
 
 function sumOfCounts(all: readonly AttackCounts[]): AttackCounts | undefined {
   if (all.length === 0) return undefined
-  const sum = (figure: keyof AttackCounts) => all.reduce((total, counts) => total + counts[figure], 0)
+  const sum = (figure: Exclude<keyof AttackCounts, 'sawEarlierRounds'>) =>
+    all.reduce((total, counts) => total + counts[figure], 0)
   return {
     updates: sum('updates'),
     forged: sum('forged'),
@@ -141,7 +142,20 @@ export function tableNotes({ arms }: Scenario, results: readonly RunResult[]): s
     .flatMap(({ arm, attackers = [] }) =>
       attackers.flatMap(({ warnings }) => warnings.map((text) => `warning: arm ${arm}: ${text}`)),
     )
-  return [...describeSites(arms.map(({ settings }) => settings)), ...new Set(lines)]
+  return [
+    ...describeSites(arms.map(({ settings }) => settings)),
+    ...earlierRoundsNote(results),
+    ...new Set(lines),
+  ]
+}
+
+function earlierRoundsNote(results: readonly RunResult[]): string[] {
+  const committed = results.filter(({ attackers }) => attackers?.some((one) => one.sawEarlierRounds))
+  const arms = [...new Set(committed.map(({ arm }) => arm))].sort((a, b) => a - b)
+  if (arms.length === 0) return []
+  return [
+    `In ${arms.length === 1 ? 'arm' : 'arms'} ${arms.join(', ')}, members commit first, so attackers saw only the updates of earlier rounds. Set agreement.commitReveal=false to show them the current ones.`,
+  ]
 }
 
 function contractionOf(
