@@ -8,7 +8,7 @@ import { BuiltInTask } from '../bench/robustness/built-in-task.ts'
 import { type Campaign, measure } from '../bench/robustness/campaign.ts'
 import { type Finished, Journal } from '../bench/robustness/journal.ts'
 import { changeSettings, parseMethod } from '../bench/robustness/methods.ts'
-import { summarise } from '../bench/robustness/summary.ts'
+import { doubtsAbout, summarise } from '../bench/robustness/summary.ts'
 import { formatTables } from '../bench/robustness/tables.ts'
 import type { Task } from '../bench/robustness/task.ts'
 import { tasks } from '../bench/robustness/tasks.ts'
@@ -21,15 +21,15 @@ async function folderOf(t: TestContext): Promise<string> {
   return folder
 }
 
-/** The score of a run is `scores['METHOD ATTACK']`, plus a hundredth of the seed. The attacker of `zero` does nothing. */
+/** The score of a run is `scores['METHOD ATTACK']`, plus a hundredth of the seed. The attacker of `zero` has a warning. */
 function taskWith(scores: Readonly<Record<string, number>>, defaults = {}): Task {
   return {
     settings: ({ label }) => ({ label, ...(label === 'default' && defaults) }),
     async run({ method, seed, attack }) {
       const name = attack?.name ?? 'none'
       const score = (scores[`${method.label} ${name}`] ?? 0.9) + seed / 100
-      const counts = { updates: 2, forged: name === 'zero' ? 0 : 2, withheld: 0, honestSeen: 6, blind: 0 }
-      const attackers = attack ? [{ member: 3, attack: name, ...counts, warnings: [] }] : []
+      const counts = { updates: 2, forged: 2, withheld: 0, honestSeen: 6, blind: 0 }
+      const attackers = attack ? [{ member: 3, attack: name, ...counts, warnings: name === 'zero' ? ['It was blind.'] : [] }] : []
       return { score, curve: [[2, score]], attackers }
     },
     async close() {},
@@ -110,7 +110,7 @@ test('harm is FedAvg without the attackers minus the worst mean over the seeds',
     '| b | 0.300 | 0.100 |',
     '| mean | 0.400 | 0.100 |',
     '| ratio to 0.5.0 | 1.00 | 0.25 |',
-    '| b | default | zero | 3 | No attacker forged or withheld an update. |',
+    '| b | default | zero | 3 | It was blind. |',
   ])
     assert.ok(lines.includes(line), `${line} is not in\n${lines.join('\n')}`)
 })
@@ -148,8 +148,8 @@ test('a built-in task runs the protocol with its attacker, and without that site
     prepare: async (_, scratch) => ({ data: await writeSite(join(scratch, 'all'), rows) }),
   })
   const methods = [parseMethod('left-out'), parseMethod('0.5.0')]
-  const campaign = campaignOf({ task }, { methods, attacks: ['sign-flip'], seeds: [1] })
-  const [leftOut, attacked] = await resume(campaign, join(await folderOf(t), 'runs.jsonl'))
+  const campaign = campaignOf({ task }, { methods, attacks: ['sign-flip', 'sign-flip:from=9'], seeds: [1] })
+  const [leftOut, attacked, idle] = await resume(campaign, join(await folderOf(t), 'runs.jsonl'))
   assert.deepEqual(
     leftOut?.curve.map(([round]) => round),
     [2, 4],
@@ -159,6 +159,8 @@ test('a built-in task runs the protocol with its attacker, and without that site
     attacked?.attackers.map(({ member, forged }) => [member, forged]),
     [[3, 4]],
   )
+  assert.deepEqual(doubtsAbout(attacked as Finished), [])
+  assert.match(doubtsAbout(idle as Finished).join(), /^ATTACK_DID_NOTHING/)
   for (const run of [leftOut, attacked]) assert.ok(Number(run?.score) > 0.9, `${run?.score}`)
 })
 

@@ -80,12 +80,11 @@ export function roundsToReach(cell: Cell, target: Cell): number | undefined {
   return meanCurve(cell).find(({ scores }) => meanOf(scores) >= final)?.round
 }
 
-/** Returns why a run may say nothing about its attack, or has no score. */
+/** Returns why a run has no score, or may say nothing about its attack. An attacker that forges nothing has a warning. */
 export function doubtsAbout({ attack, attackers, failure }: Finished): string[] {
-  const hasActed = attackers.some(({ forged, withheld }) => forged + withheld > 0)
   return [
     ...(failure === undefined ? [] : [failure]),
-    ...(attack === 'none' || hasActed ? [] : ['No attacker forged or withheld an update.']),
+    ...(attack === 'none' || attackers.length > 0 ? [] : ['The run had no attacker.']),
     ...new Set(attackers.flatMap(({ warnings }) => warnings)),
   ]
 }
