@@ -75,6 +75,7 @@ if (!values.report)
     { ...selection, attacks: values.attack, data, repeats: values.again, onRun: printProgress },
     journal,
   )
-const rows = summarise(selection, journal.runs())
+// Another command may have added runs meanwhile.
+const rows = summarise(selection, (await Journal.open(values.results)).runs())
 console.log(formatTables(rows))
 if (values.plot !== undefined) await writeFile(values.plot, await drawPlot(rows))
