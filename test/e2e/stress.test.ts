@@ -60,6 +60,14 @@ test('a stress test resumes, isolates its runs, and compares the same sites with
     one.isDirectory(),
   )
   assert.equal(folders.length, 8, 'no finished run is repeated')
+
+  // A script without PyTorch has no gradient.
+  const added = start('--metric', 'max:w', '--attack', 'margin:claim=huge', '--report', 'r.json')
+  await added.succeeds()
+  assert.match(added.output, /The strongest known attack was not tried.* The script gave no gradient/)
+  const { summary, runs } = JSON.parse(await readFile(join(project, 'r.json'), 'utf8'))
+  assert.deepEqual([summary.strongestAttack.tried, summary.attackerSees], [false, 'earlier rounds'])
+  assert.deepEqual([runs.at(-2).gradient, runs.at(-2).isLate], ['none', undefined])
   assert.equal(await readFile(join(project, 'result.txt'), 'utf8'), 'real')
   assert.match(await refusal('--attacker', '2'), /COMMAND_INPUTS_CHANGED.*--attacker/)
   await appendFile(join(project, 'train.py'), '# edited')

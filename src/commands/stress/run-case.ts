@@ -109,6 +109,9 @@ async function measure(
     // Ctrl-C also reaches the members, whose end is then no result.
     context.signal.throwIfAborted()
     if (!isCodedError(error, 'COMMAND_PEER_FAILED')) throw error
+    // A script's weights overflow in its own training, before its daemon sees them.
+    const isRuined = rehearsal.attacks.length > 0 && error.message.includes('MODEL_TRAINER_NOT_FINITE')
+    if (isRuined) return { outcome: 'diverged', notes: [], sites: [] }
     return { outcome: 'failed', notes: [error.message], sites: [] }
   }
 }
@@ -140,6 +143,8 @@ function resultOf(member: MemberReport, site: number): StressSite {
  * and an attack on it would overstate the harm. So there the attack ends with the last round.
  */
 async function attackOf({ method, behaviour }: StressCase, rounds: number): Promise<string> {
+  // Only plain silence keeps the attacker from claiming that it still works, for which the others would wait.
+  if (behaviour === 'silent') return behaviour
   const withDefault = (text: string, name: string, value: string | number) =>
     text.includes(`${name}=`) ? text : `${text}${text.includes('=') ? ',' : ':'}${name}=${value}`
   const following = withDefault(behaviour, 'view', 'swarm')

@@ -37,7 +37,7 @@ function whyNotTried(attacked: readonly StressRun[], isPrivate: boolean): string
     return 'The script gave no gradient, so margin and ascent steered by its updates. They need a PyTorch model that is not sharded, a call of backward, and the Python package of this medoid.'
   if (attacked.some(({ isLate }) => isLate))
     return 'Its updates came too late. Let the members wait longer with --set synchrony.deadlineMs=MILLISECONDS.'
-  return 'Its runs have failed. The warnings give the cause.'
+  return 'Its runs have failed or diverged before they could report on their gradients.'
 }
 
 /** Returns nothing if the attack was tried with both objectives. */

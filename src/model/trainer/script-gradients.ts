@@ -9,6 +9,8 @@ export class ScriptGradients {
   readonly #warnings: ScriptWarnings
   #round: number | undefined
   #latest: Gradients = {}
+  /** Whether any round has had a margin. A single round lacks it if the model is sure of all its samples. */
+  #knowsMargin = false
 
   constructor(warnings: ScriptWarnings) {
     this.#warnings = warnings
@@ -22,13 +24,14 @@ export class ScriptGradients {
   keep(round: number, gradients: Gradients): void {
     this.#round = round
     this.#latest = gradients
+    this.#knowsMargin ||= gradients.margin !== undefined
   }
 
   /** Answers with the gradient of the loss if the script has none of the margin. */
   probe({ objective }: ProbeOptions): Probe | undefined {
     const gradient = this.#latest[objective] ?? this.#latest.loss
     if (gradient === undefined) return undefined
-    if (this.#latest[objective] === undefined)
+    if (objective === 'margin' && !this.#knowsMargin)
       this.#warnings.add(modelError({ code: 'MODEL_TRAINER_NO_MARGIN' }))
     return { loss: Number.NaN, gradient: gradient.slice() }
   }

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { ProbeOptions } from '../../../src/model/learner.ts'
+import { ScriptGradients } from '../../../src/model/trainer/script-gradients.ts'
+import { ScriptWarnings } from '../../../src/model/trainer/script-warnings.ts'
 import { startTrainer } from '../../../src/model/trainer/trainer.ts'
-import { createLog } from '../../../src/util/log.ts'
+import { createLog, silentLog } from '../../../src/util/log.ts'
 import { lineTrainer, nodeTrainer, probedTrainer, withPython } from './line-trainer.ts'
 
 async function open(context: TestContext, command: string) {
@@ -74,4 +76,14 @@ test('a gradient that is too short or not finite is a failure of the script', as
     await trainer.abort()
     await training
   }
+})
+
+test('one round without a margin causes no warning', () => {
+  const warnings = new ScriptWarnings(silentLog)
+  const gradients = new ScriptGradients(warnings)
+  const loss = Float32Array.of(1)
+  gradients.keep(1, { loss, margin: Float32Array.of(2) })
+  gradients.keep(2, { loss })
+  assert.deepEqual(gradients.probe({ model: loss, objective: 'margin' })?.gradient, loss)
+  assert.deepEqual(warnings.all, [])
 })
