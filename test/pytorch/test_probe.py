@@ -1,7 +1,9 @@
 """The raw gradients that a script hands to a staged attack, compared with those of autograd."""
 
 import copy
+import os
 import subprocess
+import sys
 
 import lightning
 import medoid
@@ -337,6 +339,23 @@ dist.destroy_process_group()
     mock = daemon((PROBE, numpy.zeros_like), "end")
     subprocess.run(TORCHRUN, cwd=tmp_path, check=True, timeout=300)
     assert mock.appended[0].tolist() == [-0.5, 0.5, -0.125, 0.125]
+
+
+def test_keras_on_pytorch_gives_the_loss(daemon):
+    script = """
+import keras, medoid, numpy
+model = keras.Sequential([keras.Input([2]), keras.layers.Dense(1)])
+model.compile(keras.optimizers.Adam(clipnorm=0.01), "mse")
+with medoid.join(model) as swarm:
+    while swarm.receive():
+        model.fit(numpy.array([[1.0, 2.0]]), numpy.zeros(1), verbose=0)
+        swarm.send(1)
+"""
+    mock = daemon((PROBE, numpy.ones_like), "end")
+    environment = {**os.environ, "KERAS_BACKEND": "torch"}
+    subprocess.run([sys.executable, "-c", script], env=environment, check=True, timeout=300)
+    assert [tensor["shape"] for tensor in mock.hello["tensors"]] == [[1], [2, 1]]
+    assert mock.appended[0].tolist() == [8, 8, 16]
 
 
 def test_a_script_without_backward_has_no_gradient(play):

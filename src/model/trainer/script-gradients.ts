@@ -3,12 +3,12 @@ import { modelError } from '../errors.ts'
 import type { Probe, ProbeOptions } from '../learner.ts'
 import type { ScriptWarnings } from './script-warnings.ts'
 
-export type Gradients = Partial<Record<ProbeOptions['objective'], Float32Array>>
+export type RawGradients = Partial<Record<ProbeOptions['objective'], Float32Array>>
 
 export class ScriptGradients {
   readonly #warnings: ScriptWarnings
   #round: number | undefined
-  #latest: Gradients = {}
+  #latest: RawGradients = {}
   /** Whether any round has had a margin. A single round lacks it if the model is sure of all its samples. */
   #knowsMargin = false
 
@@ -21,7 +21,7 @@ export class ScriptGradients {
     return round !== this.#round
   }
 
-  keep(round: number, gradients: Gradients): void {
+  keep(round: number, gradients: RawGradients): void {
     this.#round = round
     this.#latest = gradients
     this.#knowsMargin ||= gradients.margin !== undefined

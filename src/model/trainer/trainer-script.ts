@@ -32,7 +32,7 @@ import {
 } from './messages.ts'
 import { type ModelScan, modelScanner } from './scan-model.ts'
 import { type EnvironmentOptions, pythonFolder, scriptEnvironment } from './script-environment.ts'
-import type { Gradients } from './script-gradients.ts'
+import type { RawGradients } from './script-gradients.ts'
 import { type ScriptExit, ScriptProcess } from './script-process.ts'
 import { isBuffer, placeTensors, type ScriptTensors } from './script-tensors.ts'
 import { SharedModel } from './shared-model.ts'
@@ -75,7 +75,7 @@ export interface Training extends ScriptResult {
   /** Whether the last few results have not depended on the swarm's model. */
   readonly ignoresModel: boolean
   /** Reads the raw gradients that the script has appended to the model. */
-  readGradients(): Promise<Gradients>
+  readGradients(): Promise<RawGradients>
 }
 
 /** A script always gets at least this much time to start. */
@@ -412,9 +412,9 @@ export class TrainerScript {
     throw this.#fail(badMessage('the script has shortened the shared memory'))
   }
 
-  async #readGradients(objectives: readonly string[]): Promise<Gradients> {
+  async #readGradients(objectives: readonly string[]): Promise<RawGradients> {
     const { dimension, stretches, script } = this.tensors
-    const gradients: Gradients = {}
+    const gradients: RawGradients = {}
     for (const objective of ['loss', 'margin'] as const) {
       if (!objectives.includes(objective)) continue
       const offset = dimension * (1 + objectives.indexOf(objective))
