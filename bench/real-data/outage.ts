@@ -64,6 +64,20 @@ async function prepare(name: string, folder: string): Promise<Task> {
         set: smallNetwork,
         task: { data: await small(fashion), split: 'dirichlet', alpha: 0.2 },
       }
+    case 'shards':
+      return {
+        n: 7,
+        f: 2,
+        set: smallNetwork,
+        task: { data: await small(fashion), split: 'shards', shards: 4 },
+      }
+    case 'sizes':
+      return {
+        n: 4,
+        f: 1,
+        set: smallNetwork,
+        task: { data: await small(fashion), split: 'sizes', sizes: [3000, 1500, 700, 1500], alpha: 0.3 },
+      }
     case 'scanners':
       return {
         n: 7,
