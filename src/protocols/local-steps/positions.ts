@@ -169,7 +169,7 @@ export class PublishedPositions {
     }
   }
 
-  /** Lets the rule of `step` also get positions that were not fixed by a commitment in time. */
+  /** Lets the rule of `step` also get positions that were not fixed by a commitment in time, if it needs them. */
   admitLate(step: Step): void {
     this.committed.admitLate(step)
     this.#wake()
@@ -221,9 +221,10 @@ export class PublishedPositions {
       // An update that has arrived meanwhile would look like one after a gap.
       if (arrival !== this.#arrival) continue
       this.#settle(step)
-      const moved = this.movedIn(step).filter(
-        ({ peer }) => this.committed.admitsOthers(step) || this.isSettled(peer),
-      )
+      const all = this.movedIn(step)
+      const settled = all.filter(({ peer }) => this.isSettled(peer))
+      if (settled.length < minimum) this.committed.noteShortage(step)
+      const moved = this.committed.admitsOthers(step) ? all : settled
       const canContinue = moved.length >= minimum
       for (const peer of this.trainers) this.#askForPositionIfDue(peer, step, canContinue, signal)
       if (canContinue) return moved

@@ -54,6 +54,29 @@ test('the digests of a large model are checked in turns, and a false one changes
   assert.deepEqual([known, blamed], [[1, undefined], [2]])
 })
 
+test('late positions are admitted only if the committed ones are too few, however long applying them takes', async () => {
+  const { meshes } = swarm({ n: 4, seed: 1 })
+  const peers = meshes.map(({ self }) => self)
+  const [first, format] = [positionAt(new Float32Array(1)), { bits: 8 } as const]
+  const { payload } = encodeUpdate(first, Float32Array.of(1), format) ?? assert.fail()
+  for (const [committed, expected] of [
+    [3, 3],
+    [2, 4],
+  ]) {
+    const store = memoryStore(1, format)
+    const positions = new PublishedPositions(meshes[0] as Mesh, first, store, undefined, true)
+    const update = positions.decoder.decode(payload)
+    const updates = peers.map((peer) => ({ peer, value: 'value' in update ? update.value : assert.fail() }))
+    for (const { peer, value } of updates) positions.take(peer, 1, value)
+    positions.committed.admit(1, updates.slice(0, committed))
+    positions.admitLate(1)
+    const { signal } = new AbortController()
+    assert.equal((await positions.after(1, 3, signal)).length, expected)
+    // The rule asks again with its own minimum, and must get the same positions.
+    assert.equal((await positions.after(1, 1, signal)).length, expected)
+  }
+})
+
 /** Member 0 misses the updates of member 1 in the steps `gaps`. Returns the steps in which it knew that member's position. */
 async function knownSteps(gaps: readonly number[], unanswered: number, store = memoryStore(1, { bits: 8 })) {
   const { clock, meshes } = swarm({ n: 2, seed: 1 })

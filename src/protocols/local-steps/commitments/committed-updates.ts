@@ -8,15 +8,22 @@ export class CommittedUpdates {
   #step: Step = 0
   #updates: ReadonlyMap<PeerId, Committed> = new Map()
   #admitsLate = false
+  #needsLate = false
 
   admit(step: Step, updates: readonly { readonly peer: PeerId; readonly value: Update }[]): void {
     this.#step = step
     this.#updates = new Map(updates.map(({ peer, value: { after, size } }) => [peer, { after, size }]))
     this.#admitsLate = false
+    this.#needsLate = false
   }
 
   admitLate(step: Step): void {
     if (step === this.#step) this.#admitsLate = true
+  }
+
+  /** Records that the usable ones of the committed updates are too few. That matters only after `admitLate`. */
+  noteShortage(step: Step): void {
+    if (step === this.#step) this.#needsLate ||= this.#admitsLate
   }
 
   /** Whether `position` is the one to which `peer` has committed in `step`. */
@@ -27,6 +34,6 @@ export class CommittedUpdates {
 
   /** Whether the rule may get other positions in `step`. So it is in a step that this member has missed. */
   admitsOthers(step: Step): boolean {
-    return step !== this.#step || this.#admitsLate
+    return step !== this.#step || this.#needsLate
   }
 }
