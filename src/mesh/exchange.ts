@@ -107,7 +107,8 @@ export interface CollectOptions<T> {
   readonly maySkip?: boolean
   /**
    * Makes this one of the two stages of an exchange (stages.ts). Their tags must differ only in the kind, and they must
-   * have the same senders. Between them, each member must publish a message of the kind `closingKind`.
+   * have the same senders. Between them, each member must publish a message of the kind `closingKind`, and wait for
+   * those of the others.
    */
   readonly stage?: Stage
   /**
@@ -115,6 +116,8 @@ export interface CollectOptions<T> {
    * deadline here. If there can be no quorum without them, the stall is reported at once.
    */
   readonly excused?: (signal: AbortSignal) => AsyncIterable<PeerId>
+  /** How long the exchange may go without a quorum before it counts as stalled. @default as long as `wait` allows */
+  readonly stallMs?: Milliseconds | undefined
   /**
    * Called repeatedly while the exchange waits, for example after a message arrives. `stalled` is true if the deadline
    * has passed without a quorum. `quorum` is then the number of values needed.
@@ -325,7 +328,7 @@ export async function collect<T>(
       if (!signal.aborted) askDirectly(mesh, tag, awaited(), signal)
       isHalfTime = true
       if (!signal.aborted && neededButAway().length > 0) check()
-      await mesh.clock.sleep((adaptive?.stallMs ?? ms) - ms / 2, { signal })
+      await mesh.clock.sleep((options.stallMs ?? adaptive?.stallMs ?? ms) - ms / 2, { signal })
       if (signal.aborted) return
       isLate = true
       check()

@@ -40,6 +40,8 @@ export class Pacemaker {
   readonly #used = new Map<string, Map<PeerId, Milliseconds>>()
   /** The shortest grace period of a first stage. */
   readonly #marginMs: Milliseconds
+  /** The longest one. With the overtime, it must end before the others' second stage counts as stalled. */
+  readonly #maxFirstGraceMs: Milliseconds
   /** How much of its grace period this peer used in the previous exchange. */
   #heldMs: Milliseconds = 0
   readonly #waitsForSlow: boolean
@@ -55,12 +57,14 @@ export class Pacemaker {
     this.#fixedGraceMs = fixedDeadlineMs(deadlineMs) / 2
     this.#maxOvertimeMs = deadlineMs === 'auto' ? delayBudgetMs / (2 * f) : 0
     this.#marginMs = deadlineMs === 'auto' ? minAllowanceMs : fixedMarginMs(deadlineMs)
+    this.#maxFirstGraceMs = deadlineMs === 'auto' ? delayBudgetMs / 4 : this.#fixedGraceMs
   }
 
   /** @param graceMs under an adaptive deadline, how long this peer waits after it is overtaken */
   begin(mesh: Mesh, tag: Tag, fullGraceMs = this.#fixedGraceMs, stage?: Stage): PacedExchange {
     // The others charge both waits to the same deadline of this peer, so the two share one grace period.
-    const graceMs = stage === 'first' ? Math.max(this.#marginMs, fullGraceMs - this.#heldMs) : fullGraceMs
+    const leftMs = Math.max(this.#marginMs, fullGraceMs - this.#heldMs)
+    const graceMs = stage === 'first' ? Math.min(this.#maxFirstGraceMs, leftMs) : fullGraceMs
     this.#heldMs = 0
     const owed = this.#usedBefore(tag)
     if (stage !== 'second')

@@ -13,10 +13,16 @@
  */
 import { type CollectOptions, collect, type ExchangeResult } from '../../../mesh/exchange.ts'
 import type { Mesh, Step } from '../../../mesh/mesh.ts'
-import { abortable } from '../../../util/signal.ts'
+import { abortable, withChildSignal } from '../../../util/signal.ts'
 import { type PublishedPositions, updateTags } from '../positions.ts'
 import type { Update } from '../updates.ts'
-import { closingTags, commitmentCodec, commitTags, encodeClosing } from './commitment-messages.ts'
+import {
+  closingCodec,
+  closingTags,
+  commitmentCodec,
+  commitTags,
+  encodeClosing,
+} from './commitment-messages.ts'
 import { commitmentFor, RevealedUpdates } from './revealed-updates.ts'
 
 interface CommittedExchange {
@@ -47,6 +53,7 @@ export async function commitAndReveal(
   }
   const gather = async () => {
     await close(exchange)
+    await waitForClosings(exchange, updates)
     return collectUpdates(exchange, updates)
   }
   const done = Promise.all([gather(), reveal()])
@@ -63,6 +70,32 @@ async function close({ mesh, positions, step, options }: CommittedExchange): Pro
   if (!positions.trainers.includes(mesh.self)) return
   const commitments = new Map(received.map(({ peer, value }) => [peer, value]))
   await mesh.publish({ ...closingTags, step }, encodeClosing(positions.trainers, commitments))
+}
+
+/**
+ * The second stage must not count this wait, which attackers can lengthen. It would take it for a stall, and admit late
+ * updates.
+ */
+function waitForClosings({ mesh, positions, step, f, options }: CommittedExchange, updates: RevealedUpdates) {
+  const { wait, onWaiting } = options
+  const { trainers } = positions
+  if (wait.policy !== 'synchronous') return abortable(updates.mayReveal, options.signal)
+  return withChildSignal(options.signal, (signal) => {
+    // Reports whose closings are missing, and asks for them.
+    const collecting = collect(
+      mesh,
+      { ...closingTags, step },
+      {
+        ...{ from: trainers, quorumAmong: trainers, quorum: trainers.length - f },
+        codec: closingCodec(trainers.length),
+        wait: { policy: 'everyone', deadlineMs: wait.deadlineMs },
+        stallMs: wait.adaptive?.stallMs,
+        ...(onWaiting && { onWaiting }),
+        signal,
+      },
+    )
+    return Promise.race([updates.mayReveal, collecting])
+  })
 }
 
 function collectUpdates({ step, options }: CommittedExchange, updates: RevealedUpdates) {
