@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { formatStatus } from '../../src/commands/swarm/status.ts'
+import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
 import { delayBudgetMs } from '../../src/mesh/adaptive-deadline.ts'
 import { maxStretch } from '../../src/mesh/patience.ts'
 import { viewSwarm } from '../../src/page/swarm-view.ts'
@@ -12,9 +13,16 @@ import { shortOrFull } from './length.ts'
 
 const play = (scenario: (swarm: VirtualSwarm) => Promise<void>) => simulateDaemons(1, scenario)
 
+const bySizeOnly = { synchrony: { waitForSlow: false } }
+
 /** Starts a member for each pair of a size and the time of its round. */
-async function gather(swarm: VirtualSwarm, sites: readonly (readonly [number, number])[], steps: number) {
-  const settings = { n: sites.length, training: { steps } }
+async function gather(
+  swarm: VirtualSwarm,
+  sites: readonly (readonly [number, number])[],
+  steps: number,
+  more: SwarmInput = {},
+) {
+  const settings = { n: sites.length, training: { steps }, ...more }
   for (const [i, [size, ms]] of sites.entries()) {
     const machine = await swarm.add()
     machine.gradientMs = ms
@@ -51,7 +59,7 @@ test('all wait for the largest site, say so, and count every step of every membe
 
 test('a silent attacker that claims a huge size delays a round by at most the proven time, and causes a warning', () =>
   play(async (swarm) => {
-    await swarm.gather({}, 'silent')
+    await swarm.gather(bySizeOnly, 'silent')
     const [honest, attacker] = [swarm.at(0), swarm.at(-1)]
     attacker.size = 4e9
     for (const machine of swarm.machines) machine.gradientMs = 500
@@ -111,7 +119,7 @@ test('the length of an outage does not multiply the wait for a large site that h
 test('two votes make four members wait for a slow one, a vote survives a restart, and all name the missed steps', () =>
   play(async (swarm) => {
     const sites = [30_000, 1000, 1000, 1000].map((ms) => [100, ms] as const)
-    const [slow, first, second, third] = await gather(swarm, sites, 100_000)
+    const [slow, first, second, third] = await gather(swarm, sites, 100_000, bySizeOnly)
     await swarm.until(() => first.step >= 3)
     assert.match(await first.members('patience', '1min'), /want 60 s or more: 1; run the same command/)
     assert.match(await first.members('patience', '8d'), /^exit 2: COMMAND_BAD_OPTION.*at most 7d/)
