@@ -15,6 +15,8 @@ export interface SwarmPlan {
   readonly init: readonly string[]
   /** The options of every `up`. */
   readonly up: readonly string[]
+  /** Further options of one member's `up`. */
+  readonly upOf?: (member: number) => readonly string[]
 }
 
 /** A line of a daemon's log. */
@@ -134,7 +136,8 @@ export class RestartableSwarm implements AsyncDisposable {
       'debug',
       '--no-page',
     ]
-    const daemon = new Medoid(['up', '--data', data, ...origin, ...output, ...this.#plan.up], {
+    const options = [...this.#plan.up, ...(this.#plan.upOf?.(member) ?? [])]
+    const daemon = new Medoid(['up', '--data', data, ...origin, ...output, ...options], {
       cli: this.#clis[member] ?? this.#plan.cli,
       cwd: this.#plan.directory,
       onLog: (line) => this.log.push({ ...parseLine(line), member }),
