@@ -63,12 +63,12 @@ async function roundsApart(optimiser: string, lateStep: number): Promise<number[
 }
 
 test('after a late update, Nesterov momentum gives equal bits again within a few rounds', async () => {
-  const apart = await roundsApart('nesterov', 5)
+  const apart = await roundsApart('nesterov:momentum=0.6', 5)
   assert.ok(apart[0] === 5 && Math.max(...apart) < 16, `${apart}`)
 })
 
 test('a difference from the rounds with a falling rate ends in the closing agreement', async () =>
-  assert.deepEqual(await roundsApart('nesterov', 26), [26, 27, 28, 29]))
+  assert.deepEqual(await roundsApart('nesterov:momentum=0.6', 26), [26, 27, 28, 29]))
 
 test('under FedAdam, the agreement after each round removes the difference at once', async () =>
   assert.deepEqual(await roundsApart('adam:epsilon=1e-9', 5), []))
@@ -95,7 +95,7 @@ function swapping(swarm: ProtocolSwarm, modelOf: (member: number) => Promise<Flo
 }
 
 test('an attacker that pulls two groups towards each other cannot make momentum drive them apart', async () => {
-  const swarm = { ...swarmOf('nesterov'), steps: 40 }
+  const swarm = { ...swarmOf('nesterov:momentum=0.6'), steps: 40 }
   const readers: (() => Promise<Float32Array>)[] = []
   const { reports } = await runProtocol({
     ...swarm,

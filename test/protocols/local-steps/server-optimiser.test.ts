@@ -70,7 +70,7 @@ const flowerModels = [
 
 for (const [name, swarm] of Object.entries(swarms)) {
   test(`Nesterov momentum follows its formulas ${name}`, async () =>
-    assertClose(await modelsOf('nesterov', 20, swarm), nesterovByHand(0.6, 20)))
+    assertClose(await modelsOf('nesterov', 20, swarm), nesterovByHand(0.3, 20)))
 
   test(`FedAdam gives the models of Flower ${name}`, async () =>
     assertClose(await modelsOf('adam', 6, swarm), flowerModels))
@@ -104,7 +104,7 @@ test('a step of Nesterov momentum has the same bits with and without SIMD', () =
 
 test('a continued run warms up and decays within its own rounds', async () => {
   const continued = { firstStep: 31, isBehind: false, optimisedRounds: { after: 30, last: 40 } }
-  assertClose(await modelsOf('nesterov', 40, continued), nesterovByHand(0.6, 10))
+  assertClose(await modelsOf('nesterov', 40, continued), nesterovByHand(0.3, 10))
 })
 
 test('buffers get no optimiser', async () => {

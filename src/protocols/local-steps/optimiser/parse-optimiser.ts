@@ -1,4 +1,4 @@
-/** The setting `agreement.serverOptimiser`: `none`, `nesterov:momentum=0.6` or `adam:rate=0.01`. */
+/** The setting `agreement.serverOptimiser`: `none`, `nesterov:momentum=0.3` or `adam:rate=0.01`. */
 import { agreementError } from '../../../agreement/errors.ts'
 import { printable } from '../../../util/coded-error.ts'
 import {
@@ -10,7 +10,7 @@ import {
   splitName,
 } from '../../../util/parameter.ts'
 
-const nesterovParameters = { momentum: between(0, 0.99, 0.6), decay: between(0, 1, 0.3) }
+const nesterovParameters = { momentum: between(0, 0.99, 0.3), decay: between(0, 1, 0.3) }
 
 /** The defaults of `beta1`, `beta2` and `epsilon` are those of Reddi et al., "Adaptive Federated Optimization". */
 const adamParameters = {
