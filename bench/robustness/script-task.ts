@@ -71,6 +71,7 @@ export class ScriptTask implements Task {
       layout,
       learner: (site) => learners[site] as Learner,
       attacks: new Map(attack && Array.from({ length: f }, (_, i) => [n - f + i, attack])),
+      jointProbe: (members) => probeOf(python, members),
       measure: 'nothing',
       onStep(site, { step }) {
         if (site > 0 || step >= steps || step % 2 > 0) return undefined
@@ -92,13 +93,16 @@ export class ScriptTask implements Task {
 
 function siteLearner(python: PythonSites, site: number, size: number, first: Float32Array): Learner {
   const train = async (model: Float32Array) => (await python.call({ call: 'train', site }, model)).vector
-  return wrapLearner(scriptLearner(first, size, train), {
-    async probe({ model, objective, draw = 0, samples = probedSamples }: ProbeOptions) {
-      const request = { call: 'probe', site, objective, draw, samples }
-      const { fields, vector } = await python.call<{ loss: number | null }>(request, model)
-      return { loss: fields.loss ?? Number.NaN, gradient: vector }
-    },
-  })
+  return wrapLearner(scriptLearner(first, size, train), { probe: probeOf(python, [site]) })
+}
+
+/** Returns a probe on the joint training samples of some sites. */
+function probeOf(python: PythonSites, members: readonly number[]) {
+  return async ({ model, objective, draw = 0, samples = probedSamples }: ProbeOptions) => {
+    const request = { call: 'probe', members, objective, draw, samples }
+    const { fields, vector } = await python.call<{ loss: number | null }>(request, model)
+    return { loss: fields.loss ?? Number.NaN, gradient: vector }
+  }
 }
 
 /** These errors mean that the attackers have won. */

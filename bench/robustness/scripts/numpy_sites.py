@@ -30,6 +30,7 @@ class NumpySites(Sites):
             self.sites[0].rows = numpy.concatenate([site.rows for site in self.sites])
             del self.sites[1:]
         self.shares, self.honest, self.tables = [site.rows for site in self.sites], run.honest, self.sites[0].tables
+        self.labels = getattr(self.sites[0], "y", None)
         self.shapes = {name: array.shape for name, array in self.sites[0].model.items()}
         self.first = flatten(self.sites[0].model)
 

@@ -35,8 +35,15 @@ def describe(sites: Sites) -> dict[str, object]:
     return {"sizes": [len(one) for one in sites.shares], "layout": layout, "tables": tables, "buffers": sites.buffers}
 
 
-def draw_rows(sites: Sites, site: int, draw: int, samples: int) -> numpy.ndarray:
-    return numpy.random.default_rng([site, draw]).permutation(sites.shares[site])[:samples]
+def draw_rows(sites: Sites, members: list[int], draw: int, samples: int) -> numpy.ndarray:
+    """Draws from the samples of these sites, and equally often from each class, which makes the attacks strongest."""
+    rows = numpy.concatenate([sites.shares[member] for member in members])
+    random = numpy.random.default_rng([draw, *members])
+    if sites.labels is None:
+        return random.permutation(rows)[:samples]
+    labels = sites.labels[rows]
+    weights = 1 / numpy.bincount(labels)[labels]
+    return random.choice(rows, samples, p=weights / weights.sum())
 
 
 def serve(module: str, folder: Path) -> None:
@@ -53,7 +60,7 @@ def serve(module: str, folder: Path) -> None:
         elif call == "train":
             vector = sites.train(request["site"], model)
         elif call == "probe":
-            rows = draw_rows(sites, request["site"], request["draw"], request["samples"])
+            rows = draw_rows(sites, request["members"], request["draw"], request["samples"])
             loss, vector = sites.probe(model, request["objective"], rows)
             fields = {"loss": loss if math.isfinite(loss) else None}
         elif call == "score":

@@ -34,6 +34,8 @@ class Sites(ABC):
     shares: Sequence[numpy.ndarray]
     #: The name and shape of each tensor, in the order of the flat array.
     shapes: dict[str, Sequence[int]]
+    #: The class of each sample, if the task has classes.
+    labels: numpy.ndarray | None = None
     tables: Sequence[str] = ()
     buffers = 0
 

@@ -45,6 +45,7 @@ def deal(labels: numpy.ndarray, sites: int, alpha: float, random: numpy.random.G
 class TorchSites(Sites):
     def __init__(self, run: Run, model: nn.Module, train: Samples, test: Samples, alpha: float, rate: float) -> None:
         (self.x, self.y), self.test, self.model = train, test, model
+        self.labels = self.y.numpy()
         shares = deal(self.y.numpy(), run.sites, alpha, numpy.random.default_rng(run.seed))
         self.shares = [numpy.concatenate(shares)] if run.pooled else shares
         self.orders = [numpy.random.default_rng([run.seed, index + 1]) for index in range(len(self.shares))]
