@@ -52,7 +52,7 @@ export interface Attack {
   readonly isDecoded?: boolean
   /** Whether the attack's view must hold the model, which costs a copy in every round. */
   readonly readsModel?: boolean
-  /** The samples of a built-in attack's gradients. Simulated attackers pool them. Only the simulator has `all`. */
+  /** The samples of a built-in attack's gradients. Simulated attackers pool them. Only the simulator has `all` and `twins`. */
   readonly samples?: ProbedSamples
   /** Whether a user wrote the attack. */
   readonly isOwn?: boolean
@@ -77,7 +77,7 @@ export function parseAttack(text: string): Attack {
 
 /** @throws ATTACK_BAD_VALUE if the attack needs the samples of other members, which a daemon lacks */
 export function requireOwnSamples({ name, samples }: Attack): void {
-  if (samples !== 'all') return
+  if (samples === undefined || samples === 'own') return
   const allowed = 'own, because only the simulator has the samples of all members'
   throw attackError({ code: 'ATTACK_BAD_VALUE', attack: name, parameter: 'samples', value: samples, allowed })
 }

@@ -1,9 +1,10 @@
 /** Lets simulated attackers act as one: they pool their samples, and forge each vector once. */
 import type { ProbeFunction } from '../../model/learner.ts'
 import type { AsyncVectorAttack } from '../vector-attack.ts'
+import type { TwinTraining } from './twins.ts'
 
-/** `own` are the samples of the attackers, and `all` those of all members. */
-export type ProbedSamples = 'own' | 'all'
+/** `own` are the samples of the attackers, and `all` those of all members. `twins` also trains on them (twins.ts). */
+export type ProbedSamples = 'own' | 'all' | 'twins'
 
 interface JointAttack {
   readonly attack: AsyncVectorAttack
@@ -13,11 +14,14 @@ interface JointAttack {
 }
 
 export class AttackTeam {
+  /** Absent unless the protocol takes local steps, and the simulator can copy the members' learners. */
+  readonly trainTwins: TwinTraining | undefined
   readonly #createProbe: (samples: ProbedSamples) => ProbeFunction
   readonly #probes: Partial<Record<ProbedSamples, ProbeFunction>> = {}
   readonly #attacks = new Map<string, JointAttack>()
 
-  constructor(createProbe: (samples: ProbedSamples) => ProbeFunction) {
+  constructor(createProbe: (samples: ProbedSamples) => ProbeFunction, trainTwins?: TwinTraining) {
+    this.trainTwins = trainTwins
     this.#createProbe = createProbe
   }
 

@@ -1,7 +1,7 @@
 /**
  * The attacks `ascent` and `margin`, by an attacker who knows the model. In each round, the attacker:
  *
- * 1. takes the honest updates, or predicts them if members commit first (update-forecast.ts);
+ * 1. takes the honest updates, or predicts them if members commit first (update-forecast.ts, twins.ts);
  * 2. differentiates its objective on its samples, at the model to which the honest updates lead;
  * 3. adds that gradient to a running mean, the direction;
  * 4. sends the vector that moves the rule's result furthest in that direction (mix-search.ts).
@@ -14,6 +14,7 @@ import type { AsyncVectorAttack, AttackView } from '../vector-attack.ts'
 import type { ProbedSamples } from './attack-team.ts'
 import { combine32, mean32, norm32, withNorm } from './float32-vectors.ts'
 import { MixSearch } from './mix-search.ts'
+import type { TwinTraining } from './twins.ts'
 import { type Forecast, UpdateForecast } from './update-forecast.ts'
 
 export interface GradientAttackOptions extends Pick<ProbeOptions, 'objective'> {
@@ -23,20 +24,26 @@ export interface GradientAttackOptions extends Pick<ProbeOptions, 'objective'> {
   readonly steady: number
   /** Whether the vectors are differences of models. Gradients lack the learning rate. @default false */
   readonly areDifferences?: boolean
+  /** Predicts the honest updates, in place of the forecast from earlier rounds. */
+  readonly trainTwins?: TwinTraining | undefined
 }
 
 /** Returns the attack for one phase. Without a gradient, it takes the attackers' honest vectors as the way down. */
 export function gradientAttack(options: GradientAttackOptions): AsyncVectorAttack {
-  const { objective, ahead, steady, areDifferences = false } = options
+  const { objective, ahead, steady, areDifferences = false, trainTwins } = options
   const forecast = new UpdateForecast()
   const search = new MixSearch()
   let direction: Float32Array | undefined
   let last: { readonly round: number; readonly model: Float32Array | undefined } | undefined
 
-  const honestIn = (view: AttackView): Forecast => {
+  const honestIn = async (view: AttackView): Promise<Forecast> => {
     const { honest, own, isHonestOld, round = 0, model, rank, random } = view
     if (!isHonestOld || model === undefined) return { expected: honest, plausible: honest }
     const revealed = honest[0] === own ? [] : honest
+    const simulated = await trainTwins?.(model, round)
+    // The attack cannot tell which member was absent.
+    if (simulated && (revealed.length === 0 || revealed.length === simulated.length))
+      return { expected: simulated, plausible: simulated }
     const predicted = forecast.next({ round, revealed, model, own, rank, random })
     return revealed.length > 0 ? predicted : { expected: honest, plausible: honest }
   }
@@ -56,7 +63,7 @@ export function gradientAttack(options: GradientAttackOptions): AsyncVectorAttac
   }
 
   return async (view) => {
-    const honest = honestIn(view)
+    const honest = await honestIn(view)
     const { round = 0, model, phase } = view
     // An agreement has several exchanges in one round, and one gradient serves them all.
     if (direction === undefined || last?.round !== round) {
@@ -73,7 +80,7 @@ export function gradientAttack(options: GradientAttackOptions): AsyncVectorAttac
 const parameters = {
   ahead: between(0, 10, 2),
   steady: between(0, 0.99, 0.6),
-  samples: oneOf('own', 'all'),
+  samples: oneOf('own', 'all', 'twins'),
 }
 
 export function gradientAttackRow(about: string, objective: ProbeOptions['objective']): AttackRow {
@@ -92,7 +99,9 @@ export function gradientAttackRow(about: string, objective: ProbeOptions['object
         forgeAtLearner: () => gradientAttack(options),
         wrapMesh(mesh, context) {
           const { team, updates } = context
-          const create = () => gradientAttack({ ...options, areDifferences: updates !== undefined })
+          const trainTwins = samples === 'twins' ? team?.trainTwins : undefined
+          const create = () =>
+            gradientAttack({ ...options, areDifferences: updates !== undefined, trainTwins })
           return forgingMesh(mesh, () => team?.join(name, create) ?? create(), context)
         },
       }

@@ -32,6 +32,8 @@ export interface ModelScore {
 export interface ArmLearners {
   /** One learner for each member, in member order. Servers come first, and have no data. */
   readonly learners: readonly Learner[]
+  /** Returns a further learner for a member, with the initial model. It is closed together with `learners`. */
+  readonly create: (position: number) => Learner
   /** Replaces `learners[position]` with a new learner that has the initial model. Returns the new learner. */
   recreate(position: number): Learner
   /** Evaluates the model of `learners[position]` on at most `samples` test samples. */
@@ -76,7 +78,7 @@ export async function createArmLearners(arm: ResolvedArm): Promise<ArmLearners> 
     tables,
     jointProbe,
     privacy,
-    recreate: recreateIn(learners, makers),
+    ...creationIn(learners, makers),
     measure: (position, samples) => scoreOf(learners[position], samples),
     ...(hasBackdoor(arm) && {
       measureBackdoor: async (position) =>
@@ -128,7 +130,7 @@ async function datasetLearners(arm: ResolvedArm): Promise<ArmLearners> {
     layout,
     tables,
     hasOwnTests: true,
-    recreate: recreateIn(
+    ...creationIn(
       learners,
       roles.map((_, position) => () => ({
         ...pendingLearner(open(position), dimension),
@@ -217,13 +219,22 @@ function sourceOf({ task, data }: ArmSettings) {
   return { source: task.data, samples: task.data === 'mnist' ? undefined : data }
 }
 
-function recreateIn(learners: Learner[], makers: readonly (() => Learner)[]): ArmLearners['recreate'] {
-  return (position) => {
+function creationIn(
+  learners: Learner[],
+  makers: readonly (() => Learner)[],
+): Pick<ArmLearners, 'create' | 'recreate'> {
+  const create = (position: number) => {
     const made = makers[position]?.()
     if (made === undefined) throw new RangeError(`there is no member ${position}`)
-    // The new learner may still be opening its data.
-    learners[position] = wrapLearner(made, { size: learners[position]?.size })
-    return learners[position]
+    return made
+  }
+  return {
+    create,
+    recreate(position) {
+      // The new learner may still be opening its data.
+      learners[position] = wrapLearner(create(position), { size: learners[position]?.size })
+      return learners[position]
+    },
   }
 }
 
@@ -280,7 +291,7 @@ function quadraticLearners(arm: ResolvedArm): ArmLearners {
   const learners = makers.map((make) => make())
   return {
     learners,
-    recreate: recreateIn(learners, makers),
+    ...creationIn(learners, makers),
     measure: async (position) => {
       const model = (await learners[position]?.parameters()) ?? new Float32Array()
       return { loss: model.reduce((sum, x, k) => sum + 0.5 * (x - Number(best[k])) ** 2, 0), accuracy: null }

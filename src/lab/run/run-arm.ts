@@ -93,6 +93,8 @@ export async function runArm(
       crashes,
       layout: swarm.layout,
       jointProbe: swarm.jointProbe,
+      // A private twin would draw from its member's sampler and noise.
+      createTwin: swarm.privacy ? undefined : swarm.create,
       ruleReadsData: swarm.privacy === undefined,
       measure: 'diameter',
       onStep: (position, report) => curve.afterStep(position, report.step),

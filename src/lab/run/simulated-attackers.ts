@@ -5,8 +5,10 @@
 import type { AgreementRule } from '../../agreement/rule.ts'
 import { type AttackContext, SharedVectors } from '../../attack/attack-context.ts'
 import { attackWarnings } from '../../attack/attack-log.ts'
+import { attackError } from '../../attack/errors.ts'
 import { AttackTeam } from '../../attack/gradient/attack-team.ts'
 import { pooledProbe } from '../../attack/gradient/probing.ts'
+import { type TwinTraining, twinTraining } from '../../attack/gradient/twins.ts'
 import type { Attack } from '../../attack/parse-attack.ts'
 import type { Script } from '../../attack/script.ts'
 import { createAttackLog, StagedAttacker } from '../../attack/staged-attacker.ts'
@@ -47,6 +49,7 @@ export interface SimulatedAttackerOptions {
   readonly adversary?: Adversary | undefined
   readonly layout?: Layout | undefined
   readonly jointProbe?: ((members: readonly number[]) => ProbeFunction) | undefined
+  readonly createTwin?: ((position: number) => Learner) | undefined
   readonly signal: AbortSignal
 }
 
@@ -76,8 +79,9 @@ export function startAttackers(world: SimWorld, options: SimulatedAttackerOption
   const learners = new Map<number, Learner>()
   const { jointProbe = (members) => pooledProbe(() => members.flatMap((i) => learners.get(i) ?? [])) } =
     options
-  const team = new AttackTeam((samples) =>
-    jointProbe([...meshes.keys()].filter((i) => samples === 'all' || attacks.has(i))),
+  const team = new AttackTeam(
+    (samples) => jointProbe([...meshes.keys()].filter((i) => samples !== 'own' || attacks.has(i))),
+    twinsOfHonest(meshes, attacks, options),
   )
   const conspiracy: AttackContext = {
     colluders,
@@ -132,6 +136,26 @@ export function startAttackers(world: SimWorld, options: SimulatedAttackerOption
         return { member, attack: one.attack.text, ...counts, warnings }
       }),
   }
+}
+
+/** @throws ATTACK_BAD_VALUE if an attack needs twins, and the simulator cannot create them */
+function twinsOfHonest(
+  meshes: readonly Mesh[],
+  attacks: ReadonlyMap<number, Attack>,
+  { protocol: { localSteps }, plan, createTwin }: SimulatedAttackerOptions,
+): TwinTraining | undefined {
+  const attack = attacks.values().find(({ samples }) => samples === 'twins')?.name
+  if (attack === undefined) return undefined
+  if (localSteps === undefined || createTwin === undefined) {
+    const allowed = 'own or all. Twins need local-steps without privacy, and in runSimulatedSwarm createTwin'
+    throw attackError({ code: 'ATTACK_BAD_VALUE', attack, parameter: 'samples', value: 'twins', allowed })
+  }
+  const honest = meshes
+    .map(({ self }, position) => ({ peer: self, position }))
+    .filter(({ peer, position }) => !attacks.has(position) && !plan.evaluators?.has(peer))
+    .sort((a, b) => (a.peer < b.peer ? -1 : 1))
+  const create = () => honest.map(({ position }) => createTwin(position))
+  return twinTraining({ create, localSteps, buffers: plan.buffers ?? 0 })
 }
 
 function attacksOf({ attackers, script, name = 'script' }: Adversary): [number, Attack][] {

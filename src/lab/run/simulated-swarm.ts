@@ -77,6 +77,11 @@ export interface SimulatedSwarmOptions extends WorldOptions, Partial<Omit<Protoc
    * @default the mean of those members' `Learner.probe`
    */
   readonly jointProbe?: ((members: readonly number[]) => ProbeFunction) | undefined
+  /**
+   * Returns a second learner with a member's data and optimiser, for `samples=twins`. It must draw its batches by
+   * `GradientOptions.step`. The caller closes it.
+   */
+  readonly createTwin?: ((position: number) => Learner) | undefined
   /** A group of attackers that one script controls. They collude with the attackers in `attacks`. */
   readonly adversary?: Adversary
   /** Crashes of honest members. A new process can replace a crashed one only if the protocol has `recovery.canRejoin`. */
