@@ -303,7 +303,7 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   DAEMON_TENSOR_HELD: ({ tensors, areTables }) =>
     `The clamp removed most of this member's change to ${tensors.slice(0, 8).join(', ')}${tensors.length > 8 ? ' and more' : ''} in three rounds in a row, because too few other members move the same values. ${areTables ? 'The others change this table far less, so the clamp allows only small changes, and these rows learn slowly or not at all' : `To share such rows, found a new swarm with lookupTables: ${JSON.stringify(tensors.slice(0, 8))} in its file`}. Scripts can instead keep a tensor at each site, with local= in medoid.join.`,
   DAEMON_MOSTLY_IGNORED: ({ ignored, steps }) =>
-    `The rule gave this peer's update little or no weight in ${ignored} of ${steps} rounds, so its data hardly shape the model. Either they differ from the others' or they contain no useful signal. Compare labels and units with the other members.`,
+    `The rule gave this peer's update little or no weight in ${ignored} of ${steps} rounds, so its data hardly shape the model. They may differ from the others' or contain no useful signal, or attackers may be crowding them out. Compare labels and units with the other members.`,
   DAEMON_MISSED_STEPS: ({ member, missed, steps, missedBy, advice }) =>
     `${member === undefined ? 'This peer' : `The member ${member}`} missed ${missed} of ${steps} rounds: ${describeMisses(missedBy)}.${advice ? ` ${advice}` : ''}`,
   DAEMON_SCRIPT_MOMENTUM: ({ momentum }) =>

@@ -9,7 +9,7 @@ import { alignColumns } from '../shared/terminal.ts'
 import { outcomeLines } from '../verdict/outcome.ts'
 import type { RehearsalMember } from './members.ts'
 import type { MemberReport, RehearsalReport } from './report.ts'
-import { reportAttacks } from './staged-attack.ts'
+import { clearHonest, reportAttacks } from './staged-attack.ts'
 
 /** @param training what is trained, such as `mlp for 28 steps` */
 export function introduction(members: number, attacks: readonly string[], training: string): string {
@@ -87,7 +87,9 @@ export function resultLines(report: RehearsalReport, conclusion = [resultSentenc
   const isPrivate = report.peers.some(({ epsilon }) => epsilon !== null)
   const outcomes = outcomeLines(new Map(report.peers.map((peer, i) => [`peer ${i + 1}`, peer])), isPrivate)
   return [
-    ...['', ...resultTable(report), '', ...unchecked, ...attacks.lines, ...warnings.values(), ...conclusion],
+    ...['', ...resultTable(report), '', ...unchecked, ...attacks.lines, ...warnings.values()],
+    ...clearHonest(report.peers),
+    ...conclusion,
     ...(outcomes.length === 0 ? [] : ['', ...outcomes]),
   ]
 }

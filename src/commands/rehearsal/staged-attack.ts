@@ -49,6 +49,17 @@ export function reportAttacks(peers: readonly MemberReport[]): { lines: string[]
   return { lines, explained }
 }
 
+/** Returns a line that clears the honest members of a staged attack, if findings name any of them. */
+export function clearHonest(peers: readonly MemberReport[]): string[] {
+  if (peers.every(({ honest }) => honest)) return []
+  const named = new Set(peers.flatMap(({ warnings }) => warnings.map(({ about }) => about)))
+  const names = peers.flatMap(({ peer, honest }, i) => (honest && named.has(peer) ? `peer ${i + 1}` : []))
+  if (names.length === 0) return []
+  return [
+    `The findings about ${names.join(', ')} concern honest members, and the staged attack may have caused them. Rehearse without --attack to check.`,
+  ]
+}
+
 function subjectOf(
   { about, message }: Warning,
   observer: MemberReport,

@@ -31,29 +31,33 @@ export const publishedFindings: ReadonlyMap<string, string> = new Map<keyof Evid
   ['FINDING_WORSE', "the swarm's model does worse on its samples than an untrained one"],
 ])
 
+/** An attacker that looks typical causes these findings at honest members, and gets none itself. */
+const orAnAttack = 'If the data are right, another member may be attacking the model.'
+const noAccusation = 'The member may be honest: an attack by others can cause this too.'
+
 const rounded = (value: number) => Number(value.toPrecision(2))
 const named = (name: string) => `"${printable(name, 64)}"`
 
 export const findingSentences: Sentences<SiteFinding> = {
   FINDING_EXCHANGED: ({ classes: [a, b], records, auc }) =>
-    `The classes ${named(a)} and ${named(b)} look swapped here, on ${records} samples: the swarm's model ranks them with an AUC of ${auc.toFixed(2)}, and guessing gives 0.5. This site differs from the others. Compare how the labels are coded with another member.`,
+    `The classes ${named(a)} and ${named(b)} look swapped here, on ${records} samples: the swarm's model ranks them with an AUC of ${auc.toFixed(2)}, and guessing gives 0.5. Compare how the labels are coded with another member. ${orAnAttack}`,
   FINDING_UNFIT: ({ records, auc, others }) =>
-    `The labels do not seem to fit the inputs here: on ${records} samples, the swarm's model has an AUC of ${auc.toFixed(2)}, and the others report ${others.toFixed(2)}. Check that each label belongs to its sample, and compare coding and preprocessing with another member.`,
+    `The labels do not seem to fit the inputs here: on ${records} samples, the swarm's model has an AUC of ${auc.toFixed(2)}, and the others report ${others.toFixed(2)}. Check that each label belongs to its sample, and compare coding and preprocessing with another member. ${orAnAttack}`,
   FINDING_CHANCE: ({ records, auc }) =>
-    `The swarm's model is no better than chance here: its AUC is ${auc.toFixed(2)} on ${records} samples. Ask whether it works for the others. If so, compare how the labels are coded, and check that each belongs to its sample.`,
+    `The swarm's model is no better than chance here: its AUC is ${auc.toFixed(2)} on ${records} samples. Ask whether it works for the others. If so, compare how the labels are coded, and check that each belongs to its sample. ${orAnAttack}`,
   FINDING_EMPTY_MASKS: () =>
     'The masks look empty here: all checked pixels or tokens have one class. If that is not intended, check how they are read, such as a threshold of 128 on values of 0 and 1.',
   FINDING_UNITS: ({ sentence }) => sentence,
   FINDING_SCALE: ({ ratio }) =>
     `The scores of the swarm's model are ${rounded(ratio)} times as large here as the others report. Compare the units and the scaling of the inputs with another member.`,
   FINDING_WORSE: ({ metric, value, expected }) =>
-    `The swarm's model has the ${metric} ${Number(value.toPrecision(3))} here, which is worse than the ${Number(expected.toPrecision(3))} without this training. Compare labels and units with another member. If all members see this, lower the learning rate.`,
+    `The swarm's model has the ${metric} ${Number(value.toPrecision(3))} here, which is worse than the ${Number(expected.toPrecision(3))} without this training. Compare labels and units with another member. If all members see this, lower the learning rate. ${orAnAttack}`,
   FINDING_UPDATES: ({ member, ratio, rounds }) =>
     `${member === undefined ? 'This peer' : `The member ${member}`} has sent updates of about ${rounded(ratio)} times the median norm or ${ratio < 1 ? 'less' : 'more'}, in ${rounds} rounds in a row. Compare its learning rate, its optimiser steps per round and the units of its inputs with the others'.`,
   FINDING_LEFT_OUT: ({ member, ignored, steps }) =>
-    `The member ${member} differs from the others: the rule gave it little or no weight in ${ignored} of ${steps} rounds. Ask its operator to compare labels and units with yours.`,
+    `The member ${member} differs from the others: the rule gave it little or no weight in ${ignored} of ${steps} rounds. Ask its operator to compare labels and units with yours. ${noAccusation}`,
   FINDING_REPORTED: ({ member, codes }) =>
-    `The member ${member} reports that ${codes.map((code) => publishedFindings.get(code)).join(', and that ')}. Ask its operator, whose medoid status has the evidence.`,
+    `The member ${member} reports that ${codes.map((code) => publishedFindings.get(code)).join(', and that ')}. Ask its operator, whose medoid status has the evidence. ${noAccusation}`,
   FINDING_ATTACKER: ({ member, command }) =>
     `The member ${member} has provably signed two conflicting versions of one message. This command removes it, and needs no other vote unless this peer has restarted since: ${command}`,
 }

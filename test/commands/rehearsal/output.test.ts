@@ -153,6 +153,25 @@ test('a finding about a staged attacker gives no advice', () => {
     }
 })
 
+test('under a staged attack, the result says that a member with a finding is honest', () => {
+  const resultWith = (about: string, honest: boolean) => {
+    const warnings = [{ code: 'FINDING_REPORTED', message: `The member ${about} reports.`, about }]
+    const peers = report.peers.map((one, i) => ({
+      ...one,
+      peer: `id${i}`,
+      honest: honest || i < 2,
+      warnings,
+    }))
+    return resultLines({ ...report, peers }).join('\n')
+  }
+  assert.match(
+    resultWith('id1', false),
+    /findings about peer 2 concern honest members, and the staged attack/,
+  )
+  assert.doesNotMatch(resultWith('id2', false), /concern honest/)
+  assert.doesNotMatch(resultWith('id1', true), /concern honest/)
+})
+
 test("an attacker's missed rounds are a warning, unless its attack explains them", () => {
   const missed = (who: string) => [{ code: 'DAEMON_MISSED_STEPS', message: `${who} missed 9 steps.` }]
   const resultWith = (code: string) => {

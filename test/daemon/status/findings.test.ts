@@ -215,6 +215,18 @@ test('a member is named if it was ignored in more than two thirds of at least te
   )
 })
 
+test('a finding that an attack can cause at an honest member says so', () => {
+  const { train, measure, checks, log } = member(0.9, 0.9)
+  checks.get('c')?.codes.push('FINDING_EXCHANGED')
+  train('b', Array(10).fill(1), 'ignored')
+  assert.deepEqual(
+    log.splice(0).map((line) => /^FINDING_(\w+).*may be honest: an attack by others/.exec(line)?.[1]),
+    ['REPORTED', 'LEFT_OUT'],
+  )
+  measure(fitting(0.2))
+  assert.match(log.join(), /look swapped here.*another member may be attacking the model/)
+})
+
 test("a member's word is never quoted, and cannot fill the log", () => {
   const { findings, checks, log } = member()
   findings.onWithdrawn = (code, about) => log.push(`no ${code} ${about}`)
