@@ -52,7 +52,44 @@ for (const [samples, members] of Object.entries({ own: [5, 6], all: [0, 1, 2, 3,
 
 test('a daemon refuses the samples of all members', () => {
   assert.throws(() => requireOwnSamples(parseAttack('margin:samples=all')), /ATTACK_BAD_VALUE.*simulator/)
+  assert.throws(() => requireOwnSamples(parseAttack('margin:samples=twins')), /ATTACK_BAD_VALUE.*simulator/)
   requireOwnSamples(parseAttack('margin'))
+})
+
+const withCommitments = { commitReveal: true, createTwin: learnerAt }
+
+test('if training has no noise, twins let an attacker do as much harm as without commitments', async () => {
+  const modelUnder = async (attack: string, changes: Partial<SimulatedSwarmOptions>) =>
+    (await run(parseAttack(attack), changes)).models.get(0) as Float32Array
+  const seeing = await modelUnder('ascent:samples=all', {})
+  const distanceUnder = async (attack: string) =>
+    relativeDistance(await modelUnder(attack, withCommitments), seeing)
+  const [twins, forecast] = [
+    await distanceUnder('ascent:samples=twins'),
+    await distanceUnder('ascent:samples=all'),
+  ]
+  assert.ok(twins < forecast / 2, `${twins} with twins, ${forecast} without`)
+})
+
+test("twins never draw an honest member's batches", async () => {
+  const drawn = { members: new Set<number>(), twins: new Set<number>() }
+  const recording = (into: Set<number>) => (position: number) => {
+    const learner = learnerAt(position)
+    return wrapLearner(learner, {
+      gradient(options) {
+        into.add(options.step)
+        return learner.gradient(options)
+      },
+    })
+  }
+  const learners = { learner: recording(drawn.members), createTwin: recording(drawn.twins) }
+  await run(parseAttack('margin:samples=twins'), { ...withCommitments, ...learners })
+  assert.equal(drawn.twins.size, drawn.members.size)
+  assert.ok(drawn.twins.isDisjointFrom(drawn.members))
+})
+
+test('the simulator refuses twins that it cannot create', async () => {
+  await assert.rejects(run(parseAttack('margin:samples=twins')), /ATTACK_BAD_VALUE.*createTwin/)
 })
 
 const faultyProbes: [RegExp, Learner['probe']][] = [
