@@ -23,13 +23,13 @@ export function twinTraining({ create, localSteps, buffers }: TwinOptions): Twin
   let twins: Learner[] | undefined
   return async (model, round) => {
     twins ??= create()
+    const first = stepOffset + (round - 1) * localSteps
+    const batches = Array.from({ length: localSteps }, (_, i) => ({ step: first + i, round }))
     const updates: Float32Array[] = []
     for (const twin of twins) {
       await twin.load(model.slice())
-      for (let i = 1; i <= localSteps; i++) {
-        const step = stepOffset + (round - 1) * localSteps + i
-        await twin.apply(await twin.gradient({ step, round }), round)
-      }
+      if (typeof twin.takeSteps === 'function') await twin.takeSteps({ batches, step: round })
+      else for (const batch of batches) await twin.apply(await twin.gradient(batch), round)
       updates.push(combine32([model, await twin.parameters()], [1, -1]).fill(0, model.length - buffers))
     }
     return updates
