@@ -85,7 +85,7 @@ test("twins never draw an honest member's batches", async () => {
   const learners = { learner: recording(drawn.members), createTwin: recording(drawn.twins) }
   await run(parseAttack('margin:samples=twins'), { ...withCommitments, ...learners })
   assert.equal(drawn.twins.size, drawn.members.size)
-  assert.ok(drawn.twins.isDisjointFrom(drawn.members))
+  assert.ok([...drawn.twins].every((step) => !drawn.members.has(step)))
 })
 
 test('the simulator refuses twins that it cannot create', async () => {

@@ -31,7 +31,7 @@ export const publishedFindings: ReadonlyMap<string, string> = new Map<keyof Evid
   ['FINDING_WORSE', "the swarm's model does worse on its samples than an untrained one"],
 ])
 
-/** An attacker that looks typical causes these findings at honest members, and gets none itself. */
+/** An attacker that looks typical can cause these findings at honest members, and get none itself. */
 const orAnAttack = 'If the data are right, another member may be attacking the model.'
 const noAccusation = 'The member may be honest: an attack by others can cause this too.'
 
