@@ -73,6 +73,20 @@ test('a difference from the rounds with a falling rate ends in the closing agree
 test('under FedAdam, the agreement after each round removes the difference at once', async () =>
   assert.deepEqual(await roundsApart('adam:epsilon=1e-9', 5), []))
 
+test('a member that has missed rounds regains its momentum, also if all updates point the same way', async () => {
+  let trainings = 0
+  const { reports } = await runProtocol({
+    ...{ ...swarmOf('nesterov:momentum=0.6'), steps: 50, rate: 0.001, noise: 0.1 },
+    workMs: (member) => () => (member === 0 && ++trainings === 10 ? 1000 : 100),
+  })
+  const [slow = [], other = []] = reports
+  assert.ok(slow.length < 49)
+  const [own, usual] = [slow, other].map((rounds) => rounds.find(({ step }) => step === 22))
+  assert.ok(own?.optimiserState !== undefined)
+  // The lead has a norm of about 0.03.
+  assert.ok(distance(modelIn(own), modelIn(usual)) < 0.01)
+})
+
 /** Sends the first member the model of the second, and the others that of the first. It claims a huge size and norm. */
 function swapping(swarm: ProtocolSwarm, modelOf: (member: number) => Promise<Float32Array>): Attacker {
   const format = updateFormatOf(4, { ...planOf(swarm), ...swarm.options })

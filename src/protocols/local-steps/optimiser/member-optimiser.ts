@@ -101,7 +101,9 @@ export class MemberOptimiser {
     else norm = await store.run(nesterovPass, { ...input, ...nesterovCoefficients(optimiser, t, rounds) })
     this.#setState(nextState.length > 0 ? new StoredOptimiserState(nextState, store) : undefined)
     const [lead] = nextState
-    if (lead === undefined || !this.#closesGap(round, norm)) return into
+    // A member without a lead finds that of the others in its result. Otherwise it would never regain its own.
+    const share = input.state.length === 0 && optimiser.kind === 'nesterov' ? 1 - optimiser.momentum : 1
+    if (lead === undefined || !this.#closesGap(round, share * norm)) return into
     await store.run(dropLeadPass, { model: into, lead })
     return this.skip(step, into)
   }
