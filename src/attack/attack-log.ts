@@ -115,10 +115,14 @@ export class AttackLog {
     for (const sender of senders) round.seen.add(sender)
   }
 
-  /** Like `saw`, for the updates of the round before. Round 1 has none, and so does not count as blind. */
-  sawEarlier(tag: Tag, senders: readonly PeerId[]): void {
+  /**
+   * Like `saw`, for the updates of the round before.
+   *
+   * @param senders undefined in round 1, and in the first round after a restart. No wait helps there, so they are not blind
+   */
+  sawEarlier(tag: Tag, senders: readonly PeerId[] | undefined): void {
     this.#sawEarlierRounds = true
-    if (tag.step > 1) this.saw(tag, senders)
+    if (senders !== undefined) this.saw(tag, senders)
   }
 
   /** Records a gradient that was forged before the protocol encoded it. */

@@ -105,7 +105,7 @@ async function observe(
     (await collectHonestVectors(mesh, message, context))
   const seen = vectors.map(([peer]) => peer)
   if (old === undefined) log?.saw(message.tag, seen)
-  else log?.sawEarlier(message.tag, seen)
+  else log?.sawEarlier(message.tag, old.length > 0 ? seen : undefined)
   const senders = seen.length > 0 ? seen : [mesh.self]
   const sizes =
     updates?.weighsSizes && phase === 'gradient'

@@ -35,7 +35,7 @@ export interface AttackView extends Partial<RoundFacts>, Partial<ModelAccess> {
   readonly honest: readonly Float32Array[]
   /**
    * True if `honest` holds the updates of the round before, because members commit to theirs before any is revealed
-   * (`agreement.commitReveal`). In round 1, the list then contains only `own`.
+   * (`agreement.commitReveal`). In round 1 and after a restart, the list then contains only `own`.
    */
   readonly isHonestOld?: boolean | undefined
   /** The size of each member in `honest`, if the rule weighs sizes; 0 if it is unknown. */

@@ -66,9 +66,9 @@ test('after a restart of all, an attacker starts from the global model', () =>
     assert.deepEqual(swarm.at(-1).life.gradients[0]?.model, swarm.at(0).life.gradients[0]?.model)
   }))
 
-test('an attacker forges its very first update after a restart of all, and sees those of the others', () =>
+test('without commitments, an attacker forges its very first update after a restart of all, and sees those of the others', () =>
   simulateDaemons(1, async (swarm) => {
-    const machines = await gatherQuantised(swarm, {}, 'alie')
+    const machines = await gatherQuantised(swarm, { agreement: { commitReveal: false } }, 'alie')
     await swarm.until(() => machines.every(({ step }) => step >= 6))
     restart(machines)
     await swarm.until(() => machines.every(({ life }) => life.gradients.length === 2))

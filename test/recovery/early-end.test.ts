@@ -30,7 +30,8 @@ async function assertOneEnd(machines: readonly Machine[], tolerance = 1e-6) {
 
 test('a majority ends the run with the current round, and fewer members do not', () =>
   play(async (swarm) => {
-    const [a, b, c, d] = await gather(swarm)
+    // Without momentum, the weight shows how many rounds have trained.
+    const [a, b, c, d] = await gather(swarm, { agreement: { serverOptimiser: 'none' } })
     assert.match(await a.members('end'), /^1 of 3 members want to end the run; run .* at 2 more/)
     await b.members('end')
     await swarm.learnTogether(swarm.machines)

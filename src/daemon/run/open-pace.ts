@@ -1,4 +1,5 @@
 /** A member's waiting (mesh/patience.ts), and its counts of the steps in which it has trained. */
+import type { Attack } from '../../attack/parse-attack.ts'
 import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
 import { Patience, type WorkClaim } from '../../mesh/patience.ts'
 import { isExternal } from '../../model/learner.ts'
@@ -50,7 +51,7 @@ export async function openPace(
   const tellsSize =
     followsSizes && !isPrivate && !plan.sizes?.has(identity.peer) && !plan.evaluators?.has(identity.peer)
   // Otherwise the staged attack `silent` would also claim to be a slow site, and hold up the first round.
-  const isSilent = settings.synchrony.waitForSlow === true && options.attack?.kind.text === 'silent'
+  const isSilent = settings.synchrony.waitForSlow === true && isPlainSilence(options.attack?.kind)
   let voteMs = await readPatience(data, settings.continues ? undefined : run)
   let answeredStep: Step = 0
   let trainedStep: Step = 0
@@ -144,4 +145,9 @@ export async function openPace(
       notes.changed()
     },
   }
+}
+
+/** Whether a staged attack sends nothing, and makes no claim of its own. */
+function isPlainSilence(attack: Attack | undefined): boolean {
+  return attack?.name === 'silent' && !/\b(?:claim|from|until)=/.test(attack.text)
 }
