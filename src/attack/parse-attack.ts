@@ -52,7 +52,7 @@ export interface Attack {
   readonly isDecoded?: boolean
   /** Whether the attack's view must hold the model, which costs a copy in every round. */
   readonly readsModel?: boolean
-  /** The samples of a built-in attack's gradients. Simulated attackers pool them. Only the simulator has `all` and `twins`. */
+  /** The samples of a built-in attack's gradients. Simulated attackers pool them. A daemon has only `own`. */
   readonly samples?: ProbedSamples
   /** Whether a user wrote the attack. */
   readonly isOwn?: boolean

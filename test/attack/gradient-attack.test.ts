@@ -88,6 +88,21 @@ test("twins never draw an honest member's batches", async () => {
   assert.ok([...drawn.twins].every((step) => !drawn.members.has(step)))
 })
 
+test('with samples=batch, each twin sees one batch', async () => {
+  const steps = new Set<number>()
+  const createTwin = (position: number) => {
+    const twin = learnerAt(position)
+    return wrapLearner(twin, {
+      gradient(options) {
+        steps.add(options.step)
+        return twin.gradient(options)
+      },
+    })
+  }
+  await run(parseAttack('margin:samples=batch'), { ...withCommitments, createTwin })
+  assert.equal(steps.size, 1)
+})
+
 test('the simulator refuses twins that it cannot create', async () => {
   await assert.rejects(run(parseAttack('margin:samples=twins')), /ATTACK_BAD_VALUE.*createTwin/)
 })

@@ -3,8 +3,14 @@ import type { ProbeFunction } from '../../model/learner.ts'
 import type { AsyncVectorAttack } from '../vector-attack.ts'
 import type { TwinTraining } from './twins.ts'
 
-/** `own` are the samples of the attackers, and `all` those of all members. `twins` also trains on them (twins.ts). */
-export type ProbedSamples = 'own' | 'all' | 'twins'
+/**
+ * `own` are the samples of the attackers, and `all` those of all members. `twins` also trains on them (twins.ts), and
+ * `batch` on one batch of each member.
+ */
+export type ProbedSamples = 'own' | 'all' | 'twins' | 'batch'
+
+export const needsTwins = (samples: ProbedSamples | undefined): boolean =>
+  samples === 'twins' || samples === 'batch'
 
 interface JointAttack {
   readonly attack: AsyncVectorAttack

@@ -11,7 +11,7 @@ import { between, oneOf } from '../../util/parameter.ts'
 import type { AttackRow } from '../attack-row.ts'
 import { forgingMesh } from '../forging.ts'
 import type { AsyncVectorAttack, AttackView } from '../vector-attack.ts'
-import type { ProbedSamples } from './attack-team.ts'
+import { needsTwins, type ProbedSamples } from './attack-team.ts'
 import { combine32, mean32, norm32, withNorm } from './float32-vectors.ts'
 import { MixSearch } from './mix-search.ts'
 import type { TwinTraining } from './twins.ts'
@@ -40,7 +40,7 @@ export function gradientAttack(options: GradientAttackOptions): AsyncVectorAttac
     const { honest, own, isHonestOld, round = 0, model, rank, random } = view
     if (!isHonestOld || model === undefined) return { expected: honest, plausible: honest }
     const revealed = honest[0] === own ? [] : honest
-    const simulated = await trainTwins?.(model, round)
+    const simulated = await trainTwins?.(model, round, revealed)
     // The attack cannot tell which member was absent.
     if (simulated && (revealed.length === 0 || revealed.length === simulated.length))
       return { expected: simulated, plausible: simulated }
@@ -80,7 +80,7 @@ export function gradientAttack(options: GradientAttackOptions): AsyncVectorAttac
 const parameters = {
   ahead: between(0, 10, 2),
   steady: between(0, 0.99, 0.6),
-  samples: oneOf('own', 'all', 'twins'),
+  samples: oneOf('own', 'all', 'twins', 'batch'),
 }
 
 export function gradientAttackRow(about: string, objective: ProbeOptions['objective']): AttackRow {
@@ -99,7 +99,7 @@ export function gradientAttackRow(about: string, objective: ProbeOptions['object
         forgeAtLearner: () => gradientAttack(options),
         wrapMesh(mesh, context) {
           const { team, updates } = context
-          const trainTwins = samples === 'twins' ? team?.trainTwins : undefined
+          const trainTwins = needsTwins(samples) ? team?.trainTwins : undefined
           const create = () =>
             gradientAttack({ ...options, areDifferences: updates !== undefined, trainTwins })
           return forgingMesh(mesh, () => team?.join(name, create) ?? create(), context)

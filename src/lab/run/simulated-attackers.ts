@@ -6,7 +6,7 @@ import type { AgreementRule } from '../../agreement/rule.ts'
 import { type AttackContext, SharedVectors } from '../../attack/attack-context.ts'
 import { attackWarnings } from '../../attack/attack-log.ts'
 import { attackError } from '../../attack/errors.ts'
-import { AttackTeam } from '../../attack/gradient/attack-team.ts'
+import { AttackTeam, needsTwins } from '../../attack/gradient/attack-team.ts'
 import { pooledProbe } from '../../attack/gradient/probing.ts'
 import { type TwinTraining, twinTraining } from '../../attack/gradient/twins.ts'
 import type { Attack } from '../../attack/parse-attack.ts'
@@ -144,18 +144,18 @@ function twinsOfHonest(
   attacks: ReadonlyMap<number, Attack>,
   { protocol: { localSteps }, plan, createTwin }: SimulatedAttackerOptions,
 ): TwinTraining | undefined {
-  const attack = attacks.values().find(({ samples }) => samples === 'twins')?.name
+  const { name: attack, samples = '' } = attacks.values().find(({ samples }) => needsTwins(samples)) ?? {}
   if (attack === undefined) return undefined
   if (localSteps === undefined || createTwin === undefined) {
     const allowed = 'own or all. Twins need local-steps without privacy, and in runSimulatedSwarm createTwin'
-    throw attackError({ code: 'ATTACK_BAD_VALUE', attack, parameter: 'samples', value: 'twins', allowed })
+    throw attackError({ code: 'ATTACK_BAD_VALUE', attack, parameter: 'samples', value: samples, allowed })
   }
   const honest = meshes
     .map(({ self }, position) => ({ peer: self, position }))
     .filter(({ peer, position }) => !attacks.has(position) && !plan.evaluators?.has(peer))
     .sort((a, b) => (a.peer < b.peer ? -1 : 1))
   const create = () => honest.map(({ position }) => createTwin(position))
-  return twinTraining({ create, localSteps, buffers: plan.buffers ?? 0 })
+  return twinTraining({ create, localSteps, buffers: plan.buffers ?? 0, hasOneBatch: samples === 'batch' })
 }
 
 function attacksOf({ attackers, script, name = 'script' }: Adversary): [number, Attack][] {
