@@ -187,3 +187,12 @@ test('check and verify name the defences that have an effect', () => {
   const plain = JSON.stringify(effectiveSettings(edited('f=0', 'training.batches=uniform').settings))
   assert.doesNotMatch(plain, /softMask|commitReveal|serverOptimiser|waitForSlow/)
 })
+
+test('the signed words keep their meaning, so that two releases never run one swarm with different optimisers', () => {
+  const meaningOf = (word: string) => edited(`agreement.serverOptimiser=${word}`).plan.serverOptimiser?.text
+  assert.deepEqual(['auto', 'nesterov', 'adam'].map(meaningOf), [
+    'nesterov:momentum=0.3,decay=0.3',
+    'nesterov:momentum=0.3,decay=0.3',
+    'adam:rate=0.01,beta1=0.9,beta2=0.99,epsilon=0.001',
+  ])
+})
