@@ -62,7 +62,8 @@ test(
   async () => {
     const flags = [-0.1, 0, 0.1, 0].map((shift) => ['--trainer', lineTrainer(shift)])
     flags[3]?.push('--attack', 'oppose:claim=split,rush=30000')
-    const settings = ['training.steps=10', 'synchrony.deadlineMs=60000']
+    // With commitments, a member that claims two sizes would be left out.
+    const settings = ['training.steps=10', 'synchrony.deadlineMs=60000', 'agreement.commitReveal=false']
     const { peers, data } = await startSwarm(4, settings, flags)
     for (const peer of peers.slice(0, 3)) await peer.succeeds()
     const reports = await Promise.all(data.slice(0, 3).map(readReport))
