@@ -45,7 +45,7 @@ export async function commitAndReveal(
   signal.throwIfAborted()
   await mesh.publish({ ...commitTags, step }, commitment, { commitsTo: update })
 
-  const updates = new RevealedUpdates(mesh, step, positions.trainers, f)
+  const updates = new RevealedUpdates(mesh, step, positions, f)
   // The others need not wait for this member's update if attackers delay its closing.
   const reveal = async () => {
     await abortable(updates.mayReveal, signal)

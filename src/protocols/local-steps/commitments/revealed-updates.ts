@@ -1,13 +1,16 @@
 /** Follows the closings and the updates of one round, and passes on the updates that match a commitment that holds. */
+import { decodeDelivery } from '../../../mesh/codec.ts'
 import type { Delivery, Mesh, PeerId, Step } from '../../../mesh/mesh.ts'
 import { wrapMesh } from '../../../mesh/wrap-mesh.ts'
 import { Channel, untilAborted } from '../../../util/channel.ts'
 import { sha256, toHex } from '../../../util/digest.ts'
 import type { BytesOrFile } from '../../../util/stored-data.ts'
-import { updateTags } from '../positions.ts'
+import { type PublishedPositions, updateTags } from '../positions.ts'
 import { digestPass } from '../update-passes.ts'
 import { Closings } from './closings.ts'
 import { closingTags, commitmentTo } from './commitment-messages.ts'
+
+type Senders = Pick<PublishedPositions, 'trainers' | 'decoder'>
 
 interface HeldUpdate {
   readonly delivery: Delivery
@@ -34,6 +37,7 @@ export class RevealedUpdates {
   readonly #mesh: Mesh
   readonly #step: Step
   readonly #trainers: readonly PeerId[]
+  readonly #decoder: Senders['decoder']
   readonly #f: number
   readonly #closings: Closings
   /** The updates whose commitment does not hold, or not yet. */
@@ -46,7 +50,8 @@ export class RevealedUpdates {
   #revealed = 0
   #passesLate = false
 
-  constructor(mesh: Mesh, step: Step, trainers: readonly PeerId[], f: number) {
+  constructor(mesh: Mesh, step: Step, { trainers, decoder }: Senders, f: number) {
+    this.#decoder = decoder
     this.#mesh = mesh
     this.#step = step
     this.#trainers = trainers
@@ -107,8 +112,8 @@ export class RevealedUpdates {
     const mesh = this.#mesh
     for await (const delivery of mesh.listen({ ...updateTags, step: this.#step }, { signal })) {
       const { from } = delivery
-      // The rule never sees an evaluator's update.
-      if (!this.#trainers.includes(from)) {
+      // The rule never sees an evaluator's update, nor an invalid one. The exchange blames the sender of that.
+      if (!this.#trainers.includes(from) || 'fault' in decodeDelivery(this.#decoder, delivery)) {
         this.#passed.push(delivery)
         continue
       }
