@@ -25,7 +25,7 @@ import { Attendance } from './attendance.ts'
 import { type Codec, type Decoder, decodeDelivery } from './codec.ts'
 import type { Delivery, Mesh, Milliseconds, PeerId, Tag } from './mesh.ts'
 import { Pacemaker } from './pacemaker.ts'
-import type { Patience } from './patience.ts'
+import type { BusyMembers, Patience } from './patience.ts'
 import { fixedEnd, type Stage, Stages } from './stages.ts'
 import { UsualTimes } from './usual-times.ts'
 
@@ -116,6 +116,8 @@ export interface CollectOptions<T> {
    * deadline here. If there can be no quorum without them, the stall is reported at once.
    */
   readonly excused?: (signal: AbortSignal) => AsyncIterable<PeerId>
+  /** Senders that are late for a good reason. While they stay connected, they are not missing, and cause no stall. */
+  readonly busy?: BusyMembers | undefined
   /** How long the exchange may go without a quorum before it counts as stalled. @default as long as `wait` allows */
   readonly stallMs?: Milliseconds | undefined
   /**
@@ -164,6 +166,7 @@ export async function collect<T>(
     quorumAmong,
     maySkip = false,
     stage,
+    busy,
     onWaiting,
     signal: parent,
   } = options
@@ -269,13 +272,14 @@ export async function collect<T>(
         if (!isOver) endAt(Math.min(deadline, paced?.endsAt(missing) ?? deadline)).catch(reject)
       } else if (patient !== undefined && 'deadlineMs' in wait)
         working = patient.extend(awaited(), beganAt + (adaptive?.stallMs ?? wait.deadlineMs)).length
+      const stillBusy = (isHalfTime && busy?.among(awaited().filter((peer) => !wasAway.has(peer)))) || []
       const away = [...new Set([...neededButAway(), ...neededButExcused()])]
       if (isOver) resolve()
       else if (away.length > 0) onWaiting?.(away, true, quorum)
-      else if (isLate && counted + working < quorum)
+      else if (isLate && counted + working + stillBusy.length < quorum)
         // Include disconnected members: a value from any missing member can end the stall.
         onWaiting?.(
-          senders.filter((peer) => counts(peer) && !received.has(peer)),
+          senders.filter((peer) => counts(peer) && !received.has(peer) && !stillBusy.includes(peer)),
           true,
           quorum,
         )
@@ -293,7 +297,7 @@ export async function collect<T>(
         if (isOver) return
         present = now
         for (const peer of now) wasPresent.add(peer)
-        if (patient !== undefined) for (const peer of senders) if (!now.has(peer)) wasAway.add(peer)
+        if (patient || busy) for (const peer of senders) if (!now.has(peer)) wasAway.add(peer)
         settled = 0
         check()
       }
@@ -339,6 +343,7 @@ export async function collect<T>(
     }
     const watchers = [watchDeliveries(), watchPresence()]
     if (patient !== undefined) watchers.push(patient.watch(onClaim, signal))
+    if (busy !== undefined) watchers.push(busy.watch(onClaim, signal))
     if (maySkip && adaptive !== undefined) watchers.push(watchLaterSteps())
     if (options.excused) watchers.push(watchExcused(options.excused(signal)))
     if ('deadlineMs' in wait) watchers.push(watchDeadline(wait.deadlineMs))
@@ -364,6 +369,7 @@ export async function collect<T>(
       quorumAt: quorumAt ?? endedAt,
       endedAt,
       arrivals,
+      answered: [...received.keys()].filter((peer) => !wasAway.has(peer)),
       recorded: new Set(recorded),
     })
   if (wait.policy === 'synchronous')

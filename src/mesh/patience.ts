@@ -19,6 +19,9 @@ export const maxStretch = 128
 /** The operator is told of a wait for a member that claims at least this many times the size of a small one. */
 export const hugeRatio = 10
 
+/** A first training explains a wait of this length, because scripts often start slowly. */
+const slowStartMs: Milliseconds = 30_000
+
 /** What a member says about its own work. Nobody can check it. */
 export interface WorkClaim {
   /** Its number of records: 0 if it names none, and null while it learns the number in its first training. */
@@ -49,7 +52,7 @@ export interface PatienceOptions {
 /** A wait that is still going on. The times count from the start of the round. */
 export interface SlowWait {
   readonly peer: PeerId
-  /** The size that the member claims; 0 if it names none. */
+  /** The size that the member claims; 0 if it names none, or does not know it yet. */
   readonly size: number
   readonly ms: Milliseconds
   readonly othersMs: Milliseconds
@@ -81,6 +84,14 @@ export interface PatientExchange {
    * @param awaited the members for which it waited until its end
    */
   end(silent: readonly PeerId[], awaited: readonly PeerId[]): void
+}
+
+/** The members that have sent their value in a first stage, and may still be waiting in it for another member. */
+export interface BusyMembers {
+  /** Returns the busy ones among `peers`. They have an extension until the next call. */
+  among(peers: readonly PeerId[]): readonly PeerId[]
+  /** Calls `onChange` whenever `among` may have another result. Ends when `signal` aborts. */
+  watch(onChange: () => void, signal: AbortSignal): Promise<void>
 }
 
 /** What the stages of an exchange share (stages.ts). */
@@ -251,6 +262,53 @@ export class Patience {
     }
   }
 
+  /**
+   * Call this after a first stage. Members measure different times, so some may extend that stage far longer than this
+   * peer has. They count as busy while they answer, and for no longer than an honest member extends a stage.
+   *
+   * @param answered the members that have sent their value in that stage, and were connected throughout
+   */
+  busyMembers(answered: readonly PeerId[], waitsForSlow: boolean): BusyMembers {
+    const { clock, roster, ask } = this.#options
+    const { ownMs, othersMs } = this.#account
+    const since = clock.now()
+    const silenceMs = delayBudgetMs + ownMs
+    const askEveryMs = silenceMs / 4
+    // A member that has begun the round earlier has measured a longer time.
+    const extensionOf = this.#extensions(othersMs + delayBudgetMs, () =>
+      waitsForSlow ? Number.POSITIVE_INFINITY : 0,
+    )
+    const limit = since + Math.max(...roster().members.map(extensionOf))
+    let isOver = false
+    const isBusy = (peer: PeerId) => {
+      const claim = this.#claims.get(peer)
+      if (!claim?.isWorking || !answered.includes(peer)) return false
+      if (ask === undefined) return true
+      if (clock.now() - claim.heardAt >= askEveryMs) ask(peer)
+      return clock.now() - Math.max(since, claim.heardAt) < silenceMs
+    }
+    return {
+      among: (peers) => {
+        if (isOver) return []
+        const busy = clock.now() < limit ? peers.filter(isBusy) : []
+        this.#limits.clear()
+        for (const peer of busy) this.#limits.set(peer, limit)
+        return busy
+      },
+      watch: async (onChange, signal) => {
+        const end = () => {
+          isOver = true
+          this.#limits.clear()
+        }
+        signal.addEventListener('abort', end, { once: true })
+        while (!signal.aborted && clock.now() < limit) {
+          await clock.sleep(askEveryMs, { signal })
+          if (!signal.aborted) onChange()
+        }
+      },
+    }
+  }
+
   #reportSize(peer: PeerId): void {
     const size = this.#sizeOf(peer)
     if (size === null) {
@@ -263,12 +321,12 @@ export class Patience {
 
   #reportSlowness(peer: PeerId, ms: Milliseconds, othersMs: Milliseconds): void {
     const size = this.#sizeOf(peer)
-    if (size === null || this.#slow.has(peer)) return
-    const timePerSample = ms / othersMs / Math.max(1, size / this.#smallSize())
+    if (this.#slow.has(peer) || (size === null && ms < slowStartMs)) return
+    const timePerSample = ms / othersMs / Math.max(1, (size ?? 0) / this.#smallSize())
     // A size explains nothing if the member would have to be incredibly fast for each sample.
     if (timePerSample <= tolerance && timePerSample >= 1 / maxStretch) return
     this.#slow.add(peer)
-    this.#options.onSlowMember?.({ peer, size, ms, othersMs })
+    this.#options.onSlowMember?.({ peer, size: size ?? 0, ms, othersMs })
   }
 
   #reportLongWait(peer: PeerId): void {

@@ -24,6 +24,8 @@ export interface FirstStage {
   readonly quorumAt: Milliseconds
   readonly endedAt: Milliseconds
   readonly arrivals: ReadonlyMap<PeerId, Milliseconds>
+  /** The members that have sent a valid value, and were connected throughout. */
+  readonly answered: readonly PeerId[]
   /** The members whose attendance in this exchange is already recorded. */
   readonly recorded: ReadonlySet<PeerId>
 }
@@ -31,6 +33,11 @@ export interface FirstStage {
 /** Carries a completed first stage to its second one. */
 export class Stages {
   #first: FirstStage | undefined
+
+  /** `FirstStage.answered`, between the two stages. */
+  get answered(): readonly PeerId[] {
+    return this.#first?.answered ?? []
+  }
 
   /** Returns the first stage that the exchange continues. A second stage without one is an ordinary exchange. */
   begin({ step, phase, round }: Tag, stage: Stage | undefined): FirstStage | undefined {

@@ -91,7 +91,7 @@ export const trainingSettings = stepSettings
       '0.2.0',
     ),
     softMask: setting(
-      'For balanced batches: the cross-entropy lowers the logits of the classes that a member lacks by this much. The member then resists an attacker that confuses its classes with those. If this setting is absent, the cross-entropy leaves those classes out.',
+      'For balanced batches: the cross-entropy lowers the logits of the classes that a member lacks by this much. The member then resists an attacker that confuses its classes with those. 0 means no mask: the logits stay as they are. If this setting is absent, the cross-entropy leaves those classes out.',
       numberSetting(0, 100).optional(),
       '0.6.0',
     ),

@@ -42,6 +42,7 @@ async function play(options: Rounds) {
       ? last
       : { size: trained.has(i) ? (sizes[i] ?? 0) : null, isWorking: true, voteMs: votes[i] ?? null }
   const reported: (number | null)[] = []
+  const slow: string[] = []
   const patiences: Patience[] = members.map(
     (self, i) =>
       new Patience({
@@ -52,6 +53,7 @@ async function play(options: Rounds) {
           ownClaim: () => claimOf(i),
         },
         onLongWait: (_, size) => i === 1 && reported.push(size),
+        onSlowMember: ({ peer }) => i === 1 && slow.push(peer),
         ask: (peer) => (last !== 'dead' || honest.includes(peer)) && send(members.indexOf(peer), i),
       }),
   )
@@ -86,7 +88,8 @@ async function play(options: Rounds) {
     await mesh.publish({ step: rounds, phase: 'done', kind: 'word', round: 0 }, Uint8Array.of(1))
   }
   await clock.until(Promise.all(meshes.slice(0, honest.length).map(run)))
-  return { ...seen, reported, waitedMs: members.map((peer) => patiences[1]?.waitedMs.get(peer) ?? 0) }
+  const waitedMs = members.map((peer) => patiences[1]?.waitedMs.get(peer) ?? 0)
+  return { ...seen, reported, waitedMs, slow: slow.map((peer) => members.indexOf(peer)) }
 }
 
 test('a huge size that makes all wait is reported once, and the wait is counted for its member', async () => {
@@ -116,6 +119,13 @@ test('a first training, a moderate size, and a huge size that delays nobody are 
     (await play({ sizes: [9000, 100, 100, 100], msPerRecord: 10, slowness: [0.01] })).reported,
     [],
   )
+})
+
+test('a long wait for a first training is reported, and a slow start is not', async () => {
+  const rounds = { sizes: [100, 100, 100, 100], msPerRecord: 10, rounds: 1 }
+  assert.deepEqual((await play({ ...rounds, slowness: [100] })).slow, [0])
+  assert.deepEqual((await play({ ...rounds, last: { size: null, isWorking: true, voteMs: null } })).slow, [3])
+  assert.deepEqual((await play({ ...rounds, slowness: [20] })).slow, [])
 })
 
 for (const [largest, ms] of [
@@ -206,4 +216,25 @@ test('all but f votes lower the patience, and fewer do not', async () => {
   const rounds = { sizes: [100, 100, 100, 100], msPerRecord: 600, rounds: 1, last }
   assert.ok((await play({ ...rounds, votes: [0, 0, 0] })).ms < 5 * minute)
   assert.ok((await play({ ...rounds, votes: [0, 0] })).ms > maxStretch * minute)
+})
+
+test('after a first stage, a member is busy only while it answers, and only for a limited time', async () => {
+  const { clock, meshes } = swarm({ n: 4, seed: 1, latency: uniform(1, 5) })
+  const members = meshes.map(({ self }) => self)
+  const [self = '', answering = '', frozen = ''] = members
+  const claim = { size: 100, isWorking: true, voteMs: null }
+  const patience: Patience = new Patience({
+    ...{ self, clock: (meshes[0] as Mesh).clock, roster: () => ({ members, f: 1 }), ownClaim: () => claim },
+    ask: (peer) => peer !== frozen && patience.hear(peer, claim),
+  })
+  for (const peer of members) patience.hear(peer, claim)
+  assert.deepEqual(patience.busyMembers([answering], false).among(members), [])
+
+  const busy = patience.busyMembers([answering, frozen], true)
+  const lastBusyAt = new Map<string, number>()
+  const record = () => {
+    for (const peer of busy.among(members)) lastBusyAt.set(peer, clock.now())
+  }
+  await clock.until(busy.watch(record, new AbortController().signal))
+  assert.deepEqual(Object.fromEntries(lastBusyAt), { [frozen]: 7500, [answering]: maxStretch * 10_000 - 2500 })
 })

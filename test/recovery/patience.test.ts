@@ -6,6 +6,7 @@ import { formatStatus } from '../../src/commands/swarm/status.ts'
 import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
 import { delayBudgetMs } from '../../src/mesh/adaptive-deadline.ts'
 import { maxStretch } from '../../src/mesh/patience.ts'
+import { closingKind } from '../../src/mesh/stages.ts'
 import { viewSwarm } from '../../src/page/swarm-view.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { founding, simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
@@ -74,8 +75,7 @@ test('a silent attacker that claims a huge size delays a round by at most the pr
       `${roundMs}`,
     )
     assert.match(honest.life.log, new RegExp(`warn +PEER_LONG_WAIT .*${attacker.id}`))
-    // Honest members end their long waits at different times, so the first of them may truly lack a quorum for a while.
-    assert.doesNotMatch(attacker.life.log, /DAEMON_STALLED|is paused/)
+    for (const { life } of swarm.machines) assert.doesNotMatch(life.log, /DAEMON_STALLED|is paused/)
   }))
 
 test('a restart of another member does not end the wait for the largest site', () =>
@@ -184,4 +184,58 @@ test('with waitForSlow, the attack silent holds up no round longer than the slow
   play(async (swarm) => {
     const [fast] = await gatherWithSlow(swarm, true, 'silent')
     await swarm.until(() => fast.status?.step === 1, 90_000)
+  }))
+
+const hasClosed = ({ life }: Machine) => life.signed.some(({ kind }) => kind === closingKind)
+
+/**
+ * The last member hangs in round 1. The third starts the round late, so it measures a shorter time for the others, and gives
+ * up first.
+ */
+async function gatherWithHung(swarm: VirtualSwarm) {
+  const gathered = swarm.gather()
+  for (const [i, ms] of [1000, 1000, 100, 3_600_000].entries()) {
+    await swarm.until(() => swarm.machines.length > i)
+    swarm.at(i).gradientMs = ms
+  }
+  const [first, second, early, hung] = (await gathered) as [Machine, Machine, Machine, Machine]
+  const { learner } = early.life
+  const load = learner.load.bind(learner)
+  learner.load = async (model, options) => {
+    if (early.status?.phase === 'ready') await setTimeout(900)
+    return load(model, options)
+  }
+  return { early, first, second, hung }
+}
+
+test('members that still wait for a hung one are not missing', () =>
+  play(async (swarm) => {
+    const { early, first, second } = await gatherWithHung(swarm)
+    await swarm.until(() => hasClosed(early))
+    await setTimeout(2 * delayBudgetMs)
+    assert.deepEqual([first, second].map(hasClosed), [false, false])
+    await swarm.until(() => early.status?.step === 2)
+    for (const { life } of [early, first, second]) assert.doesNotMatch(life.log, /DAEMON_STALLED|is paused/)
+  }))
+
+for (const failure of ['kill', 'cutPower'] as const)
+  test(`a member that fails between commitment and closing is missing until it returns: ${failure}`, () =>
+    play(async (swarm) => {
+      const { early, first, second, hung } = await gatherWithHung(swarm)
+      await swarm.until(() => hasClosed(early))
+      second[failure]()
+      await swarm.until(() => early.status?.stalled, 2 * delayBudgetMs)
+      assert.deepEqual(early.status?.waitingFor.toSorted(), [second.id, hung.id].toSorted())
+      second.start()
+      await swarm.learnTogether([early, first, second])
+    }))
+
+test('a member that has restarted since its commitment is not taken for busy', () =>
+  play(async (swarm) => {
+    const { early, first, second } = await gatherWithHung(swarm)
+    await swarm.until(() => second.step === 1)
+    await setTimeout(1000)
+    second.kill()
+    second.start()
+    await swarm.learnTogether([early, first, second])
   }))

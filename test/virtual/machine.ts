@@ -8,6 +8,7 @@ import { runDaemon } from '../../src/daemon/daemon.ts'
 import type { SwarmOrigin } from '../../src/daemon/membership/find-swarm.ts'
 import type { DaemonOptions } from '../../src/daemon/start/options.ts'
 import type { DaemonStatus } from '../../src/daemon/status/status.ts'
+import type { Tag } from '../../src/mesh/mesh.ts'
 import { type Learner, wrapLearner } from '../../src/model/learner.ts'
 import type { VirtualClock } from '../../src/sim/virtual-clock.ts'
 import { isCodedError } from '../../src/util/coded-error.ts'
@@ -39,7 +40,7 @@ export class Life {
   /** For each gradient: its step, the time at which it began, and the model. */
   readonly gradients: { readonly step: number; readonly atMs: number; readonly model: Float32Array }[] = []
   /** The messages of steps that the process has signed. */
-  readonly signed: { readonly step: number; readonly phase: string; readonly payload: Uint8Array }[] = []
+  readonly signed: (Tag & { readonly payload: Uint8Array })[] = []
   /** `done`, `killed`, or the code of the error. Undefined while the process runs. */
   outcome: string | undefined
   log = ''

@@ -29,6 +29,10 @@ export function tolerateSlowTrainer(
   let pending: Promise<Float32Array | undefined> | undefined
   let isWaiting = false
   let missedSteps = 0
+  let hasWarned = false
+  let lastStep: Step = 0
+  /** The step in which this peer has last joined the others. They may have finished it before the script got it. */
+  let joinedStep: Step | undefined
 
   /** Returns the script's gradient; undefined if there is none to apply. `train` starts the script if it is idle. */
   const answer = async (
@@ -37,6 +41,8 @@ export function tolerateSlowTrainer(
   ): Promise<Float32Array | undefined> => {
     const step = options.round ?? options.step
     const isEarlier = pending !== undefined
+    if (!isEarlier && step > lastStep + 1) joinedStep = step
+    lastStep = step
     pending ??= train()
     // `pending` may reject before the next call awaits it. That call then receives the error.
     const answered = pending.then((gradient) => ({ gradient }))
@@ -48,7 +54,10 @@ export function tolerateSlowTrainer(
     })
     if (result === undefined) {
       parent.throwIfAborted()
-      if (missedSteps === 0) log.warn(...logLineOf(daemonError({ code: 'DAEMON_OVERTAKEN', step })))
+      if (!hasWarned && step !== joinedStep) {
+        log.warn(...logLineOf(daemonError({ code: 'DAEMON_OVERTAKEN', step })))
+        hasWarned = true
+      }
       missedSteps += 1
       onStep?.(step, false)
       return undefined
@@ -61,6 +70,7 @@ export function tolerateSlowTrainer(
       gradient?.fill(0, gradient.length - (learner.script?.buffers ?? 0))
     }
     missedSteps = 0
+    hasWarned = false
     // An earlier step has already used a training that leaves no gradient.
     if (gradient === undefined && isEarlier) return answer(options, train)
     onStep?.(step, true)

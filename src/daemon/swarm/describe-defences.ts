@@ -8,14 +8,15 @@ export function describeDefences(swarm: ResolvedSwarm): string[] {
   const { softMask } = settings.training
   const hasMask = !isForScript && masksClasses(settings)
   const active = [
-    ...(hasMask && softMask !== undefined ? [`a soft mask of ${softMask}`] : []),
+    ...(hasMask && softMask !== undefined && softMask > 0 ? [`a soft mask of ${softMask}`] : []),
     ...(plan.commitReveal && plan.f > 0 ? ['commit-then-reveal'] : []),
     ...(plan.serverOptimiser ? [`the server optimiser ${plan.serverOptimiser.text}`] : []),
     ...(settings.synchrony.waitForSlow && canWaitForSlow(settings) ? ['waiting for slow members'] : []),
   ]
   const warning = isForScript ? undefined : hardMaskWarning(swarm)
+  const noMask = hasMask && softMask === 0 ? ['mask       none, because training.softMask is 0'] : []
   if (active.length > 0)
-    return [`defences   ${active.join('; ')}`, ...(warning ? [`warning    ${warning.message}`] : [])]
-  const couldHaveMore = plan.f > 0 && hasDefences(settings)
-  return couldHaveMore ? ['defences   only the rule; docs/reference/UPGRADING.md shows how to add more'] : []
+    return [`defences   ${active.join('; ')}`, ...noMask, ...(warning ? [`warning    ${warning.message}`] : [])]
+  if (plan.f === 0 || !hasDefences(settings)) return noMask
+  return ['defences   only the rule; docs/reference/UPGRADING.md shows how to add more', ...noMask]
 }

@@ -7,7 +7,7 @@ export const scriptFileTitle = '# A swarm for a training script.'
 
 /** The settings that are always written, if only as a comment. */
 const comments: Readonly<Record<string, string>> = {
-  edition: 'which checks and defaults apply; with 2, members need medoid 0.5.0',
+  edition: 'which checks and defaults apply; 2 needs medoid 0.5.0, and the defences below 0.6.0',
   name: 'shown on the dashboard',
   n: 'members, the founder included',
   f: 'how many of them may fail or attack',

@@ -176,6 +176,7 @@ test('check and verify name the defences that have an effect', () => {
     /^defences +a soft mask of 4; commit-then-reveal; .* nesterov:.*; waiting for slow members$/,
   )
   assert.match(described(edited('f=0')), /^defences +a soft mask of 4$/)
+  assert.match(described(edited('training.softMask=0')), /^defences +commit-then-reveal;.*\nmask +none/)
   assert.match(described(parseSwarmFile(fileOf().replace('softMask: 4', ''))), /^warning .*softMask/m)
   const earlier = parseSwarmFile(
     readFileSync(folderOf('7105fb2c', 'stored/swarm.yaml'), 'utf8'),

@@ -67,6 +67,18 @@ for (const [when, step, phase] of [
     assert.deepEqual(requests, [1])
   })
 
+test('the trainer is not blamed for the round in which its peer joins the others, but for the next', async () => {
+  const { clock, learner, warnings, publish } = slowPeer()
+  for (const [step, expected] of [
+    [2, []],
+    [3, ['DAEMON_OVERTAKEN']],
+  ] as const) {
+    for (const member of [0, 1]) await publish(member, step + 1, 'gradient')
+    await clock.until(learner.gradient({ step }))
+    assert.deepEqual(warnings, expected)
+  }
+})
+
 test('a late gradient does not move the buffers, and the wait follows the round, not the batch', async () => {
   const { clock, learner, answer, publish } = slowPeer(1)
   const first = learner.gradient({ step: 10, round: 1 })

@@ -90,6 +90,7 @@ function waitForClosings({ mesh, positions, step, f, options }: CommittedExchang
         codec: closingCodec(trainers.length),
         wait: { policy: 'everyone', deadlineMs: wait.deadlineMs },
         stallMs: wait.adaptive?.stallMs,
+        busy: wait.patience?.busyMembers(wait.stages?.answered ?? [], wait.usualTimes !== undefined),
         ...(onWaiting && { onWaiting }),
         signal,
       },
