@@ -236,5 +236,8 @@ test('after a first stage, a member is busy only while it answers, and only for 
     for (const peer of busy.among(members)) lastBusyAt.set(peer, clock.now())
   }
   await clock.until(busy.watch(record, new AbortController().signal))
-  assert.deepEqual(Object.fromEntries(lastBusyAt), { [frozen]: 7500, [answering]: maxStretch * 10_000 - 2500 })
+  assert.deepEqual(Object.fromEntries(lastBusyAt), {
+    [frozen]: 7500,
+    [answering]: maxStretch * 10_000 - 2500,
+  })
 })

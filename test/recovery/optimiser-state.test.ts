@@ -1,6 +1,7 @@
 /** The state of the server optimiser survives what the model survives. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { setTimeout } from 'node:timers/promises'
 import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
 import type { Machine } from '../virtual/machine.ts'
@@ -114,3 +115,24 @@ for (const optimiser of ['nesterov', 'adam']) {
       assert.deepEqual(await away.life.learner.parameters(), final)
     }))
 }
+
+test('a member whose state transfer takes several rounds names the round in which it joins', () =>
+  simulateDaemons(1, async (swarm) => {
+    const machines = await gather(swarm, 'adam')
+    for (const machine of machines) machine.gradientMs = 500
+    await untilTraining(swarm, machines, 3)
+    const returned = swarm.at(3)
+    returned.kill()
+    await untilTraining(swarm, [swarm.at(0)], 6)
+    returned.start()
+    // An overloaded machine pauses after it has chosen its round.
+    while (!/waiting for step/.test(returned.status?.doing ?? '')) await setTimeout(1)
+    await setTimeout(1)
+    returned.life.process.sleep()
+    await setTimeout(3000)
+    returned.life.process.wake()
+    await swarm.until(() => returned.life.gradients.length > 0)
+    const named = Number(/DAEMON_RETURNED.* round (\d+)/.exec(returned.life.log)?.[1])
+    // It may skip the training of that round, because the others have begun it.
+    assert.ok(named >= Number(returned.life.gradients[0]?.step) - 1, `${named}`)
+  }))

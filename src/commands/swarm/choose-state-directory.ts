@@ -43,7 +43,7 @@ export interface ChoiceOptions {
   /** Whether only to name the directory, and to create and reserve nothing. */
   readonly isPeek?: boolean
   /** The key that the peer brings. Directories with another key are skipped. */
-  readonly peer?: string
+  readonly peer?: string | undefined
   readonly signal?: AbortSignal | undefined
 }
 

@@ -109,7 +109,8 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
     const allowed = `an existing file, with a path relative to the folder of ${file}`
     throw commandError({ code: 'COMMAND_BAD_OPTION', option: 'model', value: model, allowed })
   }
-  const data = flags.data ?? (await chooseStateDirectory({ kind: 'found', swarm }, { isNewRun: true }))
+  const choice = { isNewRun: true, peer: earlier?.peer }
+  const data = flags.data ?? (await chooseStateDirectory({ kind: 'found', swarm }, choice))
   await makeStateDirectory(data)
   if (earlier !== undefined) await copyKeyAndModel(earlier, data, file)
   const { peer } = await writingDirectory(data, () => readOrCreateIdentity(keyPath(data)))

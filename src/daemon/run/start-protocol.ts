@@ -184,8 +184,10 @@ function recoveryReports(
     onLearn(step: Step, catchUps: number) {
       if (wait.policy === 'synchronous') wait.adaptive?.resume(mesh.clock.now())
       pace.patience.resume()
+      // A slow state transfer can bring a later model. Under local steps, this peer then goes on from there.
+      const next = swarm.protocol.localSteps ? Math.max(step, tracker.step + 1) : step
       if (from > first)
-        log.info(...logLineOf(daemonError({ code: 'DAEMON_RETURNED', step: shown(step), missed: catchUps })))
+        log.info(...logLineOf(daemonError({ code: 'DAEMON_RETURNED', step: shown(next), missed: catchUps })))
       tracker.enterPhase('learning', 'starting')
     },
     onMissing(waitingFor: readonly PeerId[], stalled: boolean) {

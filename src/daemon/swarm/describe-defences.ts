@@ -16,7 +16,11 @@ export function describeDefences(swarm: ResolvedSwarm): string[] {
   const warning = isForScript ? undefined : hardMaskWarning(swarm)
   const noMask = hasMask && softMask === 0 ? ['mask       none, because training.softMask is 0'] : []
   if (active.length > 0)
-    return [`defences   ${active.join('; ')}`, ...noMask, ...(warning ? [`warning    ${warning.message}`] : [])]
+    return [
+      `defences   ${active.join('; ')}`,
+      ...noMask,
+      ...(warning ? [`warning    ${warning.message}`] : []),
+    ]
   if (plan.f === 0 || !hasDefences(settings)) return noMask
   return ['defences   only the rule; docs/reference/UPGRADING.md shows how to add more', ...noMask]
 }

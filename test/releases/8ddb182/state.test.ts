@@ -1,6 +1,6 @@
 /** State directories of the release 8ddb182, and the choice of a directory beside them. */
 import assert from 'node:assert/strict'
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, test } from 'node:test'
@@ -79,4 +79,12 @@ test('init --from takes over settings, key and model, and replaces nothing', asy
     init({ file: 'fifth.yaml', from: 'other', set: [] }, () => {}),
     { code: 'COMMAND_BAD_OPTION' },
   )
+})
+
+test('init --from without --data passes over a directory that holds another key', async () => {
+  await rename(founder, 'earlier')
+  await init({ file: 'other.yaml', data: founder, set: [] }, () => {})
+  await init({ file: 'next.yaml', from: 'earlier', set: [] }, () => {})
+  const { peer } = (await readFirstReleaseRun('earlier')) ?? assert.fail()
+  assert.equal((await openKey(join('.medoid', 'founder-2'), silentLog)).peer, peer)
 })
