@@ -1,7 +1,7 @@
 /**
  * Confirms the task `satellite` of robustness.ts with seven real daemons, a PyTorch script and the settings of
- * `medoid init --script`. One honest daemon is killed after round 8, and started again. docs/reference/RESULTS.md has
- * the figures. Needs a build, and the variable PYTHON.
+ * `medoid init --script`. Three honest daemons are killed after round 8, and started again.
+ * docs/reference/RESULTS.md has the figures. Needs a build, and the variable PYTHON.
  *
  *     npx node bench/robustness/daemons.ts DATA [--seeds 11,12,13] [--attack ATTACK]... [--set SETTING=VALUE]...
  *
@@ -29,6 +29,8 @@ if (data === undefined) throw new Error('Name the folder that has a folder for e
 
 const [n, f, rounds] = [7, 2, 20]
 const honest = n - f
+/** More than f, so that the others pause. They would otherwise finish before PyTorch has started again. */
+const killed = [1, 2, 3]
 const cli = join(import.meta.dirname, '../../bin/medoid.js')
 const script = [process.env.PYTHON ?? 'python3', '-B', join(import.meta.dirname, 'scripts/member.py')]
 const task = ['satellite', resolve(data, 'satellite')]
@@ -54,8 +56,8 @@ function train(seed: number, attack: string): Promise<number> {
     for (const member of swarm.members.slice(honest)) attackers.push(await peerOf(swarm.dataOf(member)))
     await swarm.found()
     await swarm.untilAllTrain(8)
-    await swarm.stop([1], 'SIGKILL')
-    swarm.restart([1])
+    await swarm.stop(killed, 'SIGKILL')
+    swarm.restart(killed)
     const reports = (await swarm.finish()).slice(0, honest)
     const accuracies = new Set(reports.map(({ evaluation }) => evaluation?.accuracy ?? Number.NaN))
     const lacking = swarm.log.filter(
@@ -64,7 +66,7 @@ function train(seed: number, attack: string): Promise<number> {
     console.log(
       `${attack}, seed ${seed}: ${[...accuracies].join(', ')}; ${lacking.length} rounds lacked a member`,
     )
-    if (accuracies.size > 1) process.exitCode = 1
+    if (new Set(reports.map(({ record }) => record?.digest)).size > 1) process.exitCode = 1
     return Math.min(...accuracies)
   })
 }
