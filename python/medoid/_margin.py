@@ -66,4 +66,5 @@ def _lead_among_classes(scores: torch.Tensor, labels: torch.Tensor, ignored: int
     counts = labels >= 0 if ignored >= 2**63 else labels != ignored
     rows, labels = rows[counts], labels[counts, None]
     rivals: torch.Tensor = rows.scatter(1, labels, -math.inf).logsumexp(1)
-    return rivals - rows.gather(1, labels)[:, 0]
+    own: torch.Tensor = rows.gather(1, labels)[:, 0]
+    return rivals - own

@@ -48,7 +48,8 @@ test('key, doctor, a crash, an early end, ten more rounds with a fifth site, and
   const sites = await Promise.all([2, 0, 0, 0].map(newSite))
   const [home = '', second = '', third = ''] = sites
   const keys = await Promise.all(sites.slice(1).map(keyOf))
-  const settings = `n=4 f=1 training.steps=5000 evaluation.everySteps=1 membership.policy=listed membership.peers=[${keys}]`
+  // Without a server optimiser, the weight counts the rounds.
+  const settings = `n=4 f=1 agreement.serverOptimiser=none training.steps=5000 evaluation.everySteps=1 membership.policy=listed membership.peers=[${keys}]`
   await run(home, 'init', 'swarm.yaml', ...settings.split(' ').flatMap((one) => ['--set', one]))
   const founder = up(home, '--swarm', 'swarm.yaml', ...first)
   const joining = (await founder.says(invitation)).split(' ')
