@@ -29,7 +29,9 @@ function taskWith(scores: Readonly<Record<string, number>>, defaults = {}): Task
       const name = attack?.name ?? 'none'
       const score = (scores[`${method.label} ${name}`] ?? 0.9) + seed / 100
       const counts = { updates: 2, forged: 2, withheld: 0, honestSeen: 6, blind: 0 }
-      const attackers = attack ? [{ member: 3, attack: name, ...counts, warnings: name === 'zero' ? ['It was blind.'] : [] }] : []
+      const attackers = attack
+        ? [{ member: 3, attack: name, ...counts, warnings: name === 'zero' ? ['It was blind.'] : [] }]
+        : []
       return { score, curve: [[2, score]], attackers }
     },
     async close() {},

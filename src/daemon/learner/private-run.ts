@@ -67,7 +67,9 @@ export class PrivateRun implements MemberPrivacy {
       this.#charging = charged.catch(() => {})
       return charged
     }
-    return withBudget(withQuietEvaluation(learner, log), {
+    // The gradient of a probe has no noise, and nobody pays for it.
+    const sealed = wrapLearner(learner, { probe: undefined })
+    return withBudget(withQuietEvaluation(sealed, log), {
       steps,
       charge,
       whenReady: script?.whenReady?.bind(script),
