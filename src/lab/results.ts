@@ -182,6 +182,7 @@ const fields = z.strictObject({
         withheld: z.int(),
         honestSeen: z.int(),
         blind: z.int(),
+        sawEarlierRounds: z.literal(true).optional(),
         member: z.int(),
         attack: z.string(),
         warnings: z.array(z.string()),

@@ -9,6 +9,7 @@ import { curvesCsv, summarise, summaryCsv } from '../../src/lab/report/summary.t
 import { worstCases } from '../../src/lab/report/worst-case.ts'
 import type { RunResult } from '../../src/lab/results.ts'
 import { appendToJournal, formatJournalLine, readJournal, writeJournal } from '../../src/lab/results.ts'
+import { runArm } from '../../src/lab/run/run-arm.ts'
 import { defineScenario } from '../../src/lab/scenario/scenario.ts'
 
 const scenario = defineScenario({
@@ -186,4 +187,19 @@ test('the same results give the same charts, which contain every arm', async () 
   for (const name of ['median, f=1', 'trmean, f=2', 'alie', 'nobody attacks'])
     assert.ok(accuracy?.svg.includes(name), name)
   assert.ok(worst?.svg.includes('>ipm<'))
+})
+
+test('the journal reads back what an attacker did in a swarm with commitments', async () => {
+  const { arms } = defineScenario({
+    ...{ name: 'committed', edition: 2, n: 4, f: 1, attack: 'alie', synchrony: { late: 0 } },
+    task: { data: 'quadratic', dimension: 4 },
+    training: { steps: 3 },
+    agreement: { protocol: 'local-steps', commitReveal: true },
+  })
+  const { attackers = [] } = await runArm({ ...(arms[0] ?? assert.fail()).settings, seed: 1 })
+  assert.equal(attackers[0]?.sawEarlierRounds, true)
+  const result = resultOf(0, { attackers })
+  const path = join(await mkdtemp(join(tmpdir(), 'medoid-journal-')), 'runs.jsonl')
+  await appendToJournal(path, result)
+  assert.deepEqual((await readJournal(path)).get(result.digest)?.result, result)
 })
