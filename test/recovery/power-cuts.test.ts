@@ -46,10 +46,10 @@ for (const attack of [undefined, 'sign-flip', 'equivocate', 'silent'])
       const resumed = swarm.honest.filter(({ life }) => life.gradients[0]?.step === nextBlock)
       // n - f members do not wait for the last one, which then takes over their model.
       assert.ok(resumed.length >= swarm.honest.length - 1)
-      // Equivocation can leave one member with another model. It then takes that of the majority.
-      const saved = swarm.honest.map(({ lives }) => `${lives[0]?.gradients[savedStep]?.model}`)
-      const common = saved.find((model, i) => saved.lastIndexOf(model) > i)
-      for (const { life } of resumed) assert.equal(`${life.gradients[0]?.model}`, common)
+      // Equivocation can leave honest members with two models of that step, and f + 1 members can attest either.
+      const saved = new Set(swarm.honest.map(({ lives }) => `${lives[0]?.gradients[savedStep]?.model}`))
+      assert.ok(saved.size === 1 || attack === 'equivocate')
+      for (const { life } of resumed) assert.ok(saved.has(`${life.gradients[0]?.model}`))
     })
     await simulateDaemons(3, async (swarm) => {
       await gather(swarm, steps - (nextBlock - savedStep), attack)
