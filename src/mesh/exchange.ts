@@ -28,6 +28,7 @@ import { Pacemaker } from './pacemaker.ts'
 import type { BusyMembers, Patience } from './patience.ts'
 import { fixedEnd, type Stage, Stages } from './stages.ts'
 import { UsualTimes } from './usual-times.ts'
+import type { WaitSettings } from './waiting/wait-times.ts'
 
 export type WaitPolicy =
   | { readonly policy: 'quorum' }
@@ -54,10 +55,8 @@ export interface SynchronousPolicy {
 }
 
 /** The settings of the section `synchrony` that make up the policy `synchronous`. */
-export interface Synchrony {
-  readonly deadlineMs: Milliseconds | 'auto'
+export interface Synchrony extends WaitSettings {
   readonly missLimit: number
-  readonly waitForSlow?: boolean | undefined
 }
 
 /**

@@ -61,6 +61,10 @@ export interface SimulatedSwarmOptions extends WorldOptions, Partial<Omit<Protoc
   readonly missLimit?: number
   /** The setting `synchrony.waitForSlow`. Every connected member counts as working. @default false */
   readonly waitForSlow?: boolean
+  /** The setting `synchrony.roundLimitMs`. */
+  readonly roundLimitMs?: Milliseconds | undefined
+  /** The setting `synchrony.minMbitPerSecond`. @default 1 */
+  readonly minMbitPerSecond?: number | undefined
   /** @default LEARN */
   readonly protocol?: Protocol
   /** Returns the learner of the member with this index. Servers have the lowest indices. */
@@ -273,10 +277,12 @@ function worldOf(
 }
 
 function runSettingsOf(options: SimulatedSwarmOptions, protocol: Protocol, dimension: number): RunSettings {
-  const { steps, batch, deadlineMs = defaultDeadlineMs, missLimit = 2, waitForSlow } = options
+  const { steps, batch, deadlineMs = defaultDeadlineMs, missLimit = 2 } = options
+  const { waitForSlow, roundLimitMs, minMbitPerSecond } = options
+  const synchrony = { deadlineMs, missLimit, waitForSlow, roundLimitMs, minMbitPerSecond }
   const plan = planOf(options, dimension)
   const window = Math.max(defaultWindow, protocol.window?.(plan) ?? 0)
-  return { protocol, plan, steps, batch, window, synchrony: { deadlineMs, missLimit, waitForSlow } }
+  return { protocol, plan, steps, batch, window, synchrony }
 }
 
 /** The compiler refuses a plan that leaves out a field, so a new field of the plan also reaches the simulator. */

@@ -16,7 +16,13 @@ export function simulationOptions({
   settings,
 }: Swarm): Omit<SimulatedSwarmOptions, 'learner'> {
   const { steps, batch, synchrony } = scheduleOf(settings)
-  const { deadlineMs, missLimit, waitForSlow } = synchrony
-  const waiting = { deadlineMs, missLimit, ...(waitForSlow && { waitForSlow }) }
+  const { deadlineMs, missLimit, waitForSlow, roundLimitMs, minMbitPerSecond } = synchrony
+  const waiting = {
+    deadlineMs,
+    missLimit,
+    ...(waitForSlow && { waitForSlow }),
+    ...(roundLimitMs && { roundLimitMs }),
+    ...(minMbitPerSecond && { minMbitPerSecond }),
+  }
   return { ...plan, protocol, seed: settings.seed, steps, ...(batch && { batch }), ...waiting }
 }
