@@ -11,7 +11,11 @@ export interface DefenceSettings {
     readonly commitReveal?: boolean | 'auto' | undefined
     readonly serverOptimiser?: string | undefined
   }
-  readonly synchrony: { readonly policy: string; readonly deadlineMs: number | 'auto' }
+  readonly synchrony: {
+    readonly policy: string
+    readonly deadlineMs: number | 'auto'
+    readonly roundLimitMs?: number | undefined
+  }
 }
 
 /** Whether the protocol and the edition are those for which the defences were made. */
@@ -25,6 +29,10 @@ const canCommit = (settings: DefenceSettings) =>
 /** Whether members commit to their updates, provided that f > 0. */
 export function asksForCommitments(settings: DefenceSettings): boolean {
   return Boolean(settings.agreement.commitReveal) && canCommit(settings)
+}
+
+export function hasCommitments(settings: DefenceSettings): boolean {
+  return settings.f > 0 && asksForCommitments(settings)
 }
 
 /** Returns the parts of the error for a `commitReveal: true` that the swarm cannot follow. */
@@ -53,4 +61,14 @@ export function replaceAutoOptimiser<Agreement extends DefenceSettings['agreemen
 /** Whether `synchrony.waitForSlow` would have an effect. */
 export function canWaitForSlow({ f, synchrony: { policy, deadlineMs } }: DefenceSettings): boolean {
   return f > 0 && policy === 'synchronous' && deadlineMs === 'auto'
+}
+
+/** Whether `synchrony.roundLimitMs` holds. It then takes the place of `synchrony.waitForSlow`. */
+export function hasRoundLimit(settings: DefenceSettings): boolean {
+  return hasCommitments(settings) && settings.synchrony.roundLimitMs !== undefined
+}
+
+/** Whether `synchrony.minMbitPerSecond` would have an effect. */
+export function waitsByBandwidth(settings: DefenceSettings): boolean {
+  return hasCommitments(settings) && settings.synchrony.deadlineMs === 'auto'
 }

@@ -8,7 +8,7 @@ import { bookmarkPath, readMembership } from '../../daemon/state/state-directory
 import { idleWaitWarning } from '../../daemon/swarm/absent-members.ts'
 import { describeDefences } from '../../daemon/swarm/describe-defences.ts'
 import { toleranceLines } from '../../daemon/swarm/describe-tolerance.ts'
-import { idleSettingWarnings } from '../../daemon/swarm/idle-settings.ts'
+import { idleLimitWarnings, idleSettingWarnings } from '../../daemon/swarm/idle-settings.ts'
 import { isOwnRuleSetting } from '../../daemon/swarm/own-rule-setting.ts'
 import { checkPrivateSwarm, privacyTarget } from '../../daemon/swarm/private-swarm.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
@@ -129,8 +129,8 @@ async function checkSwarm(
   }
   const idleWait = idleWaitWarning(swarm)
   if (!json && idleWait) print(`warning    ${idleWait.message}`)
-  if (!json && isForScript)
-    for (const { message } of idleSettingWarnings(swarm)) print(`warning    ${message}`)
+  const idle = isForScript ? idleSettingWarnings(swarm) : idleLimitWarnings(swarm)
+  if (!json) for (const { message } of idle) print(`warning    ${message}`)
   if (!json && !isForScript) for (const note of optimiserNote(training)) print(`note       ${note}`)
   if (!json && forecast) for (const line of forecastLines(forecast)) print(`privacy    ${line}`)
   if (!json && forecast && flags.trainer === undefined)

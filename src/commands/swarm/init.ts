@@ -7,7 +7,7 @@ import { idleWaitWarning } from '../../daemon/swarm/absent-members.ts'
 import { withDirectory } from '../../daemon/swarm/data-directory.ts'
 import { toleranceLines } from '../../daemon/swarm/describe-tolerance.ts'
 import { withFormat } from '../../daemon/swarm/file-format.ts'
-import { idleSettingWarnings } from '../../daemon/swarm/idle-settings.ts'
+import { idleLimitWarnings, idleSettingWarnings } from '../../daemon/swarm/idle-settings.ts'
 import { ownRuleSetting } from '../../daemon/swarm/own-rule-setting.ts'
 import { checkPrivateSettings, missingFacts, protectedUnit } from '../../daemon/swarm/private-swarm.ts'
 import { checkFounder, type ResolvedSwarm, resolveUncheckedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
@@ -160,9 +160,10 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
     print(
       'note         fewer than 4 members cannot outvote an attacker. If all trust each other, write f: 0 in the file, or pass --set f=0',
     )
-  if (flags.script || continuesScript)
-    for (const { message } of statedIdleWarnings(swarm, assignments)) print(`warning      ${message}`)
-  else for (const note of optimiserNote(settings.training)) print(`note         ${note}`)
+  const isForScript = flags.script || continuesScript
+  const idle = isForScript ? statedIdleWarnings(swarm, assignments) : idleLimitWarnings(swarm)
+  for (const { message } of idle) print(`warning      ${message}`)
+  if (!isForScript) for (const note of optimiserNote(settings.training)) print(`note         ${note}`)
   if (earlier?.tables !== undefined && settings.lookupTables === 'auto')
     print(
       `note         lookupTables is auto. The earlier run had the tables ${listSome(earlier.tables)}; if you had named any of them, list them again`,
@@ -171,7 +172,7 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   // Without --data, `medoid up` finds the directory as this function does.
   const directory = flags.data === undefined ? [] : ['--data', flags.data]
   const dataset = withDirectory(swarm).task.data === 'own' ? ['--dataset', 'PATH'] : []
-  const trainer = flags.script || continuesScript ? ['--trainer', exampleTrainer(settings)] : []
+  const trainer = isForScript ? ['--trainer', exampleTrainer(settings)] : []
   const code = [...trainer, ...(flags.rule === undefined ? [] : ['--rule', flags.rule])]
   const kept = earlier === undefined ? [] : takeOverOptions(earlier, settings, data)
   const options = kept.includes('--dataset') ? kept : [...kept, ...dataset]

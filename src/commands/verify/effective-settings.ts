@@ -3,7 +3,14 @@ import { masksClasses } from '../../daemon/swarm/class-mask.ts'
 import { resolveSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
 import { predictsClass } from '../../data/data-settings.ts'
-import { canWaitForSlow, chosenOptimiser, replaceAutoOptimiser } from '../../settings/defences.ts'
+import {
+  canWaitForSlow,
+  chosenOptimiser,
+  hasCommitments,
+  hasRoundLimit,
+  replaceAutoOptimiser,
+  waitsByBandwidth,
+} from '../../settings/defences.ts'
 import { valueAt } from '../../util/settings-table.ts'
 
 /** Returns settings and sections, separated by spaces, with the condition under which they count. All others always do. */
@@ -49,7 +56,9 @@ function conditionsOf(settings: SwarmSettings): Readonly<Record<string, boolean>
     'agreement.commitReveal': plan.commitReveal === true && plan.f > 0,
     'agreement.serverOptimiser': plan.serverOptimiser !== undefined,
     'agreement.growingBatch': agreement.growingBatch,
-    'synchrony.waitForSlow': canWaitForSlow(settings),
+    'synchrony.waitForSlow': canWaitForSlow(settings) && !hasRoundLimit(settings),
+    'synchrony.roundLimitMs': hasCommitments(settings),
+    'synchrony.minMbitPerSecond': waitsByBandwidth(settings),
     'membership.peers': membership.policy === 'listed',
   }
 }

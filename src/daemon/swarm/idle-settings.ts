@@ -28,3 +28,11 @@ export function idleSettingWarnings(
   }
   return Array.from(idle.values(), (problem) => daemonError({ code: 'SWARM_NO_EFFECT', ...problem }))
 }
+
+/** These settings depend on the others in the same way with a built-in model as with a script. */
+const waitLimits = ['synchrony.roundLimitMs', 'synchrony.minMbitPerSecond']
+
+/** Returns the part of `idleSettingWarnings` that also holds without a script. */
+export function idleLimitWarnings(swarm: ResolvedSwarm): CodedError[] {
+  return idleSettingWarnings(swarm, (names) => waitLimits.includes(names.join('.')))
+}

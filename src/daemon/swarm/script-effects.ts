@@ -1,6 +1,6 @@
 /** For every setting of a swarm: whether it has an effect when the members train with a script, and why not. */
 import { canReturn } from '../../protocols/recovery-method.ts'
-import { canWaitForSlow, hasDefences } from '../../settings/defences.ts'
+import { canWaitForSlow, hasCommitments, hasDefences, waitsByBandwidth } from '../../settings/defences.ts'
 import { allowsLeeway, ignoresAutoTables } from '../../settings/lookup-tables.ts'
 import type { ResolvedSwarm } from './resolve-swarm.ts'
 
@@ -173,10 +173,20 @@ export const scriptEffects: Readonly<Record<string, Effect>> = {
   'synchrony.late': onlyIf('the policy synchronous or quorum', ({ plan }) => plan.policy !== 'reliable'),
   // Under every policy it also bounds the waits before the first round and during a recovery.
   'synchrony.deadlineMs': always,
-  'synchrony.missLimit': onlyIf('the policy synchronous', ({ plan }) => plan.policy === 'synchronous'),
+  'synchrony.missLimit': onlyIf(
+    'the policy synchronous and a swarm without commitments',
+    ({ plan, settings }) => plan.policy === 'synchronous' && !hasCommitments(settings),
+  ),
   'synchrony.waitForSlow': onlyIf(
     'f > 0, the policy synchronous, deadlineMs: auto and a protocol with recovery',
     (swarm) => canWaitForSlow(swarm.settings) && canReturn(swarm),
+  ),
+  'synchrony.roundLimitMs': onlyIf('f > 0 and commitments (agreement.commitReveal)', ({ settings }) =>
+    hasCommitments(settings),
+  ),
+  'synchrony.minMbitPerSecond': onlyIf(
+    'f > 0, commitments (agreement.commitReveal) and deadlineMs: auto',
+    ({ settings }) => waitsByBandwidth(settings),
   ),
 
   'membership.policy': always,

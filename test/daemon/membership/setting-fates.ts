@@ -133,6 +133,8 @@ export const fates: Readonly<Record<string, Fate | readonly Fate[]>> = {
   'synchrony.deadlineMs': kept(1234),
   'synchrony.missLimit': kept(5),
   'synchrony.waitForSlow': kept(false),
+  'synchrony.roundLimitMs': kept(7_200_000),
+  'synchrony.minMbitPerSecond': kept(0.5),
   'membership.policy': kept('listed'),
   'membership.peers': { value: peers, afterFrom: peers.toSorted() },
   'membership.waitForAbsentMs': kept(600_000),

@@ -7,12 +7,14 @@ import { checkScriptStatistics } from '../../../../src/daemon/start/script-fit.t
 import { privacyTarget, withoutNoise } from '../../../../src/daemon/swarm/private-swarm.ts'
 import type { ResolvedSwarm } from '../../../../src/daemon/swarm/resolve-swarm.ts'
 import { formatTag } from '../../../../src/mesh/tag.ts'
+import { trainingLimitMs } from '../../../../src/mesh/waiting/wait-times.ts'
 import { type ExternalLearner, type Learner, wrapLearner } from '../../../../src/model/learner.ts'
 import { quadraticLearner } from '../../../../src/model/quadratic-learner.ts'
 import { scriptEnvironment } from '../../../../src/model/trainer/script-environment.ts'
 import type { Trainer } from '../../../../src/model/trainer/trainer.ts'
 import { newIdentity } from '../../../../src/peer/identity.ts'
 import { memberCount } from '../../../../src/peer/membership/roster.ts'
+import { roundTimes } from '../../../../src/protocols/local-steps/commitments/round-times.ts'
 import { runOptions, scheduleOf } from '../../../../src/protocols/run-options.ts'
 import type { CodedError } from '../../../../src/util/coded-error.ts'
 import { simulateDaemons } from '../../../virtual/swarm.ts'
@@ -130,4 +132,12 @@ export const waiting: Observer = (set) => {
   const { settings, protocol, plan, window } = swarmWith(set)
   const { wait } = runOptions({ protocol, plan, window, ...scheduleOf(settings) })
   return [Object.keys(wait), window, protocol.assess(plan).phases.map(({ rounds }) => rounds(1))]
+}
+
+/** The times of a round with commitments, if training takes a second. */
+export const roundLimits: Observer = (set) => {
+  const { settings, plan } = swarmWith(set)
+  const { synchrony } = scheduleOf(settings)
+  const times = roundTimes(synchrony, plan, 8)
+  return [times, trainingLimitMs(synchrony, times, 1000)]
 }

@@ -19,6 +19,7 @@ import {
   type Observer,
   outage,
   refusal,
+  roundLimits,
   swarmWith,
   training,
   waiting,
@@ -85,8 +86,10 @@ const trials: readonly (readonly [change: string, observe: Observer, base?: read
   ['synchrony.policy=quorum', waiting],
   ['synchrony.late=1', waiting, ['n=7']],
   ['synchrony.deadlineMs=4000', outage, hurried],
-  ['synchrony.missLimit=1', outage, hurried],
+  ['synchrony.missLimit=1', outage, [...hurried, 'agreement.commitReveal=false']],
   ['synchrony.waitForSlow=false', waiting],
+  ['synchrony.roundLimitMs=5000', roundLimits],
+  ['synchrony.minMbitPerSecond=10', roundLimits],
   ['membership.policy=listed', training, ['membership.peers=[M1, M2, M5]']],
   ['membership.peers=[M1, M2, M5]', training, listed],
   ['membership.waitForAbsentMs=1000', absence, listed],
@@ -137,6 +140,8 @@ test('every setting that can have an effect has a trial', () => {
 /** Values other than the defaults. */
 const changeOf = (path: string) => `${path}=${JSON.stringify([fates[path]].flat()[0]?.value)}`
 
+const waitLimits = ['synchrony.roundLimitMs=1000', 'synchrony.minMbitPerSecond=10']
+
 /** Settings, and changes that the table calls idle under them. */
 const idleCases: readonly (readonly [base: readonly string[], changes: readonly string[]])[] = [
   [
@@ -147,8 +152,14 @@ const idleCases: readonly (readonly [base: readonly string[], changes: readonly 
       ...['training.momentum=0.5', 'limits.window=7', 'membership.peers=[M5]'],
     ],
   ],
-  [['f=0'], ['agreement.commitReveal=true', 'synchrony.waitForSlow=true', 'lookupTables=none']],
-  [learn, ['agreement.halvings=3', 'agreement.serverOptimiser=auto', 'agreement.commitReveal=auto']],
+  [
+    ['f=0'],
+    ['agreement.commitReveal=true', 'synchrony.waitForSlow=true', 'lookupTables=none', ...waitLimits],
+  ],
+  [
+    learn,
+    ['agreement.halvings=3', 'agreement.serverOptimiser=auto', 'agreement.commitReveal=auto', ...waitLimits],
+  ],
   [
     [...learn, 'synchrony.policy=reliable'],
     ['synchrony.late=1', 'synchrony.missLimit=9'],
